@@ -1,9 +1,9 @@
 /**
- * The entries of a near cache, limited in number and bytes. Entries to evict are chosen as on the
- * server, by the rules of TLRU: new keys are on probation, useful keys are in the main
- * queue, evicted keys are remembered, and loops are detected. Expired keys are removed when the
- * cluster reports their expiry. The rules are numbered as in
- * src/statemachine/keyspace/eviction/README.md.
+ * Holds a near cache's entries, and evicts some of them to stay within its limits. It uses the
+ * server's TLRU policy, whose queues are based on S3-FIFO. New keys start in a small probation
+ * queue, and move to the main queue if they are used. Recently evicted keys are remembered
+ * (ghosts.ts), and loops are detected. TTLs play no part, because the cluster reports expired keys.
+ * The rule numbers refer to src/statemachine/keyspace/eviction/README.md.
  */
 import { type Entry, entryBytes } from './entry.js';
 import { Ghosts, hashOf } from './ghosts.js';
@@ -11,7 +11,7 @@ import { Ghosts, hashOf } from './ghosts.js';
 /** Maximum number of keys that are examined to find one to evict, as on the server. */
 const stepsMax = 256;
 const usesMax = 3;
-/** The share of a limit above which evicted keys are remembered. */
+/** Evicted keys are only remembered once the cache has reached this fraction of a limit. */
 const fullShare = 0.75;
 
 export interface Bounds {
@@ -137,6 +137,7 @@ export class Entries {
     return this.probation.count * 10 > entriesMax;
   }
 
+  /** Moves an entry from probation to the main queue. Returns false if it has too few uses. */
   private promote(entry: Entry): boolean {
     if (entry.uses < 2) return false;
     this.probation.remove(entry);
@@ -146,6 +147,7 @@ export class Entries {
     return true;
   }
 
+  /** Spends an entry's uses on another round in the main queue. Returns false if it has too few. */
   private requeue(entry: Entry): boolean {
     const cost = entry.charge > 4 * this.meanCharge ? 2 : 1;
     if (entry.uses < cost) return false;

@@ -27,13 +27,15 @@ export class Entry {
   /** The number of recent uses, at most 3. */
   uses = 0;
   /**
-   * The time, on the clock of `elapsedMs()`, at which the key expires in the cluster. NaN if
-   * it was not requested.
+   * When the key expires in the cluster, on the `elapsedMs()` clock. NaN if its TTL wasn't read.
    */
   dueMs = Number.NaN;
-  /** True if the key is absent, and the cluster has a note that there is nothing to load. */
+  /**
+   * True for a cached miss: the key is absent, and the cluster has a note that its loader found no
+   * value (`missTtl`).
+   */
   isMissing = false;
-  /** The last round of Touches in which the entry was used. */
+  /** The last round in which touches.ts saw this entry being used. */
   touchRound = 0;
   /** True once a call with options has hit this entry. Later hits skip validating their options. */
   hasCheckedCaller = false;

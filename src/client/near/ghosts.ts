@@ -4,9 +4,13 @@
  * evicted as the cache holds. A false match is harmless: it only gives a key a better position.
  */
 const slotsPerSet = 4;
-/** Sets per key of the cache. With four fingerprints in a set this is 1.6 ghosts per key. */
+/**
+ * The number of sets per key that the cache can hold. At four fingerprints per set, that is 1.6
+ * ghosts per key.
+ */
 const setsPerKey = 0.4;
 
+/** `cold` is a key that was evicted from probation. `hot` is a useful key that was invalidated. */
 export type Ghost = 'cold' | 'hot' | null;
 
 export class Ghosts {

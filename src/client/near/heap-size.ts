@@ -11,16 +11,16 @@ const bytesOf = {
   object: 24,
   emptyObject: 56,
   array: 48,
-  /** A member of a hash table, with its share of the free slots. */
+  /** A member of a hash table, including its share of the table's unused space. */
   member: 48,
   /** A hidden class with its descriptor. Objects with the same names in the same order share it. */
   shape: 120,
   /** A Date, Map, Set or typed array without its contents. */
   builtIn: 120,
 };
-/** JSON.parse shares the strings up to this length. */
+/** JSON.parse interns strings up to this length, so equal ones share their memory. */
 const sharedLengthMax = 10;
-/** An object with more members is a hash table. */
+/** V8 stores an object with more properties than this as a hash table. */
 const shapedMembersMax = 127;
 const recentMax = 4096;
 const twoByteCharacter = /[\u0100-\uffff]/;
@@ -29,7 +29,10 @@ export class HeapSizes {
   /** Hashes of recent names, short strings and shapes. Only their first use takes memory. */
   private readonly recent = new Int32Array(recentMax);
 
-  /** `isTree` saves the search for objects that occur twice, which parsed JSON does not have. */
+  /**
+   * Estimates a value's size in bytes, visiting at most `objectsMax` objects. Pass `isTree` to skip
+   * the check for objects that occur twice, which can't happen in parsed JSON.
+   */
   of(value: unknown, objectsMax: number, isTree: boolean): number {
     const objects: object[] = [];
     const seen = isTree ? null : new Set<object>();

@@ -1,7 +1,7 @@
 /**
- * The public API of `nearCache`, which keeps values of the cluster in the memory of the
- * application, never older than `maxStaleness`. near-store.ts decides which values are kept and
- * valid.
+ * The public API of `nearCache()`, which keeps values from the cluster in the application's memory,
+ * and never lets them lag by more than `maxStaleness`. near-store.ts decides which values are kept
+ * and whether they are still valid.
  */
 
 import { EventEmitter } from 'node:events';
@@ -74,9 +74,12 @@ export interface NearCacheStats {
   readonly source?: SourceStats;
 }
 
-/** Type of `this` for calls in which the cache has a type for its values. */
+/** A `this` type that enables an overload only if the cache declares its values' type. */
 type Typed<T> = unknown extends T ? never : unknown;
-/** Type of `this` for calls in which the cache has none, so that of the loader applies. */
+/**
+ * A `this` type that enables an overload only if the cache doesn't declare its values' type, so
+ * that the loader's return type is used instead.
+ */
 type Untyped<T> = unknown extends T ? unknown : never;
 
 /** The events that a near cache emits, with their listener arguments. */
@@ -114,7 +117,7 @@ const checkMsMax = 10_000;
 /** Maximum time in ms for which `close` waits for writes, fills and the release of leases. */
 const closeMsMax = 1000;
 
-/** What the store for Keyv needs of its cache. */
+/** The parts of a cache that the Keyv store needs. */
 export interface CacheInternals<T> {
   readonly store: NearStore<T>;
   readonly settings: CacheSettings<T>;
@@ -178,7 +181,8 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
       onStale: () => this.counts.stale++,
       onLoaderError: onError,
     });
-    // Unlike other intervals, it keeps the creator's context, for the listeners that it calls.
+    // Unlike the library's other intervals, this one keeps its creator's async context, because it
+    // calls the application's listeners.
     this.checkTimer = new Timer(
       'setInterval',
       () => this.check(),
@@ -368,7 +372,7 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     try {
       return await this.updates.update(key, change, { ttl, jitter: given.jitter, tags, defaults });
     } catch (error) {
-      // Other errors may be those of `change`.
+      // Only an outage needs a retry. Other errors may have been thrown by `change`.
       if (error instanceof TgcacheError && isOutage(error)) this.retry('keys', [key]);
       throw error;
     } finally {
@@ -456,7 +460,10 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     return this.close();
   }
 
-  /** Settles as the write does. Another attempt does not help a user who lacks the permission. */
+  /**
+   * Returns the write's result. If the write fails, it also queues an invalidation for
+   * `retryInvalidations`, unless the user lacks permission, in which case a retry wouldn't help.
+   */
   private orRetry<Result>(
     kind: InvalidationKind,
     names: readonly string[],
@@ -528,8 +535,8 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
   }
 
   /**
-   * Returns an old entry if the cluster is unreachable or the source has no proof, and
-   * `whenDisconnected` allows entries of its age. Returns null otherwise.
+   * Returns a stale entry if the cluster is unreachable or the source's proof has lapsed, and
+   * `whenDisconnected` allows an entry of that age. Returns null otherwise.
    */
   private staleWhileDisconnected(key: string): Entry | null {
     const { whenDisconnected } = this.settings;
@@ -545,7 +552,10 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     if (this.closedBy !== null) throw this.closedBy;
   }
 
-  /** A written value could follow the invalidation of a newer row, and then stay. */
+  /**
+   * Throws if the cache has a source. The application could write an old row's value just after the
+   * database has invalidated that key, and the stale value would then stay cached.
+   */
   private checkWritable(caller: string): void {
     this.checkOpen();
     if (this.store.agreement === null) return;
@@ -577,8 +587,8 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
   }
 
   /**
-   * Emits `connected` and `disconnected`. The values become too old by the passing of time alone,
-   * so this has to be checked regularly.
+   * Emits `connected` and `disconnected`. It runs on a timer, because values become too stale
+   * simply as time passes.
    */
   private check(): void {
     this.store.refreshClock();

@@ -48,17 +48,21 @@ import { TagIndex } from './tag-index.js';
 import { Touches } from './touches.js';
 import { type Watch, Watches } from './watches.js';
 
-/** The answer of the cluster for a key. */
+/** The result of reading a key from the cluster. */
 export interface ReadValue<T> {
   /** The decoded value, or `undefined` if the key does not exist. */
   readonly value: T | undefined;
   /** The stored bytes including the tags, or null if the key does not exist. */
   readonly raw: Buffer | null;
+  /** The value's tags, each with the version that the value was stored with. */
   readonly versions: Versions;
+  /** When the key expires, on the `elapsedMs()` clock. NaN unless `withExpiry` was set. */
   readonly dueMs: number;
-  /** True if the cluster has a valid note that there is nothing to load, and it was asked for. */
+  /**
+   * True if `withMiss` was set, and the cluster has a valid note that the loader found no value.
+   */
   readonly isMissing: boolean;
-  /** The error of the codec if it cannot read the value, which is `undefined` then. */
+  /** The codec's error if it couldn't decode the value. In that case, `value` is `undefined`. */
   readonly unreadable: Error | null;
   readonly answer: Answer;
 }
@@ -69,12 +73,12 @@ export interface Wanted {
   readonly tags: readonly string[];
   /** Asks for the time at which the key expires. */
   readonly withExpiry?: boolean;
-  /** Asks for the note that there is nothing to load. */
+  /** Asks for the note that the loader found no value (see fills/miss-note.ts). */
   readonly withMiss?: boolean;
   readonly libraryKeys?: readonly string[];
 }
 
-/** A value with all that it depends on. The tags are as of `answer`. */
+/** A value to cache, with everything that it depends on. Its tags were read in `answer`. */
 interface Kept<T>
   extends Pick<ReadValue<T>, 'value' | 'raw' | 'versions' | 'dueMs' | 'isMissing' | 'answer'> {
   readonly position: LogPosition;
@@ -113,7 +117,7 @@ export interface NearStoreListener {
  * decoded only when they are read.
  */
 const ownBytesMax = 64 * 1024;
-/** The memory in bytes that the list of tags of an entry takes, and each tag in it. */
+/** The memory in bytes that an entry's tag list takes, and that each tag adds. */
 const tagBytes = { list: 200, each: 150 };
 /**
  * The feed's timing, as fractions of `maxStaleness`. An idle feed's reply only proves freshness as
@@ -128,7 +132,7 @@ const shares = { idle: 0.2, silence: 0.3, rest: 0.01 };
  */
 const feedPaceMsMax = 10_000;
 
-/** The interval in ms at which `caughtUp` checks the feed while its own request has no answer. */
+/** How often `caughtUp` checks the feed's progress while its own request is unanswered. */
 const catchUpCheckMs = 50;
 
 export class NearStore<T> implements FeedsUser {
@@ -136,12 +140,12 @@ export class NearStore<T> implements FeedsUser {
   readonly tags: TagVersions;
   readonly watches = new Watches();
   readonly reads: Pick<Reads, 'read'>;
-  /** Null if the cache has no source. */
+  /** Tracks whether the cache is proven to match its database. Null if the cache has no source. */
   readonly agreement: Agreement | null = null;
   readonly shield: EvictionShield;
   private readonly sizes = new HeapSizes();
   private readonly touches: Touches;
-  /** The time of the newest call of `caughtUp` that has succeeded. */
+  /** The start time of the latest successful `caughtUp` call. */
   caughtUpAtMs = Number.NEGATIVE_INFINITY;
   private isClosed = false;
   private readonly sender: CommandSender;
@@ -225,10 +229,7 @@ export class NearStore<T> implements FeedsUser {
     return this.entries.bytes;
   }
 
-  /**
-   * Maximum age of the cached values in ms: they include every change that was acknowledged longer
-   * ago.
-   */
+  /** The cached values reflect every change that was acknowledged more than this long ago. */
   get stalenessMs(): number {
     return elapsedMs() - this.feeds.provenAtMs;
   }
@@ -264,7 +265,8 @@ export class NearStore<T> implements FeedsUser {
   }
 
   /**
-   * Returns an entry if it is within the promised age, and counts a use. The clock is read once.
+   * Returns an entry if it is within `maxStaleness` and `maxLag`, and counts a use. This is the hot
+   * path, so it only reads the clock once.
    */
   fresh(key: string): Entry | undefined {
     const entry = this.entries.get(key);
@@ -304,8 +306,9 @@ export class NearStore<T> implements FeedsUser {
   }
 
   /**
-   * Reads and caches a key, and adds all that it reads to the watch. If the value has other tags
-   * than expected, it is read again with them, because both must be of one log position.
+   * Reads and caches a key, and adds every key that it reads to the watch. If the value turns out
+   * to have unexpected tags, it is read again together with them, because the value and its tags'
+   * versions must come from the same log position.
    */
   async readWatched(key: string, wanted: Wanted, watch: Watch): Promise<ReadValue<T>> {
     checkName(key, 'key');
@@ -343,7 +346,7 @@ export class NearStore<T> implements FeedsUser {
         continue;
       }
       const { value, unreadable } = isValid && raw !== null ? this.tryDecode(key, bytes) : noValue;
-      // An invalid value stays so, whatever happens to its tags.
+      // An invalid value can never become valid again, so its tags don't need to be tracked.
       const versions = isValid ? tags : noTags;
       const isMissing = isValid && raw === null;
       const position = answer.positionOf(key);
@@ -363,7 +366,7 @@ export class NearStore<T> implements FeedsUser {
     if (!this.keep(key, { ...fill, position }, watch)) this.forget(key);
   }
 
-  /** Runs the write of a value without tags, and caches the value. */
+  /** Writes a value that has no tags, and caches it without reading it back (see own-writes.ts). */
   async writeOwn(
     key: string,
     bytes: Buffer,
@@ -513,7 +516,7 @@ export class NearStore<T> implements FeedsUser {
     return !this.feeds.shards.includes(position.shard);
   };
 
-  // FeedsUser
+  // FeedsUser methods, which the feeds call
 
   take(received: readonly FeedEntry[], sentAtMs: number, shard: ShardId): void {
     this.errors.recovered();
@@ -625,7 +628,7 @@ export class NearStore<T> implements FeedsUser {
 const absent = { value: Buffer.alloc(0), tags: noTags };
 const noValue = { value: undefined, unreadable: null };
 
-/** Returns true if all tags still have the versions that the value names. */
+/** Returns true if all of a value's tags still have the versions that it was stored with. */
 function haveTagsOf(answer: Answer, versions: Versions): boolean {
   return [...versions].every(([tag, version]) => {
     const now = answer.value(tagKey(tag));

@@ -157,7 +157,7 @@ const cacheOptions: ReadonlySet<string> = new Set([
   'retryInvalidations',
 ] satisfies (keyof NearCacheOptions<unknown>)[]);
 
-/** Minimum of `maxStaleness`. A shorter time would be used up by the network alone. */
+/** The lowest allowed `maxStaleness`. Network latency alone would use up a shorter time. */
 const maxStalenessMsMin = 50;
 const maxLagMsMin = 1000;
 

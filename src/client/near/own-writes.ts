@@ -74,8 +74,8 @@ export class OwnWrites {
   }
 
   /**
-   * Counts a change that the feed reported. Returns true if, as far as is known, it is the write of
-   * this process or an older change.
+   * Counts a change that the feed reported. Returns true if the entry can stay, because as far as
+   * is known, the change is this process's write or an older one.
    */
   changed(key: string, position: LogPosition, entry: Entry | undefined): boolean {
     const write = this.waiting.get(key);
@@ -89,8 +89,8 @@ export class OwnWrites {
   }
 
   /**
-   * Ends the wait of all writes that were acknowledged by `provenAtMs`. Yields their entries with
-   * the log position, or null if it is unknown.
+   * Stops tracking the writes that were acknowledged by `provenAtMs`. Yields each one's entry with
+   * its log position, or with null if the position can't be determined.
    */
   *settle(
     provenAtMs: number,

@@ -10,7 +10,10 @@ import { clearTimeout, setTimeout, type Timer } from '../timers.js';
 export type InvalidationKind = 'keys' | 'tags' | 'starts';
 type Names = Record<InvalidationKind, Set<string>>;
 
-/** Maximum number of each kind that waits. Beyond it, the whole prefix is cleared. */
+/**
+ * The most invalidations of each kind that can be pending. Beyond that, the whole prefix is cleared
+ * instead.
+ */
 export const pendingMax = { keys: 10_000, tags: 10_000, starts: 16 } as const;
 const namesPerCall = { keys: 1000, tags: 1000, starts: 1 } as const;
 const kinds = ['keys', 'tags', 'starts'] as const;

@@ -11,11 +11,11 @@ export const checksPerMaxStaleness = 4;
 const waitMs = 500;
 
 export class Reachability {
-  /** The number of consecutive checks in which the feed has proven nothing new. */
+  /** The number of consecutive checks in which the feed has made no progress. */
   private silentChecks = 0;
   private checkedProofMs = Number.NEGATIVE_INFINITY;
   private hasGivenUp = false;
-  /** Counts the answers of the cluster. While there are any it is slow, but not unreachable. */
+  /** Counts the cluster's replies. As long as they keep coming, it is slow but not unreachable. */
   private answers = 0;
 
   constructor(

@@ -30,7 +30,10 @@ export class Reads {
 
   constructor(private readonly keyspace: Keyspace) {}
 
-  /** Reads all keys of a slot at the same log position. Without shards, that holds for all. */
+  /**
+   * Reads keys. Keys in the same hash slot are read at the same log position, and without shards,
+   * all keys are.
+   */
   async read(keys: readonly string[]): Promise<Answer> {
     // An invalid name must not make the reads of others fail.
     for (const key of keys) checkName(key, 'key');
@@ -61,7 +64,7 @@ export class Reads {
 }
 
 class Batch implements Answer {
-  /** The requested keys with their positions in the answer. */
+  /** The requested keys, each with its index in `values` and `positions`. */
   readonly keys = new Map<string, number>();
   readonly answer: Promise<Answer>;
   sentAtMs = 0;

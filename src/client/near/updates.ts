@@ -1,4 +1,7 @@
-/** Implements `update`: compare and set with the bytes that were read. */
+/**
+ * Implements `update` with optimistic concurrency: it reads the value, computes the new one, and
+ * writes that only if the stored bytes are unchanged (compare-and-set). Otherwise it starts over.
+ */
 
 import { randomBytes } from 'node:crypto';
 import { elapsedMs } from '../clock.js';
@@ -19,15 +22,15 @@ export interface UpdateSettings {
   readonly jitter: number;
   /** The new tags. Null keeps the tags of an existing value. */
   readonly tags: readonly string[] | null;
-  /** The TTL and tags of a key that did not exist, where none are given. */
+  /** Supplies the TTL and tags for a new key, if the call doesn't specify them. */
   readonly defaults: LoadSettings;
 }
 
 /** Maximum number of attempts. Each failed one means that another client has changed the key. */
 const attemptsMax = 1000;
 /**
- * The time in ms after which the next write of a key starts, even if the `change` before it is
- * still running. That function may be waiting for the write.
+ * How long a key's later writes wait for a running `change` function. They can't wait forever,
+ * because that function may itself be waiting for one of them.
  */
 const queueMsMax = 1000;
 
@@ -78,8 +81,8 @@ export class Updates<T> {
   }
 
   /**
-   * Deletes the value if it is unchanged. Values that are being loaded are outdated then, as after
-   * `delete`.
+   * Deletes the value if it is unchanged. Like `delete`, this stops running loads from storing
+   * their values.
    */
   private async deleteFound(key: string, { raw }: ReadValue<T>): Promise<boolean> {
     const { keyspace } = this.store;

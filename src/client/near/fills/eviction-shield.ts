@@ -7,7 +7,7 @@ import { isRefused } from '../../connect/outcome.js';
 import type { Keyspace } from '../../keyspace.js';
 import type { LoadSettings } from '../options.js';
 
-/** While a load runs, the versions that it needs have at least this TTL in ms. */
+/** The minimum TTL of the tag versions and the guard that a running load depends on. */
 const versionMsMin = 30_000;
 /** Each new value shrinks the remembered maximum TTL by this factor, so that outliers fade. */
 const decay = 0.99;
@@ -21,6 +21,7 @@ const countEveryMs = 10_000;
 export class EvictionShield {
   /** True once the feed has reported an eviction. */
   private isFull = false;
+  /** The longest TTL that a `ttl` function has returned recently. */
   private computedMs = 0;
   private protectedLeases = 0;
   private protectedLeasesMax = 0;

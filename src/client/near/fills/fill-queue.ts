@@ -15,7 +15,10 @@ export class FillQueue {
   private bytes = 0;
   private timer: Timer | undefined;
 
-  /** Resolves as `send` does, which must not reject. Returns null if the queue is full. */
+  /**
+   * Queues a fill, and resolves when it has completed. `send` must not reject. Returns null if the
+   * queue is full.
+   */
   add(bytes: number, send: () => Promise<unknown>): Promise<unknown> | null {
     const { fillsMax, bytesMax } = fillQueueLimits;
     if (this.unanswered.size >= fillsMax || this.bytes + bytes > bytesMax) return null;
@@ -39,7 +42,7 @@ export class FillQueue {
     for (const send of waiting) send();
   }
 
-  /** Resolves when all present fills have ended. */
+  /** Resolves when all fills that are currently queued or in flight have completed. */
   ended(): Promise<unknown> {
     return Promise.all(this.unanswered);
   }

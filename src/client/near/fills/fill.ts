@@ -1,6 +1,6 @@
 /**
- * The commands that store the result of a loader, unless its key was invalidated since it was read.
- * lookup.ts chooses between guarded-fill.ts and leased-fill.ts.
+ * The interface for a *fill*, which stores a loader's result unless its key was invalidated since
+ * it was read. lookup.ts chooses between the implementations in guarded-fill.ts and leased-fill.ts.
  */
 
 export interface FillValue<T> {
@@ -11,7 +11,7 @@ export interface FillValue<T> {
   readonly ttlMs: number | null;
 }
 
-/** The methods that write return false if the cluster has refused. */
+/** The methods that write resolve with false if the cluster refused the write. */
 export interface Fill<T> {
   /** Returns true if nothing has invalidated the read so far. */
   confirm(): Promise<boolean>;

@@ -13,7 +13,7 @@ import type { KeyRead } from './key-read.js';
 import { writeMissNote } from './miss-note.js';
 
 export class GuardedFill<T> implements Fill<T> {
-  /** The position of the read, or of the last one that has confirmed it. */
+  /** The log position of the read, or of its latest confirmation. */
   private position: string;
   /** The corresponding position for the key that notes a miss. Null if no miss can be stored. */
   private notePosition: string | null;

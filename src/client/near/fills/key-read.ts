@@ -20,7 +20,9 @@ export interface Target<T> {
 export class KeyRead<T> {
   /** The keys of this load's tags and the old value's tags. A change to any outdates the read. */
   readonly tagKeys: readonly string[];
-  /** The keys of the versions that the fill refers to. */
+  /**
+   * The keys whose versions the fill depends on: its tags, and its guard unless that is a lease.
+   */
   private readonly versionKeys: readonly string[];
 
   constructor(

@@ -12,8 +12,8 @@ import { clearInterval, setInterval, type Timer } from '../../timers.js';
 import type { EvictionShield } from './eviction-shield.js';
 
 /**
- * The TTL in ms of a lease for which no process waits. It is long, because a value is not stored
- * after its lease has expired, and thousands of loads at once take a while.
+ * The TTL of a lease that no other process waits for. It is long, because a value isn't stored once
+ * its lease has expired, and thousands of simultaneous loads take a while.
  */
 const leaseMsDefault = 60_000;
 /** A lease is renewed this many times within its TTL. */
@@ -38,7 +38,10 @@ export class Lease {
     return this.keyspace.fullKey(loadKey(this.key));
   }
 
-  /** Call before take(), if the cluster has NOEVICT. */
+  /**
+   * Protects the lease from eviction if the shield allows it. Call it before take(), and only if
+   * the cluster supports NOEVICT.
+   */
   protect(shield: EvictionShield): void {
     if (this.shield === null && shield.protectLease()) this.shield = shield;
   }

@@ -12,9 +12,9 @@ import type { Lease } from './lease.js';
 import { writeMissNote } from './miss-note.js';
 
 /**
- * Stores a loaded value if the lease still exists, and the key is as it was read. KEYS are the keys
- * of the value and of the lease. ARGV are the lease, the value, its TTL in ms or 0, and the old
- * value if there was one.
+ * Stores a loaded value if the lease still exists and the key hasn't changed. KEYS are the value's
+ * key and the lease's key. ARGV are the lease's token, the value, its TTL in milliseconds or 0, and
+ * the old value if there was one.
  */
 const storeScript = new Script(`
 if redis.call('GET', KEYS[2]) ~= ARGV[1] then return 0 end

@@ -29,20 +29,23 @@ export interface LookupOptions<T> {
 /** Makes a lookup give its ticket only to the process that holds the lease. */
 export interface Exclusion<T> {
   readonly lease: Lease;
-  /** Called while another process holds it. The key is read again afterwards. */
+  /** Called while another process holds the lease. The key is read again afterwards. */
   wait(read: KeyRead<T>): Promise<unknown>;
 }
 
 /** A read with the protocol that was chosen for it. */
 interface Attempt<T> {
   readonly found: ReadValue<T>;
-  /** Null if the user may not read the keys of the library. */
+  /** Null if the user isn't allowed to read the library's own keys. */
   readonly read: KeyRead<T> | null;
-  /** False if the level of the cluster or the permissions allow only leases. */
+  /** False if the cluster's level or the user's permissions rule out guarded fills. */
   readonly isGuarded: boolean;
 }
 
-/** Maximum number of times that versions or the lease are written. A full cache may evict them. */
+/**
+ * How often a lookup may create its tag versions or take its lease before it gives up. A full
+ * cluster could keep evicting them.
+ */
 const writesMax = 4;
 const unavailable = { kind: 'unavailable' } as const;
 
@@ -118,7 +121,10 @@ export class Lookup<T> {
     }
   }
 
-  /** Writes or waits for what the read lacks. */
+  /**
+   * Creates the tag versions and takes the lease if the fill needs them, or waits for another
+   * process's lease. `again` means that the key must be read again.
+   */
   private async prepare(
     read: KeyRead<T>,
     exclusion: Exclusion<T> | null,
@@ -135,7 +141,10 @@ export class Lookup<T> {
     return 'again';
   }
 
-  /** Runs one of the limited writes. It doesn't count if `send` returns false for a lost race. */
+  /**
+   * Runs a write that counts towards `writesMax`. It doesn't count if `send` resolves with false,
+   * which means that another load got there first.
+   */
   private async write(send: () => Promise<unknown>): Promise<'again' | 'failed'> {
     const result = this.writes < writesMax ? await this.ask(send) : null;
     if (result !== false) this.writes++;

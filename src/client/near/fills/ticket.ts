@@ -109,7 +109,10 @@ export class Ticket<T> {
     return isCurrent === true;
   }
 
-  /** The loader continues for its callers, but no other load has to wait for it. */
+  /**
+   * Invalidates the ticket and releases its lease, so that no other load waits for it. The loader
+   * continues for its existing callers.
+   */
   private revoke(): void {
     this.state = 'revoked';
     this.lease?.release().catch(this.read.target.store.onError);

@@ -1,6 +1,7 @@
 /**
- * Implements `singleFlight: 'cluster'` around the lookup of a load: one process gets the lease and
- * with it the ticket, and the others wait for its value.
+ * Implements `singleFlight: 'cluster'`, so that only one process calls the loader for a key. The
+ * process that gets the key's lease also gets the ticket to fill it, and the others wait for its
+ * value.
  */
 import { loadKey } from '../../library-keys.js';
 import { bounded, type Stop } from '../../waiting.js';
@@ -9,7 +10,7 @@ import type { Lookup, LookupResult } from '../fills/lookup.js';
 
 /** The TTL of the lease in ms. If its process crashes, the others wait at most this long. */
 const leaseMs = 5000;
-/** The time after which a waiting load reads the lease by itself. Usually the feed is earlier. */
+/** How often a waiting load polls the lease. The feed usually reports a change sooner. */
 const retryMs = 500;
 
 /** Runs a lookup. It calls `onWait` whenever it waits for the loader of another process. */

@@ -51,13 +51,14 @@ export interface LoadParts<T> {
   readonly hasJustFailed: (key: string) => boolean;
 }
 
+/** One caller's request for a key. Several calls can share a load. */
 export interface Call<T> {
   readonly key: string;
   readonly source: Source<T>;
   readonly settings: LoadSettings;
   /** The loader that has made this call, if one is known. */
   readonly caller: LoaderNode | null;
-  /** The result must include all invalidations that were acknowledged by this time. */
+  /** The result must reflect all invalidations that were acknowledged by this time. */
   readonly sinceMs: number;
   /** Replaces `sinceMs` for a load that calls its loader without having read from the cluster. */
   readonly directSinceMs: number;
@@ -75,7 +76,7 @@ const ticksPerConfirmation = 4;
 export class Load<T> {
   /** True once a caller has got a stale value. The load then continues for later callers. */
   isRefresh = false;
-  /** Resolves when the load has left nothing behind in the cluster. */
+  /** Resolves when the load has ended and has released its lease, if it had one. */
   readonly released: Promise<void>;
   private state: State = 'lookup';
   private readonly key: string;
@@ -131,8 +132,8 @@ export class Load<T> {
   }
 
   /**
-   * Returns the outcome of the load for one call. If it finds a stale value, `onStale` decides. The
-   * last call that leaves aborts the loader.
+   * Returns the load's outcome for one call. If the load finds a stale value, `onStale` decides
+   * what to return. When the last caller stops waiting, the loader is aborted.
    */
   async outcomeFor(
     call: Call<T>,
@@ -245,7 +246,8 @@ export class Load<T> {
   }
 
   /**
-   * Returns the value as the codec decodes it, so that the first caller gets what later ones do.
+   * Stores the loader's result. It returns the value after a round trip through the codec, so that
+   * the first caller gets the same value as later ones.
    */
   private async store(given: T | undefined): Promise<T | undefined> {
     const { key, settings, parts } = this;
@@ -268,7 +270,8 @@ export class Load<T> {
       const readable = error.readableBytes();
       return this.storeNothing(readable === null ? given : parts.store.decode(key, readable));
     }
-    // A value may be a view of its bytes, and callers get it before these are sent.
+    // A decoded value may share memory with its bytes. With `backgroundStore`, callers get the
+    // value before the bytes are sent, so decode a copy.
     const value = parts.store.decode(key, settings.storesInBackground ? Buffer.from(bytes) : bytes);
     if (ttlMs === 0) return this.storeNothing(value);
     this.loaded = { value };
@@ -279,7 +282,8 @@ export class Load<T> {
   }
 
   /**
-   * Deletes any stale value and stores nothing. It isn't queued, as later calls must load again.
+   * Deletes any stale value without storing a new one. This isn't queued for `backgroundStore`,
+   * because later calls must load again.
    */
   private async storeNothing(value: T | undefined): Promise<T | undefined> {
     this.loaded = { value };
@@ -324,7 +328,10 @@ export class Load<T> {
     });
   }
 
-  /** Without `missTtl`, a missing row must be looked for again, even a moment later. */
+  /**
+   * Returns true if the loader found no value and this call has no `missTtl`. Such a call must run
+   * the loader again, even a moment later.
+   */
   private isUnwantedBy({ missMs }: LoadSettings): boolean {
     return missMs === null && this.loaded?.value === undefined;
   }

@@ -1,4 +1,4 @@
-/** Calls the loaders of the application, and counts their time and errors. */
+/** Calls the application's loaders, and records their number, duration and errors. */
 
 import { monotonicMs } from '../../clock.js';
 import { TgcacheError } from '../../errors.js';

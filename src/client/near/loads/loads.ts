@@ -34,8 +34,8 @@ const loadsPerKeyMax = 100;
 export class Loads<T> {
   private readonly loadParts: LoadParts<T>;
   /**
-   * The loads of each key that new calls may share. There is more than one only if a loader would
-   * otherwise wait for itself. Other loads continue only for the callers that they have.
+   * The loads that new calls may join, by key. A key only has more than one if a loader would
+   * otherwise wait for itself. Loads that aren't listed here continue for their existing callers.
    */
   private readonly open = new Map<string, readonly Load<T>[]>();
   private readonly all = new Set<Load<T>>();
@@ -52,14 +52,18 @@ export class Loads<T> {
     };
   }
 
-  /** `near` is the entry of the key, if it has one within `maxStaleness`. */
+  /**
+   * Loads a key or joins a running load. `near` is the key's entry in memory, if it has one within
+   * `maxStaleness`.
+   */
   get(
     key: string,
     source: Source<T>,
     settings: LoadSettings,
     near: Entry | undefined,
   ): Promise<T | undefined> {
-    // Invalid names throw here. After any other error of the cluster the loader is called.
+    // Check the key now. Later, its error would be treated like a cluster error, which doesn't stop
+    // the loader from being called.
     checkName(key, 'key');
     const nowMs = elapsedMs();
     const { maxStalenessMs, caughtUpAtMs, agreement } = this.parts.store;
@@ -105,7 +109,7 @@ export class Loads<T> {
       running[loadsPerKeyMax - 1];
     if (shared !== undefined) return shared;
     this.storeNow(key);
-    // A further load must not wait for the lease of the first.
+    // A second load of the key must not wait for the first one's lease, which could deadlock.
     const flight = settings.isClusterWide && running.length === 0 ? clusterFlight : processFlight;
     const load = new Load(this.loadParts, call, flight);
     this.ticker ??= setInterval(() => this.tick(), tickMs).unref();
@@ -142,9 +146,9 @@ export class Loads<T> {
   }
 
   /**
-   * Returns the new value, or the old one after `timeout` or if loading fails. That error is
-   * reported as an event and not thrown. `known` is the load that has found the old value, if one
-   * has.
+   * Implements `staleFor`. Returns the new value, or the stale one after `timeout` or if loading
+   * fails. A loader's error is emitted as an event instead of being thrown. `known` is the load
+   * that found the stale value, or null if it came from memory.
    */
   private async newOrOld(call: Call<T>, old: T, known: Load<T> | null): Promise<T | undefined> {
     const { timeoutMs, signal } = call.settings;

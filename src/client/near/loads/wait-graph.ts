@@ -10,7 +10,10 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 
 const context = new AsyncLocalStorage<LoaderNode>();
 let runningBatches = 0;
-/** Counts the periods in which the context was enabled. */
+/**
+ * Identifies the current period in which `context` is enabled. A loader from an earlier period may
+ * have waits that weren't recorded.
+ */
 let period = 0;
 
 /** The loader of one call of `getOrLoad` or `getManyOrLoad`. */
