@@ -1,4 +1,8 @@
-/** Reads and writes for Keyv. With `failFast`, reads and fills don't wait in a known outage. */
+/**
+ * The Keyv store's plain reads and writes, which guarded-access.ts builds on. With `failFast`, a
+ * known outage doesn't delay a read or a *fill*, which is the `set` that stores a value after a
+ * miss.
+ */
 import { isOutage } from '../connect/outcome.js';
 import { TgcacheError } from '../errors.js';
 import { type CacheInternals, NearCache } from '../near/near-cache.js';
@@ -43,7 +47,8 @@ export class PlainAccess implements Access {
   }
 
   /**
-   * An apparent fill may be a real write, so it is sent even in an outage, but isn't waited for.
+   * Waits for a write, unless there is a known outage. What looks like a fill may be a real write,
+   * so it is still sent during an outage, but the caller doesn't wait for it.
    */
   async awaitUnlessDown(written: Promise<unknown>): Promise<void> {
     written.catch(() => {});
@@ -65,7 +70,7 @@ export class PlainAccess implements Access {
     return this.unlessDown(() => this.cache.get(key), 'UNREACHABLE');
   }
 
-  /** Settles as `call` does, or fails with the code as soon as an outage is known. */
+  /** Returns the result of `call`, or rejects with `code` as soon as an outage is known. */
   private async unlessDown<Result>(
     call: () => Promise<Result>,
     code: 'UNREACHABLE' | 'UNCERTAIN',

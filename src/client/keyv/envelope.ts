@@ -2,12 +2,15 @@
 
 const expiryFormat = /"expires":([\d.]+)\}$/;
 const expiryCharsMax = 40;
-/** Keyv checks expiry up to about this long after the store does. */
+/**
+ * Keyv checks the expiry time up to about this long after the store does, so a value that expires
+ * within this margin counts as a miss.
+ */
 const laterMs = 10;
 /** Two fills of the same value count as equal if their expiry times are this close. */
 const sameExpiryMs = 1000;
 
-/** Returns false if Keyv or cache-manager will take the text for a miss. */
+/** Returns false if Keyv or cache-manager will treat the text as a miss. */
 export function hasValue(text: string | undefined): text is string {
   if (text === undefined || text === '{}' || text.startsWith('{"expires":')) return false;
   return !isExpired(text, Date.now() + laterMs);
@@ -17,7 +20,10 @@ export function isExpired(text: string, atMs = Date.now()): boolean {
   return atMs > expiryOf(text);
 }
 
-/** Returns true if the stored text has the same value as the new one, and does not outlast it. */
+/**
+ * Returns true if the stored text makes writing the new text unnecessary, because it has the same
+ * value and doesn't expire noticeably later.
+ */
 export function standsFor(stored: string, text: string): boolean {
   const isSame = stored.replace(expiryFormat, '') === text.replace(expiryFormat, '');
   return isSame && expiryOf(stored) <= expiryOf(text) + sameExpiryMs;

@@ -27,7 +27,7 @@ interface Held {
 export class GuardedAccess implements Access {
   private readonly misses = new Map<string, Misses>();
   private readonly tickets = new Map<string, Held>();
-  /** Until this time, any `set` may belong to a miss for which there was no space. */
+  /** Until this time, any `set` may belong to a miss that was dropped because of `openMax.keys`. */
   private overflowUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(private readonly plain: PlainAccess) {}
@@ -43,7 +43,8 @@ export class GuardedAccess implements Access {
     checkName(key, 'key');
     counts.misses++;
     const misses = this.misses.get(key);
-    // The feed does not report the deletion of an absent key.
+    // The feed doesn't report the deletion of an absent key, so ask the cluster whether an old
+    // ticket is still valid.
     if (misses?.areOld) await this.tickets.get(key)?.ticket.confirm();
     if (misses !== undefined && this.tickets.get(key)?.ticket.checkRevoked() !== false) {
       await misses.reduce();

@@ -1,11 +1,16 @@
 /**
- * Keyv 5 honors `throwOnErrors` in `has` and `hasMany` only if its store lacks those methods, and a
- * store can't see that option. Applications call the methods too, so only Keyv must not find them.
- * Unless the store has its own `throwOnErrors`, only the call site tells the two apart.
+ * Hides the store's `has` and `hasMany` from Keyv 5. Keyv 5 only honors its `throwOnErrors` option
+ * in those methods if the store lacks them, and a store can't see that option. But applications
+ * also call the store's methods directly, so they must stay visible to everyone else. The only way
+ * to tell the callers apart is to inspect the call stack. None of this is needed if the store has
+ * its own `throwOnErrors`.
  */
 import { hasBrokenHasMany, keyvVersionOf } from './keyv-version.js';
 
-/** Identifies a Keyv instance's call sites. A bundle has other classes in the same file. */
+/**
+ * Identifies calls from a Keyv instance. The file isn't always enough, because a bundle has other
+ * classes in the same file.
+ */
 interface KeyvSite {
   readonly file: unknown;
   /** Keyv's version. Null if it is unknown, as in a bundle. */
@@ -24,9 +29,10 @@ export class HasHider {
   private omitsNamespace = false;
 
   /**
-   * Keyv checks whether a store is a Map before it attaches it, in a method that reveals its class,
-   * even a minified one. Until then, a proxy of the prototype watches for that check. An accessor
-   * on the store would do too, but tools that stub its methods would stumble over it.
+   * Learns the name of Keyv's class, even if it is minified. Before Keyv attaches a store, one of
+   * its methods checks `store instanceof Map`. So the store's prototype is temporarily replaced
+   * with a proxy, which inspects the call stack during that check. A getter on the store would work
+   * too, but it would break tools that stub the store's methods.
    */
   constructor(
     private readonly store: object,
@@ -45,7 +51,7 @@ export class HasHider {
     Object.setPrototypeOf(store, new Proxy(target, { getPrototypeOf }));
   }
 
-  /** Call it when the store has been attached. */
+  /** Removes the proxy. Call it once Keyv has attached the store. */
   stopWatching(): void {
     Reflect.setPrototypeOf(this.store, this.prototype);
   }
@@ -81,7 +87,11 @@ export class HasHider {
     }
   }
 
-  /** Keyv's broken `hasMany` works if it adds no namespace, and it honors `throwOnErrors`. */
+  /**
+   * Returns the `hasMany` to show to a Keyv version whose own fallback adds the namespace twice. If
+   * Keyv adds no namespace, that fallback works and honors `throwOnErrors`, so this returns
+   * undefined.
+   */
   private replacementFor(hasMany: HasMany): HasMany | undefined {
     const namespace = this.namespace();
     if (!namespace || this.omitsNamespace) return undefined;
@@ -101,7 +111,10 @@ export class HasHider {
   }
 }
 
-/** Returns nothing if call sites are unavailable, for example because `Error` is frozen. */
+/**
+ * Returns up to `count` stack frames above `callee`. The list is empty if they are unavailable, for
+ * example because `Error` is frozen.
+ */
 function callersOf(callee: () => unknown, count: number): NodeJS.CallSite[] {
   const { prepareStackTrace, stackTraceLimit } = Error;
   const trace: { stack?: unknown } = {};

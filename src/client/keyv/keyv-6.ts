@@ -13,7 +13,10 @@ export type SetMany = <Result = boolean[]>(
   entries: readonly { key: string; value: string; ttl?: number | string }[],
 ) => Promise<Result>;
 
-/** A number counts as a timestamp unless it lies more than this many ms in the past. */
+/**
+ * `set` may get either a TTL or a timestamp. A number counts as a timestamp unless it would be more
+ * than this far in the past.
+ */
 const pastMsMax = 86_400_000;
 
 export const directCapabilities = { expires: true };
@@ -29,7 +32,10 @@ export function createSetMany(store: Store): SetMany {
   };
 }
 
-/** Makes a store serve direct calls as well as a bridge, which accepts the same results. */
+/**
+ * Adapts a store's `set` and `deleteMany` to Keyv 6's direct calls. They still work through a
+ * bridge, which accepts the same results.
+ */
 export function acceptDirectCalls(store: Store): void {
   const { set, deleteMany } = Object.getPrototypeOf(store) as Store;
   store.set = async (key, value, time) => {
@@ -43,7 +49,9 @@ export function acceptDirectCalls(store: Store): void {
   };
 }
 
-/** Never returns 0, which would mean that the key doesn't expire. */
+/**
+ * Converts a timestamp to a TTL. It never returns 0, which would mean that the key doesn't expire.
+ */
 function ttlUntil(expiresAtMs: number): number {
   return expiresAtMs - Date.now() || -1;
 }

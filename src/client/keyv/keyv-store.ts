@@ -1,6 +1,7 @@
 /**
- * A storage adapter for Keyv 5 and 6 on a near cache. It only has the shape that Keyv expects, and
- * imports nothing of it. Keyv 6 passes on its namespace only to a store with all these methods.
+ * A storage adapter for Keyv 5 and 6 that is backed by a near cache. It implements the interface
+ * that Keyv expects without importing Keyv. Keyv 6 only passes its namespace to a store that has
+ * all of these methods.
  */
 
 import { EventEmitter } from 'node:events';
@@ -79,11 +80,17 @@ export class KeyvStore extends EventEmitter {
   private namesFor = namesForKeyv5;
   private names = namesForKeyv5('');
   private isUsed = false;
-  /** The number of listeners for errors when the namespace was set. Each Keyv adds one before. */
+  /**
+   * The number of error listeners when the namespace was last set. Each Keyv instance adds a
+   * listener before it sets the namespace, so a higher number reveals a second instance.
+   */
   private listenersAtNaming = 0;
   /** The number of error listeners before the first Keyv 6 added its own. Null without Keyv 6. */
   private listenersBeforeKeyv6: number | null = null;
-  /** The same number for a further Keyv 6 that is being created. Null if there is none. */
+  /**
+   * The number of error listeners before an additional Keyv 6 adds its own. Null unless one is
+   * being created.
+   */
   private listenersBeforeNext: number | null = null;
   private isShared = false;
   /** Null if Keyv decides whether `has` throws. */
@@ -95,7 +102,9 @@ export class KeyvStore extends EventEmitter {
   private readonly plain: PlainAccess;
   private access: Access;
   private isDisconnected = false;
-  /** The cache of the deletions that run after `disconnect`, and their number. */
+  /**
+   * A temporary cache for deletions after `disconnect`, and the number of calls that are using it.
+   */
   private late: { readonly cache: NearCache<string>; calls: number } | null = null;
 
   constructor(client: RedisClient, options: KeyvStoreOptions) {
@@ -142,8 +151,9 @@ export class KeyvStore extends EventEmitter {
       if (this.name === null && !this.isUsed) this.adaptToKeyv6();
       return undefined;
     }
-    // Behind a bridge, a further Keyv without a namespace would silently adopt the first one's.
-    // Without the bridge it either sets or reads `namespace`, so it can be checked.
+    // This is an additional Keyv 6. Behind a bridge (see keyv-6.ts), one that has no namespace
+    // would silently adopt the first one's. If it calls the store directly, it either sets or reads
+    // `namespace`, which lets us detect a mismatch.
     this.listenersBeforeNext = listeners;
     return (this.name ? directCapabilities : undefined) as undefined;
   }
@@ -220,7 +230,8 @@ export class KeyvStore extends EventEmitter {
   async set(key: string, value: string, ttl?: number | string): Promise<void> {
     const given = typeof ttl === 'string' && /^\d+$/.test(ttl) ? Number(ttl) : ttl;
     const isOver = typeof given === 'number' && given < 0;
-    // An expired value still replaces the old one. In a cache, so does one that comes too late.
+    // A value that has already expired must still remove the old one. So must a `set` after
+    // `disconnect`, which is about to fail, if the options allow dropping values.
     if (isOver || (this.isDisconnected && this.canDropValues)) await this.delete(key);
     if (isOver) return;
     const isEndless = !given || given === Number.POSITIVE_INFINITY;
@@ -267,7 +278,7 @@ export class KeyvStore extends EventEmitter {
     this.setMany = createSetMany(this);
   }
 
-  /** Returns true once after a further Keyv 6 has attached itself. */
+  /** Returns true if an additional Keyv 6 has attached itself since the last call. */
   private takeFurtherKeyv6(): boolean {
     const before = this.listenersBeforeNext;
     this.listenersBeforeNext = null;
@@ -286,7 +297,10 @@ export class KeyvStore extends EventEmitter {
     return this.names.nameOf(key);
   }
 
-  /** A framework may disconnect its stores before its last requests have ended. */
+  /**
+   * Runs a deletion. After `disconnect` it uses a temporary cache, because a framework may
+   * disconnect its stores before its last requests have finished.
+   */
   private async invalidate<Result>(
     call: (cache: NearCache<string>) => Promise<Result>,
   ): Promise<Result> {

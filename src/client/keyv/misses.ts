@@ -6,9 +6,9 @@
 import { monotonicMs } from '../clock.js';
 import { pause } from '../waiting.js';
 
-/** The time in ms after which a miss may be given up. Its loader has probably failed. */
+/** After this long, we can stop expecting a `set` for a miss. Its loader has probably failed. */
 export const missMsMax = 10_000;
-/** New loads are held back until no `set` has come for this time in ms. */
+/** `reduce` holds back new loads until no `set` has arrived for this long. */
 const quietMs = 500;
 const checkMs = 10;
 
