@@ -4,8 +4,11 @@
  */
 
 /**
- * What makes a node sick: a write to its disk does not end, or its disk is far slower than those of
- * a majority, or its process is paused far more.
+ * Why a node is unhealthy:
+ * - `hung-disk`: a write to its disk isn't finishing.
+ * - `slow-disk`: its disk is far slower than the disks of a majority of the nodes.
+ * - `pauses`: its process is paused far more than the other nodes' processes.
+ * - `wrong-data`: its data has diverged from the other nodes' data.
  */
 export type Ailment = 'hung-disk' | 'slow-disk' | 'pauses' | 'wrong-data';
 
@@ -16,75 +19,89 @@ export type Ailment = 'hung-disk' | 'slow-disk' | 'pauses' | 'wrong-data';
 export interface NodeHealth {
   /** How the node is degraded, or null if it is healthy. */
   readonly ailment: Ailment | null;
-  /** True from a hang of its disk until it has caught up. It sends clients away meanwhile. */
+  /**
+   * True from the moment that the node's disk hangs until the node has caught up again. In the
+   * meantime, it turns clients away so that they use other nodes.
+   */
   readonly isStuck: boolean;
-  /** True during the cooldown after it has given up leadership because it was degraded. */
+  /** True during the cooldown after the node gave up leadership because it was degraded. */
   readonly isResting: boolean;
-  /** The usual duration of recent writes to its log. */
+  /** The typical duration of recent writes to the node's log, in milliseconds. */
   readonly diskMs: number;
-  /** The longest write of the last seconds, also if it has not ended. */
+  /**
+   * The duration of the slowest log write in the last few seconds, in milliseconds. This includes a
+   * write that is still in progress.
+   */
   readonly worstDiskMs: number;
-  /** The share of the last 20 seconds in which its process was paused. */
+  /** The percentage of the last 20 seconds during which the node's process was paused. */
   readonly pausedPercent: number;
 }
 
-/** Why the leader changed. */
+/**
+ * Why a leader was elected, by `kind`:
+ * - `first`: the cluster was created.
+ * - `silent`: the previous leader, `node`, had sent nothing for `ms` milliseconds.
+ * - `handed-over`: the previous leader, `node`, transferred the leadership because it was being
+ *   stopped, an operator asked it to, or it had the `ailment`.
+ * - `cut-off`: the leader, `node`, lost its connection to the majority and was elected again.
+ * - `restarted`: the nodes had just started and found no leader.
+ * - `unknown`: the reason isn't known.
+ */
 export type LeaderReason =
-  /** The cluster was created. */
   | { readonly kind: 'first' }
-  /** The previous leader had sent nothing for `ms`. */
   | { readonly kind: 'silent'; readonly node: string; readonly ms: number }
-  /**
-   * The previous leader transferred the leadership, because it was stopped, an operator requested
-   * it, or it had the `ailment`.
-   */
   | { readonly kind: 'handed-over'; readonly node: string; readonly ailment?: Ailment }
-  /** The leader lost its connection to the majority and was elected again. */
   | { readonly kind: 'cut-off'; readonly node: string }
-  /** The nodes had just started and found no leader. */
   | { readonly kind: 'restarted' }
   | { readonly kind: 'unknown' };
 
+/** How one node voted in an election. */
 export interface Vote {
   readonly node: string;
+  /** `none` means that the candidate has no answer from the node. */
   readonly answer: 'for' | 'against' | 'none';
 }
 
+/** One leader's time in office, and the election that began it. */
 export interface LeaderTerm {
+  /** The Raft term, a number that increases with each election. */
   readonly term: number;
   readonly leader: string;
-  /** Unix time in ms. */
+  /** When the leader was elected, as a Unix time in milliseconds. */
   readonly since: number;
   readonly why: LeaderReason;
   readonly votes: readonly Vote[];
   /**
-   * How long no writes were possible before this leader was elected, or null if it is not known.
+   * How long the cluster couldn't accept writes before this leader was elected, in milliseconds.
+   * Null if it isn't known.
    */
   readonly withoutWritesMs: number | null;
   /**
-   * The number of writes whose outcome is unknown to the clients, or null if the number is not
-   * known.
+   * The number of writes whose clients weren't told the outcome because of this change of leader.
+   * Null if the number isn't known.
    */
   readonly notKnown: number | null;
 }
 
-/** A member that a spare has replaced. If it returns, it becomes a spare. */
+/** A member that a spare node has replaced. If the member returns, it becomes a spare. */
 export interface ReplacedMember {
   readonly node: string;
-  /** The spare that got its vote. */
+  /** The spare that took over the member's vote. */
   readonly by: string;
-  /** Unix time in ms of the replacement. */
+  /** When the member was replaced, as a Unix time in milliseconds. */
   readonly at: number;
-  /** Time for which the member was unreachable before. */
+  /** How long the member had been unreachable when it was replaced, in milliseconds. */
   readonly awayMs: number;
 }
 
 /** An election in which the node is a candidate. */
 export interface Candidacy {
   readonly term: number;
-  /** Whether this is a pre-vote, which does not increase the term. */
+  /**
+   * True for a pre-vote, in which the node checks whether it could win without increasing the term.
+   */
   readonly isTrial: boolean;
-  /** Time since the candidacy began. */
+  /** The time since the election began, in milliseconds. */
   readonly ms: number;
   readonly votes: readonly Vote[];
 }
@@ -92,124 +109,158 @@ export interface Candidacy {
 /** What a leader knows about another node. */
 export interface Follower {
   readonly node: string;
-  /**
-   * The part of the log that the follower does not have yet. The number of bytes is an estimate.
-   */
+  /** The number of log entries that the follower doesn't have yet. */
   readonly lacksEntries: number;
+  /** The estimated size of the log entries that the follower doesn't have yet, in bytes. */
   readonly lacksBytes: number;
   /**
-   * The follower needs a snapshot, because the log no longer contains the entries that it lacks.
+   * True if the follower needs a snapshot, because the leader's log no longer contains the entries
+   * that it is missing.
    */
   readonly needsSnapshot: boolean;
+  /** The time since the leader last heard from the follower, in milliseconds. */
   readonly heardMsAgo: number;
-  /** Null if the follower has not answered yet. */
+  /** The round-trip time to the follower in milliseconds, or null if it hasn't answered yet. */
   readonly roundTripMs: number | null;
 }
 
-/** The state of a node in its cluster. */
+/** A node's Raft state. */
 export interface MemberStatus {
+  /**
+   * A `learner` receives the log but doesn't vote. A `candidate` is trying to become the leader.
+   */
   readonly role: 'leader' | 'follower' | 'learner' | 'candidate';
   readonly term: number;
+  /** The leader's ID, or null if the node doesn't know of a leader. */
   readonly leader: string | null;
-  /** The candidate for which the node voted in this term. */
+  /** The candidate that the node voted for in this term, or null if it hasn't voted. */
   readonly votedFor: string | null;
   /**
-   * The leader from which the node last received a message, even if it is down now. Null if there
-   * was none since the start, or if the node is the leader.
+   * The last leader that the node received a message from, even if that leader is down now, and how
+   * many milliseconds ago that was. Null if the node hasn't heard from a leader since it started,
+   * or is the leader itself.
    */
   readonly heard: { readonly node: string; readonly msAgo: number } | null;
+  /** The election in which the node is currently a candidate, or null. */
   readonly candidacy: Candidacy | null;
+  /** The index of the newest log entry that the node knows to be committed. */
   readonly commitIndex: number;
+  /** The index of the newest log entry that the node has applied to its data. */
   readonly appliedIndex: number;
+  /** The index of the newest entry in the node's log. */
   readonly lastIndex: number;
+  /** The index of the newest log entry that the node's snapshot includes. */
   readonly snapshotIndex: number;
-  /** Maximum age of the data that the node returns for stale reads. Null if it knows no leader. */
+  /**
+   * The maximum age of the data that the node returns for stale reads, in milliseconds. Null if the
+   * node doesn't know of a leader.
+   */
   readonly behindMs: number | null;
+  /** The IDs of the members that vote. */
   readonly voters: readonly string[];
-  /** Empty unless the node is the leader. */
+  /** The other nodes' replication progress. Empty unless this node is the leader. */
   readonly followers: readonly Follower[];
 }
 
-/** The file system with the data of a node. */
+/** The space on the file system that holds a node's data. */
 export interface DiskSpace {
   readonly freeBytes: number;
   readonly totalBytes: number;
 }
 
-/** A certificate that a node uses for TLS, or that of the authority (CA) that has issued it. */
+/** A TLS certificate of a node, or of the certificate authority (CA) that issued it. */
 export interface CertificateFacts {
   readonly use: 'server' | 'client' | 'authority';
-  /** The name of its subject. */
+  /** The name of the certificate's subject. */
   readonly name: string;
   readonly serial: string;
-  /** Unix time in ms. */
+  /** When the certificate expires, as a Unix time in milliseconds. */
   readonly expiresAtMs: number;
-  /** Whether it expires so soon that it should have been renewed. */
+  /** True if the certificate expires so soon that it should have been renewed by now. */
   readonly isDue: boolean;
 }
 
-/** How a node divides its `memory-limit`, in bytes. The shares add up to it. */
+/** How a node divides its `memory-limit`. The shares are in bytes, and add up to the limit. */
 export interface MemoryShares {
-  /** Node.js, the code, the buffers of the log, and the I/O processes. */
+  /** For Node.js, the code, the log's buffers and the I/O processes. */
   readonly program: number;
-  /** Keys, values and search indexes, as they are allocated. */
+  /** For the memory that is allocated to keys, values and search indexes. */
   readonly data: number;
-  /** What deleted keys leave, until it is compacted and returned to the system. */
+  /**
+   * For the fragmentation that deleted keys leave behind, until that memory is compacted and
+   * returned to the operating system.
+   */
   readonly gaps: number;
+  /** For clients' commands, replies and messages. */
   readonly clients: number;
-  /** Searches that wait, and the values that running ones have copied. */
+  /** For waiting searches, and for the values that running searches have copied. */
   readonly searches: number;
-  /** Copies of the data that changes while a snapshot is written. */
+  /** For copies of the data that changes while a snapshot is being written. */
   readonly snapshots: number;
+  /** For objects that the garbage collector hasn't freed yet. */
   readonly garbage: number;
-  /** What a node with a low `maxmemory` does not need. */
+  /** The remainder, which the node doesn't need because its `maxmemory` is low. */
   readonly unused: number;
 }
 
+/** A node's memory limit, and how the node plans to use it. */
 export interface MemoryFacts {
   readonly limitBytes: number;
   readonly shares: MemoryShares;
-  /** Says what does not fit the limit, and what to do. Null if everything fits. */
+  /**
+   * Explains what doesn't fit within the limit, and what to do about it. Null if everything fits.
+   */
   readonly warning: string | null;
 }
 
-/** Something that is wrong now, and that someone should repair. */
+/** A current problem that an operator should fix. */
 export interface Finding {
   /** The name of the check, such as `hung-disk`. */
   readonly check: string;
-  /** Null if the finding concerns the whole cluster. */
+  /** The affected node, or null if the finding concerns the whole cluster. */
   readonly node: string | null;
+  /** A description of the problem. */
   readonly cause: string;
+  /** What to do about the problem. */
   readonly remedy: string;
 }
 
-/** A setting that may not do what an operator expects. It changes no exit code and no alert. */
+/**
+ * A setting that may not do what an operator expects. Unlike a finding, it doesn't affect exit
+ * codes or alerts.
+ */
 export interface Notice {
   /** The name of the check, such as `ignored-setting`. */
   readonly check: string;
-  /** Empty if the notice concerns the whole cluster. */
+  /** The affected nodes. Empty if the notice concerns the whole cluster. */
   readonly nodes: readonly string[];
+  /** A description of the problem. */
   readonly cause: string;
+  /** What to do about the problem. */
   readonly remedy: string;
 }
 
-/** The state that a node reports. */
+/** What a node reports about itself. */
 export interface NodeFacts {
-  /** Null if the node does not belong to a cluster yet. */
+  /** The node's Raft state, or null if the node doesn't belong to a cluster yet. */
   readonly standing: MemberStatus | null;
   readonly version: string;
-  /** Time since the start of the process. */
+  /** The time since the process started, in milliseconds. */
   readonly upMs: number;
   readonly keys: number;
-  /** The memory that counts towards maxmemory, and the resident memory of the process. */
+  /** The memory that counts towards `maxmemory`, in bytes. */
   readonly usedBytes: number;
+  /** The process's resident memory (RSS), in bytes. */
   readonly residentBytes: number;
   /**
-   * CPU time of the process in the last seconds, where 1 is one busy core. Null before it is known.
-   * Nodes before 0.3 do not report this field and the next one.
+   * The process's CPU usage over the last few seconds, where 1 is one fully busy core. Null until
+   * it has been measured. Nodes before 0.3 don't report this field.
    */
   readonly cpuShare?: number | null;
-  /** Null before it is known, and if the file system does not report it. */
+  /**
+   * Null until it has been measured, or if the file system doesn't report it. Nodes before 0.3
+   * don't report this field.
+   */
   readonly disk?: DiskSpace | null;
   /**
    * The layout of the data directory: `leveldb` or `files`. Nodes up to 0.4 use `files`, and do not
@@ -219,53 +270,68 @@ export interface NodeFacts {
   /** Empty if the node does not use TLS. Nodes before 0.3 do not report this field. */
   readonly certificates?: readonly CertificateFacts[];
   /**
-   * How far the wall clock of the node is ahead of those of most others. Nodes before 0.4 do not
-   * report this field and the next one.
+   * How far the node's wall clock is ahead of most other nodes' clocks, in milliseconds. Nodes
+   * before 0.4 don't report this field.
    */
   readonly clockAheadMs?: number;
   /**
-   * Age of the newest backup that the node wrote itself, or the time since its start if there is
-   * none. Null if it writes no backups.
+   * The age of the newest backup that this node wrote, or the node's uptime if it hasn't written
+   * one yet, in milliseconds. Null if the node doesn't write backups. Nodes before 0.4 don't report
+   * this field.
    */
   readonly backupAgeMs?: number | null;
   /**
-   * Progress of reading the log and the snapshot at the start, from 0 to 1. Null when it is
+   * How much of its snapshot and log a starting node has loaded, from 0 to 1. Null once loading is
    * complete.
    */
   readonly loaded: number | null;
   /**
-   * Without a leader the node still answers reads after READONLY, with data of at most this age.
-   * Null if it does not.
+   * The maximum age, in milliseconds, of the stale data that the node may return to clients that
+   * have sent READONLY, even without a leader. This is `max-staleness-ms`. Null unless
+   * `replica-reads` is `local`.
    */
   readonly oldReadsMsMax: number | null;
-  /** Bytes received of a snapshot that the leader is sending. Null if there is none. */
+  /**
+   * How many bytes the node has received of a snapshot that the leader is sending it. Null if no
+   * snapshot is being sent.
+   */
   readonly receivedBytes: number | null;
   /** Nodes up to 0.4 do not report this field. */
   readonly lease?: LeaseReport;
   /** Nodes up to 0.6 do not report this field. */
   readonly memory?: MemoryFacts;
-  /** Nodes up to 0.7 do not report this field and the next one. */
+  /** Nodes up to 0.7 don't report this field. */
   readonly health?: NodeHealth;
+  /** The problems that this node has detected. Nodes up to 0.7 don't report this field. */
   readonly findings?: readonly Finding[];
   /** Nodes up to 0.8 do not report this field. */
   readonly notices?: readonly Notice[];
-  /** The last comparison of the data of all nodes. It is absent before the first one. */
+  /**
+   * The result of the last comparison of all nodes' data (`equal`, `different`, `disputed` or `not
+   * checked`), and its age in milliseconds. Absent until the first comparison.
+   */
   readonly verification?: { readonly result: string; readonly ageMs: number };
 }
 
-/** The read leases as one node knows them. */
+/** One node's view of the read leases, which let a node answer reads without asking the leader. */
 export interface LeaseReport {
   /** True while this node has a lease. */
   readonly isHeld: boolean;
-  /** Number of reads that it has answered under leases. */
+  /** The number of reads that this node has answered under a lease. */
   readonly reads: number;
-  /** On the leader, the other nodes that have one. */
+  /** On the leader, the other nodes that hold a lease. */
   readonly holders: readonly string[];
-  /** For how long writes have waited for each holder while this node was the leader. */
+  /**
+   * How long writes have waited for each lease holder while this node was the leader, in
+   * milliseconds, by node ID.
+   */
   readonly waitedMs: Readonly<Record<string, number>>;
 }
 
-/** What a client waits for. Names are percent-encoded over HTTP, and latin1 between nodes. */
+/**
+ * What a blocked client is waiting for. Names are percent-encoded over HTTP, and latin1 between
+ * nodes.
+ */
 export interface ClientWait {
   /** The name of the command, in lower case. */
   readonly command: string;
@@ -274,56 +340,63 @@ export interface ClientWait {
   readonly moreKeys: number;
   /** The consumer group. Null if there is none, or if it is left out. */
   readonly group: string | null;
-  /** Unix time in ms at which the client began to wait. */
+  /** When the client began to wait, as a Unix time in milliseconds. */
   readonly since: number;
 }
 
-/** A client of the node. */
+/** A client connection to a node. */
 export interface OwnClient {
-  /** The id is unique only at its node. */
+  /** The client's ID, which is only unique within its node. */
   readonly id: number;
   /** Empty if the client has no name. */
   readonly name: string;
-  /** HOST:PORT */
+  /** The client's address, as HOST:PORT. */
   readonly address: string;
   readonly user: string;
-  /** Name and version of the client library, if the client sent them. */
+  /** The name and version of the client library, if the client sent them. */
   readonly library: string;
-  /** Unix time in ms at which the client connected. */
+  /** When the client connected, as a Unix time in milliseconds. */
   readonly since: number;
-  /** Commands per second, averaged over the last seconds. */
+  /** The client's commands per second, averaged over the last few seconds. */
   readonly perSecond: number;
-  /** Whether the client uses client-side caching. */
+  /** True if the client uses client-side caching. */
   readonly tracks: boolean;
   readonly database: number;
-  /** The number of channels and patterns. */
+  /** The number of channels and patterns that the client subscribes to. */
   readonly subscriptions: number;
-  /** Null unless the client waits for keys. Nodes before 0.5 do not report this field. */
+  /**
+   * What the client is blocked on, or null if it isn't waiting for keys. Nodes before 0.5 don't
+   * report this field.
+   */
   readonly waits?: ClientWait | null;
 }
 
-/** A client that holds much memory. */
+/** One of the clients that use the most memory. */
 export interface LargeClient {
+  /** The client's ID, which is only unique within its node. */
   readonly id: number;
   /** Empty if the client has no name. */
   readonly name: string;
-  /** HOST:PORT */
+  /** The client's address, as HOST:PORT. */
   readonly address: string;
-  /** Its commands, replies and messages, also the messages that it shares with others. */
+  /**
+   * The size of the client's buffered commands, replies and messages, in bytes. This includes
+   * messages that it shares with other clients.
+   */
   readonly bytes: number;
 }
 
-/** The memory of all clients of a node. */
+/** The memory that all of a node's clients use. */
 export interface ClientsMemory {
-  /** The budget (maxmemory-clients); 0 if there is none. */
+  /** The budget in bytes (`maxmemory-clients`), or 0 if there is no limit. */
   readonly bytesMax: number;
-  /** The part of it that is used or reserved. */
+  /** How much of the budget is used or reserved, in bytes. */
   readonly usedBytes: number;
-  /** The number of clients that are not read until there is memory for them. */
+  /** The number of clients whose input the node has stopped reading until memory is available. */
   readonly waiting: number;
-  /** The number of clients that were closed because of the budget. */
+  /** The number of clients that were disconnected to stay within the budget. */
   readonly evicted: number;
-  /** The clients that hold most, the largest first. */
+  /** The clients that use the most memory, largest first. */
   readonly largest: readonly LargeClient[];
 }
 
@@ -335,47 +408,60 @@ export interface ClientGroup {
   readonly connections: number;
 }
 
-/** What the leader knows about a link. */
+/** The state of a link, which copies keys from another cluster, as the leader sees it. */
 export interface LinkStatus {
   readonly name: string;
   /**
-   * `copies` while all keys are sent, `follows` when it receives changes, `waits` while it is not
-   * connected or a prefix is refused, and `idle` if all its prefixes have their home here or come
-   * through another link.
+   * What the link is doing:
+   * - `copies`: it is making a full copy of the keys.
+   * - `follows`: it is receiving changes.
+   * - `waits`: it isn't connected, or one of its prefixes was refused.
+   * - `paused`: it has been paused.
+   * - `idle`: all of its prefixes have their home in this cluster, or arrive through another link.
    */
   readonly state: 'copies' | 'follows' | 'waits' | 'paused' | 'idle';
-  /** Why it waits; null if it works. */
+  /** Why the link is waiting, or null if it is working. */
   readonly error: string | null;
-  /** The address of the node that it reads from; null if it is not connected. */
+  /** The address of the node that the link reads from, or null if it isn't connected. */
   readonly server: string | null;
-  /** Share of the keys that are copied, from 0 to 1. */
+  /** The fraction of the keys that have been copied, from 0 to 1. */
   readonly share: number;
-  /** Number of log entries of the other cluster that are not applied here yet; null if unknown. */
+  /**
+   * The number of the other cluster's log entries that haven't been applied here yet, or null if it
+   * isn't known.
+   */
   readonly behindEntries: number | null;
   /**
-   * Time since this cluster had everything, or since the leader started the link if it never had;
-   * null if the link is paused.
+   * The time since this cluster was last up to date, in milliseconds. If it never was, this is the
+   * time since the leader started the link. Null if the link is paused.
    */
   readonly behindMs: number | null;
-  /** Counted since this node became the leader: keys, bytes, and how often all keys were copied. */
+  /** The number of keys that the link has received since this node became the leader. */
   readonly keys: number;
+  /** The number of bytes that the link has received since this node became the leader. */
   readonly bytes: number;
+  /** The number of full copies since this node became the leader. */
   readonly copies: number;
 }
 
-/** The links of a cluster. Prefixes have `%` and two digits for unusual bytes. */
+/** A cluster's links to other clusters. Prefixes are percent-encoded. */
 export interface LinksReport {
-  /** The name of the cluster among those that are linked; null if there are none. */
+  /**
+   * The name by which linked clusters know this cluster, or null if there are no linked clusters.
+   */
   readonly name: string | null;
   readonly links: readonly (LinkStatus & {
     readonly servers: string;
     readonly prefixes: readonly string[];
   })[];
-  /** The cluster in which the keys under each prefix are written. */
+  /** Each prefix's home, which is the cluster where its keys are written. */
   readonly homes: Readonly<Record<string, string>>;
-  /** The line of each of these homes; null if it dates from a release up to 0.5.0. */
+  /**
+   * Each prefix's lineage, a random name that identifies the history of its keys. Clusters with
+   * different lineages don't exchange keys. Null if the home dates from release 0.5.0 or earlier.
+   */
   readonly lines: Readonly<Record<string, string | null>>;
-  /** The prefixes whose links have not learned the home yet. Their keys cannot be written here. */
+  /** The prefixes whose links haven't learned their home yet. Their keys can't be written here. */
   readonly pending: readonly string[];
   /** The clusters that copy keys from this one. */
   readonly readers: readonly string[];

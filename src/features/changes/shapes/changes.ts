@@ -1,31 +1,30 @@
-/** The data of the events of /v1/changes. */
+/** The data in the events that /v1/changes sends. */
 
+/** The changes in one event. */
 export interface ChangesPart {
-  /** In log order. */
+  /** The changes, in log order. */
   readonly changes: readonly ShownChange[];
-  /**
-   * The number of changes before these that were skipped, because only the newest were requested.
-   */
+  /** The number of earlier changes that were skipped because only the newest were requested. */
   readonly skipped: number;
 }
 
 /** One change to a key or to whole databases. */
 export interface ShownChange {
-  /** The log position: the index of the entry, and the number of the change within it. */
+  /** The log position: the entry's index, and the number of the change within that entry. */
   readonly position: string;
-  /** Unix time in ms, by the clock of the log. */
+  /** When the change happened by the log's clock, as a Unix time in milliseconds. */
   readonly timeMs: number;
   /** The event name of the Redis keyspace notification, or flushall, flushdb or swapdb. */
   readonly event: string;
-  /** Percent-encoded. Null if the change affects whole databases. */
+  /** The key, percent-encoded. Null if the change affects whole databases. */
   readonly key: string | null;
   readonly db: number;
-  /** The second database of swapdb. */
+  /** For `swapdb`, the other database. */
   readonly otherDb?: number;
   /** The type of the current value, or null if the key was deleted. */
   readonly type: string | null;
-  /** Size of the current value, or of the deleted one. Null if it is not known. */
+  /** The size of the current or deleted value, in bytes. Null if it isn't known. */
   readonly bytes: number | null;
-  /** Null if the key has no TTL. */
+  /** The key's TTL in milliseconds, or null if it has none. */
   readonly ttlMs: number | null;
 }

@@ -1,28 +1,30 @@
-/** The JSON of /v1/command. Arguments and replies preserve every byte. */
+/** The arguments and replies of /v1/command, in a JSON form that preserves every byte. */
 
-/** A string, or bytes that are not UTF-8. */
+/** A string, or base64-encoded bytes if they aren't valid UTF-8. */
 export type CommandWord = string | { readonly base64: string };
 
+/**
+ * A Redis reply. An `integer` is sent as a string, because a JavaScript number could lose digits.
+ * An `error` only occurs inside an array. If the command itself fails, the whole request fails.
+ */
 export type CommandReply =
   | CommandWord
   | null
   | { readonly status: string }
-  /** A string, because a JavaScript number could lose digits. */
   | { readonly integer: string }
-  /** An error within an array. If the command itself fails, the whole request fails. */
   | { readonly error: string }
   | readonly CommandReply[];
 
 export interface CommandAnswer {
-  /** Undefined if the reply is too long. */
+  /** The command's reply. Absent if it is too large. */
   readonly reply?: CommandReply;
-  /** The size of the reply in the Redis protocol. */
+  /** The size of the reply in the Redis protocol, in bytes. */
   readonly bytes: number;
-  /** The time at the node, without the network. */
+  /** How long the command took on the node, in milliseconds, excluding the network. */
   readonly ms: number;
 }
 
-/** What the paths of Upstash answer: the reply as plain JSON. */
+/** A reply as plain JSON, which is what the Upstash-compatible paths return. */
 export interface CommandResult {
   readonly result: unknown;
 }

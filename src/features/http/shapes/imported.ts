@@ -1,22 +1,25 @@
-/** The answer to an import of keys. */
+/** The response to an import of keys. */
 
+/** A key that couldn't be imported. */
 export interface Refusal {
-  /** The line in the file, or the number of the key in an RDB file. */
+  /** The line number in the file, or the key's number in an RDB file. */
   readonly line: number;
   readonly why: string;
 }
 
 /** The result of an import. */
 export interface Imported {
+  /** The number of keys that were imported. */
   readonly set: number;
-  /** Keys that existed already. */
+  /** The number of keys that were left unchanged because they already existed. */
   readonly kept: number;
-  /** Keys of an RDB file that had expired before it was imported. */
+  /** The number of keys in an RDB file that had already expired. */
   readonly expired: number;
+  /** The number of keys that couldn't be imported. */
   readonly refused: number;
-  /** Keys that may or may not be set, because the leader was lost. */
+  /** The number of keys that may or may not have been set, because the leader was lost. */
   readonly notKnown: number;
-  /** The reason why the first refused line failed. */
+  /** Why the first refused line failed, or null if none was refused. */
   readonly why: string | null;
   /** The first 1000 refused lines. */
   readonly refusals: readonly Refusal[];

@@ -1,10 +1,12 @@
-/** The JSON of /v1/me. */
+/** The response of /v1/me. */
+
+/** The user who made the request, and what that user may do. */
 export interface Me {
   readonly user: string;
   /** False if no login was required. */
   readonly hasPassword: boolean;
-  /** Names of commands. A subcommand is written as "command|subcommand". */
+  /** The commands that the user may run. A subcommand is written as `command|subcommand`. */
   readonly commands: readonly string[];
-  /** The types of values, as in the reply of TYPE. Missing at nodes of 0.4.0. */
+  /** The value types that the node supports, as TYPE reports them. 0.4.0 nodes omit this field. */
   readonly types?: readonly string[];
 }

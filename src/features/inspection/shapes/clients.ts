@@ -1,4 +1,4 @@
-/** The JSON of /v1/clients and /v1/slow-commands. */
+/** The responses of /v1/clients and /v1/slow-commands. */
 import type { ClientGroup, ClientsMemory, OwnClient } from '../../../group/node-reports.js';
 
 export interface ClientRow extends OwnClient {
@@ -10,24 +10,30 @@ export interface ClientsMemoryRow extends ClientsMemory {
 }
 
 export interface ClientPage {
-  /** The number of clients at all nodes, except those of the web console. */
+  /** The number of clients on all nodes, not counting the web console's. */
   readonly total: number;
   /** The number of clients that match the search. */
   readonly found: number;
   /** The busiest client comes first. */
   readonly clients: readonly ClientRow[];
   /**
-   * The name and host with most connections of those that match. Null if none has several.
-   * Nodes before 0.4 do not report this field.
+   * Among the matching clients, the name and host with the most connections. Null if none has more
+   * than one. Nodes before 0.4 don't report this field.
    */
   readonly most?: ClientGroup | null;
-  /** The memory of the clients at each node. Nodes before 0.6 do not report it. */
+  /** Each node's client memory. Nodes before 0.6 don't report this field. */
   readonly memory?: readonly ClientsMemoryRow[];
-  /** Members that did not answer. */
+  /** The nodes that didn't answer. */
   readonly silent: readonly string[];
 }
 
-/** Why a command was slow, if that is certain. */
+/**
+ * Why a command was slow, by `kind`:
+ * - `every-key`: it was KEYS, which scans every key.
+ * - `many-arguments`: it had `count` arguments.
+ * - `long-argument`: it had an argument of `bytes` bytes.
+ * - `long-value`: it worked on a value of `bytes` bytes.
+ */
 export type SlowReason =
   | { readonly kind: 'every-key' }
   | { readonly kind: 'many-arguments'; readonly count: number }
@@ -36,35 +42,37 @@ export type SlowReason =
 
 export interface SlowCommandRow {
   readonly node: string;
-  /** Unix time in ms, rounded to seconds. */
+  /** When the command ran, as a Unix time in milliseconds, rounded to a whole second. */
   readonly at: number;
+  /** How long the command took, in milliseconds. */
   readonly ms: number;
-  /** The full name, such as "client|list". */
+  /** The command's full name, such as `client|list`. */
   readonly command: string;
   /**
-   * The arguments, percent-encoded and shortened. Null if the user may not run this command and so
-   * may not see its keys.
+   * The arguments, percent-encoded and truncated. Null if the user isn't allowed to run this
+   * command, and so isn't allowed to see its keys.
    */
   readonly words: readonly string[] | null;
   /** The number of arguments that are not in `words`. */
   readonly moreWords: number;
-  /** Empty if the client has no name, or if another node forwarded the command. */
+  /** The client's name. Empty if it has none, or if another node forwarded the command. */
   readonly client: string;
   readonly address: string;
+  /** Why the command was slow, or null if there is no clear reason. */
   readonly why: SlowReason | null;
 }
 
 export interface SlowCommandPage {
-  /**
-   * `total` is the number of recorded commands, except those of the web console. `lately` counts
-   * those of the last hour.
-   */
+  /** The number of recorded slow commands, not counting the web console's. */
   readonly total: number;
+  /** How many of the commands in `total` ran in the last hour. */
   readonly lately: number;
   readonly commands: readonly SlowCommandRow[];
   /**
-   * The threshold of each node in microseconds. A negative value means that the node records none.
+   * Each node's threshold for slow commands, in microseconds. A negative value means that the node
+   * doesn't record them.
    */
   readonly slowerThanUs: Readonly<Record<string, number>>;
+  /** The nodes that didn't answer. */
   readonly silent: readonly string[];
 }

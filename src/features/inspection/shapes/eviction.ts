@@ -1,55 +1,68 @@
-/** The JSON of /v1/eviction: which keys are evicted next, and why. */
+/** The response of /v1/eviction: which keys will be evicted next, and why. */
+
+/** The keys in one of the eviction policy's queues. */
 export interface EvictionQueue {
   readonly keys: number;
   readonly bytes: number;
-  /** The number of keys with 0, 1, 2 and 3 uses, in a sample. */
+  /** A histogram for a sample of the keys: how many have 0, 1, 2 and 3 recent uses. */
   readonly uses: readonly number[];
 }
 
+/**
+ * Why a key would be evicted or kept. Under TLRU, a new key starts on probation, and moves to the
+ * main queue if it is used twice. There, it spends its uses on further rounds through the queue.
+ *
+ * Reasons to evict a key:
+ * - `unproven`: it is on probation and wasn't used twice.
+ * - `unpaid`: it is in the main queue and has too few uses for another round.
+ * - `rounds-given`: it has enough uses, but this eviction has already spared as many keys as it
+ *   may.
+ * - `ends-first`: no other key expires sooner (`tlru-due`).
+ * - `idle-longest`: no key has a TTL, and this one is the least recently used (`tlru-due`).
+ * - `least-recent`: it is the least recently used key (LRU).
+ *
+ * Reasons to keep a key:
+ * - `proven`: it is on probation and was used twice, or counts as used because it was set again
+ *   after an eviction.
+ * - `small`: it is on probation and counts as used because it is small.
+ * - `paid`: it is in the main queue and has enough uses for another round.
+ */
 export type EvictionReason =
-  /** Evicted: a new key that was not used twice. */
   | 'unproven'
-  /** Evicted: a proven key with too few uses for another round. */
   | 'unpaid'
-  /**
-   * Evicted: the key has enough uses for another round, but the maximum number of keys has just had
-   * one.
-   */
   | 'rounds-given'
-  /**
-   * Evicted under `tlru-due`: no other key expires sooner (`ends-first`), or no key expires and
-   * this one was not used for the longest time (`idle-longest`).
-   */
   | 'ends-first'
   | 'idle-longest'
-  /** Evicted under LRU: no other key was unused for longer. */
   | 'least-recent'
-  /** Kept: a new key that was used twice, or counts as used because it has returned or is small. */
   | 'proven'
   | 'small'
-  /** Kept: a proven key with enough uses for another round. */
   | 'paid';
 
+/** A key that the eviction policy would consider next. */
 export interface EvictionRow {
-  /** Percent-encoded. */
+  /** The key, percent-encoded. */
   readonly key: string;
   readonly db: number;
   /** The position in the eviction order, where 1 is evicted first. Null if the key is kept. */
   readonly place: number | null;
   readonly why: EvictionReason;
-  /** From 0 to 3. Null if the policy does not count uses. */
+  /** The key's recent uses, from 0 to 3. Null if the policy doesn't count uses. */
   readonly uses: number | null;
-  /** How many of these uses a new key got in advance because it is small. */
+  /** How many of those uses a new key was credited with because it is small. */
   readonly usesForSize: number;
   readonly bytes: number;
-  /** Null if the key does not expire. */
+  /** The remaining TTL in milliseconds, or null if the key doesn't expire. */
   readonly ttlMs: number | null;
-  /** Time since the last change, or null if it is too long ago for this node to know. */
+  /**
+   * The time since the key last changed, in milliseconds. Null if that was too long ago for this
+   * node to know.
+   */
   readonly changedMsAgo: number | null;
-  /** The number of other keys that are kept between the previous row and this one. */
+  /** The number of unlisted keys between the previous row and this one that would also be kept. */
   readonly alsoStay: number;
 }
 
+/** The state of the eviction policy, and a forecast of the next evictions. */
 export interface Eviction {
   readonly policy:
     | 'noeviction'
@@ -59,15 +72,19 @@ export interface Eviction {
     | 'allkeys-lru'
     | 'volatile-lru'
     | 'volatile-ttl';
-  /** 0 means no limit. */
+  /** The memory limit in bytes, or 0 if there is none. */
   readonly maxmemory: number;
+  /** The limit on the number of keys, or 0 if there is none. */
   readonly maxkeys: number;
   readonly usedBytes: number;
   readonly keys: number;
   readonly queues: {
     /** New keys. */
     readonly probation: EvictionQueue;
-    /** Proven keys. Under LRU, all that are not new. Under `tlru-due`, keys without a TTL. */
+    /**
+     * Keys that have passed probation. Under LRU, all keys that aren't new. Under `tlru-due`, keys
+     * without a TTL.
+     */
     readonly main: EvictionQueue;
     /** Under `tlru-due` and `volatile-ttl`, keys with a TTL. */
     readonly heap: EvictionQueue;
@@ -75,8 +92,8 @@ export interface Eviction {
     readonly none: EvictionQueue;
   };
   /**
-   * Keys that no policy evicts: those for which clients have waited, streams with groups, and those
-   * under `keep-prefixes`.
+   * The protected keys, which no policy evicts: keys that clients have blocked on, streams with
+   * consumer groups, and keys under `keep-prefixes`.
    */
   readonly kept: {
     readonly keys: number;
@@ -85,25 +102,27 @@ export interface Eviction {
     readonly prefixes: string;
   };
   /**
-   * Time since a key without a TTL of its own was last evicted although clients use queues. Such a
-   * key may be a job. Null if that has not happened since this node started.
+   * The time since a key without a TTL of its own was last evicted while clients were using queues,
+   * in milliseconds. Such a key may have been a job. Null if that hasn't happened since this node
+   * started.
    */
   readonly evictedWithoutTtlMsAgo: number | null;
   /**
-   * The share of the nearer limit that probation may hold under TLRU, from 0 to 1. It grows when
-   * reads miss evicted keys that are not set again. Nodes before 0.10.0 do not report it.
+   * Under TLRU, the fraction of `maxmemory` or `maxkeys`, whichever is closer to being reached,
+   * that keys on probation may take up, from 0 to 1. It grows when reads miss evicted keys that
+   * aren't set again. Nodes before 0.10.0 don't report this field.
    */
   readonly probationShare?: number;
-  /** The queue from which the next key is evicted, or null if none is. */
+  /** The queue that the next key would be evicted from, or null if no key would be evicted. */
   readonly nextFrom: 'probation' | 'main' | 'heap' | null;
   /**
-   * Whether clients read keys in a loop that is larger than the memory. A part of the loop is then
-   * kept.
+   * True if clients are cycling through more keys than fit in memory. The policy then keeps a part
+   * of that loop cached.
    */
   readonly seesLoop: boolean;
   /**
-   * The forecast assumes that no key is used in the meantime, and that each evicted key is replaced
-   * by a new one.
+   * The keys that the policy would consider next, in order. This forecast assumes that no key is
+   * used in the meantime, and that each evicted key is replaced by a new one.
    */
   readonly next: readonly EvictionRow[];
   /**
@@ -111,20 +130,29 @@ export interface Eviction {
    * not read it.
    */
   readonly hidden: number;
-  /** What this node observed in the last hour, or since its start. */
+  /** What this node observed in the last hour, or since it started if that was more recent. */
   readonly lately: {
+    /** The length of the observed period, in milliseconds. */
     readonly overMs: number;
+    /** The number of keys that were evicted. */
     readonly evicted: number;
     /** How many of the evicted keys were set again soon after. */
     readonly returned: number;
-    /** Reads at this node that found their key, and that did not. */
+    /** The number of reads on this node that found their key. */
     readonly hits: number;
+    /** The number of reads on this node that didn't find their key. */
     readonly misses: number;
+    /** The eviction rate over the last minute. */
     readonly evictedPerMinute: number;
+    /** The average growth in memory use over the whole period. */
     readonly bytesPerMinute: number;
+    /** The average growth in the number of keys over the whole period. */
     readonly keysPerMinute: number;
-    /** The growth in the last minute alone. Nodes before 0.8.0 do not report it. */
+    /** The growth in memory use over the last minute. Nodes before 0.8.0 don't report it. */
     readonly recentBytesPerMinute?: number;
+    /**
+     * The growth in the number of keys over the last minute. Nodes before 0.8.0 don't report it.
+     */
     readonly recentKeysPerMinute?: number;
   };
 }

@@ -1,77 +1,98 @@
-/** The JSON of /v1/key-count and /v1/jobs. Keys and patterns are percent-encoded. */
+/** The requests and responses of /v1/key-count and /v1/jobs. */
+
+/** Statistics about the keys that match a pattern. Keys are percent-encoded. */
 export interface KeyCount {
   readonly keys: number;
+  /** The memory that the keys use, in bytes. */
   readonly bytes: number;
-  /** The number of keys that expire within half an hour anyway. */
+  /** The number of keys that will expire within half an hour. */
   readonly soonGone: number;
   /**
-   * The number of keys with the highest use count, or null if the eviction policy does not count
-   * uses.
+   * The number of frequently used keys, which have reached the eviction policy's maximum of 3 uses.
+   * Null if the policy doesn't count uses.
    */
   readonly usedMost: number | null;
-  /** The number of keys that need DUMP to be exported, for which the user has no permission. */
+  /** The number of keys that the user can't export, because that would need the DUMP permission. */
   readonly notExportable: number;
-  /** Only with `fence`: null if guarded fills can no longer store such keys, or why they may. */
+  /**
+   * Only present if the request had `fence`. Null if the fence was set, so that loads that are
+   * already running can no longer store matching keys with a guarded fill. Otherwise, the reason
+   * why it wasn't set.
+   */
   readonly whyNotFenced?: string | null;
-  /** Some of the keys. */
+  /** A random sample of the keys. */
   readonly samples: readonly string[];
-  /** Identifies this moment. A job with this value leaves keys alone that are set later. */
+  /**
+   * A token for the moment of this count. Pass it when you start a job, and the job skips keys that
+   * were set after the count.
+   */
   readonly until: string;
 }
 
 export type JobAction = 'delete' | 'expire' | 'persist';
 
-/** The body of a request that starts a job. */
+/** A request to start a job, which deletes all keys that match a pattern or changes their TTL. */
 export interface JobOrder {
   readonly action: JobAction;
+  /** The key pattern, percent-encoded. */
   readonly match: string;
   readonly db?: number;
   readonly type?: string;
-  /** The new TTL, for `expire`. */
+  /** The new TTL in milliseconds, for `expire`. */
   readonly ttlMs?: number;
   /**
-   * The value from a count. The default is the start of the job. Keys that are set later are left
-   * alone.
+   * The `until` token from /v1/key-count. Keys that were set after that count are skipped. By
+   * default, keys that are set after the job starts are skipped.
    */
   readonly until?: string;
 }
 
+/** A job that deletes all keys that match a pattern, or changes their TTL. */
 export interface Job {
   readonly id: string;
   readonly node: string;
   readonly user: string;
   readonly action: JobAction;
+  /** The key pattern, percent-encoded. */
   readonly match: string;
   readonly db: number;
   readonly type: string | null;
+  /** The new TTL in milliseconds, for `expire`. */
   readonly ttlMs: number | null;
   /**
-   * `waits` means that there is no leader or the cluster is busy. After `failed`, `why` contains
-   * the reason.
+   * `counts` while the job counts the keys, and `works` while it changes them. `waits` means that
+   * there is no leader or the cluster is busy. The other states are final.
    */
   readonly state: 'counts' | 'works' | 'waits' | 'done' | 'stopped' | 'failed';
+  /** Why the job failed, or null if it hasn't. */
   readonly why: string | null;
-  /** Unix time in ms. */
+  /** When the job started, as a Unix time in milliseconds. */
   readonly startedAt: number;
+  /** How long the job has run, in milliseconds. */
   readonly tookMs: number;
   /** The number of keys to change, counted at the start. */
   readonly keys: number;
+  /** The number of keys that the job has changed. */
   readonly done: number;
-  /** Keys that needed no change: they no longer existed, or had no TTL to remove. */
+  /**
+   * The number of keys that needed no change, because they no longer existed or had no TTL to
+   * remove.
+   */
   readonly already: number;
-  /** Keys that were left alone, because they were set or changed after the count. */
+  /** The number of keys that were skipped because they were set or changed after the count. */
   readonly spared: number;
-  /** Keys that the user may read but not change. */
+  /** The number of keys that the user may read but not change. */
   readonly refused: number;
   /**
-   * Keys with an unknown outcome, because the leader was lost. They are checked again at the end.
+   * The number of keys whose outcome is unknown because the leader was lost. The job checks them
+   * again at the end.
    */
   readonly notKnown: number;
 }
 
 export interface Jobs {
-  /** The jobs of all nodes. The job that started last comes first. */
+  /** The jobs on all nodes, most recently started first. */
   readonly jobs: readonly Job[];
-  /** Members that did not answer. */
+  /** The nodes that didn't answer. */
   readonly silent: readonly string[];
 }

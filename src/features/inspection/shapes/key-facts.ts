@@ -1,29 +1,37 @@
-/** The JSON of /v1/key-facts/{key}: details of a key other than its value. */
+/** The response of /v1/key-facts/{key}. */
 import type { KeyRow } from '../../http/shapes/keys.js';
 
+/** Details about a key, other than its value. */
 export interface KeyFacts extends KeyRow {
   /** The last change, or null if this node does not know it or the user may not run WATCH. */
   readonly changed: {
+    /** The time since the change, in milliseconds. */
     readonly agoMs: number;
     /** The approximate index of the log entry. */
     readonly entry: number;
   } | null;
-  /** Recent uses from 0 to 3, or null if the eviction policy does not count them. */
+  /** The key's recent uses, from 0 to 3. Null if the eviction policy doesn't count uses. */
   readonly uses: number | null;
-  /** The used share of `maxmemory` or `maxkeys`, whichever is greater. Null if neither is set. */
+  /**
+   * How full the cluster is, as a fraction of `maxmemory` or `maxkeys`, whichever fraction is
+   * greater. Null if neither limit is set.
+   */
   readonly limitUsed?: number | null;
   /**
    * The number of clients that track the key with CLIENT TRACKING, or null if it is not known.
    * Nodes can't see which keys the Node.js library's near caches hold.
    */
   readonly holders: number | null;
-  /** The number of clients that wait for the key, or null if it is not known. */
+  /** The number of clients that are blocked on the key, or null if it isn't known. */
   readonly waiting: number | null;
   /**
-   * Why the key is never evicted: clients have waited for it, `keep-prefixes` names it, it is a
-   * stream with groups, or it was set with NOEVICT. Null if it may be evicted.
+   * Why the key is protected from eviction, or null if it isn't:
+   * - `waited-for`: clients have blocked on it.
+   * - `prefix`: it matches `keep-prefixes`.
+   * - `groups`: it is a stream with consumer groups.
+   * - `noevict`: it was set with NOEVICT.
    */
   readonly kept: 'waited-for' | 'prefix' | 'groups' | 'noevict' | null;
-  /** The name of the shard that has the key. Missing if the cluster is no shard. */
+  /** The name of the shard that holds the key. Absent if the cluster isn't a shard. */
   readonly shard?: string;
 }

@@ -1,25 +1,26 @@
-/** The JSON of /v1/key-history: what happened to a key. */
+/** The response of /v1/key-history: what recently happened to a key. */
 
 /** The client that sent a command, as it was at that time. */
 export interface PastClient {
   readonly node: string;
-  /** The id is unique only at its node, until the node restarts. */
+  /** The client's ID, which is only unique within its node, and only until the node restarts. */
   readonly id: number;
   /** Empty if the client has no name. */
   readonly name: string;
-  /** HOST:PORT */
+  /** The client's address, as HOST:PORT. */
   readonly address: string;
   readonly user: string;
 }
 
 export interface PastKeyChange {
-  /** The log position: the index of the entry, and the number of the change within it. */
+  /** The log position: the entry's index, and the number of the change within that entry. */
   readonly position: string;
-  /** Unix time in ms, by the clock of the log. */
+  /** When the change happened by the log's clock, as a Unix time in milliseconds. */
   readonly timeMs: number;
   /**
-   * After the first three the key exists. `renamed` includes keys that were moved to another
-   * database.
+   * What happened to the key. It still exists after `created`, `overwritten` (the whole value was
+   * replaced) and `changed`. `renamed` includes a move to another database. `flushed` and `swapped`
+   * mean that its database was flushed or swapped.
    */
   readonly cause:
     | 'created'
@@ -34,13 +35,13 @@ export interface PastKeyChange {
   /** The event name of the Redis keyspace notification, or flushall, flushdb or swapdb. */
   readonly event: string;
   /**
-   * The full name of the command, such as "del". Null if the key or a field expired, or the key was
+   * The command's full name, such as `del`. Null if the key or a field expired, or the key was
    * evicted.
    */
   readonly command: string | null;
   /**
-   * Null if there was no command, if no node knows the client any more, or if the user
-   * may not list clients.
+   * The client that made the change. Null if there was no command, if no node remembers the client,
+   * or if the user isn't allowed to list clients.
    */
   readonly client: PastClient | null;
 }
@@ -49,14 +50,16 @@ export interface KeyHistoryPage {
   /** The newest change comes first. */
   readonly changes: readonly PastKeyChange[];
   /**
-   * Unix time in ms since which all changes are known: `deleted` of keys that a command removed,
-   * `expired` of those that expired or were evicted, `changed` of all others.
+   * How far back the history is complete for each kind of change, as Unix times in milliseconds.
    */
   readonly since: {
+    /** For keys that a command removed. */
     readonly deleted: number;
+    /** For keys that expired or were evicted. */
     readonly expired: number;
+    /** For all other changes. */
     readonly changed: number;
   };
-  /** Members that did not answer. */
+  /** The nodes that didn't answer. */
   readonly silent: readonly string[];
 }

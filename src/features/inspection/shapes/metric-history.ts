@@ -1,43 +1,54 @@
-/** The JSON of /v1/figures: columns of equal length, with one row for every five seconds. */
+/** The response of /v1/figures: the recent history of the cluster's metrics. */
+
+/** The name of a metric. The `columns` field of the response explains each one. */
 export type FigureName =
-  /** Commands per second. */
   | 'reads'
   | 'writes'
-  /** Reads per second that found their key, and that did not. */
   | 'hits'
   | 'misses'
-  /** Keys per second that expired, and that were evicted. */
   | 'expired'
   | 'evicted'
-  /** Committed entries per second. */
   | 'entries'
-  /** The median and the 99th percentile of the response time of Redis clients. */
   | 'answerHalfMs'
   | 'answerMostMs'
-  /** Time until a write to the log was synced to disk. */
   | 'fsyncMs'
-  /** The maximum delay of the event loop. */
   | 'loopLateMs'
-  /** The memory that counts towards maxmemory, and that the leader holds for it, used or not. */
   | 'memoryBytes'
   | 'memoryAllocatedBytes'
-  /** 0 means no limit. */
   | 'memoryMaxBytes'
   | 'clients'
   | 'keys';
 
 /**
- * Null if nothing is known: no node was running, or nothing happened that could be measured. A sum
- * over all nodes is also null for the time before one of them was started.
+ * One metric's values, oldest first. A value is null if no node was running, or nothing happened
+ * that could be measured. A sum over all nodes is also null for the time before one of them
+ * started.
  */
 export type FigureColumn = readonly (number | null)[];
 
+/** The recent history of the metrics, as columns of equal length with one row per five seconds. */
 export interface MetricHistoryResponse {
-  /** Unix time in ms at the end of each row. The newest row is the last one. */
+  /** When each row's interval ended, as a Unix time in milliseconds, oldest first. */
   readonly times: readonly number[];
+  /**
+   * The values of each metric. With several nodes, client activity is summed, latencies are the
+   * worst node's, and the rest comes from the leader.
+   * - `reads`, `writes`: commands per second.
+   * - `hits`, `misses`: reads per second that found their key, and that didn't.
+   * - `expired`, `evicted`: keys per second that expired, and that were evicted.
+   * - `entries`: committed log entries per second.
+   * - `answerHalfMs`, `answerMostMs`: the median and the 99th percentile of Redis clients' latency,
+   *   in milliseconds.
+   * - `fsyncMs`: the mean time to sync a log write to disk, in milliseconds.
+   * - `loopLateMs`: the longest event loop delay, in milliseconds.
+   * - `memoryBytes`: the memory that counts towards `maxmemory`.
+   * - `memoryAllocatedBytes`: the memory that is allocated for data, whether it is in use or not.
+   * - `memoryMaxBytes`: `maxmemory`, where 0 means no limit.
+   * - `clients`, `keys`: the number of clients and of keys.
+   */
   readonly columns: Readonly<Record<FigureName, FigureColumn>>;
   /** The nodes whose metrics are included. */
   readonly nodes: readonly string[];
-  /** Members that did not answer. Their metrics are missing in all rows. */
+  /** The nodes that didn't answer. Their metrics are missing from every row. */
   readonly silent: readonly string[];
 }

@@ -1,6 +1,6 @@
 /**
- * The JSON of /v1/cluster/nodes: the state that each node reports, and what the leader knows about
- * it.
+ * The response of /v1/cluster/nodes: what each node reports about itself, and what the leader knows
+ * about it.
  */
 import type {
   Finding,
@@ -23,44 +23,53 @@ export type {
 export interface NodeRow {
   readonly id: string;
   readonly role: 'leader' | 'follower' | 'learner';
-  /** Whether the node stays a learner. Otherwise it gets a vote as soon as it has caught up. */
+  /**
+   * True if the node is a permanent learner. Other learners become voters as soon as they have
+   * caught up.
+   */
   readonly staysLearner: boolean;
-  /** Whether the node replaces a member that is lost. */
+  /** True if the node is a spare, which stands by to replace a lost member. */
   readonly isSpare: boolean;
-  /** HOST:PORT of the peer port. */
+  /** The address on which the node talks to other nodes, as HOST:PORT. */
   readonly peerAddress: string;
   readonly clientAddress: string | null;
   readonly httpAddress: string | null;
   readonly zone: string | null;
   /**
-   * Unix time in ms of the last contact. Null if the node answers, 0 if it never connected, and 1
-   * if the time is not known, as after a restart of the other nodes.
+   * When a node that isn't responding was last heard from, as a Unix time in milliseconds. It is 0
+   * if the node has never connected, and 1 if the time isn't known, for example after the other
+   * nodes have restarted. Null if the node is responding.
    */
   readonly silentSince: number | null;
-  /** Null if the node does not respond or runs a version that does not support the request. */
+  /**
+   * What the node reports about itself. Null if it doesn't respond, or runs a version that doesn't
+   * support the request.
+   */
   readonly says: NodeFacts | null;
   /**
-   * What the leader knows about this node. Null if there is no leader, or if this node is the
-   * leader.
+   * The node's replication progress, as the leader sees it. Null if there is no leader, or if this
+   * node is the leader.
    */
   readonly follows: Follower | null;
-  /** Progress of a snapshot transfer to this node, from 0 to 1. Null if there is none. */
+  /**
+   * The progress of a snapshot transfer to this node, from 0 to 1. Null if there is no transfer.
+   */
   readonly snapshot: number | null;
 }
 
 export interface ClusterNodes {
-  /** The node that answers. */
+  /** The node that answered this request. */
   readonly node: string;
   readonly leader: string | null;
   readonly term: number;
   /** The members that have a vote. */
   readonly voters: readonly string[];
   readonly nodes: readonly NodeRow[];
-  /** Members that a spare has replaced and that have not returned, the newest one last. */
+  /** The members that a spare has replaced and that haven't returned, oldest first. */
   readonly replaced: readonly ReplacedMember[];
-  /** Unix time in ms of the newest backup. Null if there is none. */
+  /** The time of the newest backup, as a Unix time in milliseconds. Null if there is no backup. */
   readonly backupAt: number | null;
-  /** What is wrong now, the most urgent first. Nodes up to 0.7 do not report this field. */
+  /** The current problems, most urgent first. Nodes up to 0.7 don't report this field. */
   readonly findings?: readonly Finding[];
   /** Settings that need attention. Nodes up to 0.8 do not report this field. */
   readonly notices?: readonly Notice[];

@@ -1,69 +1,82 @@
-/** The JSON of /v1/queues. */
+/** The response of /v1/queues: the job queues, and whether their workers are keeping up. */
 
 /**
- * `stuck`: there are jobs, and no worker has taken or asked for one for `queue-stuck-ms`. `grows`:
- * there are more jobs than at any time of the history until a minute ago.
+ * `stuck` means that there are jobs, but no worker has taken or asked for one for `queue-stuck-ms`.
+ * `grows` means that there are at least 10 jobs, and more than at any point in `history` that is at
+ * least a minute old.
  */
 export type QueueState = 'stuck' | 'grows' | 'ok';
 
 /** What queues and consumer groups have in common. */
 export interface QueueTrend {
   readonly state: QueueState;
-  /** The number of jobs in the last minutes, the oldest first. The last one is the present one. */
+  /**
+   * The number of jobs over the last few minutes, oldest first. The last value is the current one.
+   */
   readonly history: readonly number[];
-  /** The change of that number in about the last minute. */
+  /** How much the number of jobs has changed in about the last minute. */
   readonly change: number;
-  /** If it is stuck, the time for which that is known. Otherwise null. */
+  /** How long the queue is known to have been stuck, in milliseconds. Null if it isn't stuck. */
   readonly stuckMs: number | null;
-  /** The number of clients that wait for its jobs, at all nodes. */
+  /** The number of clients that are blocked waiting for its jobs, on all nodes. */
   readonly waiting: number;
 }
 
-/** A consumer group. Its jobs are `lag` and `pending` together. */
+/** A stream's consumer group. Its number of jobs is `lag` plus `pending`. */
 export interface GroupRow extends QueueTrend {
-  /** Percent-encoded. */
+  /** The group's name, percent-encoded. */
   readonly name: string;
-  /** The number of entries that are not delivered yet. Null if it is unknown, as in XINFO. */
+  /** The number of entries that haven't been delivered yet. Null if it is unknown, as in XINFO. */
   readonly lag: number | null;
-  /** The number of entries that are delivered and not acknowledged. */
+  /** The number of entries that have been delivered but not acknowledged. */
   readonly pending: number;
   readonly consumers: number;
-  /** Time since the last command of any consumer. Null without consumers, or with very many. */
+  /**
+   * The time since any consumer's last command, in milliseconds. Null if the group has no
+   * consumers, or too many to check.
+   */
   readonly seenMs: number | null;
 }
 
-/** The state of a stream is always `ok`, because its entries stay: see its groups. */
+/**
+ * A key that is used as a queue. A stream's own `state` is always `ok`, because reading doesn't
+ * remove its entries, so look at its `groups` instead.
+ */
 export interface QueueRow extends QueueTrend {
-  /** Percent-encoded. */
+  /** The key, percent-encoded. */
   readonly key: string;
   readonly db: number;
   /** `list`, `zset` or `stream`. Null if the node has not seen the key yet. */
   readonly type: string | null;
   readonly length: number;
-  /** Age of the oldest entry of a stream. Null if there is none, or its ID is no time. */
+  /**
+   * The age of a stream's oldest entry, in milliseconds. Null if there is no such entry, or its ID
+   * isn't a timestamp.
+   */
   readonly oldestMs: number | null;
-  /** The number of jobs that came back because their workers did not get them. */
+  /** The number of jobs that were put back because their workers never received them. */
   readonly returned: number;
-  /** Those in the worst state come first. */
+  /** A stream's consumer groups, worst state first. */
   readonly groups: readonly GroupRow[];
   /** The number of groups that are left out. */
   readonly moreGroups: number;
 }
 
 export interface QueuePage {
-  /** Those in the worst state come first, then the longest. */
+  /** The queues, sorted by worst state and then by greatest length. */
   readonly queues: readonly QueueRow[];
-  /** The number of all queues that the user may read. */
+  /** The total number of queues that the user may read. */
   readonly total: number;
   /** The number of queues that are left out because the user may not read them. */
   readonly hidden: number;
-  /** The numbers of all queues and groups in these states, also of those that are left out. */
+  /** The number of stuck queues and groups, including any that aren't listed. */
   readonly stuck: number;
+  /** The number of growing queues and groups, including any that aren't listed. */
   readonly growing: number;
-  /** The time between two numbers of a history. */
+  /** The interval between the values in a `history`, in milliseconds. */
   readonly historyStepMs: number;
-  /** True if there may be more queues or groups than a node measures. */
+  /** True if there may be more queues or groups than a node can monitor. */
   readonly isPartial: boolean;
-  /** Members that did not answer. Their clients are not counted. */
+  /** The nodes that didn't answer. Their clients aren't counted. */
   readonly silent: readonly string[];
 }

@@ -1,2 +1,2 @@
-/** The JSON of /v1/links. */
+/** The response of /v1/links. */
 export type { LinkStatus, LinksReport } from '../../../group/node-reports.js';

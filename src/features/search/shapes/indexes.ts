@@ -1,7 +1,8 @@
 /** The JSON that GET /v1/indexes returns, which the console uses to list the search indexes. */
 
+/** A search index. Its name, prefixes and field names are percent-encoded. */
 export interface IndexRow {
-  /** Percent-encoded like a key, as are the prefixes and the names of the fields. */
+  /** The index's name, percent-encoded. */
   readonly name: string;
   readonly keyType: 'HASH' | 'JSON';
   readonly prefixes: readonly string[];
@@ -11,8 +12,9 @@ export interface IndexRow {
   readonly failures: number;
   /** The number of changed keys that are waiting to be indexed. */
   readonly pending: number;
+  /** The memory that the index uses, in bytes. */
   readonly bytes: number;
-  /** From 0 to 1, while the node builds the index. */
+  /** How much of the index the node has built, from 0 to 1. */
   readonly progress: number;
 }
 

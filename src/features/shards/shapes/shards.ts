@@ -1,9 +1,16 @@
 /** What TGCACHE SHARD STATUS and the HTTP API report about all shards. */
 
-/** Ranges of hash slots, each with its first and its last slot. */
+/** Ranges of hash slots, each as `[first, last]`. */
 export type SlotList = readonly (readonly number[])[];
 
-/** The phases of a migration step, in order. Commands only have to wait during the last one. */
+/**
+ * A migration moves its slots in steps, and each step goes through these phases in order:
+ * - `announcing`: the source tells the target which slots are coming.
+ * - `awaiting-deletion`: the target still has old keys in those slots, and must delete them.
+ * - `copying`: the keys are being copied.
+ * - `awaiting-jobs`: the source waits for workers to receive jobs that it has handed out.
+ * - `handing-over`: the slots change owner. Commands only have to wait during this phase.
+ */
 export type StepPhase =
   | 'announcing'
   | 'awaiting-deletion'
@@ -11,10 +18,12 @@ export type StepPhase =
   | 'awaiting-jobs'
   | 'handing-over';
 
+/** The progress of a slot migration. */
 export interface MoveStatus {
   readonly name: string;
-  /** The names of the source and the target. */
+  /** The name of the source shard. */
   readonly from: string;
+  /** The name of the target shard. */
   readonly to: string;
   readonly slots: SlotList;
   /** The slots that are still at the source. */
@@ -24,13 +33,13 @@ export interface MoveStatus {
   readonly phase?: StepPhase;
   /** Why the migration failed, or what it is waiting for. Otherwise empty. */
   readonly message: string;
-  /** When the migration was requested and when it last made progress, as Unix times in ms. */
+  /** When the migration was requested, as a Unix time in milliseconds. */
   readonly createdMs: number;
+  /** When the migration last made progress, as a Unix time in milliseconds. */
   readonly updatedMs: number;
-  /**
-   * The size of the keys when the migration was requested, and how much of that has been copied.
-   */
+  /** The size of the keys when the migration was requested, in bytes. */
   readonly bytes: number;
+  /** How much of `bytes` has been copied. */
   readonly copiedBytes: number;
 }
 
@@ -39,27 +48,35 @@ export interface ShardReport {
   readonly slots: SlotList;
   readonly keys: number;
   readonly usedBytes: number;
-  /** 0 means no limit. */
+  /** The memory limit for keys in bytes, or 0 if there is none. */
   readonly maxmemory: number;
   /** True if the shard was restored from a backup, and serves nothing until it is repaired. */
   readonly isRestored: boolean;
   /**
-   * How much more it can store without evicting, allowing for search indexes. Null means no limit.
+   * How many more bytes the shard can store without evicting, allowing for search indexes. Null if
+   * there is no limit.
    */
   readonly freeBytes?: number | null;
-  /** The memory reserved for search indexes. The `maxmemory` field is the setting minus this. */
+  /**
+   * The memory reserved for search indexes, in bytes. The `maxmemory` field is the setting of that
+   * name minus this amount.
+   */
   readonly indexBytes?: number;
-  /** True if it has evicted keys, and is still at least half full. */
+  /** True if the shard has evicted keys, and is still at least half full. */
   readonly isEvicting?: boolean;
-  /** The slots that it has stopped serving, because another shard has a newer claim. */
+  /**
+   * The slots that the shard has stopped serving, because another shard has a newer claim to them.
+   */
   readonly contestedSlots?: SlotList;
-  /** The ids of its running nodes whose `shard-name` is not the name of the shard. */
+  /**
+   * The IDs of the shard's running nodes whose `shard-name` setting doesn't match the shard's name.
+   */
   readonly unnamedNodes?: readonly string[];
-  /** True if it hasn't received the shared users yet. It can't take slots until it has. */
+  /** True if the shard hasn't received the shared users yet. It can't take slots until it has. */
   readonly awaitsUsers?: boolean;
   /**
-   * The IDs of the other shards it knows, including a removed one that still owes it a step's
-   * outcome.
+   * The IDs of the other shards that this shard knows. A removed shard stays in the list until this
+   * shard has learned the outcome of a migration step from it.
    */
   readonly knows: readonly string[];
   /** The migrations from this shard, oldest first. */
@@ -68,11 +85,13 @@ export interface ShardReport {
 
 export interface ShardNodeStatus {
   readonly id: string;
-  /** The id in CLUSTER NODES and CLUSTER MIGRATESLOTS. */
+  /** The node's ID in CLUSTER NODES and CLUSTER MIGRATESLOTS. */
   readonly redisId: string;
-  /** The HOST:PORT addresses for Redis clients, Redis clients with TLS, and HTTP. */
+  /** The HOST:PORT for Redis clients. */
   readonly address: string;
+  /** The HOST:PORT for Redis clients that use TLS, or null. */
   readonly tlsAddress: string | null;
+  /** The HOST:PORT for HTTP, or null. */
   readonly httpAddress: string | null;
   readonly connected: boolean;
 }
@@ -82,25 +101,29 @@ export interface ShardStatus {
   readonly name: string;
   /** The slots that the shard reports, or its last known slots if it didn't answer. */
   readonly slots: SlotList;
-  /** The last known leader comes first. */
+  /** The shard's nodes, starting with its last known leader. */
   readonly nodes: readonly ShardNodeStatus[];
-  /** A removed shard is only listed if it is the one that was asked. */
+  /**
+   * True if the shard has been removed. Such a shard is only listed if it answered this request.
+   */
   readonly isRemoved: boolean;
-  /** Null if the shard has not answered. `error` then says why. */
+  /** What the shard reports about itself. Null if it didn't answer, and `error` then says why. */
   readonly report: ShardReport | null;
   readonly error: string | null;
 }
 
 export interface ShardsStatus {
-  /** The id of the shard that was asked. */
+  /** The ID of the shard that answered this request. */
   readonly self: string;
-  /** True if a change of users, tokens or settings at any node reaches all shards. */
+  /** True if a change to users, tokens or settings on any node reaches all shards. */
   readonly sharesUsers: boolean;
-  /** The name of the shard that orders these changes, or null. */
+  /**
+   * The name of the shard that puts changes to shared users, tokens and settings in order, or null.
+   */
   readonly orderingShard: string | null;
   /** The users that `shard block` has locked out. */
   readonly blockedUsers: readonly string[];
-  /** Sorted by name. */
+  /** The shards, sorted by name. */
   readonly shards: readonly ShardStatus[];
   /** The slots of shards that do not answer, have no leader, or need a repair. */
   readonly unservedSlots: SlotList;
@@ -110,6 +133,9 @@ export interface ShardsStatus {
   readonly differentUsers: readonly string[];
   /** The function libraries that are missing from a shard, or whose code differs between shards. */
   readonly differentLibraries: readonly string[];
-  /** The settings that differ between shards, among those that a new shard copies. */
+  /**
+   * The settings that differ between shards. Only the settings that a new shard copies are
+   * compared.
+   */
   readonly differentSettings: readonly string[];
 }

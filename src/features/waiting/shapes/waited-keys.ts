@@ -1,17 +1,19 @@
-/** The JSON of /v1/waited-keys: the keys for which clients wait, as with BLPOP or XREAD. */
+/** The response of /v1/waited-keys: the keys that clients are blocked on. */
+
+/** A key that clients are blocked on, for example with BLPOP or XREAD. */
 export interface WaitedKeyRow {
-  /** Percent-encoded. */
+  /** The key, percent-encoded. */
   readonly key: string;
   readonly db: number;
-  /** The number of clients that wait for the key, at all nodes. */
+  /** The number of clients that are blocked on the key, on all nodes. */
   readonly clients: number;
 }
 
 export interface WaitedKeyPage {
-  /** The key for which most clients wait comes first. */
+  /** The keys, starting with the one that has the most blocked clients. */
   readonly keys: readonly WaitedKeyRow[];
   /** The number of keys that are left out because the user may not read them. */
   readonly hidden: number;
-  /** Members that did not answer. */
+  /** The nodes that didn't answer. */
   readonly silent: readonly string[];
 }
