@@ -34,6 +34,7 @@ type Scored = readonly [member: Buffer, score: Buffer | string];
 
 const isWord = (arg: unknown, word: string) => String(arg).toLowerCase() === word;
 const toBytes = (arg: unknown) => (Buffer.isBuffer(arg) ? arg : Buffer.from(String(arg)));
+const isSame = (a: unknown, b: unknown) => toBytes(a).equals(toBytes(b));
 const pushTo = (side: unknown) => (isWord(side, 'left') ? 'LPUSH' : 'RPUSH');
 
 /** Returns null if the command isn't one with which a worker waits for new jobs. */
@@ -105,10 +106,13 @@ export function signatureOf(name: string, args: CommandArguments): string {
 
 /** Returns true if a command fetches the pending entries that an earlier XREADGROUP has left. */
 export function rereadsPending(args: CommandArguments, earlier: CommandArguments): boolean {
-  const isReread = isWord(args[0], 'xreadgroup') && !args.some((arg) => isWord(arg, '>'));
-  if (!isReread || !isWord(earlier[0], 'xreadgroup')) return false;
-  if (earlier.some((arg) => isWord(arg, 'noack'))) return false;
-  const stream = parseJobCommand('xreadgroup', earlier)!.noOp[1];
-  const words = args.map(String);
-  return [stream, earlier[2], earlier[3]].every((name) => words.includes(String(name)));
+  const [read, first] = [parseGroupRead(args), parseGroupRead(earlier)];
+  if (read === null || !first?.leavesPending || read.streams.some(({ isNew }) => isNew)) {
+    return false;
+  }
+  return (
+    isSame(read.group, first.group) &&
+    isSame(read.consumer, first.consumer) &&
+    read.streams.some(({ key }) => isSame(key, first.streams[0]!.key))
+  );
 }

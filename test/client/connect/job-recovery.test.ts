@@ -143,6 +143,21 @@ it.each([
   expect([String(read), pending, warnings]).toEqual(['s,2-1,job,b', [expect.anything()], []]);
 });
 
+it.each([
+  ['XREADGROUP GROUP g c STREAMS s 0', null],
+  ['XREADGROUP GROUP g other COUNT 1 STREAMS s 0', 's,1-1,job,a'],
+  ['XREADGROUP COUNT 1 GROUP g other STREAMS s 0', 's,1-1,job,a'],
+])('after %s, a recovered entry is still delivered only once', async (reread, expected) => {
+  const { cluster, run, send, abandon } = await start({ RESP: 2 });
+  const read = 'XREADGROUP COUNT 1 GROUP g c BLOCK 2000 STREAMS s >';
+  await run('XGROUP CREATE s g $ MKSTREAM');
+  await abandon(read, 'XADD s 1-1 job a');
+  cluster.heal();
+  await send('EXISTS s');
+  await send(reread);
+  expect((await send(read))?.toString() ?? null).toBe(expected);
+});
+
 it('a recovered entry is not delivered after its group was deleted', async () => {
   const { worker, run } = await withKeptEntry();
   await run('XGROUP DESTROY s g');
