@@ -24,6 +24,7 @@ export const kinds = {
   'short-strings': strings(100),
   'medium-strings': strings(16 * 1024),
   'large-strings': strings(300_000),
+  'huge-strings': strings(3_000_000),
   'sorted-sets': {
     bytes: members * 200,
     head: (key) => ['ZADD', key],

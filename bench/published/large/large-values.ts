@@ -55,8 +55,11 @@ export async function benchLargeValues(bytes: number, options: LargeValuesOption
     'MB per second': (round) => round.megabytesPerSecond,
     "All servers' CPU time per MB (ms)": (round) => round.cpuMsPerMegabyte,
     'Bytes that one server writes to disk per byte': (round) => round.diskBytesPerByte,
-    'The slowest write (ms)': (round) => round.slowestMs,
   });
+  for (const [{ name }, rounds] of turns) {
+    const times = rounds.map(({ slowestMs }) => Math.round(slowestMs)).join(', ');
+    console.log(`  The slowest write in each round, with its warm-up (ms), ${name}: ${times}`);
+  }
 }
 
 /** SETs of one random value, which is sent without being copied. */
@@ -94,7 +97,7 @@ async function measure(peer: Peer, writes: Writes, options: LargeValuesOptions):
     Array.from({ length: connectionCount }, (_, number) => LoadConnection.open(peer, number)),
   );
   try {
-    await run(connections, writes, options.warmUp);
+    const warmUp = await run(connections, writes, options.warmUp);
     const pids = peer.pids();
     const [cpuBefore, diskBefore] = [cpuSeconds(pids, true), writtenBytes(pids)];
     const { count, seconds, slowestMs } = await run(connections, writes, options.seconds);
@@ -103,7 +106,7 @@ async function measure(peer: Peer, writes: Writes, options: LargeValuesOptions):
       megabytesPerSecond: bytes / 1e6 / seconds,
       cpuMsPerMegabyte: (1e9 * (cpuSeconds(pids, true) - cpuBefore)) / bytes,
       diskBytesPerByte: (writtenBytes(pids) - diskBefore) / serverCount / bytes,
-      slowestMs,
+      slowestMs: Math.max(slowestMs, warmUp.slowestMs),
     };
   } finally {
     for (const connection of connections) connection.close();
