@@ -10,8 +10,6 @@ import {
   applicationParts,
   type Comparison,
   ratioTable,
-  type WayName,
-  wayTitles,
 } from '../../bench/published/application/results.js';
 import { generateTrace, readTrace } from '../../bench/published/application/trace.js';
 
@@ -46,34 +44,14 @@ const comparison: Comparison = {
   ]),
 };
 
-it('writes medians into both pages, hides no stale read, and keeps their other figures', () => {
-  const parts = applicationParts(comparison);
-  expect(parts['README.md']!.application).toContain('SET | 20 | 1 | 4 | 0.5 |');
-  expect(parts['docs/reference/benchmarks.md']!.application).toContain(
-    '| 23,000 | 20 | 0 | 4 | 8 |',
-  );
-  for (const [name, own] of Object.entries(parts)) {
-    const page = readFileSync(new URL(`../../${name}`, import.meta.url), 'utf8');
-    const text = withParts(page, own);
-    expect(text).toContain('| 0 (up to 2) |');
-    expect(text.includes('The database is simulated')).toBe(name !== 'README.md');
-    expect(withParts(text, { application: '' })).toBe(withParts(page, { application: '' }));
-  }
-});
-
-it("keeps the README's table to three rows, however many strategies were measured", () => {
-  const ways = Object.keys(wayTitles) as WayName[];
-  const all = {
-    ...comparison,
-    results: new Map(ways.map((way) => [way, comparison.results.get('redis')!])),
-    firstMinutes: new Map(ways.map((way) => [way, comparison.firstMinutes.get('redis')!])),
-  };
-  const rows = applicationParts(all)['README.md']!.application!.split('\n').slice(2);
-  expect(rows.map((row) => row.split(' | ')[0])).toEqual([
-    '| Redis, GET and SET',
-    '| tgcache, GET and SET',
-    '| tgcache, `getOrLoad`',
-  ]);
+it('writes medians into the manual, hides no stale read, and keeps its other figures', () => {
+  const name = 'docs/reference/benchmarks.md';
+  const page = readFileSync(new URL(`../../${name}`, import.meta.url), 'utf8');
+  const text = withParts(page, applicationParts(comparison)[name]!);
+  expect(text).toContain('| 23,000 | 20 | 0 | 4 | 8 |');
+  expect(text).toContain('| 0 (up to 2) |');
+  expect(text).toContain('The database is simulated');
+  expect(withParts(text, { application: '' })).toBe(withParts(page, { application: '' }));
 });
 
 it('compares the CPU time for each request', () => {

@@ -34,7 +34,6 @@ const headline: Headline = {
   date: '2026-01-31',
   machine: '2 cores of <CPU>',
   versions: 'v',
-  load: 0,
   rounds: 5,
   seconds: 1,
   rates: [{ command: 'SET', connections: 50, pipeline: 1, results }],
@@ -62,7 +61,8 @@ it('replaces the results on the benchmarks page', () => {
     '| SET, 50 clients | 12 (9.9–15) | 25 (25–25) | 120 (120–120) | 1 (1–1) |',
   );
   expect(page).toContain('| SET, 50 clients | 2.3 | 2.3 | 2.3 | 2.3 |');
-  expect(page.match(/^\| SET, 50 clients \|/gm)).toHaveLength(2);
+  expect(page).toContain('| SET, 50 clients | 5 | 5 | 5 | 5 |');
+  expect(page.match(/^\| SET, 50 clients \|/gm)).toHaveLength(3);
   expect(page).toContain('| cut off: median failover (s) | 0.2 | 1.5 | - |');
   expect(page).toContain('| cut off: longest failover (s) | 0.3 | 2 | - |');
   expect(page).toContain('| cut off: median writes lost | 0 | 7 | - |');

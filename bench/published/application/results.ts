@@ -59,11 +59,8 @@ export function roundLine(way: WayName, round: Round): string {
 /** The rounds are too noisy to justify more than two significant digits. */
 const published = (value: number) => (Number.isNaN(value) ? '-' : digits(value, 2));
 
-function figureTable(
-  { results, firstMinutes }: Comparison,
-  figures: readonly Figure[],
-  ways: readonly WayName[] = [...results.keys()],
-): string {
+function figureTable({ results, firstMinutes }: Comparison, figures: readonly Figure[]): string {
+  const ways = [...results.keys()];
   const cell = (way: WayName, figure: Figure) => {
     if (figure === 'firstMeanMs') return published(firstMinutes.get(way)!.meanMs);
     const values = results.get(way)!.map((round) => round[figure]);
@@ -111,18 +108,13 @@ function caption({ instances, requests, trace, rate, rounds, measuredOn }: Compa
   ].join('\n');
 }
 
-const readmeWays: readonly WayName[] = ['redis', 'tgcache', 'library'];
-
 export function applicationParts(comparison: Comparison): Parts {
-  const ways = readmeWays.filter((way) => comparison.results.has(way));
-  const summary = figureTable(comparison, ['stale', 'medianMs', 'meanMs', 'serverCores'], ways);
   const tables: Figure[][] = [
     ['rows', 'loads', 'stale', 'errors', 'meanMs', 'firstMeanMs', 'medianMs', 'rate'],
     ['serverCores', 'applicationCores', 'commands', 'logEntries', 'wakeUps'],
   ];
   const details = tables.map((figures) => figureTable(comparison, figures));
   return {
-    'README.md': { application: summary },
     [benchmarksPage]: { application: [...details, caption(comparison)].join('\n\n') },
   };
 }

@@ -1,6 +1,6 @@
 /**
- * `npm run bench -- headline`: measures all figures of the README and of
- * docs/reference/benchmarks.md in one run, and writes them and the chart there.
+ * `npm run bench -- headline`: measures the main results of docs/reference/benchmarks.md in one
+ * run, and writes them and the chart there.
  */
 import { writeFileSync } from 'node:fs';
 import { loadavg } from 'node:os';
@@ -48,7 +48,6 @@ async function benchRatesAndFailovers({
   console.log(`${run.machine}; ${run.versions}; load average ${load}`);
   const headline: Headline = {
     ...run,
-    load,
     rounds,
     seconds,
     rates: await measureRates(rounds, seconds),

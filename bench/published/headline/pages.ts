@@ -99,14 +99,18 @@ function failoverTable({ failovers }: Headline): string {
 }
 
 export function partsOfPages(headline: Headline): Parts {
-  const { load, rounds, seconds, rates } = headline;
+  const { rounds, seconds, rates } = headline;
   const run = measuredOn(headline);
   const turns = `Each load ran for ${rounds} rounds of ${seconds} s.`;
   return {
     [benchmarksPage]: {
-      run: `${run}\n${turns} The load average at the start was ${load}.`,
+      run: `${run}\n${turns}`,
       rates: resultTable(rates, rateCell),
       latencies: resultTable(rates, (turns) => digits(median(turns.map(({ p99Ms }) => p99Ms)), 2)),
+      cpu: resultTable(
+        rates.filter(({ command, results }) => results.etcd && !command.includes('lease')),
+        (turns) => digits(medianResult(turns).cpuSecondsPerMillion, 2),
+      ),
       failovers: failoverTable(headline),
     },
   };

@@ -31,8 +31,6 @@ export interface Failover {
 }
 
 export interface Headline extends Run {
-  /** The load average at the start, which shows whether the machine did other work. */
-  readonly load: number;
   readonly rounds: number;
   readonly seconds: number;
   readonly rates: readonly RateRow[];
