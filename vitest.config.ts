@@ -1,11 +1,12 @@
 /**
- * The projects of tests, by folder; test/README.md says what belongs where. The scripts of
- * package.json choose a tier with `TESTS`, and `npx vitest run FILE` runs a file of any tier.
+ * Turns the rules in test/README.md into Vitest projects. The scripts in package.json choose a tier
+ * with `TESTS`, and `npx vitest run FILE` runs a file of any tier.
  */
+import { availableParallelism, totalmem } from 'node:os';
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 import { compiledModules } from './test/harness/compiled-modules.ts';
 import { leftOutReporter } from './test/harness/tiers/left-out.ts';
-import { readTests, tags, tiersOf } from './test/harness/tiers/tiers.ts';
+import { readTests, tierOf } from './test/harness/tiers/tiers.ts';
 
 type Project = TestProjectInlineConfiguration;
 type Options = NonNullable<Project['test']>;
@@ -16,61 +17,16 @@ if (process.argv.includes('--coverage')) delete process.env.TESTS;
 /** A tier, or `full`, in the scripts of package.json, which all build first. */
 const form = process.env.TESTS;
 
-/** They replace modules or their exports, which only vite can do, each in a process of its own. */
-const mocking = [
-  'test/runtime/growing-buffers.test.ts',
-  'test/settings/replace-file.test.ts',
-  'test/storage/{disk-space,files,opening,owner,write-path}.test.ts',
-  'test/storage/{held-journal,journal-growth,journaled-log,long-journal}.test.ts',
-  'test/transport/tcp-transport.test.ts',
-];
-/** Each of these files has a process of its own. */
-const apart = [
-  // They keep the parsed source, which would slow each collection of garbage in later files.
-  'test/{requirements,tidy}.test.ts',
-  // It allocates so much that the collector runs all the time, which is slow in a large heap.
-  'test/storage/damage.test.ts',
-  // Their stock clients may still run timers afterwards, which would reach into a scenario.
-  'test/cluster/processes/*.test.ts',
-];
-/** They run much faster in processes in which no whole nodes have run. */
+/** Each of these has its own process, and imports the source, so that it can mock modules. */
+const isolated = ['test/**/*.isolated.test.ts'];
+/** These run much faster in processes in which no whole nodes have run. */
 const core = ['test/{codec,raft,resp,statemachine}/**/*.test.ts'];
-/** They forbid the use of clocks and timers, so nothing else runs in the processes they share. */
+/** These forbid the use of clocks and timers, so nothing else runs in the processes they share. */
 const simulations = ['test/{cluster/sim,harness/sim,harness/scenario}/**/*.test.ts'];
-
-const inSystem = (...names: string[]) => names.map((name) => `test/system/${name}.test.ts`);
-const systemSimulations = inSystem('cluster/sim/**/*');
-/** They only compute, or run in virtual time, so their results are the same on a busy machine. */
-const computing = inSystem(
-  'client/locks/locks-random',
-  'client/{near,source}/planted',
-  'cluster/state',
-  'cluster/upgrade/differential/differential',
-  'cluster/upgrade/{older-results,same-state,script-limits}',
-  'features/links/{link-failover,link-night,ring}',
-  'features/shard-backups/one-moment',
-  'node/compaction',
-  'statemachine/{deleted-memory,determinism,large-sets,long-streams}',
-  'statemachine/keyspace/compaction/random-commands',
-  'storage/flipped-bits',
-);
-/**
- * They run real programs, and another file may run beside them: they wait for conditions, reserve
- * their ports, have a long election timeout, and measure no time or peak of memory.
- */
-const patient = inSystem(
-  'client/package',
-  'client/postgres/{agreement,install,sql,transparency,upgrade}',
-  'cluster/peer-secret',
-  'cluster/clients/{changes,collections,script-senders,scripts}',
-  'cluster/upgrade/{compaction,links,public-names,recovery,rolling,scripts}',
-  'cmd/{disk-troubles,import-live,shards}',
-  'examples/three-shards',
-  'features/compiler',
-  'move/{generated-moves,into-shards,verdicts}',
-  'server/acl/acl-refusals',
-);
-const paired = [...systemSimulations, ...computing, ...patient];
+const computing = ['test/system/**/*.compute.test.ts'];
+const systemSimulations = ['test/system/cluster/sim/**/*.test.ts'];
+const parallel = ['test/system/**/*.parallel.test.ts'];
+const concurrent = [...systemSimulations, ...computing, ...parallel];
 const system = ['test/system/**/*.test.ts'];
 const soak = ['test/soak/**/*.test.ts'];
 const vm = ['test/vm/**/*.test.ts'];
@@ -90,9 +46,10 @@ const shared = {
 /** Tiers share projects, so the command of one tier leaves out the files of the others. */
 const isOneTier = form === 'quick' || form === 'slow' || form === 'system';
 const sources = readTests(root);
-const leftOut = [...sources.keys()].filter(
-  (file) => isOneTier && !tiersOf(file, sources.get(file)!).includes(form),
-);
+const leftOut = [...sources.keys()].filter((file) => isOneTier && tierOf(file) !== form);
+
+/** One worker per core, if each can have 2 GiB of memory. */
+const maxWorkers = Math.max(1, Math.min(availableParallelism(), Math.round(totalmem() / 2 ** 31)));
 
 /**
  * The buffers of simulated nodes would have V8 mark the whole heap several times a second, which
@@ -144,10 +101,10 @@ const longTimeoutMs = 900_000;
 
 const alone = { ...oneAtATime(2), testTimeout: longTimeoutMs / 2 };
 /** The long forms put more load on their nodes, and so run one at a time. */
-const inPairs = { ...alone, maxWorkers: usesBuild ? 2 : 1, sequence: { groupOrder: 1 } };
-const inVirtualTime = { ...inPairs, execArgv: rareCollections };
+const together = { ...alone, maxWorkers: usesBuild ? maxWorkers : 1, sequence: { groupOrder: 1 } };
+const inVirtualTime = { ...together, execArgv: rareCollections };
 
-const elsewhere = [...mocking, ...apart, ...core, ...simulations, ...system, ...soak, ...vm];
+const elsewhere = [...isolated, ...core, ...simulations, ...system, ...soak, ...vm];
 
 /** Only `npm run test:vm` can run these, because it prepares the guest and its network. */
 const inGuest = fromSource({
@@ -158,11 +115,14 @@ const inGuest = fromSource({
   hookTimeout: 2 * longTimeoutMs,
 });
 
+const covered = ['client', 'features', 'node', 'raft', 'server', 'statemachine', 'storage'];
+
 export default defineConfig({
   test: {
     exclude: leftOut,
-    tags,
-    ...(isOneTier && { tagsFilter: [form === 'quick' ? '!slow' : form, '!release'] }),
+    maxWorkers,
+    tags: [{ name: 'release', description: 'A long test, which only `test:release` runs.' }],
+    ...(isOneTier && { tagsFilter: ['!release'] }),
     reporters: ['default', leftOutReporter(root, sources)],
     // These limits only end what hangs, so they leave room for a machine that is very busy.
     testTimeout: form === 'full' ? longTimeoutMs : 180_000,
@@ -172,25 +132,24 @@ export default defineConfig({
     experimental: { fsModuleCache: true },
     // `npm test -- --coverage` checks this.
     coverage: {
-      include: ['src/{features,group,node,server}/**/*.ts'],
+      include: [`src/{group,${covered}}/**/*.ts`],
       reporter: ['text-summary', 'html', 'json-summary'],
       thresholds: Object.fromEntries(
-        ['features', 'node', 'server'].map((folder) => [`src/${folder}/**`, { lines: 90 }]),
+        covered.map((directory) => [`src/${directory}/**`, { lines: 90 }]),
       ),
     },
     projects: [
       fromBuild({ ...quick('quick', ['test/**/*.test.ts'], elsewhere), ...shared }),
-      fromBuild({ ...quick('quick-core', core), ...shared }),
-      fromBuild({ ...quick('quick-simulations', simulations), ...shared }),
-      fromBuild(quick('quick-apart', apart)),
-      fromSource(quick('quick-mocking', mocking)),
+      fromBuild({ ...quick('quick-core', core, isolated), ...shared }),
+      fromBuild({ ...quick('quick-simulations', simulations, isolated), ...shared }),
+      fromSource(quick('quick-isolated', isolated)),
       // Vitest starts projects in alphabetical order. The longest files should come first, or else
       // one of them would run last while the other core is idle.
       fromBuild({ name: 'system-computing', include: computing, ...inVirtualTime }),
       fromBuild({ name: 'system-computing-sim', include: systemSimulations, ...inVirtualTime }),
       // Their harnesses find programs and pages beside their source.
-      fromSource({ name: 'system-patient', include: patient, ...inPairs }),
-      fromSource({ name: 'system', include: system, exclude: paired, ...alone }),
+      fromSource({ name: 'system-parallel', include: parallel, ...together }),
+      fromSource({ name: 'system', include: system, exclude: concurrent, ...alone }),
       fromSource({ name: 'soak', include: soak, ...oneAtATime(3), testTimeout: longTimeoutMs }),
       ...(form === 'vm' ? [inGuest] : []),
     ],

@@ -24,5 +24,9 @@ it('each test follows its source, unless it is about a whole cluster or a harnes
 
 it('only the rules about the repository lie at the top of a tier', () => {
   const loose = files.filter((name) => /^((system|soak|vm)\/)?[^/]+$/.test(name));
-  expect(loose.sort()).toEqual(['layout.test.ts', 'requirements.test.ts', 'tidy.test.ts']);
+  expect(loose.sort()).toEqual([
+    'layout.test.ts',
+    'requirements.isolated.test.ts',
+    'tidy.isolated.test.ts',
+  ]);
 });

@@ -298,9 +298,7 @@ describe('has and clear', () => {
     expect([await one.has('a'), await one.has('b')]).toEqual([true, false]);
   });
 
-  it('clear() deletes what begins with the prefix, and nothing else', {
-    tags: 'slow',
-  }, async () => {
+  it('clear() deletes what begins with the prefix, and nothing else', async () => {
     const [one, other] = pair<number>({ prefix: `${phase}[*]\\:` });
     const neighbour = nearCache<number>(clients[0]!, { prefix: `${phase}xx:` });
     caches.push(neighbour as NearCache<unknown>);

@@ -1,21 +1,30 @@
 /** Implements `npm run test:release`, which runs all tests outside `vm/` and records results. */
-import { execFileSync, spawnSync } from 'node:child_process';
-import { createHash } from 'node:crypto';
+import { spawnSync } from 'node:child_process';
 import path from 'node:path';
 import { program } from 'commander';
 import { type Reporter, startVitest, type TestModule } from 'vitest/node';
+import { CodeVersion } from './code-version.js';
 import { leftOutReporter } from './left-out.js';
+import { installScript, partNames, partOf, selectFiles } from './parts.js';
 import { Results } from './results.js';
-import { readTests, selectFiles, tiersOf } from './tiers.js';
+import { readTests, tierOf } from './tiers.js';
 
-const installs = '.ci/install.mjs';
+interface Options {
+  readonly again?: true;
+  readonly status?: true;
+  readonly durations?: true;
+}
+
 const sources = readTests('.');
-const results = new Results('node_modules/.cache/tgcache/test-results.json');
-const git = (...words: string[]) => execFileSync('git', words, { maxBuffer: 1 << 28 });
-const code = createHash('sha1')
-  .update(git('rev-parse', 'HEAD'))
-  .update(git('diff', 'HEAD'))
-  .digest('hex');
+const allFiles = [...[...sources.keys()].filter((file) => tierOf(file) !== 'vm'), installScript];
+
+/** Opens the results, to be judged against the working tree as it is now. */
+function openResults(): Results {
+  const code = new CodeVersion('.');
+  const versions = new Map(allFiles.map((file) => [file, code.of(file)]));
+  const store = 'node_modules/.cache/tgcache/release-results.json';
+  return new Results(store, (file) => versions.get(file)!);
+}
 
 /** Vitest prints errors only at the end of the run, which may be hours away or never come. */
 function printErrors(module: TestModule): void {
@@ -26,14 +35,16 @@ function printErrors(module: TestModule): void {
   for (const { message, stack, diff } of errors) console.log(`${stack ?? message}\n${diff ?? ''}`);
 }
 
-async function runTests(files: readonly string[]): Promise<void> {
+/** Returns false if the run was interrupted. */
+async function runTests(files: readonly string[], results: Results): Promise<boolean> {
+  let isCancelled = false;
   const recorder: Reporter = {
     onTestModuleEnd(module) {
+      // Ctrl-C skips the file's remaining tests.
+      if (isCancelled) return;
       const { collectDuration, duration } = module.diagnostic();
       const seconds = (collectDuration + duration) / 1000;
-      // Ctrl-C skips the remaining tests of a file.
-      const hasPassed = module.ok() && !isCancelled;
-      results.record(path.relative('.', module.moduleId), { hasPassed, seconds, code });
+      results.record(path.relative('.', module.moduleId), module.ok(), seconds);
       printErrors(module);
     },
     onInit: (vitest) =>
@@ -42,53 +53,75 @@ async function runTests(files: readonly string[]): Promise<void> {
       }),
     onTestRunEnd(_, uncaught) {
       for (const { VITEST_TEST_PATH: file } of uncaught) {
-        results.reset(typeof file === 'string' ? [path.relative('.', file)] : files);
+        const suspects = typeof file === 'string' ? [path.relative('.', file)] : files;
+        for (const suspect of suspects) results.record(suspect, false);
       }
     },
   };
-  let isCancelled = false;
   process.env.TESTS = 'release';
   const reporters = ['default', recorder, leftOutReporter('.', sources)];
-  await startVitest('test', [...files], { run: true, maxWorkers: 2, reporters });
+  // Vitest's filters match substrings, so relative paths could select further files.
+  const filters = files.map((file) => path.resolve(file));
+  await startVitest('test', filters, { run: true, reporters });
+  return !isCancelled;
 }
 
-function runInstalls(): void {
-  const fromMs = performance.now();
-  const { status } = spawnSync(process.execPath, [installs, '--all'], { stdio: 'inherit' });
-  const seconds = (performance.now() - fromMs) / 1000;
-  results.record(installs, { hasPassed: status === 0, seconds, code });
+function runInstalls(results: Results): void {
+  const startMs = performance.now();
+  const { status } = spawnSync(process.execPath, [installScript, '--all'], { stdio: 'inherit' });
+  results.record(installScript, status === 0, (performance.now() - startMs) / 1000);
 }
 
-function printDurations(files: readonly string[]): void {
-  const rows = Object.entries(results.byFile).filter(([file]) => files.includes(file));
-  if (rows.length === 0) program.error('No durations are recorded yet: run these tests first');
-  for (const [file, { seconds }] of rows.sort(([, a], [, b]) => b.seconds - a.seconds)) {
-    const tier = file === installs ? 'release' : tiersOf(file, sources.get(file)!)[0]!;
-    console.log(`${seconds.toFixed(1).padStart(7)} s  ${tier.padEnd(7)}  ${file}`);
+async function runParts(files: readonly string[], results: Results): Promise<void> {
+  for (const part of partNames) {
+    const own = files.filter((file) => partOf(file) === part);
+    if (own.length === 0) continue;
+    const startMs = performance.now();
+    if (own.includes(installScript)) runInstalls(results);
+    const tests = own.filter((file) => file !== installScript);
+    if (tests.length > 0 && !(await runTests(tests, results))) return;
+    const minutes = ((performance.now() - startMs) / 60_000).toFixed(1);
+    console.log(`Ran ${own.length} files of the part '${part}' in ${minutes} minutes.`);
   }
 }
 
-async function run(places: string[], options: { resume?: true; durations?: true }): Promise<void> {
-  const known = [...sources].filter(([file, text]) => !tiersOf(file, text).includes('vm'));
-  const files = selectFiles([...known.map(([file]) => file), installs], places);
-  if (options.durations) return printDurations(files);
-  if (!options.resume) results.reset(files);
-  if (results.unpassed(files).includes(installs)) runInstalls();
-  const tests = results.unpassed(files).filter((file) => file !== installs);
-  if (tests.length > 0) await runTests(tests);
-  const left = results.unpassed(files);
-  console.log(`${files.length - left.length} of ${files.length} files have passed.`);
-  const earlier = files.filter(
-    (file) => !left.includes(file) && results.byFile[file]!.code !== code,
-  );
-  if (earlier.length > 0) console.log(`${earlier.length} of them ran before the code was changed.`);
-  if (left.length > 0) program.error(`Add --resume to run only these:\n${left.join('\n')}`);
+function printDurations(files: readonly string[], results: Results): void {
+  const timed = files.filter((file) => results.secondsOf(file) !== undefined);
+  if (timed.length === 0) program.error('No durations are recorded yet: run these tests first');
+  for (const file of timed.sort((a, b) => results.secondsOf(b)! - results.secondsOf(a)!)) {
+    console.log(`${results.secondsOf(file)!.toFixed(1).padStart(7)} s  ${file}`);
+  }
+}
+
+/** Returns whether all these files have passed on the current code. */
+function printStatus(files: readonly string[], results: Results): boolean {
+  console.log('Files that have passed on the current code:');
+  for (const part of partNames) {
+    const own = files.filter((file) => partOf(file) === part);
+    const passed = own.filter((file) => results.hasPassed(file));
+    if (own.length > 0) console.log(`  ${part.padEnd(12)} ${passed.length} of ${own.length}`);
+  }
+  for (const file of files.filter((each) => results.wasRetried(each))) {
+    console.log(`${file} passed only after it had failed on the same code. Find out why.`);
+  }
+  return files.every((file) => results.hasPassed(file));
+}
+
+async function run(names: string[], { again, status, durations }: Options): Promise<void> {
+  const files = selectFiles(allFiles, names);
+  const results = openResults();
+  if (durations) return printDurations(files, results);
+  const due = files.filter((file) => again || !results.hasPassed(file));
+  if (!status) await runParts(due, results);
+  // The code may have been edited during the run.
+  if (!printStatus(files, openResults())) process.exitCode = 1;
 }
 
 await program
   .name('npm run test:release --')
-  .argument('[PLACE...]', 'folders or files, such as storage or test/system/web (default: all)')
-  .option('--resume', 'leave out the files that have passed')
+  .argument('[NAME...]', `directories, files, or the parts ${partNames.join(', ')} (default: all)`)
+  .option('--again', 'also run the files that have already passed on the current code')
+  .option('--status', 'run nothing, and show what has passed on the current code')
   .option('--durations', 'run nothing, and list how long each file took in its last run')
   .action(run)
   .parseAsync()

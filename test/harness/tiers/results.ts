@@ -1,42 +1,52 @@
-/** The newest result of each test file. It is saved at once, so that a killed run can resume. */
+/** Each test file's latest result. It's saved immediately, so that a killed run can resume. */
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 
-export interface Result {
+interface Result {
   readonly hasPassed: boolean;
   readonly seconds: number;
-  /** Identifies the code that was tested. */
+  /** The version of the code that was tested. */
   readonly code: string;
+  /** Whether the file has ever failed on that code. */
+  readonly hasFailed: boolean;
 }
 
 export class Results {
-  readonly byFile: Record<string, Result>;
+  private readonly byFile: Record<string, Result>;
 
-  constructor(private readonly store: string) {
+  /** `codeOf` returns the current version of the code that a file tests. */
+  constructor(
+    private readonly store: string,
+    private readonly codeOf: (file: string) => string,
+  ) {
     this.byFile = existsSync(store) ? JSON.parse(readFileSync(store, 'utf8')) : {};
   }
 
-  /** Returns the files that have failed, or have not run. */
-  unpassed(files: readonly string[]): string[] {
-    return files.filter((file) => this.byFile[file]?.hasPassed !== true);
+  /** Whether the file's latest run passed, and tested the current code. */
+  hasPassed(file: string): boolean {
+    return this.current(file)?.hasPassed === true;
   }
 
-  /** Lets these files run again when a run is resumed. Their durations stay. */
-  reset(files: readonly string[]): void {
-    for (const file of files.filter((each) => each in this.byFile)) {
-      this.byFile[file] = { ...this.byFile[file]!, hasPassed: false };
-    }
-    this.save();
+  /** Whether the file has both failed and passed on the current code. */
+  wasRetried(file: string): boolean {
+    return this.hasPassed(file) && this.byFile[file]!.hasFailed;
   }
 
-  record(file: string, result: Result): void {
-    this.byFile[file] = result;
-    this.save();
+  /** How long the file's latest run took, on any code. */
+  secondsOf(file: string): number | undefined {
+    return this.byFile[file]?.seconds;
   }
 
-  private save(): void {
+  record(file: string, hasPassed: boolean, seconds = this.secondsOf(file) ?? 0): void {
+    const hasFailed = !hasPassed || this.current(file)?.hasFailed === true;
+    this.byFile[file] = { hasPassed, seconds, code: this.codeOf(file), hasFailed };
     mkdirSync(path.dirname(this.store), { recursive: true });
     writeFileSync(`${this.store}.new`, JSON.stringify(this.byFile));
     renameSync(`${this.store}.new`, this.store);
+  }
+
+  private current(file: string): Result | undefined {
+    const result = this.byFile[file];
+    return result !== undefined && result.code === this.codeOf(file) ? result : undefined;
   }
 }

@@ -1,0 +1,113 @@
+/** On macOS, a local cluster recognizes its nodes with `ps`. Linux has a `ps` that works alike. */
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import {
+  type ClusterFile,
+  type NodePlace,
+  nodePlaces,
+} from '../../../../src/admin/local-cluster/cluster-file.js';
+import {
+  pidOf,
+  processState,
+  signalNode,
+  spawnNode,
+  waitForEnd,
+  waitForPause,
+} from '../../../../src/admin/local-cluster/node-process.js';
+import { needs } from '../../../harness/processes/tools.js';
+
+const file: ClusterFile = {
+  version: 1,
+  nodes: 2,
+  basePort: 7001,
+  set: [],
+  config: null,
+  state: 'running',
+};
+const { platform } = process;
+let dir: string;
+let places: readonly NodePlace[];
+let place: NodePlace;
+let node: ChildProcess;
+
+const localStartTime = (pid: number) =>
+  execFileSync('ps', ['-o', 'lstart=', '-p', String(pid)], { encoding: 'utf8' }).trim();
+
+/** Writes a pid file as 0.11.0 did. */
+function writeOldPidFile(to: NodePlace, pid: number): void {
+  writeFileSync(to.pidFile, JSON.stringify({ pid, startedAt: localStartTime(pid) }));
+}
+
+beforeEach(() => {
+  needs('ps');
+  dir = mkdtempSync(path.join(tmpdir(), 'tgcache josé '));
+  const script = path.join(dir, 'idle.mjs');
+  writeFileSync(script, 'setInterval(() => {}, 1000);');
+  places = nodePlaces(dir, file);
+  place = places[0]!;
+  Object.defineProperty(process, 'platform', { value: 'darwin' });
+  vi.stubEnv('TZ', 'CET-1');
+  node = spawnNode(place, places, file, script);
+});
+
+afterEach(() => {
+  Object.defineProperty(process, 'platform', { value: platform });
+  vi.unstubAllEnvs();
+  node.kill('SIGKILL');
+  rmSync(dir, { recursive: true });
+});
+
+it.each(['the current release', '0.11.0'])(
+  'a node started by %s is paused and stopped from another time zone',
+  async (release) => {
+    if (release === '0.11.0') writeOldPidFile(place, node.pid!);
+    vi.stubEnv('TZ', 'EST5');
+    expect(pidOf(place)).toBe(node.pid);
+    signalNode(place, 'SIGSTOP');
+    expect(await waitForPause(place, 60_000)).toBe(true);
+    expect(processState(place)).toBe('paused');
+    expect(signalNode(place, 'SIGKILL')).toBe(true);
+    expect(await waitForEnd(place, 60_000)).toBe(true);
+  },
+);
+
+it('the pid file keeps the local start time, which the tools of 0.11.0 compare', () => {
+  const { startedAt } = JSON.parse(readFileSync(place.pidFile, 'utf8'));
+  expect(startedAt).toBe(localStartTime(node.pid!));
+});
+
+it('another process that has taken over the pid is left alone', () => {
+  const written = JSON.parse(readFileSync(place.pidFile, 'utf8'));
+  const earlier = { ...written, startedAtUtc: 'Thu Jan  1 00:00:00 2026' };
+  writeFileSync(place.pidFile, JSON.stringify(earlier));
+  expect(pidOf(place)).toBeNull();
+
+  writeOldPidFile(places[1]!, node.pid!);
+  expect(pidOf(places[1]!)).toBeNull();
+  const other = spawn(process.execPath, ['-e', 'setInterval(() => {}, 1000)']);
+  try {
+    writeOldPidFile(place, other.pid!);
+    expect(signalNode(place, 'SIGKILL')).toBe(false);
+  } finally {
+    other.kill('SIGKILL');
+  }
+});
+
+it('a node is still found if Ctrl-C interrupts ps', () => {
+  const real = execFileSync('sh', ['-c', 'command -v ps'], { encoding: 'utf8' }).trim();
+  const script = `#!/bin/sh
+    if [ ! -e "$0.ran" ]; then : >"$0.ran"; kill -INT $$; fi
+    exec ${real} "$@"`;
+  writeFileSync(path.join(dir, 'ps'), script, { mode: 0o755 });
+  vi.stubEnv('PATH', dir);
+  expect(pidOf(place)).toBe(node.pid);
+  expect(existsSync(path.join(dir, 'ps.ran'))).toBe(true);
+});
+
+it('a node is not reported as down when ps fails', () => {
+  vi.stubEnv('PATH', dir);
+  expect(() => processState(place)).toThrow(/can't tell whether process \d+ is running/);
+});
