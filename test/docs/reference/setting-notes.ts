@@ -32,7 +32,7 @@ export const settingNotes: Readonly<Record<string, string>> = {
   durability:
     'With `os`, writes survive a process crash, but a node may refuse to use its data ' +
     'directory after a power failure.',
-  storage: '`files` is [faster](../operate/tuning.md#storage) with many large values.',
+  storage: '`files` needs [less CPU time](../operate/tuning.md#storage) with many large values.',
   'max-staleness-ms':
     "If a node's data may be older than this, it refuses local reads and flushes " +
     '[client-side caches](../develop/watching-keys.md).',
