@@ -7,7 +7,7 @@ import { progress } from '../src/admin/backup/read-cluster.js';
 import { takeBackup } from '../src/admin/backup/take-backup.js';
 import type { NodesOptions } from '../src/admin/local-cluster/named-nodes.js';
 import { readBackup } from '../src/admin/restore/restore.js';
-import { backupAt, isFolder } from '../src/admin/shard-backup/backup-folder.js';
+import { backupAt, isDirectory } from '../src/admin/shard-backup/backup-directory.js';
 import { shardNameAt } from '../src/admin/shards/one-shard.js';
 import { nodesOf } from './connection-options.js';
 import { checkOutputFile, inputOf, outputOf } from './data-files.js';
@@ -18,7 +18,7 @@ import { say, terminal } from './terminal.js';
 
 export async function check(name: string): Promise<void> {
   const file = backupAt(name);
-  if (isFolder(file)) return checkShardBackup(file);
+  if (isDirectory(file)) return checkShardBackup(file);
   const input = inputOf(file);
   const { head, digest, machine } = await readBackup(
     input.name,

@@ -26,13 +26,17 @@ function isExternal(id) {
  * A plugin that makes `import.meta.url` keep pointing at each module's original compiled file,
  * because modules use it to locate other files.
  */
-function keepUrls(folder) {
+function keepUrls(directory) {
   return {
     name: 'keep-urls',
     transform: {
       filter: { code: 'import.meta.url' },
       handler: (code, id) => {
-        const place = path.relative(folder, id).split(path.sep).map(encodeURIComponent).join('/');
+        const place = path
+          .relative(directory, id)
+          .split(path.sep)
+          .map(encodeURIComponent)
+          .join('/');
         const url = `new URL(${JSON.stringify(place)}, import.meta.url).href`;
         return { code: code.replaceAll('import.meta.url', () => url), map: null };
       },
@@ -46,13 +50,13 @@ export async function buildBundle(given = ownDist) {
   const dist = realpathSync(given);
   const { Bundle } = await import(pathToFileURL(path.join(ownDist, 'cmd', 'bundle.js')).href);
   if (new Bundle(dist).isUpToDate()) return;
-  const folder = path.join(dist, 'bundle');
+  const directory = path.join(dist, 'bundle');
   const { rolldown } = await import('rolldown');
   const build = await rolldown({
     input: { program: path.join(dist, 'cmd', 'program.js') },
     platform: 'node',
     external: isExternal,
-    plugins: [keepUrls(folder)],
+    plugins: [keepUrls(directory)],
     transform: { inject },
   });
   // Node.js compiles the files faster without comments and indentation. Names stay as they are, for
@@ -62,16 +66,16 @@ export async function buildBundle(given = ownDist) {
   await build.close();
   // Delete the entry point first, which disables the bundle. Otherwise an interrupted build could
   // leave a stale bundle without files.json, which would pass for an installed package's bundle.
-  rmSync(path.join(folder, 'program.js'), { force: true });
-  rmSync(folder, { recursive: true, force: true });
-  mkdirSync(folder, { recursive: true });
-  const write = (name, text) => writeFileSync(path.join(folder, name), text);
+  rmSync(path.join(directory, 'program.js'), { force: true });
+  rmSync(directory, { recursive: true, force: true });
+  mkdirSync(directory, { recursive: true });
+  const write = (name, text) => writeFileSync(path.join(directory, name), text);
   const chunks = output.filter(({ type }) => type === 'chunk');
   // Skip the bundler's virtual modules, which aren't files.
   const modules = chunks.flatMap(({ moduleIds }) => moduleIds).filter((id) => path.isAbsolute(id));
   const files = [...modules, fileURLToPath(import.meta.url)];
   const license = new URL(`../node_modules/${bundledPackage}/LICENSE`, import.meta.url);
-  copyFileSync(license, path.join(folder, `${bundledPackage}.license`));
+  copyFileSync(license, path.join(directory, `${bundledPackage}.license`));
   const times = files.map((file) => [path.relative(dist, file), statSync(file).mtimeMs]);
   // Write files.json first, because a bundle without it is always assumed to be up to date.
   write('files.json', JSON.stringify(Object.fromEntries(times)));

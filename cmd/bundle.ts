@@ -17,12 +17,12 @@ export class Bundle {
    * program needs that, because its patches wouldn't affect the bundled copy.
    */
   isWanted = true;
-  private readonly folder: string;
+  private readonly directory: string;
   private readonly maps = new Map<string, SourceMap>();
 
   /** @param dist the directory with the compiled files and the bundle. */
   constructor(private readonly dist: string) {
-    this.folder = path.join(dist, 'bundle');
+    this.directory = path.join(dist, 'bundle');
   }
 
   /** Returns the URL of the bundled cmd/program.js, or null to load the separate files. */
@@ -41,7 +41,7 @@ export class Bundle {
 
   /** Makes stack traces name the compiled files and lines from which the bundle was created. */
   traceToSeparateFiles(): void {
-    const prefix = `${pathToFileURL(this.folder).href}/`;
+    const prefix = `${pathToFileURL(this.directory).href}/`;
     Error.prepareStackTrace = (error, frames) => {
       const lines = frames.map((frame) => {
         const text = String(frame);
@@ -56,13 +56,13 @@ export class Bundle {
   }
 
   private get entry(): string {
-    return path.join(this.folder, 'program.js');
+    return path.join(this.directory, 'program.js');
   }
 
   /** Reads files.json. Returns null for an installed package, whose files never change. */
   private readFiles(): BundledFiles | null {
     try {
-      return JSON.parse(readFileSync(path.join(this.folder, 'files.json'), 'utf8'));
+      return JSON.parse(readFileSync(path.join(this.directory, 'files.json'), 'utf8'));
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
       throw error;

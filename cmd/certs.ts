@@ -33,8 +33,8 @@ export async function certs(nodes: readonly string[], options: CertsOptions): Pr
   }
   const given = [...nodes.map(parseNode), ...client.map(parseClient)];
   const authority = newCa ? 'new' : dropOldCa ? 'only' : 'keep';
-  const order = { subjects: given, days, renewsAll: renew, authority } as const;
-  const states = await updateCertificates(path.resolve(dir), order, new Date());
+  const request = { subjects: given, days, renewsAll: renew, authority } as const;
+  const states = await updateCertificates(path.resolve(dir), request, new Date());
   print(describe(states, dir));
 }
 

@@ -9,7 +9,7 @@ import { type NodeStatus, statusOfMembers, unjoinedMembers } from '../src/admin/
 import { verifyCluster } from '../src/admin/client/verify.js';
 import { CommandError } from '../src/admin/command-error.js';
 import {
-  type NodePlace,
+  type NodeLocation,
   nodesMax,
   readClusterFile,
 } from '../src/admin/local-cluster/cluster-file.js';
@@ -131,7 +131,7 @@ async function stop(options: ClusterOptions & { wipe?: true }): Promise<void> {
   if (options.wipe && shardDirs(options.dir) !== null) wipeShards(path.resolve(options.dir));
 }
 
-type NodeAction = (cluster: LocalCluster, place: NodePlace) => Promise<void> | void;
+type NodeAction = (cluster: LocalCluster, place: NodeLocation) => Promise<void> | void;
 
 function addNodeCommand(cluster: Command, name: string, text: string, run: NodeAction): void {
   withDir(cluster.command(name).description(text))

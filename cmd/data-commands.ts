@@ -117,9 +117,9 @@ export function addShardBackup(shard: Command): void {
   )
     .argument('<FOLDER>', 'a new or empty directory for the backups and their manifest')
     .addHelpText('after', shardBackupNotes)
-    .action(async (folder: string, options: JsonOptions) => {
+    .action(async (directory: string, options: JsonOptions) => {
       const { backUpShards } = await import('./shard-backup.js');
-      await backUpShards(folder, options);
+      await backUpShards(directory, options);
     });
 }
 

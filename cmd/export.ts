@@ -27,9 +27,9 @@ export async function exportFile(file: string, options: ExportOptions): Promise<
   else await checkBackupTarget(file, 'an RDB file', marks);
   const target = options.for ?? 'redis7.0';
   if (options.allShards) return exportShards(file, options, target);
-  const order = { nodes: nodesOf(options), operator: terminal(), target };
+  const request = { nodes: nodesOf(options), operator: terminal(), target };
   const verdict = new Verdict(say);
-  const { index, keys, indexes } = await readRdb(order, verdict, outputOf(file).write);
+  const { index, keys, indexes } = await readRdb(request, verdict, outputOf(file).write);
   for (const line of indexes) verdict.lose({ kind: 'other', name: line }, line);
   say(`Exported ${keys} keys for ${target} (log index ${index})`);
   const shard = await shardNameAt(nodesOf(options));
@@ -41,8 +41,8 @@ export async function exportFile(file: string, options: ExportOptions): Promise<
 }
 
 async function exportShards(file: string, options: ExportOptions, target: TargetName) {
-  const order = { nodes: anyShardOf(options), operator: terminal(), target };
-  const { keys, names, atMs, verdict } = await readShardsRdb(order, outputOf(file));
+  const request = { nodes: anyShardOf(options), operator: terminal(), target };
+  const { keys, names, atMs, verdict } = await readShardsRdb(request, outputOf(file));
   const time = new Date(atMs).toISOString();
   say(`Exported ${keys} keys from shards ${names.join(', ')} for ${target} (as of ${time})`);
   verdict.check(
@@ -54,10 +54,10 @@ async function exportShards(file: string, options: ExportOptions, target: Target
 }
 
 export function serveKeys(listen: string, options: ExportOptions): Promise<void> {
-  const order = {
+  const request = {
     nodes: nodesOf(options),
     operator: terminal(),
     target: options.for ?? null,
   };
-  return exportLive({ ...options, ...order, listen }, () => new StopSignals().promise);
+  return exportLive({ ...options, ...request, listen }, () => new StopSignals().promise);
 }

@@ -10,16 +10,16 @@ import { StopSignals } from './stop-signals.js';
 import { terminal } from './terminal.js';
 
 export async function followServer(url: string, options: ImportOptions): Promise<void> {
-  const { source, order } = await orderFor(url, options);
-  await importLive(source, order, untilStopped);
+  const { source, request } = await requestFor(url, options);
+  await importLive(source, request, untilStopped);
 }
 
 export async function compareServer(url: string, options: ImportOptions): Promise<void> {
-  const { source, order } = await orderFor(url, options);
-  await compareKeys(source, order);
+  const { source, request } = await requestFor(url, options);
+  await compareKeys(source, request);
 }
 
-async function orderFor(url: string, options: ImportOptions) {
+async function requestFor(url: string, options: ImportOptions) {
   if (!isSource(url)) {
     throw new CommandError(
       'specify the server as redis://USER:PASSWORD@HOST:PORT, or use rediss:// for TLS',
@@ -30,8 +30,8 @@ async function orderFor(url: string, options: ImportOptions) {
   const { database } = parsed;
   const db =
     database === null || options.db.length > 0 ? options.db : [[database, database] as const];
-  const order = { ...options, db, nodes: anyShardOf(options), operator: terminal(options) };
-  return { source: await reachSource(parsed), order };
+  const request = { ...options, db, nodes: anyShardOf(options), operator: terminal(options) };
+  return { source: await reachSource(parsed), request };
 }
 
 /** Resolves on the first Ctrl-C. A second one exits the process immediately. */

@@ -7,7 +7,7 @@ import { Choice } from '../src/move/import/choice.js';
 import { contentOf, importKeys } from '../src/move/import/import-keys.js';
 import type { RdbContent } from '../src/move/import/rdb-content.js';
 import { checkInputFile } from '../src/move/import/wrong-input.js';
-import type { LiveImportOrder } from '../src/move/live-import/live-import.js';
+import type { LiveImportOptions } from '../src/move/live-import/live-import.js';
 import { isSource, type SourceOptions } from '../src/move/source/source-url.js';
 import { Verdict } from '../src/move/verdict/verdict.js';
 import { anyShardOf } from './connection-options.js';
@@ -17,7 +17,7 @@ import { print, say, terminal } from './terminal.js';
 export interface ImportOptions
   extends NodesOptions,
     SourceOptions,
-    Omit<LiveImportOrder, 'nodes' | 'operator'> {
+    Omit<LiveImportOptions, 'nodes' | 'operator'> {
   readonly yes?: true;
 }
 
@@ -25,8 +25,8 @@ export async function importFromFile(name: string, options: ImportOptions): Prom
   if (isSource(name))
     throw new CommandError("to import from a running server, use 'import follow'", 2);
   checkInputFile(name);
-  const order = { ...options, nodes: anyShardOf(options), operator: terminal(options) };
-  await importKeys(inputOf(name), order);
+  const request = { ...options, nodes: anyShardOf(options), operator: terminal(options) };
+  await importKeys(inputOf(name), request);
 }
 
 export async function checkFile(name: string, options: ImportOptions): Promise<void> {

@@ -90,8 +90,8 @@ function afterDamage({ id, dataDir, initialCluster, join }: NodeConfig): string 
  * Returns advice for a disk error. The data may be intact, so the advice never involves deleting
  * it.
  */
-function adviceFor(trouble: DiskErrorKind | null, dataDir: string): string {
-  switch (trouble) {
+function adviceFor(errorKind: DiskErrorKind | null, dataDir: string): string {
+  switch (errorKind) {
     case 'full':
       return `The data is intact, but no space is left for ${dataDir}: free some space`;
     case 'read-only':

@@ -2,7 +2,7 @@
  * Packs the compiled `src/client` as the package tgcache-client, which has no required dependency
  * and no install script. `npm run pack:client` builds it first.
  *
- *   node cmd/pack-client.mjs [FOLDER]     the folder for the file; the default is dist
+ *   node cmd/pack-client.mjs [DIR]     the directory for the file; the default is dist
  */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -34,18 +34,18 @@ const manifest = {
   peerDependenciesMeta,
 };
 
-const folder = mkdtempSync(path.join(tmpdir(), 'tgcache-client-'));
+const directory = mkdtempSync(path.join(tmpdir(), 'tgcache-client-'));
 try {
   // On Windows, cpSync crashes Node.js 22 if the path has an accent.
-  await cp(path.join(root, 'dist', 'src', 'client'), folder, { recursive: true });
-  await cp(path.join(root, 'LICENSE'), path.join(folder, 'LICENSE'));
-  await cp(path.join(root, 'cmd', 'client-readme.md'), path.join(folder, 'README.md'));
-  writeFileSync(path.join(folder, 'package.json'), `${JSON.stringify(manifest, null, 2)}\n`);
+  await cp(path.join(root, 'dist', 'src', 'client'), directory, { recursive: true });
+  await cp(path.join(root, 'LICENSE'), path.join(directory, 'LICENSE'));
+  await cp(path.join(root, 'cmd', 'client-readme.md'), path.join(directory, 'README.md'));
+  writeFileSync(path.join(directory, 'package.json'), `${JSON.stringify(manifest, null, 2)}\n`);
   mkdirSync(destination, { recursive: true });
   const [npm, ...words] = npmCommand();
   words.push('pack', '--loglevel=error', '--pack-destination', destination);
-  const name = execFileSync(npm, words, { cwd: folder, encoding: 'utf8' }).trim();
+  const name = execFileSync(npm, words, { cwd: directory, encoding: 'utf8' }).trim();
   console.log(path.join(destination, name));
 } finally {
-  rmSync(folder, { recursive: true });
+  rmSync(directory, { recursive: true });
 }

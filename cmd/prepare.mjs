@@ -92,11 +92,11 @@ function buildConsole() {
   const page = path.join('dist', 'web', 'index.html');
   const builtMs = existsSync(path.join(root, page)) ? changedMs(page) : 0;
   const shapes = features
-    .map((folder) => `${folder}/shapes`)
-    .filter((folder) => existsSync(path.join(root, folder)));
-  const sources = ['web', ...shapes].flatMap((folder) =>
-    readdirSync(path.join(root, folder), { recursive: true }).map((name) =>
-      path.join(folder, name),
+    .map((directory) => `${directory}/shapes`)
+    .filter((directory) => existsSync(path.join(root, directory)));
+  const sources = ['web', ...shapes].flatMap((directory) =>
+    readdirSync(path.join(root, directory), { recursive: true }).map((name) =>
+      path.join(directory, name),
     ),
   );
   const others = ['src/group/node-reports.ts', 'package-lock.json'];

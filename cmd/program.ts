@@ -88,7 +88,7 @@ function report(error: unknown): number {
     return error.code === 'BAD_CONFIG' ? 2 : 1;
   }
   if (error instanceof Error && 'code' in error && 'syscall' in error) {
-    say(systemTrouble(error as NodeJS.ErrnoException & Partial<Place>));
+    say(describeSystemError(error as NodeJS.ErrnoException & Partial<Place>));
     return 1;
   }
   say(error instanceof Error ? (error.stack ?? error.message) : String(error));
@@ -100,7 +100,12 @@ interface Place {
   readonly port: number;
 }
 
-function systemTrouble({ code, address, port, message }: NodeJS.ErrnoException & Partial<Place>) {
+function describeSystemError({
+  code,
+  address,
+  port,
+  message,
+}: NodeJS.ErrnoException & Partial<Place>) {
   if (address === undefined || port === undefined) return message;
   const place = formatHostPort({ host: address, port });
   if (code === 'EADDRINUSE') return `${place} is in use`;

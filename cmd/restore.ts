@@ -15,7 +15,7 @@ import {
   nodeIn,
 } from '../src/admin/restore/data-directories.js';
 import { readBackup, restoreInto } from '../src/admin/restore/restore.js';
-import { backupAt, isFolder, partFor } from '../src/admin/shard-backup/backup-folder.js';
+import { backupAt, isDirectory, partFor } from '../src/admin/shard-backup/backup-directory.js';
 import { checkEntry, type Manifest, type ShardEntry } from '../src/admin/shard-backup/manifest.js';
 import { repairNote } from '../src/admin/shards/one-shard.js';
 import { formatHostPort } from '../src/net/host-port.js';
@@ -34,7 +34,7 @@ export interface RestoreOptions extends OfflineOptions {
 export async function restore(name: string, options: RestoreOptions): Promise<void> {
   const file = backupAt(name);
   const config = await offlineConfig(options, null);
-  const isSet = isFolder(file) || options.shard !== undefined;
+  const isSet = isDirectory(file) || options.shard !== undefined;
   const part = isSet ? await partFor(file, options.shard, config.settings.get('shard-name')) : null;
   const { dataDir } = config;
   if (await hasDataToLose(dataDir)) {

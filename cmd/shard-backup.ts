@@ -5,9 +5,9 @@ import { rmdir } from 'node:fs/promises';
 import {
   checkFiles,
   outputDirectory,
-  prepareFolder,
+  prepareDirectory,
   readManifest,
-} from '../src/admin/shard-backup/backup-folder.js';
+} from '../src/admin/shard-backup/backup-directory.js';
 import type { ShardEntry } from '../src/admin/shard-backup/manifest.js';
 import { takeShardBackup } from '../src/admin/shard-backup/take-shard-backup.js';
 import { eachSlot, slotsText } from '../src/admin/shards/slot-lists.js';
@@ -25,9 +25,9 @@ const columns: Columns<ShardEntry> = [
 ];
 
 export async function backUpShards(dir: string, options: JsonOptions): Promise<void> {
-  const isNew = await prepareFolder(dir);
-  const folder = outputDirectory(dir, outputOf);
-  const backup = await takeShardBackup(anyShardOf(options), folder, terminal()).catch(
+  const isNew = await prepareDirectory(dir);
+  const directory = outputDirectory(dir, outputOf);
+  const backup = await takeShardBackup(anyShardOf(options), directory, terminal()).catch(
     async (error: unknown) => {
       // Remove the directory that we created. This fails harmlessly if it isn't empty.
       if (isNew) await rmdir(dir).catch(() => {});

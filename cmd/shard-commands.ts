@@ -13,7 +13,7 @@ import {
   progressText,
   runMoves,
 } from '../src/admin/shards/moves.js';
-import { type Repaired, type RepairOrder, repairShards } from '../src/admin/shards/repair.js';
+import { type Repaired, type RepairOptions, repairShards } from '../src/admin/shards/repair.js';
 import {
   missingLimit,
   missingNames,
@@ -150,7 +150,7 @@ async function cancel(options: JsonOptions): Promise<void> {
   report(options, { moves }, lines.join('\n') || 'No slots are being migrated');
 }
 
-async function repair(options: JsonOptions & RepairOrder): Promise<void> {
+async function repair(options: JsonOptions & RepairOptions): Promise<void> {
   const via = [...options.via, ...(await localShardAddresses(options, print))];
   const [got, dropped, kept] = options.dryRun
     ? ['would get', 'would drop', 'would keep']

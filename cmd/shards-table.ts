@@ -1,6 +1,6 @@
 /** Formats the table for `shard status`, followed by any running or failed slot migrations. */
 import { progressText } from '../src/admin/shards/moves.js';
-import { runningMoves, type ShardRow, troubleOf } from '../src/admin/shards/shards.js';
+import { findProblem, runningMoves, type ShardRow } from '../src/admin/shards/shards.js';
 import { eachSlot, slotsText } from '../src/admin/shards/slot-lists.js';
 import { type Columns, decimalSize, layTable } from './table.js';
 
@@ -27,7 +27,7 @@ export function shardsTable(shards: readonly ShardRow[]): string {
   const newest = shards.flatMap(({ report }) => report?.moves.slice(-1) ?? []);
   const failed = newest.filter(({ state }) => state === 'failed');
   return [
-    layTable(columns, shards, left, (shard) => (troubleOf([shard]) === null ? null : 'red')),
+    layTable(columns, shards, left, (shard) => (findProblem([shard]) === null ? null : 'red')),
     ...runningMoves(shards).map((move) => `Moving ${progressText(move)}`),
     ...failed.map((move) => `Failed to move ${progressText(move)}`),
   ].join('\n');

@@ -32,14 +32,14 @@ export function addSharingCommands(verb: (name: string, text: string) => Command
       const missing = await appointShard(anyShardOf(options), name);
       report(options, { missing }, `Shard ${name} now orders changes to users`);
     });
-  for (const [order, text, result] of [
+  for (const [action, text, result] of [
     ['BLOCK', 'lock out a shared user, even while the ordering shard is down', 'is blocked'],
     ['UNBLOCK', 'unblock a user', 'is not blocked'],
   ] as const) {
-    verb(order.toLowerCase(), text)
+    verb(action.toLowerCase(), text)
       .argument('<USER>', 'user name')
       .action(async (user: string, options: JsonOptions) => {
-        const outcome = await changeBlock(anyShardOf(options), order, user);
+        const outcome = await changeBlock(anyShardOf(options), action, user);
         const reached = outcome.missing.length > 0 ? 'the shards that responded' : 'all shards';
         const where = outcome.isAlone
           ? 'this shard only, because it was restored or removed'

@@ -7,12 +7,12 @@ import path from 'node:path';
 
 /** Deletes the compiled files of the program whose source is gone. */
 export function deleteStaleOutput(root) {
-  for (const folder of ['cmd', 'src']) {
-    const output = path.join(root, 'dist', folder);
+  for (const directory of ['cmd', 'src']) {
+    const output = path.join(root, 'dist', directory);
     if (!existsSync(output)) continue;
     for (const name of readdirSync(output, { recursive: true })) {
       const [, base] = /^(.*)\.(?:js|d\.ts)$/.exec(name) ?? [];
-      if (base === undefined || existsSync(path.join(root, folder, `${base}.ts`))) continue;
+      if (base === undefined || existsSync(path.join(root, directory, `${base}.ts`))) continue;
       rmSync(path.join(output, name));
     }
   }

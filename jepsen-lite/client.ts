@@ -41,11 +41,11 @@ export interface ClientOptions {
   /** A separate client for reads, which stays on its node while this one follows redirects. */
   readonly reader?: Client;
   /** The reply timeout, after which an operation's outcome is unknown. */
-  readonly patienceMs: number;
+  readonly timeoutMs: number;
 }
 
 const refusal = /^(MOVED|CLUSTERDOWN|TRYAGAIN|LOADING|OOM|EXECABORT) /;
-export const afterTroubleMs = 25;
+export const afterErrorMs = 25;
 
 export function pause(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
@@ -82,7 +82,7 @@ export class Client {
     const argument = a === undefined ? {} : { a };
     this.options.history.add({ p: this.process, k, f, ...argument, call, ret, ...result });
     if (result.st === 'unknown') this.process = this.options.history.newProcess();
-    if (result.st !== 'ok') await pause(afterTroubleMs);
+    if (result.st !== 'ok') await pause(afterErrorMs);
     return result;
   }
 
@@ -119,7 +119,7 @@ export class Client {
       return outcome.kind === 'done' ? { st: 'ok', r: outcome.replies[0] } : outcomeOf(outcome);
     }
     try {
-      const signal = AbortSignal.timeout(this.options.patienceMs);
+      const signal = AbortSignal.timeout(this.options.timeoutMs);
       const url = `http://${address}/v1/keys/${encodeURIComponent(key)}`;
       const response = await fetch(url, { signal });
       const text = await response.text();
@@ -151,7 +151,7 @@ export class Client {
     }
     if (this.connection !== null) return true;
     this.moveOn();
-    await pause(afterTroubleMs);
+    await pause(afterErrorMs);
     return false;
   }
 
@@ -166,7 +166,7 @@ export class Client {
   }
 
   async exchange(commands: readonly (readonly string[])[]): Promise<Outcome> {
-    const replies = (await this.connection?.ask(commands, this.options.patienceMs)) ?? null;
+    const replies = (await this.connection?.ask(commands, this.options.timeoutMs)) ?? null;
     if (replies === null) {
       this.moveOn();
       return { kind: 'unknown' };

@@ -3,7 +3,7 @@
  * Every written value is unique. Each key is retired after a limited number of operations, because
  * unknown outcomes accumulate and make a long history hard to check.
  */
-import { afterTroubleMs, type Client, outcomeOf, pause, type Result } from './client.js';
+import { afterErrorMs, type Client, outcomeOf, pause, type Result } from './client.js';
 import type { Reply } from './connection.js';
 import { Recorder } from './recorder.js';
 import {
@@ -143,7 +143,7 @@ async function untilAnswered(client: Client, words: readonly string[]): Promise<
     if (!(await client.connect())) continue;
     const outcome = await client.exchange([words]);
     if (outcome.kind === 'done') return outcome.replies[0]!;
-    await pause(afterTroubleMs);
+    await pause(afterErrorMs);
   }
   return null;
 }
@@ -248,7 +248,7 @@ const lateMs = 50;
  * After a failed write, the clients only read until this many reads have succeeded. A write would
  * advance the log's clock, and so hide a bug that returns expired keys while that clock is behind.
  */
-const readsAfterTrouble = 30;
+const readsAfterError = 30;
 
 const getScript = "return redis.call('GET', KEYS[1])";
 
@@ -302,7 +302,7 @@ export const timeToLive: MakeWorkload = (context) => {
     const from = Recorder.now();
     const words = ['SET', name, unique, 'PX', String(lifeMs)];
     const result = await client.command(name, 'write', unique, words);
-    if (result?.st !== 'ok') readsLeft = readsAfterTrouble;
+    if (result?.st !== 'ok') readsLeft = readsAfterError;
     if (result === null || result.st === 'fail') return;
     const answered = Recorder.now();
     if (result.st === 'ok') ends.set(unique, { atNs: answered + lifeMs * 1e6, lifeMs });

@@ -14,7 +14,7 @@ import type { MakeWorkload, Workload } from './workload.js';
 /** The time limit in ms for agreement after healing (requirement 57). */
 const agreeMsMax = 10_000;
 /** How long to keep waiting for agreement, to tell a slow recovery from one that never happens. */
-const agreePatienceMs = 60_000;
+const agreeTimeoutMs = 60_000;
 const beforeHarmMs = 1000;
 /** The maximum pause in ms between two operations of a client. */
 const thinkMsMax = 40;
@@ -67,7 +67,7 @@ export async function runPhase(options: PhaseOptions): Promise<PhaseResult> {
   for (const workload of workloads) await workload.prepare?.();
   const load = new Load(workloads, harm);
   try {
-    const { late, ...times } = await hurt(options, load);
+    const { late, ...times } = await runNemesis(options, load);
     for (const workload of workloads) await workload.finish?.();
     const problems = [...late, ...unexpected(harm, options.nemesis), ...new Set(strange)];
     for (const workload of workloads) problems.push(...((await workload.check?.()) ?? []));
@@ -92,7 +92,7 @@ type Times = Pick<PhaseResult, 'gapMs' | 'gapMsMax' | 'agreeMs'>;
  * Injects the fault, removes it, and waits for the nodes to agree. `late` holds the error if they
  * never did.
  */
-async function hurt(
+async function runNemesis(
   { nemesis, harm, electionTimeoutMs }: PhaseOptions,
   load: Load,
 ): Promise<Times & { readonly late: readonly string[] }> {
@@ -142,21 +142,21 @@ async function settle(
   { cluster }: FaultTargets,
   stopLoad: () => Promise<unknown>,
 ): Promise<string[]> {
-  const ready = cluster.ready(agreePatienceMs).then(
+  const ready = cluster.ready(agreeTimeoutMs).then(
     () => [],
     (error: unknown) => [String(error)],
   );
   const late = await ready;
   await stopLoad();
   if (late.length > 0) return late;
-  return cluster.equalDigest(agreePatienceMs).then(
+  return cluster.equalDigest(agreeTimeoutMs).then(
     () => [],
     (error: unknown) => [String(error)],
   );
 }
 
 async function termOf({ cluster }: FaultTargets): Promise<number> {
-  const leader = await cluster.leader(agreePatienceMs);
+  const leader = await cluster.leader(agreeTimeoutMs);
   return Number((await cluster.raft(leader)).get('term'));
 }
 

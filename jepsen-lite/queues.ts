@@ -14,7 +14,7 @@ const jobsMax = 3;
 /** The BLPOP timeout in seconds. Workers call BLPOP in a loop, as in most queue libraries. */
 const timeout = '0.5';
 /** The reply timeout is long, because a worker that gave up could lose a job that is in flight. */
-const workerPatienceMs = 120_000;
+const workerTimeoutMs = 120_000;
 /**
  * The margin that `JobHistory` adds around faults. A busy machine needs more than the simulator.
  */
@@ -44,7 +44,7 @@ class Queues implements Workload {
     this.producers = makeClients(options, producersCount);
     this.workers = Array.from({ length: workersCount }, (_, at) => {
       const home = cluster.ids[at % cluster.ids.length]!;
-      const own = { home, stays: forward, readonly: false, patienceMs: workerPatienceMs };
+      const own = { home, stays: forward, readonly: false, timeoutMs: workerTimeoutMs };
       return new Client({ ...options, ...own });
     });
     this.queues = Array.from({ length: queuesCount }, (_, at) => `queue:${phase}:${at}`);

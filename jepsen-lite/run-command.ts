@@ -57,7 +57,7 @@ export function chosen({ minutes, rounds, workload, nemesis }: Choices, minutesU
 export function addRunCommand(program: Command): void {
   const command = program
     .command('run')
-    .description('hurt a real cluster and judge what its clients saw; exit code 0, 1 or 2 as check')
+    .description('inject faults into a real cluster, and check what its clients saw')
     .option('--nodes <N,..>', 'nodes of the clusters, in turn', sizes, [3])
     .option('--minutes <M>', `no phase begins after this time (default: ${minutesUsual})`, above0)
     .option('--network <NAME,..>', 'relays, namespaces, or both in turn', among(networks), networks)

@@ -44,7 +44,7 @@ export type MakeWorkload = (context: WorkloadContext) => Workload;
  * no leader, so only the longest timeout sees its eventual reply. The other clients give up earlier
  * and carry on.
  */
-const patiencesMs = [500, 4000, 1200];
+const timeoutsMs = [500, 4000, 1200];
 
 /**
  * Creates clients that are spread evenly over the nodes. Each one reads from its own node. It also
@@ -58,9 +58,9 @@ export function makeClients(
   const { cluster, forward } = context;
   return Array.from({ length: count }, (_, at) => {
     const home = cluster.ids[at % cluster.ids.length]!;
-    const patienceMs = patiencesMs[context.random.next() % patiencesMs.length]!;
+    const timeoutMs = timeoutsMs[context.random.next() % timeoutsMs.length]!;
     // With `replica-reads linearizable` READONLY makes no difference.
-    const all = { ...context, home, patienceMs, readonly: forward, ...options };
+    const all = { ...context, home, timeoutMs, readonly: forward, ...options };
     if (forward || options.stays === true) return new Client({ ...all, stays: true });
     const reader = new Client({ ...all, stays: true });
     return new Client({ ...all, stays: false, reader });

@@ -174,8 +174,8 @@ export const agreedLimits = {
   streamNumberMax: 2 ** 32 - 2,
   /** Time after which expired members are tried again if no page was free for their removal. */
   expiryRetryMs: 1000,
-  /** Maximum number of slots that one SCAN visits, whatever COUNT says. */
-  scanSlotsMax: 10_000,
+  /** Maximum number of records that one SCAN visits, whatever COUNT says. */
+  scanRecordsMax: 10_000,
   /**
    * Total length of the names that one SCAN visits, or of the members and values for HSCAN and
    * similar commands. The last one may exceed it.
@@ -232,16 +232,16 @@ export const agreedLimits = {
   /** Maximum number of keys that one entry moves into the order of a new eviction policy. */
   sweepPerEntryMax: 4096,
   /**
-   * After a correction of the wall clock: slots that one entry searches for deadlines that follow
+   * After a correction of the wall clock: records that one entry searches for deadlines that follow
    * the wall clock, and deadlines that it moves.
    */
   deadlinesSeenPerEntryMax: 32_768,
   deadlinesMovedPerEntryMax: 2000,
   /**
-   * Maximum number of slots in one batch of touches. Further touches in the same window are
+   * Maximum number of records in one batch of touches. Further touches in the same window are
    * dropped.
    */
-  touchSlotsMax: 32_768,
+  touchRecordsMax: 32_768,
   /** Maximum number of missed keys in one batch of touches. */
   touchMissesMax: 8192,
   /**

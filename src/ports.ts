@@ -156,7 +156,7 @@ export interface UndoStore {
 /** Reusable memory for a large command or message, which may become a log entry in place. */
 export interface CommandMemory {
   /** Returns unshared memory with unknown contents, or null if this size isn't pooled. */
-  takeAlone(bytes: number): Buffer | null;
+  takeUnshared(bytes: number): Buffer | null;
   /** Allows reuse of memory that hasn't gone to the log. Memory from elsewhere is ignored. */
   giveBack(bytes: Uint8Array): void;
 }

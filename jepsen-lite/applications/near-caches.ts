@@ -25,7 +25,7 @@ const writersCount = 3;
  * The longest freeze or pause. It exceeds `promiseMs`, so a cache that failed to notice a silent
  * connection would return values that are too stale.
  */
-const troubleMsMax = 2000;
+const faultMsMax = 2000;
 
 export interface NearCachesOptions {
   readonly fault?: Fault;
@@ -57,7 +57,7 @@ class NearCaches implements Workload {
     this.prefix = `near:${context.phase}:`;
     this.writers = makeClients(context, writersCount, { history: this.written });
     const writes = this.writers.map((writer, at) => () => this.write(writer, at));
-    this.steps = [...writes, () => this.trouble()];
+    this.steps = [...writes, () => this.injectFault()];
   }
 
   async prepare(): Promise<void> {
@@ -159,11 +159,11 @@ class NearCaches implements Workload {
    * Injects one fault into a random relay or application. These faults never overlap, so the other
    * relays always provide a route to the cluster.
    */
-  private async trouble(): Promise<void> {
+  private async injectFault(): Promise<void> {
     const { random } = this.context;
     const relay = this.relays[random.next() % this.relays.length]!;
     const application = this.applications[random.next() % this.applications.length]!;
-    const ms = random.next() % troubleMsMax;
+    const ms = random.next() % faultMsMax;
     switch (random.next() % 4) {
       case 0:
         relay.cut();

@@ -22,7 +22,7 @@ export interface Given {
 }
 
 /** A write to a key. `version` is null for a deletion, or if the writer found the key missing. */
-interface Deed {
+interface KeyChange {
   readonly version: number | null;
   readonly call: number;
   /** Infinity if the outcome is unknown. */
@@ -40,18 +40,21 @@ export function tooOld(
   given: Iterable<Given>,
   evicts = false,
 ): string[] {
-  const deeds = deedsOf(operations, evicts);
+  const changes = changesOf(operations, evicts);
   const found = new Map<string, string>();
   for (const each of given) {
     if (found.has(each.by)) continue;
-    const problem = problemOf(deeds.get(each.key) ?? [], each);
+    const problem = problemOf(changes.get(each.key) ?? [], each);
     if (problem !== null) found.set(each.by, `${each.by} ${each.key}: ${problem}`);
   }
   return [...found.values()];
 }
 
-function deedsOf(operations: readonly RecordedOperation[], evicts: boolean): Map<string, Deed[]> {
-  const deeds = new Map<string, Deed[]>();
+function changesOf(
+  operations: readonly RecordedOperation[],
+  evicts: boolean,
+): Map<string, KeyChange[]> {
+  const changes = new Map<string, KeyChange[]>();
   for (const { k, f, a, call, ret, st, r } of operations) {
     // The reads of the writer only matter if the key did not exist.
     if (st === 'fail' || (f === 'look' && (st !== 'ok' || r !== null))) continue;
@@ -61,24 +64,24 @@ function deedsOf(operations: readonly RecordedOperation[], evicts: boolean): Map
       ret: st === 'ok' ? ret : Number.POSITIVE_INFINITY,
       ends: f === 'expiring' || evicts,
     };
-    const others = deeds.get(k);
-    if (others === undefined) deeds.set(k, [deed]);
+    const others = changes.get(k);
+    if (others === undefined) changes.set(k, [deed]);
     else others.push(deed);
   }
-  return deeds;
+  return changes;
 }
 
-function problemOf(deeds: readonly Deed[], { version, askedAt, givenAt, ageMs }: Given) {
-  const own = deeds.findIndex((deed) => deed.version === version);
+function problemOf(changes: readonly KeyChange[], { version, askedAt, givenAt, ageMs }: Given) {
+  const own = changes.findIndex((deed) => deed.version === version);
   if (version !== null && own < 0) return `${version}, which was never written`;
   const limit = askedAt - ageMs * 1e6;
-  let newest = deeds.length - 1;
-  while (newest >= 0 && deeds[newest]!.ret > limit) newest--;
+  let newest = changes.length - 1;
+  while (newest >= 0 && changes[newest]!.ret > limit) newest--;
   if (newest < 0) return null;
-  const due = deeds[newest]!;
+  const due = changes[newest]!;
   const missedMs = Math.round((askedAt - due.ret) / 1e6);
   if (version === null) {
-    const isExcused = deeds.some(
+    const isExcused = changes.some(
       (deed, at) =>
         (deed.version === null || deed.ends) &&
         deed.call <= givenAt &&
@@ -86,7 +89,7 @@ function problemOf(deeds: readonly Deed[], { version, askedAt, givenAt, ageMs }:
     );
     return isExcused ? null : `nothing, though ${due.version} was written ${missedMs} ms before`;
   }
-  if (own >= newest || deeds[own]!.ret === Number.POSITIVE_INFINITY) return null;
+  if (own >= newest || changes[own]!.ret === Number.POSITIVE_INFINITY) return null;
   const next = due.version === null ? 'the key was deleted' : `${due.version} was written`;
   return `${version}, though ${next} ${missedMs} ms before`;
 }

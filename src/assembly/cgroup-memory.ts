@@ -36,13 +36,13 @@ export function cgroupLimit(read: Read = readIfShown): number | null {
   const ofVersion2 = /^0::(.*)$/m.exec(groups)?.[1] ?? '';
   const texts =
     ofVersion1 === undefined
-      ? foldersTo(root, ofVersion2).flatMap((folder) => [
-          read(`${folder}/memory.max`),
-          read(`${folder}/memory.high`),
+      ? foldersTo(root, ofVersion2).flatMap((directory) => [
+          read(`${directory}/memory.max`),
+          read(`${directory}/memory.high`),
         ])
-      : foldersTo(`${root}/memory`, ofVersion1).flatMap((folder) => [
-          read(`${folder}/memory.limit_in_bytes`),
-          /^hierarchical_memory_limit (\d+)$/m.exec(read(`${folder}/memory.stat`) ?? '')?.[1],
+      : foldersTo(`${root}/memory`, ofVersion1).flatMap((directory) => [
+          read(`${directory}/memory.limit_in_bytes`),
+          /^hierarchical_memory_limit (\d+)$/m.exec(read(`${directory}/memory.stat`) ?? '')?.[1],
         ]);
   const sizes = texts.map(Number).filter((bytes) => bytes > 0);
   return sizes.length === 0 ? null : Math.min(...sizes);

@@ -3,7 +3,7 @@ import { createReadStream, existsSync } from 'node:fs';
 import path from 'node:path';
 import { CommandError } from '../admin/command-error.js';
 import { type ReadBackup, readBackup } from '../admin/restore/restore.js';
-import { backupAt, isFolder, partFor } from '../admin/shard-backup/backup-folder.js';
+import { backupAt, isDirectory, partFor } from '../admin/shard-backup/backup-directory.js';
 import { checkEntry } from '../admin/shard-backup/manifest.js';
 import { TgError } from '../errors.js';
 import type { Settings } from '../settings/settings.js';
@@ -37,7 +37,7 @@ async function read(from: string, shardName: string, onProgress: OnProgress) {
   if (!existsSync(from)) {
     throw new CommandError(`${path.resolve(from)} does not exist, or this user can't access it`);
   }
-  const part = isFolder(from) ? await partFor(from, undefined, shardName, 'shard-name') : null;
+  const part = isDirectory(from) ? await partFor(from, undefined, shardName, 'shard-name') : null;
   const file = part === null ? from : path.join(from, part.entry.file);
   const stream = createReadStream(file, { highWaterMark: 1024 * 1024 });
   const backup = await readBackup(file, stream, onProgress).finally(() => stream.destroy());

@@ -7,9 +7,9 @@
 
 import { monotonicMs } from './clock.js';
 import { ClusterMap, shardsIn } from './connect/cluster-map.js';
-import { type Access, identityAt, type NodeClient } from './connect/connection.js';
+import { type ConnectionSettings, identityAt, type NodeClient } from './connect/connection.js';
 import type { ClusterIdentity } from './connect/identity.js';
-import { Operation, type Repeat } from './connect/operation.js';
+import { Operation, type RetryPolicy } from './connect/operation.js';
 import {
   type Command,
   codeOf,
@@ -37,7 +37,7 @@ export class CommandSender {
     private readonly driver: Driver,
     nodes: KnownNodes,
   ) {
-    const access: Access = {
+    const access: ConnectionSettings = {
       makeClient: (address) => nodeClientOf(driver.open(address, connectMsMax)),
       database: 0,
     };
@@ -65,7 +65,7 @@ export class CommandSender {
     return this.send(command, 'once');
   }
 
-  private send(command: Command, repeat: Repeat): Promise<Reply> {
+  private send(command: Command, repeat: RetryPolicy): Promise<Reply> {
     const { driver, router } = this;
     // A closed client rejects the command with its own error.
     if (router === null || !driver.isOpen) return driver.send(command);
@@ -89,7 +89,7 @@ function timeoutMsOf({ timeoutMs }: Driver): number {
 function routerOver(
   driver: Driver,
   nodes: KnownNodes,
-  access: Access,
+  access: ConnectionSettings,
   identity: ClusterIdentity,
 ): Router {
   const router = new Router({

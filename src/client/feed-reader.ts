@@ -97,7 +97,7 @@ const secondRetryMs = 250;
  * Maximum number of times that the time limit for an answer is doubled. A large answer may need
  * more time on a slow network.
  */
-const patienceDoublingsMax = 6;
+const timeoutDoublingsMax = 6;
 /**
  * How many consecutive failures go unreported. Losing a node causes one. Timeouts get more leeway,
  * because a node or process that is busy with thousands of commands replies late, and each retry
@@ -376,9 +376,9 @@ export class FeedReader {
   /** Sends a command, and closes the connection if the reply takes too long. */
   private async ask(connection: OwnConnection, command: Command): Promise<Reply> {
     const { idleMs, silenceMs } = this.options;
-    const doublings = Math.min(Math.max(0, this.failures - 1), patienceDoublingsMax);
-    const patienceMs = idleMs + silenceMs * 2 ** doublings;
-    const reply = await bounded(connection.send(command), { ms: patienceMs });
+    const doublings = Math.min(Math.max(0, this.failures - 1), timeoutDoublingsMax);
+    const timeoutMs = idleMs + silenceMs * 2 ** doublings;
+    const reply = await bounded(connection.send(command), { ms: timeoutMs });
     if (reply !== timedOut) return reply;
     this.wasSilent = true;
     connection.close();

@@ -5,7 +5,7 @@
  */
 import { elapsedMs } from './clock.js';
 import type { CommandSender } from './command-sender.js';
-import { isRefused, isTooNew } from './connect/outcome.js';
+import { isPermissionDenied, isTooNew } from './connect/outcome.js';
 import { slotOf } from './shards/hash-slots.js';
 
 /** How long a refusal is cached. Denials are kept longer, as each one adds to the ACL log. */
@@ -30,8 +30,9 @@ export class FillSupport {
       () => true,
       (error: unknown) => {
         known.untilMs = 0;
-        if (!isRefused(error) && !isTooNew(error)) throw error;
-        known.untilMs = elapsedMs() + (isRefused(error) ? askAgainMs.denied : askAgainMs.tooOld);
+        if (!isPermissionDenied(error) && !isTooNew(error)) throw error;
+        known.untilMs =
+          elapsedMs() + (isPermissionDenied(error) ? askAgainMs.denied : askAgainMs.tooOld);
         return false;
       },
     );
@@ -42,6 +43,6 @@ export class FillSupport {
 
   /** Call it when a command that relied on a probe fails. The user or cluster may have changed. */
   failed(error: unknown): void {
-    if (isRefused(error) || isTooNew(error)) this.byShard.clear();
+    if (isPermissionDenied(error) || isTooNew(error)) this.byShard.clear();
   }
 }

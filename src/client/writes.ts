@@ -1,7 +1,7 @@
 /** Writes the values of near caches and replicas to the cluster, together with their tags. */
 
 import type { Codec } from './codecs.js';
-import { isRefused, isTooNew } from './connect/outcome.js';
+import { isPermissionDenied, isTooNew } from './connect/outcome.js';
 import type { Reply } from './driver/driver.js';
 import { type Duration, milliseconds, millisecondsLeft } from './duration.js';
 import type { Keyspace } from './keyspace.js';
@@ -126,7 +126,7 @@ export class Writes<T> {
       await this.forgetLoads([key]);
     } catch (error) {
       // Users that only write values need no permission for the keys of the library.
-      if (!isRefused(error)) throw error;
+      if (!isPermissionDenied(error)) throw error;
     }
   }
 
@@ -186,7 +186,7 @@ export class Writes<T> {
       );
       return true;
     } catch (error) {
-      if (isRefused(error) || isTooNew(error)) return false;
+      if (isPermissionDenied(error) || isTooNew(error)) return false;
       throw error;
     }
   }

@@ -74,7 +74,7 @@ export class EntryMemory implements MessageMemory {
   }
 
   take(bytes: number): Buffer | null {
-    if (bytes > codecLimits.entryPageBytes) return this.takeAlone(bytes);
+    if (bytes > codecLimits.entryPageBytes) return this.takeUnshared(bytes);
     if (!this.isWorthPage(bytes)) return null;
     const { open } = this;
     const fits = open !== null && open.usedBytes + bytes <= codecLimits.entryPageBytes;
@@ -84,7 +84,7 @@ export class EntryMemory implements MessageMemory {
     return page.bytes.subarray(page.usedBytes - bytes, page.usedBytes);
   }
 
-  takeAlone(bytes: number): Buffer | null {
+  takeUnshared(bytes: number): Buffer | null {
     if (bytes > Math.min(codecLimits.pooledEntryBytesMax, this.spare.bytesMax)) return null;
     const usedBytes = bytes + 2 * marginBytes;
     const buffer = this.spare.take(usedBytes) ?? Buffer.allocUnsafeSlow(roundedBytes(usedBytes));
@@ -95,7 +95,7 @@ export class EntryMemory implements MessageMemory {
   }
 
   /**
-   * Extends a slice that ends where takeAlone()'s result ends by `before` and `after` bytes, so
+   * Extends a slice that ends where takeUnshared()'s result ends by `before` and `after` bytes, so
    * that it can be framed without a copy. The result counts as a second slice, and must be placed
    * or given back too. Returns null for any other memory, or if the page doesn't have the space.
    */

@@ -42,7 +42,7 @@ const peerProtocolVersion = 1;
 const purposes: readonly HelloPurpose[] = ['peer', 'snapshot', 'introduction'];
 
 const headBytes = 4 + 2 + 1 + 4;
-type Place = Pick<
+type HelloExtensions = Pick<
   PeerHello,
   | 'location'
   | 'level'
@@ -62,7 +62,7 @@ const [standsBy, joinsAsSpare] = [1, 2];
  * These fields are followed by the configuration's length (u32, 0 if there is none) and its bytes.
  */
 const fields = new Layout<
-  Omit<PeerHello, 'configuration' | keyof Place> & { place: string | null }
+  Omit<PeerHello, 'configuration' | keyof HelloExtensions> & { place: string | null }
 >({
   nodeId: 'text',
   clusterId: 'textOrNull',
@@ -81,7 +81,7 @@ export function encodeHello({ hello, purpose, sequence, usesTls }: ReceivedHello
   const configuration =
     hello.configuration === null ? new Uint8Array(0) : encodeConfiguration(hello.configuration);
   const joining = hello.joining && !hello.isSpare && !hello.joinsAsLearner;
-  const said = { ...hello, joining, place: placeOf(hello, usesTls === true) };
+  const said = { ...hello, joining, place: encodeExtensions(hello, usesTls === true) };
   const writer = new ByteWriter(headBytes + fields.bytes(said) + 4 + configuration.length);
   writer.u32(magic);
   writer.u16(peerProtocolVersion);
@@ -93,7 +93,10 @@ export function encodeHello({ hello, purpose, sequence, usesTls }: ReceivedHello
   return writer.since(0);
 }
 
-function placeOf(hello: Place & Pick<PeerHello, 'joining'>, usesTls: boolean): string {
+function encodeExtensions(
+  hello: HelloExtensions & Pick<PeerHello, 'joining'>,
+  usesTls: boolean,
+): string {
   const { location, level, clusterLevel, messageKinds, isSpare, joining } = hello;
   const numbers = `level=${level};cluster=${clusterLevel};kinds=${messageKinds}`;
   const spare = isSpare ? `;spare=${joining ? joinsAsSpare : standsBy}` : '';
@@ -107,7 +110,7 @@ function placeOf(hello: Place & Pick<PeerHello, 'joining'>, usesTls: boolean): s
   return `${location ?? ''};${numbers}${flags}${memoryOf(hello)}`;
 }
 
-function memoryOf({ memory }: Place): string {
+function memoryOf({ memory }: HelloExtensions): string {
   if (memory === undefined) return '';
   const { limitBytes, isSet, ioProcesses, hardBytes, heapBytes } = memory;
   const hard = hardBytes === undefined ? '' : `;hard=${hardBytes}`;
@@ -115,12 +118,12 @@ function memoryOf({ memory }: Place): string {
   return `;memory=${limitBytes};memoryset=${Number(isSet)};io=${ioProcesses}${hard}${heap}`;
 }
 
-interface Notes extends Place {
+interface DecodedExtensions extends HelloExtensions {
   readonly joinsAsSpare: boolean;
   readonly usesTls: boolean;
 }
 
-function readPlace(text: string | null): Notes {
+function decodeExtensions(text: string | null): DecodedExtensions {
   const [location, ...notes] = (text ?? '').split(';');
   const said = new Map(notes.map((note) => [note.split('=')[0], note.split('=')[1]]));
   const numberOf = (name: string, least: number) => {
@@ -168,7 +171,7 @@ export function decodeHello(bytes: Uint8Array): ReceivedHello {
   const sequence = reader.u32();
   const { place, ...own } = fields.take(reader, {});
   const configuration = takeConfiguration(reader.view(reader.u32()));
-  const { joinsAsSpare: asSpare, usesTls, ...notes } = readPlace(place);
+  const { joinsAsSpare: asSpare, usesTls, ...notes } = decodeExtensions(place);
   const joining = own.joining || asSpare || notes.joinsAsLearner === true;
   const hello: PeerHello = { ...own, ...notes, joining, configuration };
   if (hello.nodeId === '') damaged('an empty node id');

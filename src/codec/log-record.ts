@@ -9,7 +9,7 @@ import type { Entry, EntryKind } from '../raft/types.js';
 import { asBuffer } from './byte-cursor.js';
 import { crc32, crc32OfRange } from './checksums.js';
 import { decodeConfiguration, encodeConfiguration } from './configuration.js';
-import { joinCrc32, rememberCrc32, sharedBytesMin } from './shared-crc32.js';
+import { combineCrc32, rememberCrc32, sharedBytesMin } from './shared-crc32.js';
 
 const version = 2;
 const crcAt = 2;
@@ -47,8 +47,8 @@ function seal(record: Buffer): void {
   }
   const rest = record.subarray(termAt);
   const restSum = crc32(rest);
-  record.writeUInt32LE(joinCrc32(crc32(record.subarray(0, crcAt)), restSum, rest.length), crcAt);
-  rememberCrc32(record, joinCrc32(crc32(record.subarray(0, termAt)), restSum, rest.length));
+  record.writeUInt32LE(combineCrc32(crc32(record.subarray(0, crcAt)), restSum, rest.length), crcAt);
+  rememberCrc32(record, combineCrc32(crc32(record.subarray(0, termAt)), restSum, rest.length));
 }
 
 /**

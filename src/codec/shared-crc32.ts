@@ -16,7 +16,7 @@ const powers = buildPowers();
 const known = new WeakMap<Uint8Array, number>();
 
 /** Returns the CRC-32 of two concatenated buffers, given their CRCs and the second one's length. */
-export function joinCrc32(first: number, second: number, secondBytes: number): number {
+export function combineCrc32(first: number, second: number, secondBytes: number): number {
   let factor = 2 ** 31;
   // Each byte multiplies the first CRC by x^8, so bit n of the length contributes x^(2^(n+3)).
   for (let left = secondBytes, at = 3; left > 0; left = Math.floor(left / 2), at++) {
@@ -33,7 +33,7 @@ export function rememberCrc32(bytes: Uint8Array, checksum: number): void {
 /** Like crc32(), but doesn't read the bytes if rememberCrc32() has cached their checksum. */
 export function sharedCrc32(bytes: Uint8Array, before: number): number {
   const own = bytes.length < sharedBytesMin ? undefined : known.get(bytes);
-  return own === undefined ? crc32(bytes, before) : joinCrc32(before, own, bytes.length);
+  return own === undefined ? crc32(bytes, before) : combineCrc32(before, own, bytes.length);
 }
 
 /** Multiplies modulo the CRC polynomial. Bits are reflected: the highest is x^0's coefficient. */

@@ -12,12 +12,12 @@ export interface SnapshotStart {
 }
 
 /** A position in the stream: the number of chunks and bytes that precede it. */
-export interface SnapshotPlace {
+export interface SnapshotPosition {
   readonly chunks: number;
   readonly bytes: number;
 }
 
-export interface SnapshotEnd extends SnapshotPlace {
+export interface SnapshotEnd extends SnapshotPosition {
   readonly checksum: number;
 }
 
@@ -29,7 +29,7 @@ const start = new Layout<Omit<SnapshotStart, 'meta'> & Omit<SnapshotMeta, 'confi
   lastIncludedTerm: 'integer',
 });
 /** These fields are followed by the bytes of the chunk. */
-const place = new Layout<SnapshotPlace>({ chunks: 'u32', bytes: 'integer' });
+const place = new Layout<SnapshotPosition>({ chunks: 'u32', bytes: 'integer' });
 /** The checksum is the CRC-32 of all chunks. */
 const end = new Layout<SnapshotEnd>({ chunks: 'u32', bytes: 'integer', checksum: 'u32' });
 
@@ -54,12 +54,12 @@ function takeConfiguration(bytes: Uint8Array): Configuration {
 }
 
 /** Encodes the position of a chunk in the stream, which is sent before its bytes. */
-export function encodeChunkPlace(before: SnapshotPlace): Uint8Array {
+export function encodeChunkPosition(before: SnapshotPosition): Uint8Array {
   return place.encode(before);
 }
 
 /** `chunk` is a view of `bytes`. */
-export function decodeChunk(bytes: Uint8Array): { place: SnapshotPlace; chunk: Uint8Array } {
+export function decodeChunk(bytes: Uint8Array): { place: SnapshotPosition; chunk: Uint8Array } {
   const reader = new ByteReader(bytes);
   return { place: place.take(reader, {}), chunk: reader.rest() };
 }

@@ -63,11 +63,11 @@ export interface Origin {
     whenRested(run: () => void): void;
   };
   /** True if no further command is pipelined behind the current one. */
-  readonly hasSentNoMore?: boolean;
+  readonly isLastInPipeline?: boolean;
   /** True after CLIENT NO-TOUCH: reads do not count as a use of their keys. */
   readonly noTouch?: boolean;
   /** True for the web console, whose reads must not change the metrics. It also has `noTouch`. */
-  readonly isOfConsole?: boolean;
+  readonly isConsole?: boolean;
   /**
    * Called when an operation needs the leader, and this node isn't the leader. Returns true if the
    * operation should be forwarded regardless of `follower-writes`.
@@ -582,7 +582,7 @@ export interface GroupReport {
   scriptOnlyReads(command: string, script: string): boolean;
   onceInfo(): OnceInfo;
   /** Resets the counts of hits and misses, for CONFIG RESETSTAT. */
-  forgetHits(): void;
+  resetHitCounts(): void;
   /** Returns null once the node has loaded the state that it had before it started. */
   loadingInfo(): LoadingInfo | null;
   /** Number of bytes received of the snapshot that the leader is sending; null if it sends none. */

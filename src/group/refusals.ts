@@ -31,7 +31,7 @@ export const unconfirmedLogin =
   'TRYAGAIN this node cannot confirm the login now; the command was not executed: use another node';
 
 /** The causes of the refusals with the code TRYAGAIN. */
-const passingCauses = {
+const transientCauses = {
   'hung-disk': 'the disk of this node hangs',
   'new-leader': 'the new leader is still applying its log',
   'changing-leader': 'the leader is confirming its role after a stall, or handing it over',
@@ -41,7 +41,7 @@ const passingCauses = {
 } as const;
 
 const transientRefusals: ReadonlySet<string> = new Set<string>([
-  ...Object.keys(passingCauses),
+  ...Object.keys(transientCauses),
   'wrong-data',
   'stuck',
   'loading',
@@ -65,7 +65,7 @@ export function isTransient(refusal: Refusal): boolean {
 }
 
 /** Returns whether the client should look for another node instead of waiting on this one. */
-export function sendsAway(refusal: Refusal | null): refusal is 'wrong-data' | 'stuck' {
+export function redirectsClient(refusal: Refusal | null): refusal is 'wrong-data' | 'stuck' {
   return refusal === 'wrong-data' || refusal === 'stuck';
 }
 
@@ -103,7 +103,7 @@ export function refusalText(
     case 'too-large':
       return fullMemory(spec, tooLarge(group.keyspace(), args));
     default:
-      return `TRYAGAIN ${passingCauses[refusal]}; the command was not executed`;
+      return `TRYAGAIN ${transientCauses[refusal]}; the command was not executed`;
   }
 }
 

@@ -6,10 +6,10 @@ import { type FileHandle, mkdtemp, open, rm } from 'node:fs/promises';
 import path from 'node:path';
 
 export async function openUnnamed(directory: string): Promise<FileHandle> {
-  const folder = await mkdtemp(path.join(directory, 'tgcache-copy-'));
+  const dir = await mkdtemp(path.join(directory, 'tgcache-copy-'));
   try {
-    return await open(path.join(folder, 'keys'), 'wx+', 0o600);
+    return await open(path.join(dir, 'keys'), 'wx+', 0o600);
   } finally {
-    await rm(folder, { recursive: true, force: true });
+    await rm(dir, { recursive: true, force: true });
   }
 }

@@ -56,13 +56,13 @@ export const nodeLimits = {
    * After each chunk of a snapshot, the writer pauses for this many times as long as the chunk
    * took, but at most for `snapshotRestMsMax`.
    */
-  snapshotRestShare: 3,
+  snapshotPauseFactor: 3,
   snapshotRestMsMax: 50,
   /**
    * A backup of all shards can postpone a snapshot until the log is this many times as large as the
    * size at which a snapshot is due.
    */
-  reservedLogDues: 3,
+  reservedLogFactor: 3,
   /**
    * Large values are quick to replay, so they count less toward the next snapshot. An entry
    * qualifies if its commands average at least `longValueBytesMin`, and it was applied at
@@ -130,10 +130,10 @@ export const nodeLimits = {
   firstCheckMs: 600_000,
   /**
    * After a consistency check, one that a node requests waits for at least `checkGapMs`, and for
-   * `checkRestShare` times as long as the last one took.
+   * `checkPauseFactor` times as long as the last one took.
    */
   checkGapMs: 60_000,
-  checkRestShare: 20,
+  checkPauseFactor: 20,
   /**
    * Timeout for each of these steps: preparing a consistency check, collecting its digests, and
    * waiting for a repair to begin.

@@ -172,12 +172,15 @@ export class LogOpener {
     if (this.forming !== null || isStopped()) return;
     switch (verdict.kind) {
       case 'wait':
-        return this.say(waitingNote(config, verdict.missing));
+        return this.logOnce(waitingNote(config, verdict.missing));
       case 'expect':
-        return this.say(expectingNote(verdict.peer, verdict.isFirstMember));
+        return this.logOnce(expectingNote(verdict.peer, verdict.isFirstMember));
       case 'restore':
         if (verdict.by === config.id) return this.begin(this.restore(verdict.configuration));
-        return this.say({ level: 'info', text: `waiting for ${verdict.by} to restore its backup` });
+        return this.logOnce({
+          level: 'info',
+          text: `waiting for ${verdict.by} to restore its backup`,
+        });
       case 'bootstrap':
         return this.begin(this.bootstrap(verdict.configuration, verdict.clusterId));
       case 'adopt':
@@ -185,7 +188,7 @@ export class LogOpener {
     }
   }
 
-  private say({ level, text }: Note): void {
+  private logOnce({ level, text }: Note): void {
     if (text !== this.lastNote) this.options.logger[level](text);
     this.lastNote = text;
   }

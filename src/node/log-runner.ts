@@ -333,15 +333,15 @@ export class LogRunner {
    * idle node can sleep until then.
    */
   nextWork(): number {
-    const { health, isCalm } = this.options.parts;
+    const { health, canSkipTicks } = this.options.parts;
     const ticksMax = health.nextWork();
-    if (!isCalm) return 1;
+    if (!canSkipTicks) return 1;
     return Math.min(ticksMax, this.driver.core.nextWork, this.pulse.nextWork());
   }
 
   step(from: NodeId, messages: readonly Message[]): void {
     this.driver.step(
-      this.options.reconciler.believed(this.driver.core.configuration, from, messages),
+      this.options.reconciler.filterMessages(this.driver.core.configuration, from, messages),
     );
     this.options.parts.group.peerAnswered();
   }

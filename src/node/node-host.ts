@@ -123,7 +123,8 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     const clusterId = () => directory.identity.clusterId;
     this.reconciler = new MemberReconciler({
       self: id,
-      ownAddress: (known) => (isNamedAt(config, known) ? null : formatHostPort(peerAdvertise)),
+      ownAddress: (known) =>
+        isConfiguredAddress(config, known) ? null : formatHostPort(peerAdvertise),
       moved: new MovedMembers({ introduce: (address) => this.transport.introduce(address), clock }),
       wasReplaced: (peer) => this.spares.wasReplaced(peer),
       storing: this.storing,
@@ -347,7 +348,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     const logStore = directory.logStore(theGroupId);
     const snapshotStore = await directory.snapshotStore(theGroupId);
     const stores = { logStore, snapshotStore, trust: await directory.readTrust() };
-    await this.keepOldPromise();
+    await this.waitOutOldLeasePromise();
     this.logOpener = this.makeLogOpener(stores);
     const recovered = await this.logOpener.open();
     const hasMembership =
@@ -444,7 +445,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
    * Waits out any promise not to vote for another node that release 0.4.0 made to its leader while
    * it ran in this directory. This must finish before the node's first vote.
    */
-  private async keepOldPromise(): Promise<void> {
+  private async waitOutOldLeasePromise(): Promise<void> {
     const { directory, clock } = this;
     const promisedMs = await directory.leasePromiseMs();
     if (promisedMs === 0) return;
@@ -596,7 +597,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
  * Returns true if the operator configured this address for the node and other nodes can connect to
  * it.
  */
-function isNamedAt({ id, initialCluster }: NodeConfig, address: string): boolean {
+function isConfiguredAddress({ id, initialCluster }: NodeConfig, address: string): boolean {
   if (isAnyHost(readHostPort(address)?.host ?? '')) return false;
   return initialCluster.some((member) => member.id === id && member.peerAddress === address);
 }

@@ -64,7 +64,7 @@ export interface NodePartsOptions {
 /**
  * A shared setting change fails if the leader hasn't responded after this many election timeouts.
  */
-const answerElections = 5;
+const settingsTimeoutElections = 5;
 /**
  * A follower fails its operations if no leader has responded after this many election timeouts.
  * Electing a new leader may take two, and it then needs some time to start serving.
@@ -144,7 +144,7 @@ export class NodeParts {
   }
 
   /** True if ticks can be skipped, because no client is waiting and the settings are current. */
-  get isCalm(): boolean {
+  get canSkipTicks(): boolean {
     const { queue, received, group, sharedSettings } = this;
     const isIdle = queue.isEmpty && received.isIdle && !group.isHeld && sharedSettings.isIdle;
     return isIdle && sharedSettings.settingsKnown === 'current';
@@ -284,9 +284,9 @@ export class NodeParts {
       users,
       freshness,
       holds,
-      proposeGathered: () => this.proposer.proposeGathered(),
+      proposeFormingBatch: () => this.proposer.proposeFormingBatch(),
       catchUp: () => this.group.catchUp(),
-      timeoutTicks: this.ticksOf(answerElections, 'election-timeout-ms'),
+      timeoutTicks: this.ticksOf(settingsTimeoutElections, 'election-timeout-ms'),
     });
   }
 

@@ -196,8 +196,8 @@ export class StateReport implements GroupReport {
     return this.options.state.machine.scripts.onlyReads(command, script);
   }
 
-  forgetHits(): void {
-    this.options.state.machine.forgetHits();
+  resetHitCounts(): void {
+    this.options.state.machine.resetHitCounts();
   }
 
   onceInfo(): OnceInfo {

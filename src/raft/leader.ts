@@ -120,12 +120,12 @@ export class Leader {
   get nextWork(): number {
     const { timer, config, log } = this.state;
     const isAnnounced = this.commitDue >= log.committed && this.replicator.isSettled;
-    const isCalm =
+    const canSkipTicks =
       isAnnounced &&
       !this.promises.delaysCommit &&
       this.reads.isEmpty &&
       this.transfer.target === null;
-    return isCalm ? this.lastHeartbeatTick + config.heartbeatTicks - timer.now : 1;
+    return canSkipTicks ? this.lastHeartbeatTick + config.heartbeatTicks - timer.now : 1;
   }
 
   propose(data: Uint8Array, room: number): Proposal {

@@ -5,8 +5,8 @@
  * - handedOut <= stable <= lastIndex
  *
  * Entries are evicted oldest first, once they are committed and durable. Entries at or below
- * `committed` are never truncated. Both ends take O(1) amortised time: evicted slots are cleared at
- * once and removed in bulk.
+ * `committed` are never truncated. Both ends take O(1) amortised time: evicted positions are
+ * cleared at once and removed in bulk.
  */
 import { invariant } from './invariant.js';
 import type { Entry, LogIndex, RestoredLog, SnapshotMeta, Term } from './types.js';
@@ -14,8 +14,8 @@ import type { Entry, LogIndex, RestoredLog, SnapshotMeta, Term } from './types.j
 /** Approximate memory of an entry in addition to its data, so that empty entries count too. */
 const entryOverheadBytes = 64;
 const bytesPerMember = 128;
-/** Cleared slots are removed when there are at least this many and they are half of the array. */
-const cutOffSlots = 512;
+/** Cleared positions are removed once there are this many, and they make up half the array. */
+const cutOffEntries = 512;
 
 export function entryBytes(entry: Entry): number {
   const members = entry.configuration === null ? 0 : entry.configuration.members.length;
@@ -23,8 +23,8 @@ export function entryBytes(entry: Entry): number {
 }
 
 export class RaftLog {
-  /** The entries in memory start at `slots[head]`. Earlier slots have been evicted. */
-  private slots: (Entry | undefined)[] = [];
+  /** The entries in memory start at `cached[head]`. Earlier ones have been evicted. */
+  private cached: (Entry | undefined)[] = [];
   private head = 0;
   private windowBytes = 0;
   /**
@@ -77,12 +77,12 @@ export class RaftLog {
   }
 
   get lastIndex(): LogIndex {
-    return this.beforeIndex + this.slots.length - this.head;
+    return this.beforeIndex + this.cached.length - this.head;
   }
 
   get lastTerm(): Term {
-    const last = this.slots.length - 1;
-    return last >= this.head ? this.slots[last]!.term : this.beforeTerm;
+    const last = this.cached.length - 1;
+    return last >= this.head ? this.cached[last]!.term : this.beforeTerm;
   }
 
   get bytes(): number {
@@ -92,7 +92,7 @@ export class RaftLog {
   /** Returns null if the term is not in memory or the index is beyond the end of the log. */
   termAt(index: LogIndex): Term | null {
     const at = index - this.beforeIndex - 1 + this.head;
-    if (at >= this.head && at < this.slots.length) return this.slots[at]!.term;
+    if (at >= this.head && at < this.cached.length) return this.cached[at]!.term;
     if (index === this.beforeIndex) return this.beforeTerm;
     if (index === this.snapshotIndex) return this.snapshotTerm;
     return index === 0 ? 0 : null;
@@ -101,18 +101,18 @@ export class RaftLog {
   /** Returns null if the entry is not in memory. */
   entryAt(index: LogIndex): Entry | null {
     if (index <= this.beforeIndex || index > this.lastIndex) return null;
-    return this.slots[index - this.beforeIndex - 1 + this.head]!;
+    return this.cached[index - this.beforeIndex - 1 + this.head]!;
   }
 
   /** Returns entries from `from` through `last`, up to `bytesMax` in total but at least one. */
   slice(from: LogIndex, last: LogIndex, bytesMax: number): Entry[] {
     invariant(from > this.beforeIndex && last <= this.lastIndex, 'slice outside the window');
     const shift = this.head - this.beforeIndex - 1;
-    if (from === last) return [this.slots[from + shift]!];
+    if (from === last) return [this.cached[from + shift]!];
     const entries: Entry[] = [];
     let bytes = 0;
     for (let index = from; index <= last; index++) {
-      const entry = this.slots[index + shift]!;
+      const entry = this.cached[index + shift]!;
       bytes += entryBytes(entry);
       if (bytes > bytesMax && entries.length > 0) break;
       entries.push(entry);
@@ -123,7 +123,7 @@ export class RaftLog {
   append(entry: Entry): void {
     invariant(entry.index === this.lastIndex + 1, 'an appended entry leaves a gap');
     invariant(entry.term >= this.lastTerm, 'terms in the log go back');
-    this.slots.push(entry);
+    this.cached.push(entry);
     this.windowBytes += entryBytes(entry);
   }
 
@@ -131,7 +131,7 @@ export class RaftLog {
   truncateFrom(index: LogIndex): void {
     invariant(index > this.committed, 'truncation at or below the commit index');
     while (this.lastIndex >= index) {
-      this.windowBytes -= entryBytes(this.slots.pop()!);
+      this.windowBytes -= entryBytes(this.cached.pop()!);
     }
     this.stable = Math.min(this.stable, index - 1);
   }
@@ -170,19 +170,19 @@ export class RaftLog {
   evictBacklog(bytesMax: number): void {
     const through = Math.min(this.committed, this.stable);
     while (this.beforeIndex < through) {
-      if (this.windowBytes - entryBytes(this.slots[this.head]!) <= bytesMax) return;
+      if (this.windowBytes - entryBytes(this.cached[this.head]!) <= bytesMax) return;
       this.evictOldest();
     }
   }
 
   private evictOldest(): void {
-    const entry = this.slots[this.head]!;
-    this.slots[this.head++] = undefined;
+    const entry = this.cached[this.head]!;
+    this.cached[this.head++] = undefined;
     this.windowBytes -= entryBytes(entry);
     this.beforeIndex = entry.index;
     this.beforeTerm = entry.term;
-    if (this.head >= cutOffSlots && this.head * 2 >= this.slots.length) {
-      this.slots.splice(0, this.head);
+    if (this.head >= cutOffEntries && this.head * 2 >= this.cached.length) {
+      this.cached.splice(0, this.head);
       this.head = 0;
     }
   }
@@ -212,7 +212,7 @@ export class RaftLog {
     this.snapshotTerm = meta.lastIncludedTerm;
     this.committed = meta.lastIncludedIndex;
     if (keepsLog) return;
-    this.slots = [];
+    this.cached = [];
     this.head = 0;
     this.windowBytes = 0;
     this.beforeIndex = meta.lastIncludedIndex;

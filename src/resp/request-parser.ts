@@ -28,7 +28,7 @@ const growthMax = 16;
 const spareBytesMin = 16 * 1024;
 const nothing = Buffer.alloc(0);
 
-type Begun = 'command' | 'more' | 'again';
+type ParseStep = 'command' | 'more' | 'again';
 
 export class RequestParser implements ArgsOwner {
   /** The command that next() found. It is valid until the next call of next() or feed(). */
@@ -176,7 +176,7 @@ export class RequestParser implements ArgsOwner {
     // place.
     const front = room < limits.takenBytesMin ? 0 : limits.takenRoomBytes;
     const { buffer, isReusable, memory } = this;
-    const pooled = room < limits.pooledCommandBytesMin ? null : memory?.takeAlone(front + room);
+    const pooled = room < limits.pooledCommandBytesMin ? null : memory?.takeUnshared(front + room);
     this.moveTo(pooled ?? Buffer.allocUnsafe(front + room), front);
     if (isReusable) memory!.giveBack(buffer);
     this.isReusable = pooled != null;
@@ -210,7 +210,7 @@ export class RequestParser implements ArgsOwner {
     return (isSecond ? this.queryBytesMax : Math.max(announced, most)) + behind;
   }
 
-  private readHeader(): Begun {
+  private readHeader(): ParseStep {
     const lineEnd = this.lineEnd('too big mbulk count string');
     if (lineEnd < 0) return 'more';
     const count = this.number(this.at + 1, lineEnd);
@@ -249,10 +249,10 @@ export class RequestParser implements ArgsOwner {
   private readBulkHeader(): boolean {
     const { buffer, end } = this;
     let at = this.at;
-    if (end - at < 4 || buffer[at] !== DOLLAR) return this.readOddBulkHeader();
+    if (end - at < 4 || buffer[at] !== DOLLAR) return this.readBulkHeaderSlowly();
     const first = buffer[++at]!;
     let length = first - ZERO;
-    if (length < 0 || length > 9) return this.readOddBulkHeader();
+    if (length < 0 || length > 9) return this.readBulkHeaderSlowly();
     const last = Math.min(at + 9, end);
     while (++at < last) {
       const digit = buffer[at]! - ZERO;
@@ -261,12 +261,12 @@ export class RequestParser implements ArgsOwner {
     }
     const leadingZero = first === ZERO && at - this.at > 2;
     if (at + 1 >= end || buffer[at] !== CR || buffer[at + 1] !== LF || leadingZero) {
-      return this.readOddBulkHeader();
+      return this.readBulkHeaderSlowly();
     }
     return this.beginBulk(length, at);
   }
 
-  private readOddBulkHeader(): boolean {
+  private readBulkHeaderSlowly(): boolean {
     if (this.at >= this.end) return false;
     const lineEnd = this.lineEnd('too big bulk count string');
     if (lineEnd < 0) return false;
@@ -327,7 +327,7 @@ export class RequestParser implements ArgsOwner {
     return negative ? -value : value;
   }
 
-  private readInline(): Begun {
+  private readInline(): ParseStep {
     const found = this.buffer.indexOf(LF, Math.max(this.at, this.scanned));
     // Ignore a match beyond `end`, where the buffer may hold stale bytes.
     const lineEnd = found >= 0 && found < this.end ? found : -1;
@@ -342,7 +342,7 @@ export class RequestParser implements ArgsOwner {
     return words.length === 0 ? 'again' : this.give(words);
   }
 
-  private give(words: readonly Buffer[]): Begun {
+  private give(words: readonly Buffer[]): ParseStep {
     const first = words[0]!.toString('latin1').toLowerCase();
     if (first === 'post' || first === 'host:') {
       this.crossProtocol = true;

@@ -7,7 +7,7 @@ import { freeBuffers } from './free-buffers.js';
 import type { Heap } from './heap.js';
 import { residentBytes } from './memory-sizes.js';
 import { allocatorTrimmer } from './trim-allocator.js';
-import { buffersSwitch, exposeGc, letYoungSpaceGrow } from './v8-flags.js';
+import { createBufferGrowthSwitch, exposeGc, letYoungSpaceGrow } from './v8-flags.js';
 
 /** Changes process-wide settings, so only a node that has the process to itself may call this. */
 export function processHeap(logger: Pick<Logger, 'warn'>): Heap {
@@ -44,7 +44,7 @@ export function processHeap(logger: Pick<Logger, 'warn'>): Heap {
     free: (buffer) => freeBuffers([new Uint8Array(buffer)]),
     trimAllocator: allocatorTrimmer(logger),
     letYoungSpaceGrow,
-    letBuffersGrow: buffersSwitch(),
+    letBuffersGrow: createBufferGrowthSwitch(),
     keepReleasedMemory,
   };
 }

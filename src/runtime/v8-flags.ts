@@ -48,7 +48,7 @@ export function letYoungSpaceGrow(mayGrow: boolean): void {
  * versions lack lets them grow in proportion to the heap instead. We turn it off well before
  * buffers reach twice the heap limit, beyond which it causes even more collections.
  */
-export function buffersSwitch(): (mayGrow: boolean) => void {
+export function createBufferGrowthSwitch(): (mayGrow: boolean) => void {
   if (!process.versions.v8.startsWith('13.')) return () => {};
   const bytesMax = 1.5 * getHeapStatistics().heap_size_limit;
   let isOn = false;

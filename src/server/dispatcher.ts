@@ -10,7 +10,7 @@
 import { TgError } from '../errors.js';
 import type { Group, Refusal, SessionReadSpec } from '../group/group.js';
 import { seenBy } from '../group/nodes.js';
-import { isTransient, noAuth, refusalText, sendsAway } from '../group/refusals.js';
+import { isTransient, noAuth, redirectsClient, refusalText } from '../group/refusals.js';
 import { limits } from '../limits.js';
 import type { Clock } from '../ports.js';
 import { Args } from '../resp/args.js';
@@ -202,7 +202,7 @@ export class Dispatcher {
   private refuseProvisional(client: Client, spec: AnySpec, args: Args, why: Refusal): Stall | null {
     // Some clients exit if a subscription is refused, but all resubscribe on a new connection.
     const subscribes = spec.name.endsWith('subscribe');
-    if (sendsAway(why)) {
+    if (redirectsClient(why)) {
       if (!subscribes) return this.sendAway(client, spec, args, why);
       client.finish();
       return null;
@@ -294,7 +294,7 @@ export class Dispatcher {
       if (this.parts.monitors.any) this.parts.monitors.notify(client, spec, args);
       return null;
     }
-    if (sendsAway(refusal)) return this.sendAway(client, spec, args, refusal);
+    if (redirectsClient(refusal)) return this.sendAway(client, spec, args, refusal);
     if (this.mayWait(client, refusal)) return 'wait';
     client.undoExecution();
     this.parts.usage.rejected(spec);
@@ -318,7 +318,7 @@ export class Dispatcher {
     args: Args,
   ): Stall | null {
     const refusal = this.parts.group.writeRefusal(spec, args, client);
-    if (sendsAway(refusal)) return this.sendAway(client, spec, args, refusal);
+    if (redirectsClient(refusal)) return this.sendAway(client, spec, args, refusal);
     // The leader would hand an element to a node that cannot deliver it.
     if (refusal === 'hung-disk' && this.mayWait(client, refusal)) return 'wait';
     if (refusal === null || isTransient(refusal)) {
@@ -339,7 +339,7 @@ export class Dispatcher {
    * Returns false if it must be refused now. With `hasNoTimeout`, it may wait indefinitely.
    */
   mayWait(client: Client, refusal: Refusal, hasNoTimeout = false): boolean {
-    if (!isTransient(refusal) || sendsAway(refusal) || client.hasLeft) return false;
+    if (!isTransient(refusal) || redirectsClient(refusal) || client.hasLeft) return false;
     const { clock, clientScheduler } = this.parts;
     const now = clock.monotonicMs();
     if (client.parkedUntilMs === 0) client.parkedUntilMs = now + limits.waitMsMax;

@@ -7,8 +7,8 @@ import type { Group } from '../group/group.js';
  */
 export function remainingTtlMs(
   group: Pick<Group, 'keyspace' | 'clockMs'>,
-  slot: number,
+  record: number,
 ): number | null {
-  const dueMs = group.keyspace().dueMs(slot);
+  const dueMs = group.keyspace().dueMs(record);
   return dueMs === 0 ? null : Math.max(1, Math.round(dueMs - group.clockMs));
 }

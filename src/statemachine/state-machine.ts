@@ -175,13 +175,13 @@ export class StateMachine {
     return this.localContext.misses;
   }
 
-  forgetHits(): void {
+  resetHitCounts(): void {
     this.localContext.hits = 0;
     this.localContext.misses = 0;
   }
 
   /** Called with the record of each key that a local read used. */
-  set onTouch(run: ((slot: number) => void) | null) {
+  set onTouch(run: ((record: number) => void) | null) {
     this.localContext.onTouch = run;
   }
 
@@ -435,9 +435,9 @@ export class StateMachine {
       case PayloadKind.check:
         return;
       case PayloadKind.touches: {
-        const { slots, validAt, missed = [] } = decodeTouches(body, 0, body.length);
+        const { records, validAt, missed = [] } = decodeTouches(body, 0, body.length);
         for (const hash of missed) this.keyspace.misses?.missed(hash);
-        return this.keyspace.applyTouches(slots, validAt);
+        return this.keyspace.applyTouches(records, validAt);
       }
       case PayloadKind.settings:
         for (const [name, value] of decodeSettings(body)) this.settings.set(name, value);

@@ -27,8 +27,8 @@ export async function checkBackupTarget(
   marks: readonly Buffer[] = [backupMark],
 ): Promise<void> {
   const refuse = (why: string) => new TgError('BAD_CONFIG', `${file} ${why}`);
-  const folder = await stat(path.dirname(file)).catch(() => null);
-  if (folder?.isDirectory() !== true) throw refuse('is in a directory that does not exist');
+  const directory = await stat(path.dirname(file)).catch(() => null);
+  if (directory?.isDirectory() !== true) throw refuse('is in a directory that does not exist');
   const found = await stat(file).catch(() => null);
   if (found === null) return;
   if (found.isDirectory()) throw refuse('is a directory: add a file name');

@@ -37,17 +37,17 @@ export async function* encodeBackup(
 ): AsyncGenerator<Uint8Array, void, void> {
   const { index, term, clusterId, node, version, takenAtMs, bytes } = head;
   const about = seal([index, term, clusterId, node, version, takenAtMs, bytes]);
-  yield Buffer.concat([backupMark, partOf(about)]);
+  yield Buffer.concat([backupMark, encodePart(about)]);
   const hash = createHash('sha1');
   for await (const chunk of chunks) {
     hash.update(chunk);
-    yield partOf(chunk);
+    yield encodePart(chunk);
   }
   // An empty part marks the end of the chunks.
-  yield Buffer.concat([partOf(new Uint8Array(0)), partOf(seal([hash.digest('hex')]))]);
+  yield Buffer.concat([encodePart(new Uint8Array(0)), encodePart(seal([hash.digest('hex')]))]);
 }
 
-export function partOf(bytes: Uint8Array): Buffer {
+export function encodePart(bytes: Uint8Array): Buffer {
   const part = Buffer.allocUnsafe(partHeadBytes + bytes.length);
   part.writeUInt32LE(bytes.length, 0);
   part.writeUInt32LE(crc32(bytes), 4);

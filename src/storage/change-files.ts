@@ -19,18 +19,18 @@ export interface ChangeFiles {
 }
 
 export class ChangeDirectory implements ChangeFiles {
-  private readonly folder: string;
+  private readonly directory: string;
 
   constructor(dataDir: string) {
-    this.folder = path.join(dataDir, 'changes');
+    this.directory = path.join(dataDir, 'changes');
   }
 
   private pathOf(file: number): string {
-    return path.join(this.folder, String(file));
+    return path.join(this.directory, String(file));
   }
 
   async list() {
-    const names = await readdir(this.folder).catch((error: NodeJS.ErrnoException) => {
+    const names = await readdir(this.directory).catch((error: NodeJS.ErrnoException) => {
       if (error.code === 'ENOENT') return [];
       throw error;
     });
@@ -51,7 +51,7 @@ export class ChangeDirectory implements ChangeFiles {
   }
 
   async append(file: number, bytes: Uint8Array): Promise<void> {
-    await mkdir(this.folder, { recursive: true });
+    await mkdir(this.directory, { recursive: true });
     await appendFile(this.pathOf(file), bytes);
   }
 

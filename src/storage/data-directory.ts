@@ -66,7 +66,7 @@ interface Databases {
   readonly snapshots: LevelDb;
 }
 
-const databaseFolders = (dir: string) =>
+const databaseDirectories = (dir: string) =>
   [path.join(dir, 'log'), path.join(dir, 'snapshots')] as const;
 
 const openIdentity = (dir: string, { nodeId, durability, layout }: DataDirectoryOptions) =>
@@ -82,10 +82,10 @@ async function lock(
   const isNew = !names.includes('identity');
   const hasStores = names.some((name) => filesOfStores.test(name));
   if (isNew && (hasStores || names.includes('snapshots'))) throw lostIdentity(dir);
-  const [logFolder, snapshotFolder] = databaseFolders(dir);
+  const [logDirectory, snapshotDirectory] = databaseDirectories(dir);
   // Take the database's lock first, so that nothing is written while another process is using the
   // directory.
-  const log = await LevelDb.open(logFolder, isNew, onChecked);
+  const log = await LevelDb.open(logDirectory, isNew, onChecked);
   let snapshots: LevelDb | null = null;
   try {
     // A restore may have begun before the directory was locked.
@@ -93,7 +93,7 @@ async function lock(
     // If the first start was killed, the database exists but is empty (requirement 58).
     if (isNew && !(await log.isEmpty())) throw lostIdentity(dir);
     const identity = await openIdentity(dir, options);
-    snapshots = await LevelDb.open(snapshotFolder, !hasStores, onChecked);
+    snapshots = await LevelDb.open(snapshotDirectory, !hasStores, onChecked);
     for (const database of [log, snapshots]) await database.removeOtherTrials();
     await changeLayout(dir, identity, options.layout ?? identity.layout);
     return { identity, log, snapshots };
@@ -133,8 +133,8 @@ export class DataDirectory {
     });
     const isPrivate = await makePrivate(dir, options.rebuilds);
     if (options.rebuilds !== true) await refuseUnfinished(dir);
-    for (const folder of databaseFolders(dir))
-      if (await isLocked(folder)) throw usedByAnother(folder);
+    for (const directoryPath of databaseDirectories(dir))
+      if (await isLocked(directoryPath)) throw usedByAnother(directoryPath);
     // A new identity is written only under the lock.
     const created = (await exists(path.join(dir, 'identity'))) ? null : await lock(dir, options);
     const identity = created?.identity ?? (await openIdentity(dir, options));
@@ -146,13 +146,14 @@ export class DataDirectory {
   /** Verifies the LevelDB tables and locks the directory. Reports the bytes read to `progress`. */
   async openDatabases(progress?: {
     expectTables(bytes: number): void;
-    took: OnChecked;
+    addLoaded: OnChecked;
   }): Promise<void> {
     if (this.databases !== null) return;
     const { dir } = this;
-    for (const folder of databaseFolders(dir)) progress?.expectTables(await tableBytes(folder));
+    for (const directory of databaseDirectories(dir))
+      progress?.expectTables(await tableBytes(directory));
     const { incarnation } = this.identity;
-    this.databases = await lock(dir, this.options, (bytes) => progress?.took(bytes));
+    this.databases = await lock(dir, this.options, (bytes) => progress?.addLoaded(bytes));
     // Another process may have voted, or replaced the contents, before the lock was taken.
     this.identityFile = this.databases.identity;
     if (this.identity.incarnation === incarnation) return;

@@ -6,9 +6,9 @@ import { freeBytes } from './files.js';
 /**
  * Returns a message that describes the shortage, or null if the directory's disk has enough space.
  */
-export async function missingSpace(folder: string, neededBytes: number): Promise<string | null> {
-  const free = await freeBytes(folder);
+export async function missingSpace(directory: string, neededBytes: number): Promise<string | null> {
+  const free = await freeBytes(directory);
   if (free >= neededBytes) return null;
   const mebibytes = (bytes: number) => `${Math.ceil(bytes / 2 ** 20)} MiB`;
-  return `${folder} needs ${mebibytes(neededBytes)}, but only ${mebibytes(free)} is free`;
+  return `${directory} needs ${mebibytes(neededBytes)}, but only ${mebibytes(free)} is free`;
 }

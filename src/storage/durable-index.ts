@@ -4,7 +4,7 @@
  * start: the commit index, and the index of a slow entry that is being applied. Storing these
  * values in LevelDB would make each new table overlap all older ones, and cause endless merging.
  *
- * The index is double-buffered: writes alternate between two copies, here called slots, so a torn
+ * The index is double-buffered: writes alternate between two copies, so a torn
  * write leaves the other copy intact. They aren't synced, so the index is exact after a process
  * crash, and a lower bound after a power failure. A decrease is synced, though, because the higher
  * value must not outlive the entries that it covers.
@@ -14,12 +14,12 @@ import { crc32OfRange } from '../codec/checksums.js';
 import { readFailed, TgError, writeFailed } from '../errors.js';
 import type { LogIndex } from '../raft/types.js';
 
-/** The layout of a slot: sequence f64, index f64, and the CRC-32 u32 of both. */
+/** The layout of a copy: sequence f64, index f64, and the CRC-32 u32 of both. */
 const indexAt = 8;
-const slotSumAt = 16;
-const slotBytes = 20;
-/** The layout of each hint after the slots: index f64, and its CRC-32 u32. */
-const hintAt = 2 * slotBytes;
+const copySumAt = 16;
+const copyBytes = 20;
+/** The layout of each hint after the copies: index f64, and its CRC-32 u32. */
+const hintAt = 2 * copyBytes;
 const hintSumAt = 8;
 const hintBytes = 12;
 const applyingAt = hintAt + hintBytes;
@@ -32,7 +32,7 @@ export class DurableIndex {
   /** True while `#applying` still has the value that the previous process left. */
   #isInherited = false;
   readonly #hint = Buffer.alloc(hintBytes);
-  readonly #slot = Buffer.alloc(slotBytes);
+  readonly #copy = Buffer.alloc(copyBytes);
 
   private constructor(
     private readonly fd: number,
@@ -109,11 +109,11 @@ export class DurableIndex {
     const goesBack = index < this.#index;
     this.#sequence++;
     this.#index = index;
-    this.#slot.writeDoubleLE(this.#sequence, 0);
-    this.#slot.writeDoubleLE(index, indexAt);
-    this.#slot.writeUInt32LE(crc32OfRange(this.#slot, 0, slotSumAt), slotSumAt);
+    this.#copy.writeDoubleLE(this.#sequence, 0);
+    this.#copy.writeDoubleLE(index, indexAt);
+    this.#copy.writeUInt32LE(crc32OfRange(this.#copy, 0, copySumAt), copySumAt);
     if (index < this.#commit) this.recordCommit(index);
-    this.write(this.#slot, (this.#sequence % 2) * slotBytes, goesBack);
+    this.write(this.#copy, (this.#sequence % 2) * copyBytes, goesBack);
   }
 
   private write(bytes: Buffer, at: number, sync: boolean): void {
@@ -143,8 +143,8 @@ export class DurableIndex {
     const bytes = Buffer.alloc(applyingAt + hintBytes);
     readSync(this.fd, bytes, 0, bytes.length, 0);
     let sound = 0;
-    for (const at of [0, slotBytes]) {
-      if (!isSound(bytes, at, slotSumAt)) continue;
+    for (const at of [0, copyBytes]) {
+      if (!hasValidChecksum(bytes, at, copySumAt)) continue;
       const sequence = bytes.readDoubleLE(at);
       if (sequence < 1) continue;
       sound++;
@@ -155,31 +155,31 @@ export class DurableIndex {
     this.#commit = readHint(bytes, hintAt);
     this.#applying = readHint(bytes, applyingAt);
     this.#isInherited = this.#applying > 0;
-    // A crash during a write can damage one slot. After the first record the other slot is still
+    // A crash during a write can damage one copy. After the first record the other copy is still
     // empty.
     const onlyFirst = sound === 1 && this.#sequence === 1;
-    if (sound === 0 || (sound === 1 && !onlyFirst && !this.tornSlotIsNewer(bytes))) {
+    if (sound === 0 || (sound === 1 && !onlyFirst && !this.isTornCopyNewer(bytes))) {
       throw new TgError('CORRUPT', `${this.file} is damaged`);
     }
   }
 
   /**
-   * Returns whether the invalid slot can be explained by a crash, which only tears the slot that is
-   * being written: the newer one. Damage to the older slot is corruption.
+   * Returns whether the invalid copy can be explained by a crash, which only tears the copy that is
+   * being written: the newer one. Damage to the older copy is corruption.
    */
-  private tornSlotIsNewer(bytes: Buffer): boolean {
-    const other = ((this.#sequence + 1) % 2) * slotBytes;
-    const blank = bytes.subarray(other, other + slotBytes).every((byte) => byte === 0);
+  private isTornCopyNewer(bytes: Buffer): boolean {
+    const other = ((this.#sequence + 1) % 2) * copyBytes;
+    const blank = bytes.subarray(other, other + copyBytes).every((byte) => byte === 0);
     return blank || bytes.readDoubleLE(other) >= this.#sequence;
   }
 }
 
 /** Returns 0 for a damaged hint, because a node can start without the hints. */
 function readHint(bytes: Buffer, at: number): LogIndex {
-  return isSound(bytes, at, hintSumAt) ? bytes.readDoubleLE(at) : 0;
+  return hasValidChecksum(bytes, at, hintSumAt) ? bytes.readDoubleLE(at) : 0;
 }
 
 /** Checks the checksum that follows the `length` bytes at `at`. */
-function isSound(bytes: Buffer, at: number, length: number): boolean {
+function hasValidChecksum(bytes: Buffer, at: number, length: number): boolean {
   return crc32OfRange(bytes, at, at + length) === bytes.readUInt32LE(at + length);
 }

@@ -73,13 +73,13 @@ export async function removeInSteps(file: string): Promise<void> {
  * Returns the free space on the disk of this directory, or infinity if the file system does not
  * report it.
  */
-export async function freeBytes(folder: string): Promise<number> {
-  return (await diskSpace(folder))?.freeBytes ?? Number.POSITIVE_INFINITY;
+export async function freeBytes(directory: string): Promise<number> {
+  return (await diskSpace(directory))?.freeBytes ?? Number.POSITIVE_INFINITY;
 }
 
 /** Returns null if the file system does not report its space. */
-export async function diskSpace(folder: string) {
-  const stats: StatsFs & { frsize?: number } = await statfs(folder);
+export async function diskSpace(directory: string) {
+  const stats: StatsFs & { frsize?: number } = await statfs(directory);
   // Blocks are counted in units of frsize, which older versions of Node.js don't report. bsize is
   // usually the same, but 256 times as large on Docker Desktop's bind mounts.
   const unit = stats.frsize || stats.bsize;

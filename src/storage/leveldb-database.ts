@@ -65,7 +65,7 @@ type Binding = ClassicLevel<Bytes, Bytes>;
 type Opening = 'new' | 'existing' | 'lock';
 
 interface Trial {
-  readonly folder: string;
+  readonly directory: string;
   /** The name of the database's manifest file at the time when the links were created. */
   readonly manifest: string;
 }
@@ -115,7 +115,7 @@ export class LevelDb {
         : await LevelDb.onTrial(path, onChecked);
       await database.refuseChanged();
       // Sync now, so that a power failure can't lose this database but keep files created later.
-      if (isNew) for (const folder of [path, dirname(path)]) await syncDirectory(folder);
+      if (isNew) for (const directory of [path, dirname(path)]) await syncDirectory(directory);
       database.drive = await driveOf(path);
       return database;
     } catch (error) {
@@ -130,14 +130,14 @@ export class LevelDb {
     if (manifest === null) {
       throw new TgError('CORRUPT', `${join(path, 'CURRENT')} is missing or empty`);
     }
-    const folder = await createTrial(path, await checkTables(path, onChecked));
+    const directory = await createTrial(path, await checkTables(path, onChecked));
     try {
-      return new LevelDb(path, await openBinding(folder, 'existing'), { folder, manifest });
+      return new LevelDb(path, await openBinding(directory, 'existing'), { directory, manifest });
     } catch (error) {
-      await removeTrial(folder);
+      await removeTrial(directory);
       if ((await manifestName(path)) !== manifest) throw usedByAnother(path);
       const { code, message } = openError(path, error);
-      throw new TgError(code, message.replaceAll(folder, path), { cause: error });
+      throw new TgError(code, message.replaceAll(directory, path), { cause: error });
     }
   }
 
@@ -152,7 +152,7 @@ export class LevelDb {
    * which ensures that no other process is using one.
    */
   removeOtherTrials(): Promise<void> {
-    return removeOtherTrials(this.path, this.trial?.folder ?? null);
+    return removeOtherTrials(this.path, this.trial?.directory ?? null);
   }
 
   /** Switches from the trial directory to the real files. Writes call this automatically. */
@@ -306,7 +306,7 @@ export class LevelDb {
     this.#failed ??= new TgError('STORAGE_FAILED', `${this.path} is closed`);
     await this.db.close();
     await this.drive?.close();
-    if (this.trial !== null) await removeTrial(this.trial.folder);
+    if (this.trial !== null) await removeTrial(this.trial.directory);
     openHere.delete(resolve(this.path));
   }
 
@@ -342,7 +342,7 @@ export class LevelDb {
     await this.refuseChanged();
     const ended = this.isWritten ? this.trial : null;
     if (ended !== null) {
-      await removeTrial(ended.folder);
+      await removeTrial(ended.directory);
       this.trial = null;
       this.db = newBinding(this.path, 'existing');
     }
@@ -408,8 +408,8 @@ function batchOptions(sync: boolean) {
  * once the drive has received the data, which a power failure could still lose. Node.js's sync
  * makes the drive write out everything that it has received.
  */
-async function driveOf(folder: string): Promise<FileHandle | null> {
-  return process.platform === 'darwin' ? open(join(folder, 'CURRENT'), 'r+') : null;
+async function driveOf(directory: string): Promise<FileHandle | null> {
+  return process.platform === 'darwin' ? open(join(directory, 'CURRENT'), 'r+') : null;
 }
 
 /**
@@ -417,8 +417,8 @@ async function driveOf(folder: string): Promise<FileHandle | null> {
  * fails to open: LevelDB takes the lock first, and then refuses both an existing and a missing
  * database before it reads anything.
  */
-function newBinding(folder: string, how: Opening): Binding {
-  return new ClassicLevel<Bytes, Bytes>(folder, {
+function newBinding(directory: string, how: Opening): Binding {
+  return new ClassicLevel<Bytes, Bytes>(directory, {
     ...tuning,
     writeBufferSize: storageLimits.tableBytesMin,
     keyEncoding: 'view',
@@ -428,8 +428,8 @@ function newBinding(folder: string, how: Opening): Binding {
   });
 }
 
-async function openBinding(folder: string, how: Opening): Promise<Binding> {
-  const db = newBinding(folder, how);
+async function openBinding(directory: string, how: Opening): Promise<Binding> {
+  const db = newBinding(directory, how);
   await db.open();
   return db;
 }
@@ -471,7 +471,7 @@ function openError(path: string, error: unknown): TgError {
   const locked = cause instanceof Error && 'code' in cause && cause.code === 'LEVEL_LOCKED';
   if (!locked) return readFailed(path, error);
   // The binding has one code for every failure to lock. POSIX allows EACCES for a held lock.
-  const trouble = diskErrorKind(cause);
-  if (trouble === null || trouble === 'no-rights') return usedByAnother(path);
+  const errorKind = diskErrorKind(cause);
+  if (errorKind === null || errorKind === 'no-rights') return usedByAnother(path);
   return new TgError('STORAGE_FAILED', `${path} cannot be locked: ${cause.message}`, { cause });
 }

@@ -163,7 +163,7 @@ export class LevelDbLogStore {
     await this.scanEntries(scan, look);
     this.lastIndex = scan.lastIndex;
     const more = await laterThan(this.lastIndex);
-    scan.passOld(more.spans);
+    scan.skipOld(more.spans);
     for (const { last, bytes } of more.spans) look(last, bytes);
     for await (const entry of more.from(scan.lastIndex + 1)) scan.take(entry.index, entry);
     if (scan.lastIndex < this.lastKeyIndex) {
@@ -172,7 +172,7 @@ export class LevelDbLogStore {
         `${this.options.database.path}: entry ${scan.lastIndex + 1} is missing`,
       );
     }
-    this.checkPromise(scan.lastIndex);
+    this.checkDurableIndex(scan.lastIndex);
     outline.check(scan.terms, scan.lastIndex);
     return scan.result(this.hardStateOf(stored, scan.lastIndex));
   }
@@ -216,7 +216,7 @@ export class LevelDbLogStore {
     if (strays.length > 0) await this.store(strays, true, 'appended');
   }
 
-  private checkPromise(last: LogIndex): void {
+  private checkDurableIndex(last: LogIndex): void {
     const { database, durableIndex, onShorterLog } = this.options;
     if (last >= durableIndex.index) return;
     if (onShorterLog !== undefined) return onShorterLog(last, durableIndex.index);

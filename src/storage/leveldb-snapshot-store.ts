@@ -303,15 +303,15 @@ export class LevelDbSnapshotStore implements SnapshotStore {
 
   /** Deletes files without a manifest. */
   private async removeAbandonedFiles(): Promise<void> {
-    const folder = path.dirname(this.database.path);
+    const directory = path.dirname(this.database.path);
     const start = path.basename(this.filesStart);
     const known = new Set(this.stored.map(({ id }) => `${start}${id}`));
-    const names = await readdir(folder).catch((error: unknown) => {
-      throw readFailed(folder, error);
+    const names = await readdir(directory).catch((error: unknown) => {
+      throw readFailed(directory, error);
     });
     for (const name of names) {
       if (!name.startsWith(start) || known.has(name)) continue;
-      await removeSnapshotFile(path.join(folder, name));
+      await removeSnapshotFile(path.join(directory, name));
     }
   }
 }

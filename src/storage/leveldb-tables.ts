@@ -51,12 +51,12 @@ interface Block {
  *
  * @throws TgError CORRUPT if a table is damaged.
  */
-export async function checkTables(folder: string, onChecked?: OnChecked): Promise<string[]> {
-  const names = await namesIn(folder);
+export async function checkTables(directory: string, onChecked?: OnChecked): Promise<string[]> {
+  const names = await namesIn(directory);
   const logs = names.filter(isLog);
-  await checkLogs(folder, logs);
-  const manifest = await manifestName(folder);
-  const sizes = await tableSizes(folder, manifest);
+  await checkLogs(directory, logs);
+  const manifest = await manifestName(directory);
+  const sizes = await tableSizes(directory, manifest);
   const tables = [...sizes.keys()];
   // Tables never change after the manifest lists them, so another process may use the database at
   // the same time.
@@ -65,8 +65,8 @@ export async function checkTables(folder: string, onChecked?: OnChecked): Promis
     const memory = newReadMemory();
     try {
       for (const [table, bytes] of unchecked) {
-        const file = path.join(folder, table);
-        if (!(await isWhole(file, memory))) throw new TgError('CORRUPT', `${file} is damaged`);
+        const file = path.join(directory, table);
+        if (!(await isIntact(file, memory))) throw new TgError('CORRUPT', `${file} is damaged`);
         await onChecked?.(bytes);
       }
     } finally {
@@ -80,29 +80,32 @@ export async function checkTables(folder: string, onChecked?: OnChecked): Promis
 }
 
 /** Returns the total size of the tables that checkTables() reads. */
-export async function tableBytes(folder: string): Promise<number> {
-  const sizes = await tableSizes(folder, await manifestName(folder));
+export async function tableBytes(directory: string): Promise<number> {
+  const sizes = await tableSizes(directory, await manifestName(directory));
   return [...sizes.values()].reduce((sum, bytes) => sum + bytes, 0);
 }
 
-async function tableSizes(folder: string, manifest: string | null): Promise<Map<string, number>> {
-  const tables = manifest === null ? [] : tablesOf(await readOrNothing(folder, manifest));
+async function tableSizes(
+  directory: string,
+  manifest: string | null,
+): Promise<Map<string, number>> {
+  const tables = manifest === null ? [] : tablesOf(await readOrNothing(directory, manifest));
   return new Map(
     [...tables].map(([table, bytes]) => [`${String(table).padStart(6, '0')}.ldb`, bytes]),
   );
 }
 
 /** Returns false if nothing was ever stored in this folder. */
-export async function hasData(folder: string): Promise<boolean> {
-  for (const name of await namesIn(folder)) {
+export async function hasData(directory: string): Promise<boolean> {
+  for (const name of await namesIn(directory)) {
     if (name.endsWith('.ldb')) return true;
-    const file = path.join(folder, name);
+    const file = path.join(directory, name);
     if (isLog(name) && (await orNothing(file, lengthOf(file), 0)) > 0) return true;
   }
   return false;
 }
 
-const namesIn = (folder: string) => orNothing(folder, readdir(folder), []);
+const namesIn = (directory: string) => orNothing(directory, readdir(directory), []);
 const isLog = (name: string) => /^\d+\.log$/.test(name);
 
 /**
@@ -110,9 +113,9 @@ const isLog = (name: string) => /^\d+\.log$/.test(name);
  * Otherwise, LevelDB would open without that data and then delete it, even if the only problem was
  * a file permission.
  */
-async function checkLogs(folder: string, logs: readonly string[]): Promise<void> {
+async function checkLogs(directory: string, logs: readonly string[]): Promise<void> {
   for (const name of logs) {
-    const file = path.join(folder, name);
+    const file = path.join(directory, name);
     await orNothing(file, readToEnd(file), undefined);
   }
 }
@@ -140,21 +143,21 @@ async function orNothing<T>(file: string, reading: Promise<T>, nothing: T): Prom
   }
 }
 
-function readOrNothing(folder: string, name: string): Promise<Buffer> {
-  const file = path.join(folder, name);
+function readOrNothing(directory: string, name: string): Promise<Buffer> {
+  const file = path.join(directory, name);
   return orNothing(file, readFile(file), Buffer.alloc(0));
 }
 
 /** Returns the manifest's name from `CURRENT`, or null. It changes whenever LevelDB is opened. */
-export async function manifestName(folder: string): Promise<string | null> {
-  const name = (await readOrNothing(folder, 'CURRENT')).toString('latin1');
+export async function manifestName(directory: string): Promise<string | null> {
+  const name = (await readOrNothing(directory, 'CURRENT')).toString('latin1');
   if (name !== '' && !/^MANIFEST-\d+\n$/.test(name)) {
-    throw new TgError('CORRUPT', `${path.join(folder, 'CURRENT')} is damaged`);
+    throw new TgError('CORRUPT', `${path.join(directory, 'CURRENT')} is damaged`);
   }
   return name === '' ? null : name.trimEnd();
 }
 
-async function isWhole(file: string, memory: Buffer): Promise<boolean> {
+async function isIntact(file: string, memory: Buffer): Promise<boolean> {
   let handle: FileHandle | null = null;
   try {
     handle = await open(file, 'r');
@@ -172,7 +175,7 @@ async function isWhole(file: string, memory: Buffer): Promise<boolean> {
 /** @throws RangeError if a position is outside the available bytes. */
 async function hasWholeBlocks(table: FileBytes): Promise<boolean> {
   if (table.length < footerBytes) return false;
-  const footer = new Fields(await table.read(table.length - footerBytes, footerBytes));
+  const footer = new VarintReader(await table.read(table.length - footerBytes, footerBytes));
   if (footer.bytes.readBigUInt64LE(footerBytes - 8) !== tableMagic) return false;
   // The metaindex block lists the filter block, and the index block lists the data blocks.
   for (const index of [footer.block(), footer.block()]) {
@@ -213,7 +216,7 @@ function hasChecksum(bytes: Uint8Array, stored: number): boolean {
  */
 function blocksIn(index: Buffer): Block[] {
   const restarts = index.readUInt32LE(index.length - 4);
-  const fields = new Fields(index.subarray(0, index.length - 4 * (restarts + 1)));
+  const fields = new VarintReader(index.subarray(0, index.length - 4 * (restarts + 1)));
   const blocks: Block[] = [];
   while (fields.left > 0) {
     fields.number();
@@ -229,7 +232,7 @@ function blocksIn(index: Buffer): Block[] {
 function tablesOf(manifest: Buffer): Map<number, number> {
   const tables = new Map<number, number>();
   try {
-    for (const change of changesIn(manifest)) applyChange(new Fields(change), tables);
+    for (const change of changesIn(manifest)) applyChange(new VarintReader(change), tables);
   } catch (error) {
     // LevelDB refuses such a manifest too.
     if (!(error instanceof RangeError)) throw error;
@@ -263,7 +266,7 @@ function* changesIn(manifest: Buffer): Generator<Buffer> {
  * comparator's name, 5 a compaction pointer, 6 a deleted table and 7 a new table. All other fields
  * are a single number.
  */
-function applyChange(change: Fields, tables: Map<number, number>): void {
+function applyChange(change: VarintReader, tables: Map<number, number>): void {
   while (change.left > 0) {
     const tag = change.number();
     if (tag === 1) change.skip(change.number());
@@ -282,7 +285,7 @@ function applyChange(change: Fields, tables: Map<number, number>): void {
 }
 
 /** A cursor over LevelDB's encoding, in which numbers are varints (unsigned LEB128). */
-class Fields {
+class VarintReader {
   private at = 0;
 
   constructor(readonly bytes: Buffer) {}

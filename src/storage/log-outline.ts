@@ -8,7 +8,7 @@
  * end of the log. A write that invalidates entries also stores a new journal salt in LevelDB.
  * During that write, the file holds both the old and the new outline, each with its salt, and after
  * a crash the salt in LevelDB selects the right one. Releases that predate this file store salts
- * without a marker (see `NamedSalt`), and the outline is then rebuilt from the log.
+ * without a marker (see `StoredSalt`), and the outline is then rebuilt from the log.
  */
 import { TgError } from '../errors.js';
 import type { Entry, LogIndex, Term } from '../raft/types.js';
@@ -23,7 +23,7 @@ export interface TermStart {
 /**
  * The newest salt in LevelDB. `marked` is true if the release that wrote it maintains an outline.
  */
-export interface NamedSalt {
+export interface StoredSalt {
   readonly salt: Uint8Array;
   readonly marked: boolean;
 }
@@ -35,7 +35,7 @@ interface Outline {
 }
 
 /** Used if LevelDB contains no salt yet. */
-export const noSalt: NamedSalt = { salt: new Uint8Array(0), marked: false };
+export const noSalt: StoredSalt = { salt: new Uint8Array(0), marked: false };
 
 export class LogOutline {
   private constructor(
@@ -51,7 +51,7 @@ export class LogOutline {
   ) {}
 
   /** @throws TgError CORRUPT if LevelDB has lost its newest salt, or if this file was lost. */
-  static async open(file: string, named: NamedSalt): Promise<LogOutline> {
+  static async open(file: string, named: StoredSalt): Promise<LogOutline> {
     const fields = await readSealedFile(file);
     const [before, ...outlines] = (fields ?? [named.salt]) as [Uint8Array, ...Outline[]];
     const current = outlines.find(({ salt }) => isSame(salt, named.salt));

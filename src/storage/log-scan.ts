@@ -61,7 +61,7 @@ export class LogScan {
    * Given the spans of the rest of the log, checks and skips those that are too old to be kept in
    * memory, so that their data needn't be read. Then call take() for each entry after `lastIndex`.
    */
-  passOld(spans: readonly EntrySpan[]): void {
+  skipOld(spans: readonly EntrySpan[]): void {
     const { windowBytesMax, keepAfter } = this;
     let old = spans.length;
     for (let bytesAfter = 0; old > 0; old--) {

@@ -22,7 +22,7 @@ export interface Rebuild {
 /** Extra space for the journal, and for the margin that writing a snapshot requires. */
 const spareBytes = 64 * 1024 * 1024;
 
-const markOf = (dir: string) => path.join(dir, 'unfinished');
+const markerPath = (dir: string) => path.join(dir, 'unfinished');
 /** Matches the files that a node creates, as opposed to any that a user has added. */
 const ownFiles = /(identity|lease|trust|(durable|journal|outline)-\d+)(\.new)?|snapshot-\d+-\d+/;
 const ownNames = new RegExp(`^(${ownFiles.source}|log|snapshots|changes|undo)$`);
@@ -31,9 +31,9 @@ export const databaseNames: readonly string[] = ['log', 'snapshots'];
 
 /** Returns the rebuild that was begun and not completed, or null. */
 export async function unfinishedRebuild(dir: string): Promise<Rebuild | null> {
-  const found = await stat(markOf(dir)).catch(() => null);
+  const found = await stat(markerPath(dir)).catch(() => null);
   if (found === null) return null;
-  const fields = (await readSealedFile(markOf(dir))) ?? [];
+  const fields = (await readSealedFile(markerPath(dir))) ?? [];
   const [by, members] = fields as [Rebuild['by'], Rebuild['members']];
   return { by, members };
 }
@@ -61,7 +61,7 @@ export async function beginRebuild(
   });
   // A restore deletes the old state first and can reuse its space. A recovery deletes it last.
   await refuseFullDisk(dir, stateBytes + spareBytes - (by === 'restore' ? await ownBytes(dir) : 0));
-  await writeSealedFile(markOf(dir), [by, members], true);
+  await writeSealedFile(markerPath(dir), [by, members], true);
 }
 
 /** Rejects if the disk has no space for a second copy of the node's data. */
@@ -89,10 +89,10 @@ async function ownBytes(dir: string): Promise<number> {
 /** Call it when the new contents are complete and on the disk. */
 export async function endRebuild(dir: string): Promise<void> {
   try {
-    await rm(markOf(dir));
+    await rm(markerPath(dir));
     await syncDirectory(dir);
   } catch (error) {
-    throw writeFailed(markOf(dir), error);
+    throw writeFailed(markerPath(dir), error);
   }
 }
 
@@ -111,11 +111,11 @@ export async function refuseRunning(dir: string): Promise<void> {
   const names = await ownContents(dir);
   // Check both databases, because a running node sometimes closes one of them briefly.
   for (const name of databaseNames.filter((each) => names.includes(each))) {
-    if (await isLocked(path.join(dir, name))) throw nodeRuns(dir);
+    if (await isLocked(path.join(dir, name))) throw nodeRunningError(dir);
   }
 }
 
-export function nodeRuns(dir: string): TgError {
+export function nodeRunningError(dir: string): TgError {
   return new TgError('DIRECTORY_LOCKED', `another process is using ${dir}: stop the node first`);
 }
 

@@ -21,7 +21,7 @@ import path from 'node:path';
 import { readFailed, TgError } from '../errors.js';
 import { exists } from './files.js';
 import { isLocked, isOpenHere } from './leveldb-database.js';
-import { databaseNames, nodeRuns, ownContents, refuseUnfinished } from './rebuild.js';
+import { databaseNames, nodeRunningError, ownContents, refuseUnfinished } from './rebuild.js';
 
 /** Matches LevelDB's data files. It never writes to an existing one, so they are safe to link. */
 const databaseFiles = /^(MANIFEST-\d+|\d+\.(ldb|sst|log))$/;
@@ -119,10 +119,10 @@ function isWritable(file: string): Promise<boolean> {
 async function refuseLockedOriginal(dir: string, shadow: string): Promise<void> {
   for (const name of databaseNames) {
     const lock = path.join(dir, name, 'LOCK');
-    if (isOpenHere(path.join(dir, name))) throw nodeRuns(dir);
+    if (isOpenHere(path.join(dir, name))) throw nodeRunningError(dir);
     if (!(await exists(lock))) continue;
     const isUsed = (await isWritable(lock)) ? isLocked(path.join(shadow, name)) : testLock(lock);
-    if (await isUsed) throw nodeRuns(dir);
+    if (await isUsed) throw nodeRunningError(dir);
   }
 }
 

@@ -13,7 +13,7 @@ import { MiB } from '../limits.js';
 import type { UndoSpan, UndoStore } from '../ports.js';
 import type { Entry } from '../raft/types.js';
 import { writeBackupFile } from './backup-file.js';
-import { BackupReader, partOf } from './backup-format.js';
+import { BackupReader, encodePart } from './backup-format.js';
 import { exists, freeBytes, syncDirectory } from './files.js';
 
 function nameOf({ from, through, lostKeys, replaced }: UndoSpan): string {
@@ -84,12 +84,12 @@ export async function* encodeUndo(
   batches: AsyncIterable<readonly Entry[]>,
   backup: AsyncIterable<Uint8Array> | null,
 ): AsyncGenerator<Uint8Array> {
-  yield partOf(seal([wallAheadMs]));
+  yield encodePart(seal([wallAheadMs]));
   for await (const entries of batches) {
-    const parts = entries.map((entry) => partOf(encodeEntry(entry)));
+    const parts = entries.map((entry) => encodePart(encodeEntry(entry)));
     yield parts.length === 1 ? parts[0]! : Buffer.concat(parts);
   }
-  yield partOf(new Uint8Array(0));
+  yield encodePart(new Uint8Array(0));
   yield* backup ?? [];
 }
 

@@ -12,7 +12,7 @@ import { serverProblem } from '../net/tls/causes.js';
 import { tlsAtPlainPort, tlsFirstByte } from '../net/tls/is-encrypted.js';
 import { partsAfter, writeNow } from '../net/write-now.js';
 import type { MessageMemory } from '../ports.js';
-import { cutFrames, FrameReader, frame, frameType } from './frame.js';
+import { FrameReader, frame, frameType, splitIntoFrames } from './frame.js';
 import { transportLimits } from './limits.js';
 
 /** Maximum size of a frame before the hello, when the other side is still unknown. */
@@ -82,11 +82,11 @@ export class FrameSocket {
     const memory = this.#isTrusted ? this.#events.memory() : undefined;
     if (memory === undefined) return null;
     if (type === frameType.messages || type === frameType.bulk) {
-      return isWhole ? memory.take(bytes) : memory.takeAlone(bytes);
+      return isWhole ? memory.take(bytes) : memory.takeUnshared(bytes);
     }
     // Of the other messages, only forwarded commands are often this large.
     const isLarge = type === frameType.application && bytes >= limits.pooledCommandBytesMin;
-    return isLarge ? memory.takeAlone(bytes) : null;
+    return isLarge ? memory.takeUnshared(bytes) : null;
   }
 
   get closed(): boolean {
@@ -144,7 +144,7 @@ export class FrameSocket {
     let bytes = 0;
     for (const part of parts) bytes += part.length;
     if (bytes <= this.#frameBytesMax) this.#collect(frame(type, parts, bytes));
-    else for (const each of cutFrames(type, parts, this.#frameBytesMax)) this.#collect(each);
+    else for (const each of splitIntoFrames(type, parts, this.#frameBytesMax)) this.#collect(each);
     if (!this.#isCorked) this.#sendCollected();
   }
 
@@ -180,7 +180,7 @@ export class FrameSocket {
    */
   async writeSlowly(type: number, parts: readonly Uint8Array[]): Promise<void> {
     const frameBytes = Math.min(this.#frameBytesMax, transportLimits.bulkFrameBytes);
-    for (const each of cutFrames(type, parts, frameBytes)) {
+    for (const each of splitIntoFrames(type, parts, frameBytes)) {
       if (this.#closed) return;
       this.#sendCollected();
       this.#stream(each);

@@ -64,7 +64,7 @@ const sharedBlockBytes = 16 * 1024;
  * order. Only short payloads are copied. A payload above frameBytesMax becomes several frames, each
  * created on demand.
  */
-export function* cutFrames(
+export function* splitIntoFrames(
   type: number,
   parts: readonly Uint8Array[],
   frameBytesMax: number,
@@ -97,7 +97,7 @@ export function refusedFrame(reason: string): Uint8Array {
 export function frame(type: number, parts: readonly Uint8Array[], bytes: number): Uint8Array[] {
   if (bytes <= joinedBytesMax) return [joinedFrame(type, parts, bytes)];
   const header = Buffer.allocUnsafe(frameHeaderBytes);
-  let sum = begunHeader(header, type, bytes);
+  let sum = writeHeaderFields(header, type, bytes);
   for (const part of parts) sum = sharedCrc32(part, sum);
   header.writeUInt32BE(sum, sumAt);
   return [header, ...parts];
@@ -111,13 +111,13 @@ function joinedFrame(type: number, parts: readonly Uint8Array[], bytes: number):
     whole.set(part, at);
     at += part.length;
   }
-  const sum = begunHeader(whole, type, bytes);
+  const sum = writeHeaderFields(whole, type, bytes);
   whole.writeUInt32BE(crc32OfRange(whole, frameHeaderBytes, whole.length, sum), sumAt);
   return whole;
 }
 
 /** Writes the header except for its checksum. Returns the checksum so far. */
-function begunHeader(header: Buffer, type: number, bytes: number): number {
+function writeHeaderFields(header: Buffer, type: number, bytes: number): number {
   header.writeUInt32BE(bytes, lengthAt);
   header.writeUInt8(type, typeAt);
   header.writeUInt8(formatVersion, versionAt);

@@ -42,7 +42,7 @@ export class PeerLink {
    * Returns whether this link can stay in use now that the peer has these addresses. It can if they
    * are unchanged, or if it's connected to one of them, in which case it adopts the new list.
    */
-  servesFor(addresses: readonly string[]): boolean {
+  tryUpdateAddresses(addresses: readonly string[]): boolean {
     if (addresses.join() === this.#addresses.join()) return true;
     const at = addresses.indexOf(this.address);
     if (this.#openedAtMs === null || at < 0) return false;

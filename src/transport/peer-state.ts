@@ -43,7 +43,10 @@ export class PeerState {
   #sequence = 0;
   /** True while this node closes a connection itself, which does not mean that the peer is down. */
   #dropping = false;
-  /** When the connected process was pinged because another process claimed its id (rivalOf()). */
+  /**
+   * When the connected process was pinged because another process claimed its id
+   * (checkDuplicateId()).
+   */
   #rivalAskedAtMs: number | null = null;
   #messages: Message[] = [];
   #applications: Uint8Array[][] = [];
@@ -90,7 +93,7 @@ export class PeerState {
    * answers a ping within `answerMs`. Returns the reason to refuse the newcomer, or null to accept
    * it.
    */
-  rivalOf(incarnation: string, now: number, answerMs: number): string | null {
+  checkDuplicateId(incarnation: string, now: number, answerMs: number): string | null {
     const rivals = [this.#outgoing, this.#incoming].filter(
       (one) => one !== null && one.peer !== null && one.peer.incarnation !== incarnation,
     );

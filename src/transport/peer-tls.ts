@@ -24,7 +24,7 @@ export interface PeerTlsOptions {
 }
 
 /** What is known about an address at which a peer may not speak TLS. */
-interface Suspect {
+interface PlainTextState {
   /** Consecutive TLS attempts that the peer didn't answer with TLS. */
   unanswered: number;
   /** The number of open plain-text connections. */
@@ -40,7 +40,7 @@ const unansweredMax = 2;
 export class PeerTls {
   readonly server: ServerTls;
   readonly #options: PeerTlsOptions;
-  readonly #suspects = new Map<string, Suspect>();
+  readonly #suspects = new Map<string, PlainTextState>();
   /** Addresses whose peer says that it uses TLS, but has only been reached in plain text. */
   readonly #doubtful = new Set<string>();
 

@@ -11,7 +11,7 @@ import {
   decodeSnapshotEnd,
   decodeSnapshotResult,
   decodeSnapshotStart,
-  encodeChunkPlace,
+  encodeChunkPosition,
   encodeSnapshotEnd,
   encodeSnapshotResult,
   encodeSnapshotStart,
@@ -98,7 +98,7 @@ export class SnapshotSender {
     await frames.writeSlowly(frameType.snapshotStart, encodeSnapshotStart(this.#start));
     for await (const chunk of this.#chunks) {
       if (this.#settled) return;
-      const place = encodeChunkPlace({ chunks, bytes });
+      const place = encodeChunkPosition({ chunks, bytes });
       await frames.writeSlowly(frameType.snapshotChunk, [place, chunk]);
       chunks++;
       bytes += chunk.length;

@@ -191,7 +191,8 @@ export class TcpTransport implements Transport {
     }
     for (const [id, addresses] of wanted) {
       const peer = this.#peer(id);
-      if (!peer.link?.servesFor(addresses)) this.#setLink(peer, this.#newLink(id, addresses));
+      if (!peer.link?.tryUpdateAddresses(addresses))
+        this.#setLink(peer, this.#newLink(id, addresses));
     }
   }
 
@@ -301,7 +302,7 @@ export class TcpTransport implements Transport {
     if (refusal !== null) return refusal;
     const { clock, rivalAnswerMs } = this.#settings;
     const known = this.#peers.get(peer.nodeId);
-    return known?.rivalOf(peer.incarnation, clock.monotonicMs(), rivalAnswerMs) ?? null;
+    return known?.checkDuplicateId(peer.incarnation, clock.monotonicMs(), rivalAnswerMs) ?? null;
   }
 
   #peer(id: NodeId): PeerState {

@@ -82,10 +82,10 @@ it('reuses a few buffers for large entries of varying sizes, within the limit of
     memory.release(index - 3);
   }
   expect(buffers.size).toBeLessThan(15);
-  const burst = Array.from({ length: 50 }, () => memory.takeAlone(300)!);
+  const burst = Array.from({ length: 50 }, () => memory.takeUnshared(300)!);
   for (const bytes of burst) memory.giveBack(bytes);
   const reused = burst.filter(() => {
-    const { buffer } = memory.takeAlone(300)!;
+    const { buffer } = memory.takeUnshared(300)!;
     return burst.some((bytes) => bytes.buffer === buffer);
   });
   expect(reused).toHaveLength(4);
@@ -94,19 +94,19 @@ it('reuses a few buffers for large entries of varying sizes, within the limit of
 it('lets go of free buffers that nothing has needed between two checks', () => {
   const memory = new EntryMemory();
   memory.limitSpare(2000);
-  const [unneeded, needed] = [memory.takeAlone(300)!, memory.takeAlone(300)!];
+  const [unneeded, needed] = [memory.takeUnshared(300)!, memory.takeUnshared(300)!];
   for (const bytes of [unneeded, needed]) memory.giveBack(bytes);
   memory.trim();
-  memory.giveBack(memory.takeAlone(300)!);
+  memory.giveBack(memory.takeUnshared(300)!);
   memory.trim();
-  expect(memory.takeAlone(300)!.buffer).toBe(needed.buffer);
-  expect(memory.takeAlone(300)!.buffer).not.toBe(unneeded.buffer);
+  expect(memory.takeUnshared(300)!.buffer).toBe(needed.buffer);
+  expect(memory.takeUnshared(300)!.buffer).not.toBe(unneeded.buffer);
 });
 
 it('keeps a widened message until both of its owners are done', () => {
   const memory = new EntryMemory();
   memory.limitSpare(2000);
-  const message = memory.takeAlone(200)!.fill(1);
+  const message = memory.takeUnshared(200)!.fill(1);
   expect(memory.widen(message, 65, 0)).toBeNull();
   const entry = memory.widen(message, 50, 20)!;
   expect([entry.length, memory.widen(message, 50, 20)]).toEqual([270, null]);
@@ -115,7 +115,7 @@ it('keeps a widened message until both of its owners are done', () => {
   memory.giveBack(message);
   expect(message).toEqual(Buffer.alloc(200, 1));
   memory.release(7);
-  expect(memory.takeAlone(200)!.buffer).toBe(message.buffer);
+  expect(memory.takeUnshared(200)!.buffer).toBe(message.buffer);
   expect(memory.widen(memory.take(50)!, 0, 0)).toBeNull();
 });
 

@@ -29,7 +29,7 @@ import {
   decodeSnapshotEnd,
   decodeSnapshotResult,
   decodeSnapshotStart,
-  encodeChunkPlace,
+  encodeChunkPosition,
   encodeSnapshotEnd,
   encodeSnapshotResult,
   encodeSnapshotStart,
@@ -176,7 +176,7 @@ describe('bytes of the releases', () => {
     expect(decodeSnapshotStart(bytesOf(start))).toEqual({ group: 1, term: 5, meta });
     const place = { chunks: 3, bytes: 1000 };
     const chunk = '00000003408f400000000000';
-    expect(hexOf(encodeChunkPlace(place))).toBe(chunk);
+    expect(hexOf(encodeChunkPosition(place))).toBe(chunk);
     expect(decodeChunk(bytesOf(chunk)).place).toEqual(place);
     const end = { ...place, checksum: 0xfedc_ba98 };
     const last = '00000003408f400000000000fedcba98';

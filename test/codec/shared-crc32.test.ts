@@ -1,14 +1,14 @@
 import { randomBytes } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
-import { joinCrc32, rememberCrc32, sharedCrc32 } from '../../src/codec/shared-crc32.js';
+import { combineCrc32, rememberCrc32, sharedCrc32 } from '../../src/codec/shared-crc32.js';
 
 describe('a checksum of two parts', () => {
   it('is that of the whole', () => {
     const bytes = randomBytes(70_000);
     for (const at of [0, 1, 2, 255, 4096, 65_535, 69_999, 70_000]) {
       const [first, second] = [bytes.subarray(0, at), bytes.subarray(at)];
-      expect(joinCrc32(crc32(first), crc32(second), second.length), `${at}`).toBe(crc32(bytes));
+      expect(combineCrc32(crc32(first), crc32(second), second.length), `${at}`).toBe(crc32(bytes));
     }
   });
 

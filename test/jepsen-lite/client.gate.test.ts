@@ -40,7 +40,7 @@ beforeEach(async () => {
   history = new Recorder();
   const random = new Prng();
   random.seed(1);
-  const own = { home: 'n1', stays: false, readonly: false, patienceMs: 1000 };
+  const own = { home: 'n1', stays: false, readonly: false, timeoutMs: 1000 };
   client = new Client({ cluster, history, random, strange, ...own });
 });
 afterEach(() => {

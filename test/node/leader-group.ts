@@ -68,7 +68,7 @@ export function leaderGroup(
   parts.leaseReads.mayRun = more.leaseValid ?? (() => false);
   const core = { role: 'leader', leader: 'n1', uncommittedBytes: 0, transferring: false };
   const asks = { act: more.askRound, requestRead: more.askRound };
-  const driver = { core, propose, ...asks, hasAppliedOwn: true, wake: () => {} };
+  const driver = { core, propose, ...asks, hasAppliedCurrentTerm: true, wake: () => {} };
   parts.consensus.driver = driver as unknown as RaftDriver;
   parts.state.replace(new StateMachine(undefined, 0, firstSettings));
   parts.state.loading = false;

@@ -290,7 +290,7 @@ it('gives each reusable buffer back once, unless a large command may still use i
   const property = fc.property(lengths, fc.integer({ min: 9000, max: 65_536 }), (sizes, step) => {
     const lent = new Set<ArrayBufferLike>();
     const parser = new RequestParser({
-      takeAlone(bytes) {
+      takeUnshared(bytes) {
         const buffer = Buffer.allocUnsafeSlow(bytes);
         lent.add(buffer.buffer);
         return buffer;

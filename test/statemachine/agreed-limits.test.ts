@@ -16,14 +16,14 @@ const MiB = 1024 * KiB;
 const pinned: Readonly<Record<number, Readonly<Record<string, number>>>> = {
   1: {
     snapshotChunkBytes: 1 * MiB,
-    scanSlotsMax: 10_000,
+    scanRecordsMax: 10_000,
     expirePerEntryMax: 1000,
     cascadePerEntryMax: 2000,
     evictPerWriteMax: 1024,
     evictionStepsMax: 256,
     firstBuckets: 1024,
     sweepPerEntryMax: 4096,
-    touchSlotsMax: 32_768,
+    touchRecordsMax: 32_768,
   },
   2: {
     deadlinesSeenPerEntryMax: 32_768,

@@ -168,7 +168,9 @@ export class LogMaker {
     const slots = Int32Array.from([0, 3, 5 + this.draw.below(20)]);
     const validAt = this.machine.machine.keyspace.changes;
     const { nowMs } = this.machine;
-    this.machine.replay(encodeTouchEntry(nowMs, this.seed(), encodeTouches({ validAt, slots })));
+    this.machine.replay(
+      encodeTouchEntry(nowMs, this.seed(), encodeTouches({ validAt, records: slots })),
+    );
   }
 
   private change(pairs: readonly (readonly [string, string])[]): void {

@@ -43,7 +43,7 @@ it('finds the same log whether it gets the data of old entries or not', () => {
     for (const entry of entries) whole.take(entry.index, entry);
     const scan = newScan();
     for (const entry of entries.slice(0, inLevel)) scan.take(entry.index, entry);
-    scan.passOld(spansIn(entries.slice(inLevel), random));
+    scan.skipOld(spansIn(entries.slice(inLevel), random));
     for (const entry of entries.slice(scan.lastIndex)) scan.take(entry.index, entry);
     const hardState: HardState = { term: 99, votedFor: null, commit };
     expect(scan.result(hardState), `seed ${seed}`).toEqual(whole.result(hardState));

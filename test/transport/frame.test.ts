@@ -1,14 +1,19 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { TgError } from '../../src/errors.js';
-import { cutFrames, FrameReader, frameHeaderBytes, frameType } from '../../src/transport/frame.js';
+import {
+  FrameReader,
+  frameHeaderBytes,
+  frameType,
+  splitIntoFrames,
+} from '../../src/transport/frame.js';
 import { byTier } from '../harness/tiers/by-tier.js';
 import { generator } from './peer-fixtures.js';
 
 type Frame = readonly [type: number, payload: Buffer];
 
 function bytesOf(type: number, payload: Uint8Array, frameBytesMax = 1 << 20): Buffer {
-  return Buffer.concat([...cutFrames(type, [payload], frameBytesMax)].flat());
+  return Buffer.concat([...splitIntoFrames(type, [payload], frameBytesMax)].flat());
 }
 
 function reading(frameBytesMax = 1 << 20, messageBytesMax = 1 << 24) {
@@ -149,7 +154,7 @@ describe('frames', () => {
 
   it('of other types may come between those of a large payload', () => {
     const { reader, frames } = reading();
-    const large = [...cutFrames(frameType.bulk, [Buffer.from('large')], 2)].map((f) =>
+    const large = [...splitIntoFrames(frameType.bulk, [Buffer.from('large')], 2)].map((f) =>
       Buffer.concat(f),
     );
     const small = bytesOf(frameType.messages, Buffer.from('small'));
@@ -163,7 +168,7 @@ describe('frames', () => {
 
   it('do not copy long parts when they are cut', () => {
     const part = Buffer.alloc(10_000);
-    const cut = [...cutFrames(frameType.messages, [part, part], 6000)];
+    const cut = [...splitIntoFrames(frameType.messages, [part, part], 6000)];
     expect(cut.map((frame) => frame.slice(1).map(({ length }) => length))).toEqual([
       [6000],
       [4000, 2000],
@@ -214,7 +219,7 @@ function generatorBytes(bytes: number): Buffer {
 
 /** The first frame of a payload that continues. */
 function cutOff(type: number, bytes: number): Buffer {
-  return Buffer.concat([...cutFrames(type, [Buffer.alloc(bytes)], 1000)][0]!);
+  return Buffer.concat([...splitIntoFrames(type, [Buffer.alloc(bytes)], 1000)][0]!);
 }
 
 function protocolError(run: () => void): boolean {

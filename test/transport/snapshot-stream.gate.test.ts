@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import {
-  encodeChunkPlace,
+  encodeChunkPosition,
   encodeSnapshotEnd,
   encodeSnapshotStart,
 } from '../../src/codec/snapshot-stream.js';
@@ -100,7 +100,7 @@ describe('a snapshot over TCP', () => {
   const start = { group: 0, term: 1, meta: metaAt(5) };
   const chunk = (chunks: number, bytes: number): [number, Uint8Array[]] => [
     frameType.snapshotChunk,
-    [encodeChunkPlace({ chunks, bytes }), Buffer.from('abc')],
+    [encodeChunkPosition({ chunks, bytes }), Buffer.from('abc')],
   ];
   const end = (fields: object): [number, Uint8Array[]] => [
     frameType.snapshotEnd,

@@ -5,7 +5,7 @@ import { encodeHello, type HelloPurpose } from '../../src/codec/hello.js';
 import { SystemClock } from '../../src/node/time/system-clock.js';
 import type { PeerHello } from '../../src/ports.js';
 import { freePorts } from '../../src/testing/ports.js';
-import { cutFrames, FrameReader, frameType } from '../../src/transport/frame.js';
+import { FrameReader, frameType, splitIntoFrames } from '../../src/transport/frame.js';
 import { TcpTransport, type TcpTransportOptions } from '../../src/transport/tcp-transport.js';
 import { helloOf, RecordingHandler, until } from './peer-fixtures.js';
 
@@ -98,7 +98,7 @@ export class RawPeer {
   }
 
   bytes(type: number, payload: Uint8Array = new Uint8Array(0)): Buffer {
-    return Buffer.concat([...cutFrames(type, [payload], 1 << 22)].flat());
+    return Buffer.concat([...splitIntoFrames(type, [payload], 1 << 22)].flat());
   }
 
   hello(

@@ -7,7 +7,7 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { deserialize, GCProfiler, getHeapStatistics } from 'node:v8';
-import { stampPlace } from '../../../src/statemachine/entries/batch-format.js';
+import { stampOffset } from '../../../src/statemachine/entries/batch-format.js';
 import type { Recording } from './recording.js';
 
 export interface PassCost {
@@ -89,7 +89,7 @@ function rewind(): void {
   for (const data of entries) {
     if (data === null) continue;
     const view = new DataView(data.buffer, data.byteOffset);
-    view.setFloat64(stampPlace, view.getFloat64(stampPlace, true) + passMs, true);
+    view.setFloat64(stampOffset, view.getFloat64(stampOffset, true) + passMs, true);
   }
 }
 

@@ -19,7 +19,7 @@ import { type Existing, reasonToIssue } from '../../certificates/renewal.js';
 import { replaceFile } from '../../settings/replace-file.js';
 import { CommandError } from '../command-error.js';
 
-export interface CertificateOrder {
+export interface CertificateRequest {
   /** The nodes and clients that need a certificate, besides those already in the directory. */
   readonly subjects: readonly Subject[];
   /** How many days new certificates are valid for. */
@@ -61,25 +61,25 @@ export function credentialFiles(dir: string, name: string) {
  */
 export async function updateCertificates(
   dir: string,
-  order: CertificateOrder,
+  options: CertificateRequest,
   now: Date,
 ): Promise<CertificateState[]> {
   const before = readAuthority(dir);
   const authorities = before === null ? [] : [before.present.certificate, ...before.former];
   const known = authorities.length === 0 ? [] : readIssued(dir, authorities);
-  const subjects = allSubjects(order.subjects, known);
+  const subjects = allSubjects(options.subjects, known);
   const added = subjects.filter(({ name }) => !known.some((each) => each.name === name));
   for (const { name } of added) refuseOthers(dir, name);
   mkdirSync(dir, { recursive: true });
-  const authority = await updateAuthority(dir, before, order.authority, now);
+  const authority = await updateAuthority(dir, before, options.authority, now);
   const states = [stateOf(dir, authorityName, authority.change)];
   for (const subject of subjects) {
     const found = known.find(({ name }) => name === subject.name) ?? null;
     const existing = found === null ? null : existingOf(dir, found, authority.present);
     const due = reasonToIssue(subject, existing, now);
-    const change = due ?? (order.renewsAll ? 'renewed' : null);
+    const change = due ?? (options.renewsAll ? 'renewed' : null);
     if (change !== null) {
-      const issued = await issueCertificate(authority.present, subject, now, order.days);
+      const issued = await issueCertificate(authority.present, subject, now, options.days);
       write(dir, subject.name, issued);
     }
     states.push(stateOf(dir, subject.name, change));
@@ -117,7 +117,7 @@ function readAuthority(dir: string): AuthorityFiles | null {
 async function updateAuthority(
   dir: string,
   before: AuthorityFiles | null,
-  wanted: CertificateOrder['authority'],
+  wanted: CertificateRequest['authority'],
   now: Date,
 ): Promise<AuthorityFiles> {
   if (before !== null && wanted === 'keep') return before;

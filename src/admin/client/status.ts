@@ -35,7 +35,7 @@ export type NodeRole = 'leader' | 'follower' | 'candidate' | 'learner' | 'spare'
  * cluster, and `replaced` that a spare has taken its place until it returns. A `starting` node
  * hasn't opened its client port yet. An `unjoined` member was added but has never connected.
  */
-export type NodeTrouble =
+export type UnknownRole =
   | 'down'
   | 'removed'
   | 'replaced'
@@ -51,7 +51,7 @@ export interface NodeStatus {
   readonly address: string;
   /** Where the node serves HTTP and the console; null if this is not known. */
   readonly http: string | null;
-  readonly role: NodeRole | NodeTrouble;
+  readonly role: NodeRole | UnknownRole;
   /** The leader that this node knows, or null if it knows none. */
   readonly leader: string | null;
   readonly term: number | null;
@@ -121,7 +121,7 @@ interface Answer {
 
 function withoutAnswer(
   { id, address, http }: Pick<Endpoint, 'id' | 'http'> & { readonly address: HostPort | null },
-  role: NodeTrouble,
+  role: UnknownRole,
   details: Partial<NodeStatus> = {},
 ): Answer {
   const status: NodeStatus = {

@@ -43,7 +43,7 @@ const schema = z.object({
 
 export type ClusterFile = Readonly<z.infer<typeof schema>>;
 
-export interface NodePlace {
+export interface NodeLocation {
   readonly id: string;
   readonly dataDir: string;
   readonly pidFile: string;
@@ -122,7 +122,7 @@ export function letOthersJoin(dataDir: string): string | null {
  * Returns the addresses and paths of the current nodes. A node whose removal was interrupted may
  * still be a voter, so it is included until its data is deleted, which is the last step.
  */
-export function nodePlaces(dir: string, cluster: ClusterFile): readonly NodePlace[] {
+export function nodePlaces(dir: string, cluster: ClusterFile): readonly NodeLocation[] {
   return placesEver(dir, cluster).filter(
     ({ id, dataDir }) => !cluster.removed?.includes(id) || existsSync(dataDir),
   );
@@ -132,7 +132,7 @@ export function nodePlaces(dir: string, cluster: ClusterFile): readonly NodePlac
  * Returns the addresses and paths of all nodes that the cluster has ever had. Node i is `n<i>` at
  * port base-port + i - 1, with its data in DIR/n<i>.
  */
-export function placesEver(dir: string, cluster: ClusterFile): readonly NodePlace[] {
+export function placesEver(dir: string, cluster: ClusterFile): readonly NodeLocation[] {
   return Array.from({ length: cluster.nodes }, (_, at) => {
     const id = `n${at + 1}`;
     const port = cluster.basePort + at;
@@ -158,8 +158,8 @@ export function placesEver(dir: string, cluster: ClusterFile): readonly NodePlac
  * its peers.
  */
 export function nodeArguments(
-  place: NodePlace,
-  places: readonly NodePlace[],
+  place: NodeLocation,
+  places: readonly NodeLocation[],
   cluster: ClusterFile,
 ): string[] {
   const others = places.filter(({ id }) => id !== place.id);

@@ -27,7 +27,7 @@ import {
   type ClusterFile,
   clusterFileIn,
   clusterIn,
-  type NodePlace,
+  type NodeLocation,
   nodePlaces,
   placesEver,
   readClusterFile,
@@ -71,7 +71,7 @@ export interface ClusterOptions {
 
 export class LocalCluster {
   /** The cluster's nodes, including any that `cluster scale` hasn't finished removing. */
-  places: readonly NodePlace[];
+  places: readonly NodeLocation[];
   /** The description in `cluster.json`. */
   file: ClusterFile;
   readonly say: (line: string) => void;
@@ -98,12 +98,12 @@ export class LocalCluster {
   }
 
   /** Returns the nodes that were removed from the cluster or are being removed. */
-  get removedPlaces(): readonly NodePlace[] {
+  get removedPlaces(): readonly NodeLocation[] {
     return placesEver(this.dir, this.file).filter((place) => this.isRemoved(place));
   }
 
   /** Returns whether `cluster scale` has removed the node or is removing it. */
-  isRemoved({ id }: NodePlace): boolean {
+  isRemoved({ id }: NodeLocation): boolean {
     return this.file.removed?.includes(id) === true;
   }
 
@@ -123,7 +123,7 @@ export class LocalCluster {
   private follow(file: ClusterFile): void {
     this.file = file;
     const places = nodePlaces(this.dir, file);
-    const ids = (of: readonly NodePlace[]) => of.map(({ id }) => id).join();
+    const ids = (of: readonly NodeLocation[]) => of.map(({ id }) => id).join();
     // Commands compare these objects by identity, so only replace them if the node list changed.
     if (ids(places) !== ids(this.places)) this.places = places;
   }
@@ -182,17 +182,17 @@ export class LocalCluster {
   }
 
   /** Returns the nodes that were not removed from the cluster, as far as a running node knows. */
-  async members(): Promise<readonly NodePlace[]> {
+  async members(): Promise<readonly NodeLocation[]> {
     const nodes = await this.status();
     return this.places.filter((_, at) => nodes[at]!.role !== 'removed');
   }
 
-  running(): readonly NodePlace[] {
+  running(): readonly NodeLocation[] {
     return this.places.filter((place) => pidOf(place) !== null);
   }
 
   /** Returns the node with this name, or the current leader. */
-  async find(name: string): Promise<NodePlace> {
+  async find(name: string): Promise<NodeLocation> {
     const id = name === 'leader' ? await this.leaderId() : name;
     const place = this.places.find((candidate) => candidate.id === id);
     if (place !== undefined) return place;
@@ -209,14 +209,14 @@ export class LocalCluster {
     throw new CommandError(`${why.replace(/\.$/, '')}: specify a node, or try again`);
   }
 
-  startNode(place: NodePlace): ChildProcess {
+  startNode(place: NodeLocation): ChildProcess {
     const child = spawnNode(place, this.places, this.file, this.script);
     this.say(`  ${place.id} started (pid ${child.pid}), data in ${place.dataDir}`);
     return child;
   }
 
   /** Sends SIGTERM, and SIGKILL if the node does not stop in time. */
-  async stopNode(place: NodePlace): Promise<void> {
+  async stopNode(place: NodeLocation): Promise<void> {
     if (signalNode(place, 'SIGTERM')) {
       // A paused node receives the signal only after it is resumed.
       signalNode(place, 'SIGCONT');
@@ -228,7 +228,7 @@ export class LocalCluster {
     forgetNode(place);
   }
 
-  async killNode(place: NodePlace): Promise<void> {
+  async killNode(place: NodeLocation): Promise<void> {
     signalNode(place, 'SIGKILL');
     await waitForEnd(place, stopMsMax);
   }
@@ -249,7 +249,7 @@ export class LocalCluster {
     await Promise.all(this.places.map((place) => this.killNode(place)));
   }
 
-  deleteData(place: NodePlace): void {
+  deleteData(place: NodeLocation): void {
     rmSync(place.dataDir, { recursive: true, force: true });
     forgetNode(place);
     this.follow(this.file);
@@ -289,7 +289,7 @@ export class LocalCluster {
   }
 
   /** Waits until the node has caught up and, if it is new, has become a voter. */
-  async becomeCaughtUp(place: NodePlace, isNew = false): Promise<void> {
+  async becomeCaughtUp(place: NodeLocation, isNew = false): Promise<void> {
     const caughtUp = (nodes: readonly NodeStatus[]) => {
       const leader = leaderOf(nodes);
       const self = nodes.find(({ node }) => node === place.id);
@@ -311,7 +311,7 @@ export class LocalCluster {
   }
 
   /** Returns the nodes that can answer. Throws CommandError if there are none. */
-  awake(): readonly NodePlace[] {
+  awake(): readonly NodeLocation[] {
     const awake = this.places.filter((place) => processState(place) === 'running');
     if (awake.length > 0) return awake;
     const [paused] = this.running();
@@ -323,7 +323,7 @@ export class LocalCluster {
   }
 
   /** Throws CommandError if some of these nodes are not running. */
-  refuseDown(places: readonly NodePlace[]): void {
+  refuseDown(places: readonly NodeLocation[]): void {
     const down = places.filter((place) => processState(place) !== 'running').map(({ id }) => id);
     if (down.length === 0) return;
     const command = clusterCommand(this.dir, 'restart', down[0]!);
@@ -333,7 +333,7 @@ export class LocalCluster {
   }
 
   /** Returns the error for a removed node, which only an operator can add again. */
-  removed({ id, peer }: NodePlace): CommandError {
+  removed({ id, peer }: NodeLocation): CommandError {
     const add = memberCommand(this.dir, 'add', `${id}=${formatHostPort(peer)}`);
     const start = clusterCommand(this.dir, 'restart', id);
     return new CommandError(

@@ -3,14 +3,14 @@ import net from 'node:net';
 import { formatHostPort } from '../../net/host-port.js';
 import { httpPortOffset } from '../../settings/node-config.js';
 import { CommandError } from '../command-error.js';
-import type { ClusterFile, NodePlace } from './cluster-file.js';
+import type { ClusterFile, NodeLocation } from './cluster-file.js';
 
 /**
  * Throws CommandError if another program is using one of these nodes' client or peer ports.
  * `otherwise` is the alternative to stopping that program that the message suggests.
  */
 export async function refuseUsedPorts(
-  places: readonly NodePlace[],
+  places: readonly NodeLocation[],
   otherwise: string,
 ): Promise<void> {
   for (const place of places) {

@@ -20,7 +20,7 @@ import { localNodesVariable } from '../../settings/sources.js';
 import type { ProcessState } from '../client/status.js';
 import { CommandError } from '../command-error.js';
 import { ownScript } from '../own-command.js';
-import { type ClusterFile, type NodePlace, nodeArguments } from './cluster-file.js';
+import { type ClusterFile, type NodeLocation, nodeArguments } from './cluster-file.js';
 import { inspectProcess, type ProcessInfo, ps, usesPs } from './inspect-process.js';
 import { readShardsFile } from './shards-file.js';
 
@@ -34,7 +34,7 @@ interface PidFile {
   readonly startedAtUtc?: string;
 }
 
-function readPidFile(place: NodePlace): PidFile | null {
+function readPidFile(place: NodeLocation): PidFile | null {
   try {
     const parsed: unknown = JSON.parse(readFileSync(place.pidFile, 'utf8'));
     const { pid, startedAt } = parsed as Partial<PidFile>;
@@ -45,7 +45,7 @@ function readPidFile(place: NodePlace): PidFile | null {
   }
 }
 
-function writePidFile(place: NodePlace, pid: number): void {
+function writePidFile(place: NodeLocation, pid: number): void {
   const startedAt = inspectProcess(pid)?.startedAt;
   if (startedAt === undefined) return;
   const file: PidFile = usesPs()
@@ -55,7 +55,7 @@ function writePidFile(place: NodePlace, pid: number): void {
 }
 
 /** Returns null if the node is not running. */
-function findProcess(place: NodePlace): (ProcessInfo & { pid: number }) | null {
+function findProcess(place: NodeLocation): (ProcessInfo & { pid: number }) | null {
   const file = readPidFile(place);
   const seen = file === null ? null : inspectProcess(file.pid);
   if (file === null || seen === null) return null;
@@ -65,25 +65,25 @@ function findProcess(place: NodePlace): (ProcessInfo & { pid: number }) | null {
 }
 
 /** Recognizes a node by its command line, for pid files that have no `startedAtUtc`. */
-function runsNode(pid: number, { id, peer }: NodePlace): boolean {
+function runsNode(pid: number, { id, peer }: NodeLocation): boolean {
   const command = ps(pid, 'command=');
   const parts = [` start --id ${id} --data-dir `, ` --peer-listen ${formatHostPort(peer)} `];
   return parts.every((part) => command.includes(part));
 }
 
 /** Returns the process id of the node, or null if it is not running. */
-export function pidOf(place: NodePlace): number | null {
+export function pidOf(place: NodeLocation): number | null {
   return findProcess(place)?.pid ?? null;
 }
 
-export function processState(place: NodePlace): ProcessState {
+export function processState(place: NodeLocation): ProcessState {
   const found = findProcess(place);
   if (found === null) return 'down';
   return found.isPaused ? 'paused' : 'running';
 }
 
 /** Returns false if the process does not exist. On Windows, SIGTERM kills it immediately. */
-export function signalNode(place: NodePlace, signal: NodeJS.Signals): boolean {
+export function signalNode(place: NodeLocation, signal: NodeJS.Signals): boolean {
   const pid = pidOf(place);
   if (pid === null) return false;
   if (process.platform === 'win32') {
@@ -99,12 +99,12 @@ export function signalNode(place: NodePlace, signal: NodeJS.Signals): boolean {
   }
 }
 
-export function forgetNode(place: NodePlace): void {
+export function forgetNode(place: NodeLocation): void {
   rmSync(place.pidFile, { force: true });
 }
 
 /** Returns false if the process is still running after `timeoutMs`. */
-export function waitForEnd(place: NodePlace, timeoutMs: number): Promise<boolean> {
+export function waitForEnd(place: NodeLocation, timeoutMs: number): Promise<boolean> {
   return waitWhile(() => pidOf(place) !== null, timeoutMs);
 }
 
@@ -112,7 +112,7 @@ export function waitForEnd(place: NodePlace, timeoutMs: number): Promise<boolean
  * Returns false if the process is still running, unpaused, after `timeoutMs`. A process that is
  * waiting for the disk doesn't stop immediately.
  */
-export function waitForPause(place: NodePlace, timeoutMs: number): Promise<boolean> {
+export function waitForPause(place: NodeLocation, timeoutMs: number): Promise<boolean> {
   return waitWhile(() => processState(place) === 'running', timeoutMs);
 }
 
@@ -126,7 +126,7 @@ async function waitWhile(holds: () => boolean, timeoutMs: number): Promise<boole
 }
 
 /** Returns how many local shards there are, including this node's, or 1 if it isn't sharded. */
-function shardsAround({ dataDir }: NodePlace): number {
+function shardsAround({ dataDir }: NodeLocation): number {
   const dir = path.dirname(dataDir);
   const names = readShardsFile(path.dirname(dir))?.names ?? [];
   return names.includes(path.basename(dir)) ? names.length : 1;
@@ -137,8 +137,8 @@ function shardsAround({ dataDir }: NodePlace): number {
  * output is appended to `node.log`.
  */
 export function spawnNode(
-  place: NodePlace,
-  places: readonly NodePlace[],
+  place: NodeLocation,
+  places: readonly NodeLocation[],
   cluster: ClusterFile,
   script: string = ownScript,
 ): ChildProcess {
@@ -167,7 +167,7 @@ export function spawnNode(
  * Returns the node's last log line, to explain why it exited. If the disk is full, it reports that
  * instead, because the line would be incomplete or missing.
  */
-export function lastLogLine(place: NodePlace): string {
+export function lastLogLine(place: NodeLocation): string {
   try {
     const { blocks, bavail } = statfsSync(place.dataDir);
     // A file system without a limit reports no blocks at all.

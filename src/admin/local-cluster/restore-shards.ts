@@ -11,7 +11,7 @@ import { CommandError } from '../command-error.js';
 import { clusterCommand } from '../own-command.js';
 import { directoryToRestore, hasDataToLose } from '../restore/data-directories.js';
 import { readBackup, replaceShardKey, restoreInto } from '../restore/restore.js';
-import { readManifest } from '../shard-backup/backup-folder.js';
+import { readManifest } from '../shard-backup/backup-directory.js';
 import { checkEntry } from '../shard-backup/manifest.js';
 import { repairShards } from '../shards/repair.js';
 import { oldUsersText } from '../shards/sharing.js';
@@ -24,11 +24,11 @@ type Say = (line: string) => void;
 
 /** Creates a cluster per shard, and restores the backup into its first node. Others join later. */
 export async function restoreShards(
-  folder: string,
+  directory: string,
   options: ShardsOptions,
   say: Say,
 ): Promise<LocalCluster[]> {
-  const { shards, takenAt } = await readManifest(folder);
+  const { shards, takenAt } = await readManifest(directory);
   const names = shards.map(({ name }) => name);
   checkPlace(options, names);
   const hadCertificates = existsSync(path.join(options.dir, 'tls'));
@@ -41,7 +41,7 @@ export async function restoreShards(
     for (const [nth, entry] of shards.entries()) {
       const cluster = clusters[nth]!;
       cluster.update(() => ({ hasGrown: true }));
-      const file = path.join(folder, entry.file);
+      const file = path.join(directory, entry.file);
       const backup = await readBackup(file, createReadStream(file), progress('read', cluster.say));
       checkEntry(entry, backup.head.index, backup.digest);
       replaceShardKey(backup, key);

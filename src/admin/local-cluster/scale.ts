@@ -10,7 +10,7 @@ import { askLeader } from '../client/leader-client.js';
 import { errorForPeople } from '../client/refusals.js';
 import { CommandError } from '../command-error.js';
 import { memberRows } from '../members/member-rows.js';
-import { type ClusterFile, type NodePlace, nodesMax, placesEver } from './cluster-file.js';
+import { type ClusterFile, type NodeLocation, nodesMax, placesEver } from './cluster-file.js';
 import type { LocalCluster } from './local-cluster.js';
 import { freeHttpPort, refuseUsedPorts } from './local-ports.js';
 import { processState, waitForEnd } from './node-process.js';
@@ -76,7 +76,7 @@ async function grow(
 }
 
 /** Adds a node with a fresh ID to cluster.json. */
-async function addPlace(cluster: LocalCluster): Promise<NodePlace> {
+async function addPlace(cluster: LocalCluster): Promise<NodeLocation> {
   const { file, dir } = cluster;
   const nodes = file.nodes + 1;
   const highest = file.basePort + nodes - 1 + peerPortOffset;
@@ -104,7 +104,7 @@ async function shrink(
   members: readonly string[],
   wanted: number,
 ): Promise<void> {
-  const rank = (place: NodePlace) =>
+  const rank = (place: NodeLocation) =>
     (members.includes(place.id) ? 0 : 2) + (processState(place) === 'running' ? 0 : 1);
   const order = [...cluster.places].reverse().sort((a, b) => rank(b) - rank(a));
   for (const { id } of order.slice(0, cluster.places.length - wanted)) {
@@ -129,7 +129,7 @@ async function finishRemovals(cluster: LocalCluster): Promise<void> {
   }
 }
 
-async function removeMember(cluster: LocalCluster, { id }: NodePlace): Promise<void> {
+async function removeMember(cluster: LocalCluster, { id }: NodeLocation): Promise<void> {
   try {
     await ask(cluster, 'REMOVE', id);
   } catch (error) {

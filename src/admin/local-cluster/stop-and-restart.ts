@@ -3,25 +3,25 @@
 import { leaderOf } from '../client/status.js';
 import { CommandError } from '../command-error.js';
 import { clusterCommand } from '../own-command.js';
-import type { NodePlace } from './cluster-file.js';
+import type { NodeLocation } from './cluster-file.js';
 import type { LocalCluster } from './local-cluster.js';
 import { signalNode, waitForPause } from './node-process.js';
 
 const pauseMsMax = 5000;
 
-function mustSignal(place: NodePlace, signal: NodeJS.Signals): void {
+function mustSignal(place: NodeLocation, signal: NodeJS.Signals): void {
   if (signalNode(place, signal)) return;
   throw new CommandError(`${place.id} is not running`);
 }
 
-export async function killNode(cluster: LocalCluster, place: NodePlace): Promise<void> {
+export async function killNode(cluster: LocalCluster, place: NodeLocation): Promise<void> {
   mustSignal(place, 'SIGKILL');
   await cluster.killNode(place);
   const command = clusterCommand(cluster.dir, 'restart', place.id);
   cluster.say(`${place.id} was killed; to bring it back: ${command}`);
 }
 
-export async function pauseNode(cluster: LocalCluster, place: NodePlace): Promise<void> {
+export async function pauseNode(cluster: LocalCluster, place: NodeLocation): Promise<void> {
   mustSignal(place, 'SIGSTOP');
   if (!(await waitForPause(place, pauseMsMax))) {
     throw new CommandError(`${place.id} did not stop within ${pauseMsMax / 1000} s after SIGSTOP`);
@@ -30,12 +30,12 @@ export async function pauseNode(cluster: LocalCluster, place: NodePlace): Promis
   cluster.say(`${place.id} is paused; to resume it: ${command}`);
 }
 
-export function resumeNode(cluster: LocalCluster, place: NodePlace): void {
+export function resumeNode(cluster: LocalCluster, place: NodeLocation): void {
   mustSignal(place, 'SIGCONT');
   cluster.say(`${place.id} was resumed`);
 }
 
-export async function restartNode(cluster: LocalCluster, place: NodePlace): Promise<void> {
+export async function restartNode(cluster: LocalCluster, place: NodeLocation): Promise<void> {
   if (!(await cluster.members()).includes(place)) throw cluster.removed(place);
   await cluster.prepare();
   await cluster.stopNode(place);

@@ -5,7 +5,7 @@
 import type { ChildProcess } from 'node:child_process';
 import { leaderOf, type NodeStatus } from '../client/status.js';
 import { clusterCommand } from '../own-command.js';
-import { type NodePlace, readClusterFile } from './cluster-file.js';
+import { type NodeLocation, readClusterFile } from './cluster-file.js';
 import type { LocalCluster } from './local-cluster.js';
 import { lastLogLine, pidOf } from './node-process.js';
 
@@ -19,7 +19,7 @@ export class Watch {
   constructor(private readonly cluster: LocalCluster) {}
 
   /** Registers a process that this one started, so that its exit code is known. */
-  owns(place: NodePlace, child: ChildProcess): void {
+  owns(place: NodeLocation, child: ChildProcess): void {
     this.children.set(place.id, child);
   }
 
@@ -52,7 +52,7 @@ export class Watch {
     return file === null || file.state === 'stopped';
   }
 
-  private describe(place: NodePlace, now: string): string {
+  private describe(place: NodeLocation, now: string): string {
     const { id } = place;
     if (now === 'up') return `${id} is up`;
     if (now === 'removed') return this.cluster.removed(place).message;
@@ -78,7 +78,7 @@ export class Watch {
   }
 
   /** Forgets the old exit code once another command has restarted the node. */
-  private forgetEnded(place: NodePlace): void {
+  private forgetEnded(place: NodeLocation): void {
     if (!this.isEnding(place.id) && pidOf(place) !== null) this.children.delete(place.id);
   }
 

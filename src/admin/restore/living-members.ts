@@ -35,8 +35,8 @@ export async function livingMembers(
         const { id, peerAddress } = member;
         if (!(await accepts(peerAddress))) return [];
         const hello = await transport.introduce(peerAddress).catch(String);
-        const trouble = troubleOf(member, self, hello);
-        return trouble === null ? [] : [`${id} at ${peerAddress} ${trouble}`];
+        const problem = findProblem(member, self, hello);
+        return problem === null ? [] : [`${id} at ${peerAddress} ${problem}`];
       }),
     );
     return answers.flat();
@@ -46,7 +46,7 @@ export async function livingMembers(
 }
 
 /** Describes why the member seems to be alive, or returns null if it isn't at its address. */
-function troubleOf(member: Member, self: Identity, answer: PeerHello | string): string | null {
+function findProblem(member: Member, self: Identity, answer: PeerHello | string): string | null {
   if (typeof answer === 'string') {
     const reason = answer.replace(/^Error: no introduction from \S+: /, '');
     return `accepts connections, but doesn't respond like a node (${reason})`;

@@ -8,7 +8,7 @@ import { randomBytes } from 'node:crypto';
 import { logNumber } from '../../group/log-number.js';
 import { nodeLimits } from '../../node/limits.js';
 import { firstConfiguration } from '../../node/members/formation.js';
-import { beginOfLog, firstTerm, writeState } from '../../node/snapshots/first-state.js';
+import { firstTerm, newLogStartIndex, writeState } from '../../node/snapshots/first-state.js';
 import type { LogStore, SnapshotStore } from '../../ports.js';
 import type { SnapshotMeta, Term } from '../../raft/types.js';
 import type { StateMachine } from '../../statemachine/state-machine.js';
@@ -56,7 +56,7 @@ export async function writeNewCluster(
   const { machine, peerAddress } = state;
   await directory.beginCluster(newId);
   const { nodeId: id, incarnation } = directory.identity;
-  machine.beginLog(beginOfLog(machine.appliedIndex, nowMs));
+  machine.beginLog(newLogStartIndex(machine.appliedIndex, nowMs));
   const term = state.term + 1;
   const meta: SnapshotMeta = {
     lastIncludedIndex: machine.appliedIndex,

@@ -9,7 +9,7 @@ import type { Login } from '../client/login.js';
 import type { NodeFinder } from '../client/nodes.js';
 import { CommandError } from '../command-error.js';
 import { type Operator, reportEveryMs } from '../operator.js';
-import { order, pollMs } from '../shards/shards.js';
+import { pollMs, sendCommand } from '../shards/shards.js';
 import { ownsEachSlotOnce } from './manifest.js';
 import { isUnknownStep, type ListedShard, olderRelease, ShardLink } from './shard-link.js';
 
@@ -96,9 +96,11 @@ function interruption(error: unknown): Interrupted {
 }
 
 async function listShards(nodes: NodeFinder): Promise<ListedShard[]> {
-  const reply = await order(nodes, 'TGCACHE', 'SHARD-BACKUP', 'SHARDS').catch((error: Error) => {
-    throw isUnknownStep(error) ? new CommandError(`the node ${olderRelease}`) : error;
-  });
+  const reply = await sendCommand(nodes, 'TGCACHE', 'SHARD-BACKUP', 'SHARDS').catch(
+    (error: Error) => {
+      throw isUnknownStep(error) ? new CommandError(`the node ${olderRelease}`) : error;
+    },
+  );
   const shards: ListedShard[] = JSON.parse(reply);
   return shards.sort((one, other) => one.name.localeCompare(other.name, 'en', { numeric: true }));
 }

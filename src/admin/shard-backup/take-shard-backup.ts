@@ -20,15 +20,15 @@ export interface ShardBackup extends Manifest {
 /** If this fails, it leaves no file behind. */
 export async function takeShardBackup(
   nodes: NodeFinder,
-  folder: OutputDirectory,
+  directory: OutputDirectory,
   operator: Operator,
 ): Promise<ShardBackup> {
   let result!: ShardBackup;
   await readShards(nodes, operator, true, async (moment) => {
-    const manifest = await folder.whileClaimed(() => writeAll(moment, folder, operator));
+    const manifest = await directory.whileClaimed(() => writeAll(moment, directory, operator));
     result = { ...manifest, heldMs: Math.ceil(moment.heldMs) };
     for (const { name, index, bytes, file } of result.shards) {
-      const { name: path } = folder.output(file);
+      const { name: path } = directory.output(file);
       operator.say(`Saved shard ${name} to ${path} (${sizeText(bytes)}, log index ${index})`);
     }
     const record = ({ name, source }: FixedShard) =>
@@ -42,13 +42,13 @@ export async function takeShardBackup(
 
 async function writeAll(
   { atMs, shards }: Moment,
-  folder: OutputDirectory,
+  directory: OutputDirectory,
   { say }: Operator,
 ): Promise<Manifest> {
   const files = shards.map((shard) => fileOf(shard, shards));
   const copies = shards.map(async ({ name, id, slots, source }, nth): Promise<ShardEntry> => {
     const file = files[nth]!;
-    const { head, digest } = await writeChecked(source, folder.output(file), (line) =>
+    const { head, digest } = await writeChecked(source, directory.output(file), (line) =>
       say(`${line} of shard ${name}`),
     );
     const { clusterId, index, bytes } = head;
@@ -57,12 +57,12 @@ async function writeAll(
   try {
     const takenAt = new Date(atMs).toISOString();
     const manifest: Manifest = { format: 1, takenAt, shards: await Promise.all(copies) };
-    await folder.output(manifestName).write(textOf(manifest));
+    await directory.output(manifestName).write(textOf(manifest));
     return manifest;
   } catch (error) {
     for (const { source } of shards) source.close();
     await Promise.allSettled(copies);
-    for (const file of [manifestName, ...files]) await folder.remove(file);
+    for (const file of [manifestName, ...files]) await directory.remove(file);
     throw error;
   }
 }

@@ -4,7 +4,7 @@ import type { NodeFinder } from '../client/nodes.js';
 import { CommandError } from '../command-error.js';
 import type { Operator } from '../operator.js';
 import { type CheckReport, CheckTally } from './check-report.js';
-import { order } from './shards.js';
+import { sendCommand } from './shards.js';
 
 /** How often to renew the check and collect results. A node that dies loses any newer findings. */
 const renewMs = 2000;
@@ -18,7 +18,7 @@ export async function checkForShards(
   const id = randomBytes(8).toString('hex');
   const tally = new CheckTally();
   const renew = async (...words: string[]) =>
-    tally.add(JSON.parse(await order(nodes, 'TGCACHE', 'SHARD-CHECK', id, ...words)));
+    tally.add(JSON.parse(await sendCommand(nodes, 'TGCACHE', 'SHARD-CHECK', id, ...words)));
   await renew().catch((error: Error) => {
     if (!error.message.startsWith('unknown subcommand')) throw error;
     throw new CommandError(

@@ -12,12 +12,12 @@ import { RespSession } from '../client/resp-session.js';
 import { rankedNodes } from '../client/status.js';
 import { CommandError } from '../command-error.js';
 import {
+  findProblem,
   nodesOfShards,
   type ShardRow,
   type ShardsReport,
   shardNamed,
   shardStatus,
-  troubleOf,
 } from './shards.js';
 
 /** The changes that one shard needs in order to match. */
@@ -53,8 +53,8 @@ export async function equalize(
   const status = await shardStatus(nodes);
   const model = shardNamed(status, from);
   const others = status.shards.filter((shard) => shard !== model && !shard.isRemoved);
-  const trouble = troubleOf([model, ...others]);
-  if (trouble !== null) throw new CommandError(`${trouble}; nothing was changed`);
+  const problem = findProblem([model, ...others]);
+  if (problem !== null) throw new CommandError(`${problem}; nothing was changed`);
   const [wanted, dump] = await atLeader(nodes, model, async (ask) => {
     return [await setupOf(ask), (await ask('FUNCTION', 'DUMP')) as Buffer] as const;
   });

@@ -6,6 +6,7 @@ import { planMoves, runMoves } from './moves.js';
 import { isShardAlready, nameIn, outsiderOrder } from './outsiders.js';
 import {
   askedShard,
+  findProblem,
   nodesAt,
   nodesOfShards,
   type ShardsReport,
@@ -13,7 +14,6 @@ import {
   shardOrder,
   shardStatus,
   statusWhen,
-  troubleOf,
 } from './shards.js';
 import { sharingOrder } from './sharing.js';
 
@@ -99,7 +99,7 @@ export async function removeShard(
   await shardOrder(nodesOfShards(nodes, shard), 'LEAVE');
   await statusWhen(remaining, ({ shards }) => {
     const late = shards.find(({ report }) => report?.knows.includes(shard.id));
-    const why = late ? `shard ${late.name} still needs it` : troubleOf(shards);
+    const why = late ? `shard ${late.name} still needs it` : findProblem(shards);
     return why && `${name} has left, but keep it running and repeat this command there: ${why}`;
   });
   return moves;

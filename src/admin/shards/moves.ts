@@ -17,19 +17,19 @@ import { type Operator, reportEveryMs, sizeText } from '../operator.js';
 import { type PlannedMove, planBalance, planEmptying } from './balance.js';
 import { checkFit, type SizedShard } from './fit.js';
 import {
+  findProblem,
   isUnknownOrder,
   type MoveRow,
   nodesOfShards,
-  order,
   pollMs,
   runningMoves,
   type ShardRow,
   type ShardsReport,
+  sendCommand,
   shardNamed,
   shardOrder,
   shardStatus,
   statusWhen,
-  troubleOf,
 } from './shards.js';
 import { slotsText } from './slot-lists.js';
 
@@ -60,7 +60,7 @@ export async function moveSlots(
     const owners = found.shards.filter((shard) => overlaps(shard.slots, slots));
     const unowned = subtract(slots, unite(...owners.map((shard) => shard.slots)));
     if (unowned.length > 0) return `no shard owns the slots ${slotsText(unowned)}`;
-    return troubleOf([shardNamed(found, to), ...owners]);
+    return findProblem([shardNamed(found, to), ...owners]);
   });
   const moves = status.shards
     .filter((shard) => shard.name !== to && overlaps(shard.slots, slots))
@@ -87,7 +87,7 @@ export async function planMoves(
 ) {
   // First wait for any migrations that an interrupted run has left behind.
   const { shards } = await watch(nodes, say, (status) => runningMoves(status.shards)).then(() =>
-    statusWhen(nodes, (status) => troubleOf(status.shards)),
+    statusWhen(nodes, (status) => findProblem(status.shards)),
   );
   const members = shards.filter(({ isRemoved }) => !isRemoved);
   const measured = await Promise.all(members.map((shard) => measure(nodes, shard)));
@@ -128,7 +128,7 @@ export async function runMoves(
   const status = await watch(all, say, (found) => {
     const sources = sourcesIn(found);
     const isOwn = (row: MoveRow) => moves.some((move) => isPartOf(row, move));
-    return troubleOf(sources) ?? runningMoves(sources).filter(isOwn);
+    return findProblem(sources) ?? runningMoves(sources).filter(isOwn);
   });
   for (const move of moves) {
     const { slots, report } = shardNamed(status, move.from);
@@ -146,7 +146,7 @@ function isPartOf(row: MoveRow, { from, to, slots }: Wanted): boolean {
 async function begin(nodes: NodeFinder, move: Wanted, mayEvict: boolean): Promise<void> {
   const source = nodesOfShards(nodes, shardNamed(await shardStatus(nodes), move.from));
   const unplanned = async () => {
-    const status = await statusWhen(source, (found) => troubleOf([shardNamed(found, move.from)]));
+    const status = await statusWhen(source, (found) => findProblem([shardNamed(found, move.from)]));
     const from = shardNamed(status, move.from);
     const planned = runningMoves([from]).flatMap((row) => (isPartOf(row, move) ? row.left : []));
     const slots = subtract(intersect(move.slots, from.slots), unite(planned));
@@ -156,7 +156,7 @@ async function begin(nodes: NodeFinder, move: Wanted, mayEvict: boolean): Promis
   if (slots.length === 0) return;
   try {
     const ranges = slots.flat().map(String);
-    await order(
+    await sendCommand(
       source,
       'CLUSTER',
       'MIGRATESLOTS',
@@ -208,14 +208,16 @@ export async function cancelMoves(nodes: NodeFinder): Promise<MoveRow[]> {
   const { shards } = await shardStatus(nodes);
   const names = runningMoves(shards).map(({ name }) => name);
   for (const shard of shards.filter((each) => runningMoves([each]).length > 0)) {
-    await order(nodesOfShards(nodes, shard), 'CLUSTER', 'CANCELSLOTMIGRATIONS').catch((error) => {
-      if (error.message !== 'No migrations ongoing') throw error;
-    });
+    await sendCommand(nodesOfShards(nodes, shard), 'CLUSTER', 'CANCELSLOTMIGRATIONS').catch(
+      (error) => {
+        if (error.message !== 'No migrations ongoing') throw error;
+      },
+    );
   }
   const status = await statusWhen(nodes, (found) => {
     const [open] = runningMoves(found.shards);
     if (open !== undefined) return `a slot migration is still running: ${progressText(open)}`;
-    const silent = troubleOf(found.shards.filter(({ report }) => report === null));
+    const silent = findProblem(found.shards.filter(({ report }) => report === null));
     return silent && `${silent}. Only the other shards' migrations were cancelled`;
   });
   const moves = status.shards.flatMap(({ report }) => report!.moves);

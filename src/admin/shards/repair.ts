@@ -23,7 +23,7 @@ import {
 } from './shards.js';
 import { sendUsers } from './sharing.js';
 
-export interface RepairOrder {
+export interface RepairOptions {
   /** The names of shards that will never run again. */
   readonly lost: readonly string[];
   /** Nodes of shards whose addresses the others do not know, as HOST:PORT or URLs. */
@@ -53,7 +53,7 @@ const indexBits = 49n;
 /** Calls `onResult` with the changes, or the planned changes, even if the repair then fails. */
 export async function repairShards(
   nodes: NodeFinder,
-  { lost, via, token, dryRun }: RepairOrder,
+  { lost, via, token, dryRun }: RepairOptions,
   onResult: (shards: readonly Repaired[]) => void,
   onUsersSent: () => void = () => {},
 ): Promise<void> {

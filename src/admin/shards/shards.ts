@@ -71,14 +71,17 @@ export const settleMs = 15_000;
 export const pollMs = 100;
 
 /** Sends a command that may run twice to one of these nodes. Throws CommandError if it fails. */
-export async function order(nodes: NodeFinder, ...command: readonly string[]): Promise<string> {
+export async function sendCommand(
+  nodes: NodeFinder,
+  ...command: readonly string[]
+): Promise<string> {
   const reply = await askLeader({ ...leaderRequest(nodes, []), command, extraTimeMs });
   if (reply instanceof Error) throw failure(reply, nodes);
   return String(reply);
 }
 
 export function shardOrder(nodes: NodeFinder, ...words: readonly string[]): Promise<string> {
-  return order(nodes, 'TGCACHE', 'SHARD', ...words);
+  return sendCommand(nodes, 'TGCACHE', 'SHARD', ...words);
 }
 
 export async function shardStatus(nodes: NodeFinder): Promise<ShardsReport> {
@@ -100,7 +103,7 @@ export async function statusWhen(
 }
 
 /** Returns why one of these shards cannot be used now, or null. */
-export function troubleOf(shards: readonly ShardRow[]): string | null {
+export function findProblem(shards: readonly ShardRow[]): string | null {
   const shard = shards.find(({ report }) => report === null || report.isRestored);
   if (shard === undefined) return sameNameIn(shards);
   // Other clients may still reach a shard that doesn't respond to this one.
@@ -131,7 +134,7 @@ export function problemsIn({
     contestedSlots.length > 0 &&
       `two shards claim the slots ${slotsText(contestedSlots)}: run 'tgcache-node shard repair'`,
     unservedSlots.length > 0 && `no reachable shard serves the slots ${slotsText(unservedSlots)}`,
-    ...shards.map((shard) => troubleOf([shard])),
+    ...shards.map((shard) => findProblem([shard])),
     differentUsers.length > 0 && `these users differ between shards: ${differentUsers.join(', ')}`,
   ].filter((problem) => typeof problem === 'string');
 }

@@ -77,10 +77,10 @@ export async function appointShard(nodes: NodeFinder, name: string): Promise<Mis
  */
 export async function changeBlock(
   nodes: NodeFinder,
-  order: 'BLOCK' | 'UNBLOCK',
+  action: 'BLOCK' | 'UNBLOCK',
   user: string,
 ): Promise<{ readonly missing: Missing; readonly isAlone?: true }> {
-  return JSON.parse(await sharingOrder(nodes, order, user));
+  return JSON.parse(await sharingOrder(nodes, action, user));
 }
 
 /** Sends the current users to restored shards at these addresses. Returns true if any accepted. */

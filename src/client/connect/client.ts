@@ -17,7 +17,7 @@ import type { Router } from '../shards/router.js';
 import { BlockTime } from './block-time.js';
 import type { CommandKinds } from './command-kinds.js';
 import type { CommandPipeline } from './command-pipeline.js';
-import type { CommandArguments, Connection, Reading } from './connection.js';
+import type { CommandArguments, Connection, DecodeOptions } from './connection.js';
 import type { ClusterIdentity } from './identity.js';
 import { JobRecovery } from './job-recovery.js';
 import { type Kind, Operation, type Send } from './operation.js';
@@ -34,7 +34,7 @@ export type AnyClient = redis.RedisClientType;
 export type NewClient = (options: object) => AnyClient;
 
 /** The options that node-redis passes with a command. */
-interface CommandOptions extends Reading {
+interface CommandOptions extends DecodeOptions {
   /** The time limit in ms. Without it, or with 0, the command is retried without limit. */
   readonly timeout?: number | undefined;
   readonly abortSignal?: AbortSignal | undefined;
@@ -136,13 +136,13 @@ class SafeClient {
     // `withTypeMapping()` and similar methods return clients that call these with their own `this`
     // and options.
     return {
-      sendCommand(this: Optioned, args: CommandArguments, options?: CommandOptions) {
+      sendCommand(this: HasCommandOptions, args: CommandArguments, options?: CommandOptions) {
         return safe.command(args, { ...this._commandOptions, ...options });
       },
-      _executeMulti(this: Optioned, commands: readonly Queued[], database?: number) {
+      _executeMulti(this: HasCommandOptions, commands: readonly Queued[], database?: number) {
         return safe.transaction(commands, this._commandOptions, database);
       },
-      _executePipeline(this: Optioned, commands: readonly Queued[]) {
+      _executePipeline(this: HasCommandOptions, commands: readonly Queued[]) {
         return Promise.all(commands.map(({ args }) => safe.command(args, this._commandOptions)));
       },
     };
@@ -179,7 +179,10 @@ class SafeClient {
 
   private forDuplicates() {
     const safe = this;
-    return function duplicate(this: Optioned, overrides: { readonly socket?: object } = {}) {
+    return function duplicate(
+      this: HasCommandOptions,
+      overrides: { readonly socket?: object } = {},
+    ) {
       const { parts, database } = safe;
       const options = { database, commandOptions: this._commandOptions, ...overrides };
       if (overrides.socket === undefined) return parts.duplicate(options);
@@ -416,6 +419,6 @@ function checkArguments(args: CommandArguments): void {
  * A node-redis client's default command options. This field isn't public, so if it is missing, the
  * defaults apply.
  */
-interface Optioned {
+interface HasCommandOptions {
   readonly _commandOptions?: CommandOptions;
 }

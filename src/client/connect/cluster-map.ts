@@ -40,7 +40,7 @@ const failedMs = 3000;
 export const sameTimeMs = 5;
 
 /** A penalty that is added to the `preference` of nodes that have failed or are offline. */
-const unfit = 1000;
+const unavailablePenalty = 1000;
 
 /** A node's sort key. The fields are compared in order, and lower numbers are better. */
 interface Rank {
@@ -123,14 +123,14 @@ export class ClusterMap {
    * The best available nodes that the client's options rank equally. The leader comes first if it
    * is one of them.
    */
-  get equals(): readonly { readonly address: Address; readonly isLeader: boolean }[] {
+  get bestNodes(): readonly { readonly address: Address; readonly isLeader: boolean }[] {
     const ranked = this.nodes.map((node) => ({
       node,
       rank: this.rank(nameOf(node.address), node),
     }));
     const best = Math.min(...ranked.map(({ rank }) => rank.preference));
     return ranked
-      .filter(({ rank }) => rank.preference === best && best < unfit)
+      .filter(({ rank }) => rank.preference === best && best < unavailablePenalty)
       .sort((a, b) => a.rank.role - b.rank.role)
       .map(({ node }) => node);
   }
@@ -150,7 +150,7 @@ export class ClusterMap {
     const currentName = current === null ? null : nameOf(current);
     const ranked = [...nodes].map(([name, node]) => {
       const rank = this.rank(name, node);
-      const timeMs = name === currentName ? favoured(rank.timeMs) : rank.timeMs;
+      const timeMs = name === currentName ? withHysteresis(rank.timeMs) : rank.timeMs;
       return { node, rank: { ...rank, timeMs } };
     });
     return ranked.sort((a, b) => compareRanks(a.rank, b.rank)).map(({ node }) => node.address);
@@ -159,7 +159,8 @@ export class ClusterMap {
   private rank(name: string, node: KnownNode): Rank {
     const hasFailed = (this.failedUntil.get(name) ?? 0) > monotonicMs();
     return {
-      preference: (hasFailed || !node.isOnline ? unfit : 0) + this.preferenceFor(name, node),
+      preference:
+        (hasFailed || !node.isOnline ? unavailablePenalty : 0) + this.preferenceFor(name, node),
       timeMs: this.responseTimes.get(name) ?? Number.POSITIVE_INFINITY,
       role: node.isLeader ? 0 : 1,
     };
@@ -187,7 +188,7 @@ function compareRanks(a: Rank, b: Rank): number {
  * Returns the time that another node must beat, which is both `sameTimeMs` and 25% lower. This
  * hysteresis keeps clients from moving back and forth.
  */
-function favoured(timeMs: number): number {
+function withHysteresis(timeMs: number): number {
   return Math.min(timeMs - sameTimeMs, timeMs * 0.75);
 }
 

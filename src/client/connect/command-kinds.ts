@@ -4,7 +4,7 @@
  */
 import { blockOptionIn } from './block-time.js';
 import type { CommandArguments } from './connection.js';
-import type { Kind, Repeat } from './operation.js';
+import type { Kind, RetryPolicy } from './operation.js';
 
 /** Commands that neither read nor write keys and can be executed twice without harm. */
 const harmless = new Set([
@@ -68,7 +68,7 @@ const reads = new Set([
  * The subcommands that near caches use. They are also missing from a COMMAND reply that predates an
  * upgrade of the cluster.
  */
-const ofCaches: ReadonlyMap<string, Repeat> = new Map([
+const nearCacheCommands: ReadonlyMap<string, RetryPolicy> = new Map([
   ['tgcache|get', 'again'],
   ['tgcache|unchanged', 'again'],
   ['tgcache|fence', 'once'],
@@ -122,18 +122,18 @@ export class CommandKinds {
    * Classifies a command that isn't in the COMMAND reply. Without that reply, an unlisted read is
    * numbered like a write, which only costs a few bytes.
    */
-  private guess(name: string): Repeat {
+  private guess(name: string): RetryPolicy {
     if (this.commands !== null || blocking.has(name) || unnumbered.has(name)) return 'never';
     return reads.has(name) || harmless.has(name) ? 'again' : 'once';
   }
 }
 
 function kindForCaches(name: string): Kind | undefined {
-  const repeat = ofCaches.get(name);
+  const repeat = nearCacheCommands.get(name);
   return repeat === undefined ? undefined : { name, repeat, mayBlock: false };
 }
 
-function repeatOf(name: string, flags: ReadonlySet<string>): Repeat {
+function repeatOf(name: string, flags: ReadonlySet<string>): RetryPolicy {
   // Blocking writes are numbered like other writes, so that no element is lost or handed out twice.
   // Other blocking commands aren't resent, because their meaning depends on their connection or on
   // the moment when they began.

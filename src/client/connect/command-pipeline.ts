@@ -15,9 +15,16 @@ import { pause } from '../waiting.js';
 import type { CommandArguments, Connection } from './connection.js';
 import { InFlight } from './in-flight.js';
 import { firstRank, Operation } from './operation.js';
-import { isRefusal, movedIn, outcomeOf, reasonText, shownName, UncertainError } from './outcome.js';
+import {
+  isRejectedBeforeLookup,
+  movedIn,
+  outcomeOf,
+  reasonText,
+  shownName,
+  UncertainError,
+} from './outcome.js';
 import { Route, type RouteParts, type Traffic } from './route.js';
-import { Silence } from './silence.js';
+import { SilenceDetector } from './silence.js';
 
 /**
  * The maximum number of operations in flight. It must stay below 4096, because nodes only keep the
@@ -89,7 +96,7 @@ export class CommandPipeline implements Traffic {
   staysAtNode = false;
   /** While it is true, only the commands of ask() are sent. */
   isStarting = false;
-  private readonly silence: Silence;
+  private readonly silence: SilenceDetector;
   private count = 0;
   /** The operation that must be answered before others are sent. Null if there is none. */
   private alone: Operation | null = null;
@@ -113,7 +120,7 @@ export class CommandPipeline implements Traffic {
 
   constructor(private readonly parts: PipelineParts) {
     this.route = new Route({ ...parts, traffic: this });
-    this.silence = new Silence(this.route, this.inFlight);
+    this.silence = new SilenceDetector(this.route, this.inFlight);
   }
 
   /** Connects. Rejects if no node answers within the time limit. */
@@ -173,7 +180,7 @@ export class CommandPipeline implements Traffic {
 
   /** Removes and returns the operations that match `isChosen` and can't have been executed. */
   takeUnsent(isChosen: (operation: Operation) => boolean): ReadonlySet<Operation> {
-    const isUnsent = (each: Operation) => !this.inFlight.has(each) && !this.mayBeDone(each);
+    const isUnsent = (each: Operation) => !this.inFlight.has(each) && !this.mayHaveExecuted(each);
     const taken = new Set(this.operations.filter((each) => isUnsent(each) && isChosen(each)));
     this.again = this.again.filter((each) => !taken.has(each));
     this.waiting = this.waiting.filter((each) => !taken.has(each));
@@ -191,8 +198,10 @@ export class CommandPipeline implements Traffic {
   destroy(reason: Error): void {
     for (const operation of this.operations) {
       const { kind } = operation;
-      const isOpen = this.mayBeDone(operation);
-      operation.fail(isOpen ? new UncertainError(kind.name, reasonText(reason), reason) : reason);
+      const mayHaveExecuted = this.mayHaveExecuted(operation);
+      operation.fail(
+        mayHaveExecuted ? new UncertainError(kind.name, reasonText(reason), reason) : reason,
+      );
     }
     this.again = [];
     this.waiting = [];
@@ -332,13 +341,13 @@ export class CommandPipeline implements Traffic {
       // any number of connections.
       const mayOutlast =
         operation.kind.mayBlock || (operation.isRecovery && operation.bytes <= smallBytesMax);
-      if (connection.wasEnded && !mayOutlast) operation.losses++;
+      if (connection.wasClosedByPeer && !mayOutlast) operation.losses++;
       return this.answerLost(operation, connection.lostBy);
     }
     if (!this.parts.isErrorReply(error)) return operation.fail(error);
     switch (outcomeOf(error)) {
       case 'answered':
-        return this.answeredBy(operation, error);
+        return this.failWithReply(operation, error);
       case 'open':
         this.answerLost(operation, error);
         setTimeout(this.hold(), retryMs);
@@ -353,11 +362,11 @@ export class CommandPipeline implements Traffic {
         setTimeout(this.hold(), retryMs);
         return;
       case 'elsewhere':
-        return this.elsewhere(operation, connection, error);
+        return this.handleRedirect(operation, connection, error);
     }
   }
 
-  private elsewhere(operation: Operation, connection: Connection, error: Error): void {
+  private handleRedirect(operation: Operation, connection: Connection, error: Error): void {
     const moved = movedIn(error);
     operation.reason = error;
     const redirect = moved && { ...moved, operation, connection, error, pipeline: this };
@@ -367,9 +376,9 @@ export class CommandPipeline implements Traffic {
     if (next !== 'again') this.route.leave(connection, error);
   }
 
-  private answeredBy(operation: Operation, error: Error): void {
-    const { kind, isOpen } = operation;
-    const isUnknown = isOpen && kind.repeat !== 'again' && isRefusal(error);
+  private failWithReply(operation: Operation, error: Error): void {
+    const { kind, mayHaveExecuted } = operation;
+    const isUnknown = mayHaveExecuted && kind.repeat !== 'again' && isRejectedBeforeLookup(error);
     operation.fail(isUnknown ? new UncertainError(kind.name, error.message, error) : error);
   }
 
@@ -381,7 +390,7 @@ export class CommandPipeline implements Traffic {
     const { kind, attempt } = operation;
     const hasTooManyLosses = operation.losses >= losses.max;
     if (!hasTooManyLosses && (kind.repeat === 'again' || attempt !== null)) {
-      operation.isOpen = true;
+      operation.mayHaveExecuted = true;
       this.repeat(operation, reason);
     } else if (kind.mayBlock) operation.fail(reason);
     else operation.fail(new UncertainError(kind.name, reasonText(reason), reason));
@@ -391,13 +400,13 @@ export class CommandPipeline implements Traffic {
     operation.reason = reason;
     // An operation that was certainly not executed gets a new number, as the old one may be too far
     // behind the newest by now.
-    if (!operation.isOpen) operation.attempt = null;
+    if (!operation.mayHaveExecuted) operation.attempt = null;
     this.again.push(operation);
   }
 
   /** Handles a node's reply that it no longer knows the write's session or number. */
   private forgotten(operation: Operation, error: Error): void {
-    if (operation.isOpen) {
+    if (operation.mayHaveExecuted) {
       return operation.fail(new UncertainError(operation.kind.name, error.message, error));
     }
     // Drop the session, unless another operation has already replaced it.
@@ -453,11 +462,11 @@ export class CommandPipeline implements Traffic {
     const why =
       problem === null ? 'no answer in time' : `no answer in time, ${reasonText(problem)}`;
     operation.fail(
-      this.mayBeDone(operation)
+      this.mayHaveExecuted(operation)
         ? new UncertainError(kind.name, why, problem)
         : this.parts.timeoutError(`${shownName(kind.name)} was not executed: ${why}`),
     );
-    if (operation.attempt === null || !this.mayBeDone(operation)) return;
+    if (operation.attempt === null || !this.mayHaveExecuted(operation)) return;
     operation.onAbandoned?.(operation.attempt, (step) => this.submitRecovery(step, operation));
   }
 
@@ -476,9 +485,9 @@ export class CommandPipeline implements Traffic {
     if (this.ticker === null) this.startTicker();
   }
 
-  private mayBeDone(operation: Operation): boolean {
-    const { kind, isOpen } = operation;
-    return kind.repeat !== 'again' && (isOpen || this.inFlight.has(operation));
+  private mayHaveExecuted(operation: Operation): boolean {
+    const { kind, mayHaveExecuted } = operation;
+    return kind.repeat !== 'again' && (mayHaveExecuted || this.inFlight.has(operation));
   }
 
   // Traffic methods, which the route calls

@@ -103,7 +103,7 @@ export async function connect<
 >(options: ConnectOptions<M, F, S, RESP, T>): Promise<redis.RedisClientType<M, F, S, RESP, T>> {
   refuseMisspelt(options, [...ownOptions, ...redisOptions], 'connect');
   const nodeRedis = loadNodeRedis();
-  const newClient = classOf(nodeRedis, options as unknown as ConnectOptions);
+  const newClient = createClientFactory(nodeRedis, options as unknown as ConnectOptions);
   await checkNodeRedisHooks(newClient);
   const client = clientFor({ nodeRedis, newClient }, options as unknown as ConnectOptions);
   await client.connect();
@@ -119,7 +119,7 @@ interface Makers {
  * Returns a function that creates node-redis clients. Each call to createClient() builds a class
  * with hundreds of commands, so this calls it once and duplicates the result.
  */
-function classOf(
+function createClientFactory(
   { createClient }: typeof redis,
   { RESP = 3, modules, functions, scripts }: ConnectOptions,
 ): NewClient {

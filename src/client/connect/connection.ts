@@ -9,8 +9,8 @@ import type { Address } from '../driver/driver.js';
 import { discard, type redis } from '../node-redis.js';
 import { clearTimeout, setTimeout } from '../timers.js';
 import { ClusterIdentity, identityCommand, identityIn, type NodeIdentity } from './identity.js';
-import { isRefusal, isRefused, isUnknownCommand } from './outcome.js';
-import { handleIn, inputCommand } from './upload-check.js';
+import { isPermissionDenied, isRejectedBeforeLookup, isUnknownCommand } from './outcome.js';
+import { inputCommand, parseConnectionId } from './upload-check.js';
 
 /** How many of the latest round-trip times are kept. */
 const timesMax = 5;
@@ -19,7 +19,7 @@ const openRoundTripsMax = 6;
 
 export type CommandArguments = readonly redis.RedisArgument[];
 /** How node-redis should decode a reply. */
-export interface Reading {
+export interface DecodeOptions {
   readonly typeMapping?: redis.TypeMapping;
 }
 
@@ -28,7 +28,7 @@ export interface NodeClient {
   connect(): Promise<unknown>;
   destroy(): void;
   on(event: 'error', listener: (error: unknown) => void): unknown;
-  sendCommand(args: CommandArguments, reading: Reading): Promise<unknown>;
+  sendCommand(args: CommandArguments, reading: DecodeOptions): Promise<unknown>;
   readonly bytesRead?: ByteCount;
   ref(): void;
   unref(): void;
@@ -38,7 +38,7 @@ export interface NodeClient {
 export type MakeClient = (address: Address) => NodeClient;
 
 /** Everything that is needed to open a connection to a node. */
-export interface Access {
+export interface ConnectionSettings {
   readonly makeClient: MakeClient;
   readonly database: number;
   /** The time in ms that the application allows for connecting, if it has chosen one. */
@@ -46,12 +46,15 @@ export interface Access {
 }
 
 /** Returns the time in ms in which a node must accept a connection and answer on it. */
-export function openMsMaxOf({ connectMsMax = 0 }: Access): number {
+export function openMsMaxOf({ connectMsMax = 0 }: ConnectionSettings): number {
   return Math.max(2000, connectMsMax);
 }
 
 /** Creates a `ClusterIdentity` for the cluster at the application's configured addresses. */
-export function identityAt(given: () => readonly Address[], access: Access): ClusterIdentity {
+export function identityAt(
+  given: () => readonly Address[],
+  access: ConnectionSettings,
+): ClusterIdentity {
   return new ClusterIdentity(given, async (address) => {
     const connection = await Connection.open(access, address, openMsMaxOf(access));
     connection.close(new Error('the node has named its cluster'));
@@ -71,7 +74,7 @@ export class Connection {
   isLost = false;
   lostBy: unknown = null;
   /** True if the node or the network closed the connection, rather than this client. */
-  wasEnded = false;
+  wasClosedByPeer = false;
   onLost: () => void = () => {};
   readonly openedAtMs = monotonicMs();
   /** The monotonic time in ms of the last reply. */
@@ -106,14 +109,18 @@ export class Connection {
    * does not admit it.
    */
   static async open(
-    { makeClient, database, identity }: Access & { readonly identity?: ClusterIdentity },
+    {
+      makeClient,
+      database,
+      identity,
+    }: ConnectionSettings & { readonly identity?: ClusterIdentity },
     address: Address,
     msMax: number,
   ): Promise<Connection> {
     const connection = new Connection(address, makeClient(address), database);
     const { client } = connection;
     client.on('error', (error: unknown) => {
-      connection.wasEnded ||= !connection.isLost;
+      connection.wasClosedByPeer ||= !connection.isLost;
       connection.lost(error);
     });
     const timer = setTimeout(
@@ -124,7 +131,7 @@ export class Connection {
       await client.connect();
       [connection.node, connection.handle] = await Promise.all([
         identityIn(connection.send(identityCommand)),
-        handleIn(connection.send(inputCommand)),
+        parseConnectionId(connection.send(inputCommand)),
         connection.requestForwarding(),
         connection.tryMulti(),
       ]);
@@ -148,7 +155,7 @@ export class Connection {
       await this.timed(['TGCACHE', 'FORWARD']);
       this.forwardsWrites = true;
     } catch (error) {
-      if (!isUnknownCommand(error) && !isRefused(error)) throw error;
+      if (!isUnknownCommand(error) && !isPermissionDenied(error)) throw error;
     }
   }
 
@@ -164,12 +171,12 @@ export class Connection {
       this.refusesMulti = null;
       this.isWatching = false;
     } catch (error) {
-      if (!isRefusal(error as Error)) throw error;
+      if (!isRejectedBeforeLookup(error as Error)) throw error;
       this.refusesMulti = error as Error;
     }
   }
 
-  send(args: CommandArguments, reading: Reading = {}): Promise<unknown> {
+  send(args: CommandArguments, reading: DecodeOptions = {}): Promise<unknown> {
     return this.client.sendCommand(args, reading);
   }
 

@@ -20,29 +20,29 @@ export class InFlight {
     return oldest;
   }
 
-  has({ slot }: Operation): boolean {
-    return slot !== null;
+  has({ inFlightIndex: index }: Operation): boolean {
+    return index !== null;
   }
 
   add(operation: Operation): void {
-    operation.slot = this.all.length;
+    operation.inFlightIndex = this.all.length;
     this.all.push(operation);
   }
 
   /** Removes an operation, and moves the last one into its place. */
   delete(operation: Operation): void {
-    const { slot } = operation;
-    if (slot === null) return;
+    const { inFlightIndex: index } = operation;
+    if (index === null) return;
     const last = this.all.pop()!;
     if (last !== operation) {
-      this.all[slot] = last;
-      last.slot = slot;
+      this.all[index] = last;
+      last.inFlightIndex = index;
     }
-    operation.slot = null;
+    operation.inFlightIndex = null;
   }
 
   clear(): void {
-    for (const operation of this.all) operation.slot = null;
+    for (const operation of this.all) operation.inFlightIndex = null;
     this.all.length = 0;
   }
 

@@ -6,9 +6,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { codeOf } from '../driver/driver.js';
 import type { BlockTime } from './block-time.js';
-import type { CommandArguments, Reading } from './connection.js';
+import type { CommandArguments, DecodeOptions } from './connection.js';
 import { type Attempt, firstRank, Operation, type Send, type SubmitStep } from './operation.js';
-import { isRefused, reasonText, shownName } from './outcome.js';
+import { isPermissionDenied, reasonText, shownName } from './outcome.js';
 import { dropHandledEntries } from './pending-entries.js';
 import {
   exactReading,
@@ -26,7 +26,7 @@ export interface Pop {
   readonly name: string;
   readonly args: CommandArguments;
   readonly database: number;
-  readonly reading: Reading;
+  readonly reading: DecodeOptions;
   readonly blockTime: BlockTime | null;
 }
 
@@ -108,7 +108,7 @@ export class JobRecovery {
       (error) => isDefinite(error) || warnOfLoss(pop, error),
     );
     lookup.attempt = abandoned;
-    lookup.isOpen = true;
+    lookup.mayHaveExecuted = true;
     lookup.rank = firstRank;
     submit(lookup);
   }
@@ -142,9 +142,9 @@ export class JobRecovery {
  */
 function lookUp({ args, blockTime, reading }: Pop, { noOp }: JobCommand): Send {
   return async (connection, attempt): Promise<Found | null> => {
-    const ask = (decoding: Reading) =>
+    const ask = (decoding: DecodeOptions) =>
       connection.send([...attempt, ...noOp], decoding).catch((error: unknown) => {
-        if (!isRefused(error)) throw error;
+        if (!isPermissionDenied(error)) throw error;
         // The user may be allowed to run nothing but the pop itself.
         return connection.send([...attempt, ...(blockTime?.command ?? args)], decoding);
       });

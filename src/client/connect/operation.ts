@@ -13,12 +13,12 @@ import type { CommandArguments, Connection } from './connection.js';
  * - `once`: resend it with the same number, so that it isn't executed twice.
  * - `never`: don't resend it, because it depends on its connection or can't be numbered.
  */
-export type Repeat = 'again' | 'once' | 'never';
+export type RetryPolicy = 'again' | 'once' | 'never';
 
 export interface Kind {
   /** The lower-case name, such as `get` or `config|set`. */
   readonly name: string;
-  readonly repeat: Repeat;
+  readonly repeat: RetryPolicy;
   /** True if the command may block in the node. */
   readonly mayBlock: boolean;
   /**
@@ -60,11 +60,11 @@ export class Operation {
   /** Its position in its pipeline's order of submission. It is 0 for the library's own commands. */
   at = 0;
   /** Its index in InFlight's array, or null if it isn't in flight. */
-  slot: number | null = null;
+  inFlightIndex: number | null = null;
   /** The number of a write. Null if it has none yet. */
   attempt: Attempt | null = null;
   /** True if the result of an earlier attempt is unknown. */
-  isOpen = false;
+  mayHaveExecuted = false;
   isSettled = false;
   /** The number of connections that the node or the network has ended while it was in flight. */
   losses = 0;

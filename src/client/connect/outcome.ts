@@ -57,7 +57,7 @@ export function isUnknownCommand(error: unknown): boolean {
 }
 
 /** Returns true if the user has no permission for the command. */
-export function isRefused(error: unknown): boolean {
+export function isPermissionDenied(error: unknown): boolean {
   return error instanceof Error && error.message.startsWith('NOPERM ');
 }
 
@@ -65,8 +65,8 @@ export function isRefused(error: unknown): boolean {
  * Returns true for errors that a node returns before it looks up a write's number. This attempt
  * wasn't executed, but the error says nothing about earlier attempts.
  */
-export function isRefusal(error: Error): boolean {
-  if (isRefused(error) || isUnknownCommand(error)) return true;
+export function isRejectedBeforeLookup(error: Error): boolean {
+  if (isPermissionDenied(error) || isUnknownCommand(error)) return true;
   return /^(EXECABORT|NOAUTH) |^ERR '[^']+' is for clusters whose nodes/.test(error.message);
 }
 

@@ -4,7 +4,7 @@
  */
 import { codeOf } from '../driver/driver.js';
 import type { CommandArguments, Connection } from './connection.js';
-import { isRefused, isUnknownCommand } from './outcome.js';
+import { isPermissionDenied, isUnknownCommand } from './outcome.js';
 import { parseGroupRead } from './taken-jobs.js';
 
 /** An entry that was read with CLAIM also has its idle time and its earlier deliveries. */
@@ -46,7 +46,7 @@ export async function dropHandledEntries(
   } catch (error) {
     // If XPENDING is denied or unsupported, deliver the reply unchecked. Otherwise, the consumer
     // would fail on it forever.
-    if (isRefused(error) || isUnknownCommand(error)) return reply;
+    if (isPermissionDenied(error) || isUnknownCommand(error)) return reply;
     throw error;
   }
 }

@@ -6,7 +6,7 @@
 import { monotonicMs } from '../clock.js';
 import { clearTimeout, setTimeout, type Timer } from '../timers.js';
 import { bounded, timedOut } from '../waiting.js';
-import { type Access, Connection } from './connection.js';
+import { Connection, type ConnectionSettings } from './connection.js';
 import type { ClusterIdentity } from './identity.js';
 import { nameOf } from './servers.js';
 import { answerMsMax, SharedProbe } from './shared-probe.js';
@@ -33,7 +33,7 @@ export class Prober {
   private unused: Timer | undefined;
 
   constructor(
-    private readonly access: Access & { readonly identity: ClusterIdentity },
+    private readonly access: ConnectionSettings & { readonly identity: ClusterIdentity },
     private readonly onSilent: (connection: Connection, reason: Error) => void,
   ) {}
 

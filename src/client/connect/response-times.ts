@@ -35,7 +35,7 @@ export class ResponseTimes {
 
   /** Updates the response times in the map if necessary. `current` is the connection in use. */
   async update(current: Connection): Promise<void> {
-    const { equals } = this.map;
+    const { bestNodes: equals } = this.map;
     const [first] = equals;
     const isNearLeader =
       first?.isLeader === true &&
@@ -63,7 +63,7 @@ export class ResponseTimes {
     for (const connection of this.connections) this.end(connection);
   }
 
-  private async measure(nodes: ClusterMap['equals']): Promise<void> {
+  private async measure(nodes: ClusterMap['bestNodes']): Promise<void> {
     const [first, ...others] = nodes;
     const leader = first!.isLeader ? await this.connect(first!.address) : null;
     if (leader !== null && leader.roundTripMs <= sameTimeMs) {

@@ -11,9 +11,9 @@ import { noRequest } from '../no-request.js';
 import { clearInterval, clearTimeout, setInterval, setTimeout, type Timer } from '../timers.js';
 import { pause } from '../waiting.js';
 import type { ClusterMap } from './cluster-map.js';
-import { type Access, Connection, openMsMaxOf } from './connection.js';
+import { Connection, type ConnectionSettings, openMsMaxOf } from './connection.js';
 import type { ClusterIdentity } from './identity.js';
-import { isRefused, movedIn, reasonText, refusesLogin } from './outcome.js';
+import { isPermissionDenied, movedIn, reasonText, refusesLogin } from './outcome.js';
 import { Prober } from './prober.js';
 import { race } from './race.js';
 import { ResponseTimes } from './response-times.js';
@@ -22,7 +22,7 @@ import { nameOf } from './servers.js';
 /** The time in ms in which a better node must answer a read. */
 const readMsMax = 2000;
 /** How long a connection attempt may take before the next node is tried in parallel. */
-const connectPatienceMs = 250;
+const connectStaggerMs = 250;
 /**
  * The pause in ms between attempts while no node answers. It is doubled from `first` up to `max`.
  */
@@ -45,7 +45,7 @@ export interface Traffic {
   replaced?(): void;
 }
 
-export interface RouteParts extends Access {
+export interface RouteParts extends ConnectionSettings {
   readonly map: ClusterMap;
   readonly identity: ClusterIdentity;
   readonly traffic: Traffic;
@@ -235,7 +235,7 @@ export class Route {
       await next.read();
     } catch (error) {
       // If the user isn't allowed to run this read, the error says nothing about the node.
-      if (!isRefused(error)) {
+      if (!isPermissionDenied(error)) {
         this.map.markFailed(next.address);
         next.close(error as Error);
         throw error;
@@ -250,7 +250,7 @@ export class Route {
     const addresses = this.map.inOrder();
     const attempts = addresses.map((address) => () => this.open(address));
     try {
-      return await race(attempts, connectPatienceMs, (late) => late.close(new Error('too late')));
+      return await race(attempts, connectStaggerMs, (late) => late.close(new Error('too late')));
     } catch (error) {
       const names = addresses.map(nameOf).join(', ');
       const code = refusesLogin(error) ? 'LOGIN' : 'UNREACHABLE';

@@ -7,7 +7,7 @@ import { monotonicMs } from '../clock.js';
 import { codeOf, ownNode } from '../driver/driver.js';
 import { bounded, timedOut } from '../waiting.js';
 import type { Connection } from './connection.js';
-import { isRefused } from './outcome.js';
+import { isPermissionDenied } from './outcome.js';
 import { nameOf } from './servers.js';
 import { inputCommand, shouldRestart, type Upload } from './upload-check.js';
 
@@ -111,7 +111,7 @@ export class SharedProbe {
 
   private async tryRead(): Promise<boolean> {
     if (this.connection === null) return false;
-    const read = this.connection.read().then(() => true, isRefused);
+    const read = this.connection.read().then(() => true, isPermissionDenied);
     const isServed = (await bounded(read, { ms: answerMsMax })) === true;
     if (!isServed) this.close();
     return isServed;

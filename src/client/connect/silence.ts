@@ -31,7 +31,7 @@ function isWaiting({ kind, blockTime }: Operation): boolean {
   return kind.mayBlock && (blockTime === null || blockTime.leftMs > 0);
 }
 
-export class Silence {
+export class SilenceDetector {
   /** How long the last slow resent command took to complete, and until when that is remembered. */
   private slow = { ms: 0, untilMs: 0 };
   /** The byte count at the previous check, and when a part of the next reply last arrived. */

@@ -5,7 +5,7 @@ import { clearInterval, setInterval, type Timer } from '../timers.js';
 import { pause } from '../waiting.js';
 import { CommandKinds } from './command-kinds.js';
 import type { CommandPipeline } from './command-pipeline.js';
-import { isRefused, reasonText } from './outcome.js';
+import { isPermissionDenied, reasonText } from './outcome.js';
 
 /**
  * How long `connect()` waits before it emits a warning with the reason. The cluster may still be
@@ -77,7 +77,7 @@ async function learnKinds(router: Router, kinds: CommandKinds): Promise<void> {
 /** Returns the reply to COMMAND, or null if the user isn't allowed to run it. */
 function listCommands(pipeline: CommandPipeline): Promise<unknown> {
   return pipeline.ask('COMMAND').catch((error) => {
-    if (isRefused(error)) return null;
+    if (isPermissionDenied(error)) return null;
     throw error;
   });
 }

@@ -2,13 +2,13 @@
  * Sends MULTI, the commands and EXEC as one operation, which is executed as a whole or not at all.
  */
 import { firstKeyIn } from '../shards/command-keys.js';
-import type { CommandArguments, Connection, Reading } from './connection.js';
+import type { CommandArguments, Connection, DecodeOptions } from './connection.js';
 import type { Send } from './operation.js';
-import { isRefusal, movedIn, outcomeOf, UncertainError } from './outcome.js';
+import { isRejectedBeforeLookup, movedIn, outcomeOf, UncertainError } from './outcome.js';
 
 export interface TransactionParts {
   readonly commands: readonly CommandArguments[];
-  readonly reading: Reading;
+  readonly reading: DecodeOptions;
   /** False if the transaction has commands that nodes cannot number, such as PUBLISH. */
   readonly mayRepeat: boolean;
   /** The connection on which keys are watched for it, or null if there are none. */
@@ -20,12 +20,12 @@ export function transaction(parts: TransactionParts): Send {
   const { mayRepeat, watchedOn, watchError } = parts;
   /** True after the first attempt. EXEC ends all watches, even if it is refused. */
   let wasSent = false;
-  let mayBeDone = false;
+  let mayHaveExecuted = false;
   return async (connection, attempt) => {
     if (connection.refusesMulti !== null) await connection.tryMulti();
     if (connection !== watchedOn && !wasSent) watchedOn?.unwatch();
     const isWatched = connection === watchedOn && connection.isWatching && !wasSent;
-    const isFree = watchedOn === null ? mayRepeat || !mayBeDone : isWatched;
+    const isFree = watchedOn === null ? mayRepeat || !mayHaveExecuted : isWatched;
     if (!isFree) {
       const answer = wasSent ? await earlierAnswer(connection, attempt, parts) : null;
       if (answer !== null) return answer;
@@ -33,12 +33,12 @@ export function transaction(parts: TransactionParts): Send {
       const reason = 'the reply was lost, and some of the commands cannot be resent';
       throw new UncertainError('EXEC', reason, null);
     }
-    const wasOpen = mayBeDone;
+    const wasOpen = mayHaveExecuted;
     wasSent = true;
-    mayBeDone = true;
+    mayHaveExecuted = true;
     const { answer, refusal } = await sendAll(connection, attempt, parts);
     if (refusal !== null) {
-      mayBeDone = wasOpen;
+      mayHaveExecuted = wasOpen;
       // An earlier attempt may have been executed before the cause of this refusal arose, such as a
       // lack of memory or a revoked permission.
       const isAnswer = wasOpen && outcomeOf(refusal) === 'answered';
@@ -111,7 +111,7 @@ async function sendAll(
   const { reason } = settled[first] as PromiseRejectedResult;
   if (connection.isLost) throw reason;
   if (first === 0) throw new UncertainError('MULTI', reason.message, reason);
-  if (first < settled.length - 1 || isRefusal(reason) || movedIn(reason) !== null)
+  if (first < settled.length - 1 || isRejectedBeforeLookup(reason) || movedIn(reason) !== null)
     return { answer: null, refusal: reason };
   throw reason;
 }

@@ -39,7 +39,7 @@ const measuredMsMin = 1000;
  * Returns the connection's ID from the reply to `inputCommand`, or null if the server doesn't
  * support that command.
  */
-export async function handleIn(answer: Promise<unknown>): Promise<string | null> {
+export async function parseConnectionId(answer: Promise<unknown>): Promise<string | null> {
   try {
     return String(await answer);
   } catch (error) {

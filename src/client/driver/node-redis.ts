@@ -20,13 +20,13 @@ import { ClientConnection, type SingleConnectionClient } from './own-connection.
 const sendOptions = { typeMapping: { 36: Buffer, 61: Buffer, 37: Array } };
 
 /** The options that node-redis sends commands with, which are not public. */
-interface Optioned {
+interface HasCommandOptions {
   readonly _commandOptions?: { readonly timeout?: number };
   readonly _keyPrefix?: Driver['ignoredKeyPrefix'];
   readonly [identityOfClient]?: Driver['identity'];
 }
 
-interface Client extends Optioned {
+interface Client extends HasCommandOptions {
   readonly options: { readonly socket?: object } | undefined;
   readonly isOpen: boolean;
   readonly [isSafe]?: true;
@@ -38,7 +38,7 @@ interface Client extends Optioned {
   unref(): void;
 }
 
-interface Pool extends Optioned {
+interface Pool extends HasCommandOptions {
   readonly isOpen: boolean;
   execute<T>(use: (client: Client) => T | Promise<T>): Promise<T>;
 }
@@ -47,7 +47,7 @@ interface ClusterNode extends Address {
   readonly client?: Client;
 }
 
-interface Cluster extends Optioned {
+interface Cluster extends HasCommandOptions {
   readonly isOpen: boolean;
   readonly masters: readonly ClusterNode[];
   readonly replicas: readonly ClusterNode[];
@@ -55,7 +55,7 @@ interface Cluster extends Optioned {
   sendCommand(key: unknown, readonly: boolean, args: Command, options: object): Promise<Reply>;
 }
 
-interface Sentinel extends Optioned {
+interface Sentinel extends HasCommandOptions {
   readonly isOpen: boolean;
   _execute<T>(readonly: boolean, use: (client: Client) => Promise<T>): Promise<T>;
 }
@@ -118,7 +118,7 @@ export function nodeRedisSentinel(sentinel: Sentinel): Driver {
  * duplicated.
  */
 function driver(
-  client: Optioned & { readonly isOpen: boolean; readonly [isSafe]?: true },
+  client: HasCommandOptions & { readonly isOpen: boolean; readonly [isSafe]?: true },
   send: Driver['send'],
   find: () => Promise<Client>,
   addresses: Driver['addresses'] = () => [],

@@ -24,7 +24,7 @@ export function isExpired(text: string, atMs = Date.now()): boolean {
  * Returns true if the stored text makes writing the new text unnecessary, because it has the same
  * value and doesn't expire noticeably later.
  */
-export function standsFor(stored: string, text: string): boolean {
+export function isEquivalent(stored: string, text: string): boolean {
   const isSame = stored.replace(expiryFormat, '') === text.replace(expiryFormat, '');
   return isSame && expiryOf(stored) <= expiryOf(text) + sameExpiryMs;
 }

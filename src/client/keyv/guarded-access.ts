@@ -11,7 +11,7 @@ import type { Ticket } from '../near/fills/ticket.js';
 import { noRequest } from '../no-request.js';
 import { clearTimeout, setTimeout, type Timer } from '../timers.js';
 import type { Access, PlainAccess } from './access.js';
-import { hasValue, standsFor } from './envelope.js';
+import { hasValue, isEquivalent } from './envelope.js';
 import { Misses, missMsMax } from './misses.js';
 
 /** Limits on tickets, and on keys with open misses. At a limit, the oldest tenth is dropped. */
@@ -47,7 +47,7 @@ export class GuardedAccess implements Access {
     // ticket is still valid.
     if (misses?.areOld) await this.tickets.get(key)?.ticket.confirm();
     if (misses !== undefined && this.tickets.get(key)?.ticket.checkRevoked() !== false) {
-      await misses.reduce();
+      await misses.expireOrDrain();
       if (misses.count === 0 && this.misses.get(key) === misses) this.forget(key);
     }
     return this.lookUp(key);
@@ -57,7 +57,7 @@ export class GuardedAccess implements Access {
     const misses = this.misses.get(key);
     const hasOverflow = monotonicMs() < this.overflowUntilMs;
     if (misses === undefined || misses.count === 0) {
-      await (hasOverflow ? this.deleteOther(key, text) : this.plain.set(key, text, ttlMs));
+      await (hasOverflow ? this.deleteIfDifferent(key, text) : this.plain.set(key, text, ttlMs));
       return;
     }
     if (hasOverflow) this.dropTicket(key);
@@ -72,7 +72,7 @@ export class GuardedAccess implements Access {
     // A `set` this long after the miss is probably a real write, so it must also stop other
     // processes' loads.
     if (misses.ageMs >= ticketMsMax) await this.delete(key);
-    else if (!(await this.deleteOther(key, text))) misses.wasRefused = true;
+    else if (!(await this.deleteIfDifferent(key, text))) misses.wasRefused = true;
   }
 
   close(): void {
@@ -114,12 +114,12 @@ export class GuardedAccess implements Access {
    * value. Returns true if it already has this value. Deleting an equal value or a missing key
    * would let processes undo each other's fills forever.
    */
-  private async deleteOther(key: string, text: string): Promise<boolean> {
+  private async deleteIfDifferent(key: string, text: string): Promise<boolean> {
     const { store, settings } = this.plain.inner;
     // Without an answer the key may have any value. The deletion then reports the outage.
     const found = await store.reachability.ask(() => store.read(key, settings.loads));
     if (found !== null && found.value === undefined) return false;
-    if (hasValue(found?.value) && standsFor(found.value, text)) return true;
+    if (hasValue(found?.value) && isEquivalent(found.value, text)) return true;
     await this.delete(key);
     return false;
   }

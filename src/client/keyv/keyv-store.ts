@@ -164,14 +164,14 @@ export class KeyvStore extends EventEmitter {
    * delete the other's keys.
    */
   get namespace(): string | undefined {
-    if (this.name && this.takeFurtherKeyv6()) throw this.namespaceError('');
+    if (this.name && this.consumeNewKeyv6()) throw this.namespaceError('');
     return this.name || undefined;
   }
 
   set namespace(namespace: string | undefined) {
     const name = namespace ?? '';
     const listeners = this.listenerCount('error');
-    const isFurther = this.takeFurtherKeyv6();
+    const isFurther = this.consumeNewKeyv6();
     this.isShared ||= isFurther;
     const isTaken = this.isShared || (this.name !== null && listeners > this.listenersAtNaming);
     if ((this.isUsed || isTaken) && (this.name ?? '') !== name) throw this.namespaceError(name);
@@ -279,7 +279,7 @@ export class KeyvStore extends EventEmitter {
   }
 
   /** Returns true if an additional Keyv 6 has attached itself since the last call. */
-  private takeFurtherKeyv6(): boolean {
+  private consumeNewKeyv6(): boolean {
     const before = this.listenersBeforeNext;
     this.listenersBeforeNext = null;
     return before !== null && this.listenerCount('error') > before;

@@ -49,7 +49,7 @@ export class Misses {
    * wait for the running loads to finish, because a busy key's loads would otherwise overlap
    * forever.
    */
-  async reduce(): Promise<void> {
+  async expireOrDrain(): Promise<void> {
     if (this.areOld) this.count = 0;
     else if (this.silent !== null && monotonicMs() >= this.silent.untilMs) {
       this.count -= this.silent.count;

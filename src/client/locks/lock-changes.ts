@@ -69,7 +69,7 @@ export class LockChanges {
   ) {}
 
   /** How long a waiter may sleep before it polls its lock. */
-  get patienceMs(): number {
+  get waitMs(): number {
     const isFollowing = this.reader?.shards.every((shard) => this.following.has(shard));
     if (isFollowing) return Number.POSITIVE_INFINITY;
     return retryMs.min + Math.random() * retryMs.range;

@@ -5,7 +5,7 @@
  * taken.
  */
 import { elapsedMs } from '../clock.js';
-import { isRefused } from '../connect/outcome.js';
+import { isPermissionDenied } from '../connect/outcome.js';
 import type { Command } from '../driver/driver.js';
 import type { Keyspace } from '../keyspace.js';
 import { Script } from '../script.js';
@@ -155,7 +155,7 @@ export class LockLine {
     try {
       return Number(await script.run(this.keyspace, keys, [this.id, ...args])) === 1;
     } catch (error) {
-      if (!isRefused(error) && !isRefusedInScript(error)) throw error;
+      if (!isPermissionDenied(error) && !isRefusedInScript(error)) throw error;
       const protects = alone[0] === 'SET' && (await this.keyspace.fills.isAvailableFor(this.key));
       // SET replies null and DELEX replies 0 if the condition is not met.
       const reply = await this.keyspace.write(protects ? [...alone, 'NOEVICT'] : alone);

@@ -209,7 +209,7 @@ export class Locks implements AsyncDisposable {
         do {
           const leftMs = endMs - monotonicMs();
           if (leftMs <= 0) return null;
-          const ms = Math.min(this.changes.patienceMs, leftMs, Math.max(0, line.dueInMs));
+          const ms = Math.min(this.changes.waitMs, leftMs, Math.max(0, line.dueInMs));
           isTurn = await bounded(waiter.next(ms), { signal });
           // If the feed didn't wake this waiter, poll with a read, which is cheaper than another
           // attempt.

@@ -28,7 +28,7 @@ export class Entries {
    * memory.
    */
   private ghosts: Ghosts | null = null;
-  private readonly duel = new Duel();
+  private readonly duel = new LoopDetector();
 
   constructor(
     private readonly bounds: Bounds,
@@ -99,7 +99,7 @@ export class Entries {
     const isLooping = this.ghosts !== null && this.duel.countInsert(hash);
     const ghost = this.ghosts?.take(hash) ?? null;
     entry.uses = Math.max(this.firstUses(entry), ghost === 'hot' ? 1 : 0);
-    entry.isMain = ghost !== null || (isLooping && this.duel.isLucky());
+    entry.isMain = ghost !== null || (isLooping && this.duel.shouldAdmitToMain());
     if (entry.isMain) this.main.push(entry);
     else if (isLooping) this.probation.pushOldest(entry);
     else this.probation.push(entry);
@@ -221,7 +221,7 @@ class Queue {
  * inserted as the newest, and another as the next to evict. The sample that has to be reinserted
  * less often shows which policy to use for all other keys.
  */
-class Duel {
+class LoopDetector {
   private usual = 0;
   private looping = 0;
   private counted = 0;
@@ -245,7 +245,7 @@ class Duel {
    * Returns true for one key in 32, which enters the main queue so that a part of the loop stays
    * cached.
    */
-  isLucky(): boolean {
+  shouldAdmitToMain(): boolean {
     return ++this.inserts % 32 === 0;
   }
 }

@@ -3,7 +3,7 @@
  * their fingerprints in a four-way set-associative table, until about as many other keys have been
  * evicted as the cache holds. A false match is harmless: it only gives a key a better position.
  */
-const slotsPerSet = 4;
+const waysPerSet = 4;
 /**
  * The number of sets per key that the cache can hold. At four fingerprints per set, that is 1.6
  * ghosts per key.
@@ -14,23 +14,23 @@ const setsPerKey = 0.4;
 export type Ghost = 'cold' | 'hot' | null;
 
 export class Ghosts {
-  private readonly prints: Uint32Array;
+  private readonly fingerprints: Uint32Array;
   private readonly evictedAt: Float64Array;
   private readonly sets: number;
   private evictions = 0;
 
   constructor(private readonly keysMax: number) {
     this.sets = 2 ** Math.ceil(Math.log2(Math.max(16, keysMax * setsPerKey)));
-    this.prints = new Uint32Array(this.sets * slotsPerSet);
-    this.evictedAt = new Float64Array(this.sets * slotsPerSet);
+    this.fingerprints = new Uint32Array(this.sets * waysPerSet);
+    this.evictedAt = new Float64Array(this.sets * waysPerSet);
   }
 
   /** Returns what is remembered of the key, and forgets it. */
   take(hash: number): Ghost {
     const at = this.find(hash);
     if (at < 0) return null;
-    const isHot = (this.prints[at]! & 1) === 1;
-    this.prints[at] = 0;
+    const isHot = (this.fingerprints[at]! & 1) === 1;
+    this.fingerprints[at] = 0;
     return isHot ? 'hot' : 'cold';
   }
 
@@ -42,16 +42,16 @@ export class Ghosts {
   add(hash: number, isHot: boolean): void {
     const known = this.find(hash);
     const at = known < 0 ? this.oldest(hash) : known;
-    this.prints[at] = printOf(hash) | (isHot ? 1 : 0);
+    this.fingerprints[at] = printOf(hash) | (isHot ? 1 : 0);
     this.evictedAt[at] = this.evictions;
   }
 
   private find(hash: number): number {
     const set = this.setOf(hash);
     const print = printOf(hash);
-    for (let at = set; at < set + slotsPerSet; at++) {
+    for (let at = set; at < set + waysPerSet; at++) {
       const isValid = this.evictions - this.evictedAt[at]! <= this.keysMax * 1.35;
-      if (isValid && (this.prints[at]! & ~1) >>> 0 === print) return at;
+      if (isValid && (this.fingerprints[at]! & ~1) >>> 0 === print) return at;
     }
     return -1;
   }
@@ -59,20 +59,20 @@ export class Ghosts {
   private oldest(hash: number): number {
     const set = this.setOf(hash);
     let oldest = set;
-    for (let at = set + 1; at < set + slotsPerSet; at++) {
+    for (let at = set + 1; at < set + waysPerSet; at++) {
       if (this.evictedAt[at]! < this.evictedAt[oldest]!) oldest = at;
     }
     return oldest;
   }
 
   private setOf(hash: number): number {
-    return (hash & (this.sets - 1)) * slotsPerSet;
+    return (hash & (this.sets - 1)) * waysPerSet;
   }
 }
 
 /**
- * Returns the fingerprint of a hash. It is never 0, which marks a free slot, and its lowest bit is
- * free for `isHot`.
+ * Returns the fingerprint of a hash. It is never 0, which marks a free position, and its lowest bit
+ * is free for `isHot`.
  */
 function printOf(hash: number): number {
   const print = Math.imul(hash, 0x9e3779b1) & ~1;

@@ -5,7 +5,7 @@
  */
 
 import { EventEmitter } from 'node:events';
-import { isOutage, isRefused } from '../connect/outcome.js';
+import { isOutage, isPermissionDenied } from '../connect/outcome.js';
 import type { Driver } from '../driver/driver.js';
 import { driverOf, type RedisClient } from '../driver/driver-of.js';
 import { TgcacheError } from '../errors.js';
@@ -20,7 +20,7 @@ import { type EntryOptions, parseEntryOptions, storedMsFor, Writes } from '../wr
 import type { Entry } from './entry.js';
 import { type BatchLoader, BatchSource } from './loads/batch-source.js';
 import { isAnswer } from './loads/load.js';
-import { type Loader, type Source, singleSource } from './loads/loader-calls.js';
+import { type Loader, type LoaderSource, singleSource } from './loads/loader-calls.js';
 import { Loads } from './loads/loads.js';
 import { NearStore } from './near-store.js';
 import {
@@ -470,7 +470,7 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     write: Promise<Result>,
   ): Promise<Result> {
     return write.catch((error: unknown) => {
-      if (!isRefused(error)) this.retry(kind, names);
+      if (!isPermissionDenied(error)) this.retry(kind, names);
       throw error;
     });
   }
@@ -519,7 +519,7 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
 
   private load(
     key: string,
-    source: Source<T>,
+    source: LoaderSource<T>,
     settings: LoadSettings,
     entry: Entry | undefined,
   ): Promise<T | undefined> | T | undefined {

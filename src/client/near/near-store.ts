@@ -479,7 +479,7 @@ export class NearStore<T> implements FeedsUser {
     const tagPositions =
       tags.length === 0 ? undefined : new Map(tags.map((tag, at) => [tag, ofTags[at]!]));
     const before = this.entries.get(key);
-    if (this.isUnfollowed(position) || ofTags.some(this.isUnfollowed)) return false;
+    if (this.isNotCoveredByFeed(position) || ofTags.some(this.isNotCoveredByFeed)) return false;
     if (before !== undefined && isAfter(before.position, position)) return true;
     const charge = this.chargeOf(key, value, raw, tags);
     const readAtMs = answer.sentAtMs;
@@ -510,7 +510,7 @@ export class NearStore<T> implements FeedsUser {
   }
 
   /** Returns true if changes after this position may never be reported. */
-  private readonly isUnfollowed = (position: LogPosition): boolean => {
+  private readonly isNotCoveredByFeed = (position: LogPosition): boolean => {
     const start = this.feedStarts.get(position.shard);
     if (start !== undefined) return isAfter(start, position);
     return !this.feeds.shards.includes(position.shard);

@@ -3,7 +3,7 @@
  * command.
  */
 import { elapsedMs } from '../clock.js';
-import { isRefused, isUnknownCommand } from '../connect/outcome.js';
+import { isPermissionDenied, isUnknownCommand } from '../connect/outcome.js';
 import type { Reply } from '../driver/driver.js';
 import { TgcacheError } from '../errors.js';
 import type { Keyspace } from '../keyspace.js';
@@ -51,7 +51,7 @@ export class Reads {
         throw new TgcacheError('UNSUPPORTED', text, error);
       }
       // The denied key may belong to another caller in the batch, so retry with only these keys.
-      if (!isRefused(error) || batch.keys.size <= keys.length) throw error;
+      if (!isPermissionDenied(error) || batch.keys.size <= keys.length) throw error;
       const alone = this.startBatch();
       for (const key of keys) alone.add(key);
       return alone.answer;

@@ -3,7 +3,7 @@
  * of the hottest keys, and would evict them. Each round only reports the first keys that are used
  * in it, which are likely to include the frequent ones.
  */
-import { isRefused } from '../connect/outcome.js';
+import { isPermissionDenied } from '../connect/outcome.js';
 import type { Keyspace } from '../keyspace.js';
 import { loadKey, missKey, tagKey } from '../library-keys.js';
 import { clearInterval, setInterval } from '../timers.js';
@@ -52,7 +52,7 @@ export class Touches {
       await keyspace.bySlot(keys, (fullKeys) => keyspace.read(['TOUCH', ...fullKeys]));
     } catch (error) {
       // The permission for TOUCH is optional.
-      if (isRefused(error)) this.close();
+      if (isPermissionDenied(error)) this.close();
       else this.onError(error as Error);
     } finally {
       this.isSending = false;

@@ -3,7 +3,7 @@
  * of the relay's passes (see ../source/README.md) only hashes the relevant catalog rows, which
  * gives the database's *identity*. The triggers are only inspected when that hash has changed.
  */
-import { fixedPath, tableOf } from './sql-text.js';
+import { safeSearchPath, tableOf } from './sql-text.js';
 
 /**
  * Returns an aggregate that hashes the selected rows' versions. Any update of a row changes its
@@ -21,7 +21,7 @@ const isOwnTrigger = '(left(tgname, 32) IN (SELECT unnest(names))) IS TRUE';
 
 export const inspectionFunctions = `
 CREATE OR REPLACE FUNCTION tgcache.digest(words text) RETURNS text
-LANGUAGE sql STABLE ${fixedPath} AS $$
+LANGUAGE sql STABLE ${safeSearchPath} AS $$
   SELECT left(encode(sha256(convert_to(words, 'UTF8')), 'hex'), 24)
 $$;
 
@@ -37,7 +37,7 @@ $$;
 -- Returns why one of these watches may miss changes, or NULL. A dropped table cannot change, but a
 -- renamed one can, and it still has its trigger. A new partition inherits only the row trigger.
 CREATE OR REPLACE FUNCTION tgcache.find_fault(names text[]) RETURNS text
-LANGUAGE plpgsql STABLE ${fixedPath} SET jit = off SET enable_seqscan = off
+LANGUAGE plpgsql STABLE ${safeSearchPath} SET jit = off SET enable_seqscan = off
   SET enable_hashjoin = off SET enable_mergejoin = off
     SET plan_cache_mode = force_generic_plan AS $$
 BEGIN
@@ -68,7 +68,7 @@ END $$;
 -- The result changes whenever rows may have changed without a row in the outbox. All lookups use
 -- indexes, so the cost depends on neither the size of the catalogs nor their statistics.
 CREATE OR REPLACE FUNCTION tgcache.identity_of(own text) RETURNS text
-LANGUAGE plpgsql STABLE ${fixedPath} SET jit = off SET enable_seqscan = off
+LANGUAGE plpgsql STABLE ${safeSearchPath} SET jit = off SET enable_seqscan = off
   SET enable_bitmapscan = off SET enable_sort = off SET plan_cache_mode = force_generic_plan AS $$
 DECLARE
   identity text;
@@ -113,7 +113,7 @@ END $$;
 
 -- It hashes first, so that a change that the inspection is too early to see alters the next hash.
 CREATE OR REPLACE FUNCTION tgcache.checked_identity_of(own text) RETURNS text
-LANGUAGE plpgsql ${fixedPath} AS $$
+LANGUAGE plpgsql ${safeSearchPath} AS $$
 DECLARE
   identity text := tgcache.identity_of(own);
   fault text := tgcache.find_fault(ARRAY(

@@ -4,7 +4,7 @@
  * without that row nothing checks that the triggers still work. This SQL relies on nothing new in
  * the schema, so it also works on a dump from an earlier release.
  */
-import { fixedPath, literal, ourSchema } from './sql-text.js';
+import { literal, ourSchema, safeSearchPath } from './sql-text.js';
 
 /**
  * Matches the line of a trigger function that clears the prefix, and captures the prefix. Every
@@ -58,7 +58,7 @@ const yieldToReplicatedRows = `
 IF has_schema_privilege(keeper, 'tgcache', 'CREATE') AND NOT EXISTS (SELECT FROM pg_proc
   WHERE pronamespace = ${ourSchema} AND proname = 'replace_rebuilt_watch')
 THEN
-  CREATE FUNCTION tgcache.replace_rebuilt_watch() RETURNS trigger LANGUAGE plpgsql ${fixedPath}
+  CREATE FUNCTION tgcache.replace_rebuilt_watch() RETURNS trigger LANGUAGE plpgsql ${safeSearchPath}
     AS $$ BEGIN DELETE FROM tgcache.watches WHERE name = NEW.name; RETURN NEW; END $$;
   EXECUTE format('ALTER FUNCTION tgcache.replace_rebuilt_watch OWNER TO %s', keeper);
   CREATE TRIGGER replace_rebuilt_watch BEFORE INSERT ON tgcache.watches

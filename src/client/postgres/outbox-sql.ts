@@ -8,7 +8,7 @@
  * So the index finds the rows between two cursors in whichever order they were committed, without
  * visiting rows that were deleted earlier.
  */
-import { fixedPath, locks } from './sql-text.js';
+import { locks, safeSearchPath } from './sql-text.js';
 
 /** This is below the default deadlock_timeout, so the relay gives way before a migration fails. */
 const tableLockTimeout = `'500ms'`;
@@ -16,7 +16,7 @@ const tableLockTimeout = `'500ms'`;
  * A queue table's statistics are always outdated, so these settings force the planner to use the
  * indexes.
  */
-const relaySettings = `${fixedPath} SET lock_timeout = ${tableLockTimeout} SET jit = off
+const relaySettings = `${safeSearchPath} SET lock_timeout = ${tableLockTimeout} SET jit = off
   SET enable_seqscan = off SET enable_bitmapscan = off SET plan_cache_mode = force_generic_plan`;
 /** A relay holds no other lock at this point, so it can wait longer. */
 const waitForOtherRelays = `SET LOCAL lock_timeout = '2s';

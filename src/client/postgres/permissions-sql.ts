@@ -1,5 +1,5 @@
 /** The functions that applications call to invalidate, and the SQL that lets roles use them. */
-import { fixedPath, literal, ourSchema } from './sql-text.js';
+import { literal, ourSchema, safeSearchPath } from './sql-text.js';
 
 /**
  * Each function's name, its parameters, and the values of the outbox row that it inserts. The
@@ -25,7 +25,7 @@ const canShareFunction = `has_schema_privilege(pronamespace, 'USAGE')
 export const allowFunction = `
 -- Lets a role run the relay, invalidate, watch its own tables and dump ours.
 CREATE OR REPLACE FUNCTION tgcache.allow(who regrole) RETURNS void
-LANGUAGE plpgsql ${fixedPath} AS $$
+LANGUAGE plpgsql ${safeSearchPath} AS $$
 DECLARE
   item record;
 BEGIN

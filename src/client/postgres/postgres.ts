@@ -27,7 +27,7 @@ export interface PostgresPool {
 }
 
 /** The members of `pg.Pool` that let us open a connection with the pool's settings. */
-interface PoolInsides extends PostgresPool {
+interface PoolInternals extends PostgresPool {
   readonly options: unknown;
   readonly Client: new (options: unknown) => PostgresClient;
 }
@@ -58,7 +58,7 @@ interface PoolState {
 /** All sources for one pool share their state, so `postgres(pool)` can be called in many places. */
 const stateByPool = new WeakMap<PostgresPool, PoolState>();
 
-function createState(pool: PoolInsides): PoolState {
+function createState(pool: PoolInternals): PoolState {
   const newClient = () => new pool.Client(pool.options);
   const checks = new CheckQueue(pool, new Connection(newClient, 'this process'));
   return { newClient, requested: new RequestedWatches(), checks, warned: new Set() };
@@ -69,10 +69,10 @@ export class PostgresSource implements InvalidationSource {
   private readonly state: PoolState;
 
   constructor(private readonly pool: PostgresPool) {
-    if (typeof (pool as Partial<PoolInsides> | undefined)?.Client !== 'function') {
+    if (typeof (pool as Partial<PoolInternals> | undefined)?.Client !== 'function') {
       throw new TypeError('postgres() needs a Pool of the package pg: use new pg.Pool(...)');
     }
-    this.state = stateByPool.get(pool) ?? createState(pool as PoolInsides);
+    this.state = stateByPool.get(pool) ?? createState(pool as PoolInternals);
     stateByPool.set(pool, this.state);
   }
 

@@ -13,7 +13,7 @@ export const locks = { install: `${lockKey}, 0`, relay: `${lockKey}, 1`, repair:
 export const unwatchLockKey = lockKey + 1;
 
 /** Keeps a caller from hijacking a function with objects on its own `search_path`. */
-export const fixedPath = 'SET search_path = pg_catalog, pg_temp';
+export const safeSearchPath = 'SET search_path = pg_catalog, pg_temp';
 
 /** Unlike a cast to regnamespace or regclass, these lookups need no permission on the schema. */
 export const ourSchema = "(SELECT oid FROM pg_namespace WHERE nspname = 'tgcache')";

@@ -1,5 +1,5 @@
 /** The SQL that creates whichever of our tables are missing. It runs inside a PL/pgSQL block. */
-import { fixedPath, literal, ourSchema } from './sql-text.js';
+import { literal, ourSchema, safeSearchPath } from './sql-text.js';
 
 /**
  * The expression for an outbox row's ID, which only has to be unique within its transaction. A
@@ -78,7 +78,7 @@ ${addPrimaryKeys.join('')}
 
 -- A restore adds the primary keys after the rows. It fails if we have added a row in the meantime.
 CREATE OR REPLACE FUNCTION tgcache.check_restored() RETURNS void
-LANGUAGE plpgsql STABLE ${fixedPath} AS $$
+LANGUAGE plpgsql STABLE ${safeSearchPath} AS $$
 BEGIN
   IF NOT ${areTablesComplete} THEN
     RAISE 'the tables of tgcache are incomplete: %',

@@ -3,13 +3,13 @@
  * `product:{id}`. To rule out SQL injection, names and templates only reach that code as quoted
  * identifiers, as quoted literals, or as JSON in a one-line comment.
  */
-import { fixedPath } from './sql-text.js';
+import { safeSearchPath } from './sql-text.js';
 import { newRowId } from './tables-sql.js';
 
 export const triggerFunctions = `
 -- Returns the type of a column, if its text is the same in JavaScript and on every connection.
 CREATE OR REPLACE FUNCTION tgcache.key_type(target regclass, column_name text) RETURNS text
-LANGUAGE plpgsql STABLE ${fixedPath} AS $$
+LANGUAGE plpgsql STABLE ${safeSearchPath} AS $$
 DECLARE
   field pg_attribute;
   base pg_type;
@@ -42,7 +42,7 @@ LANGUAGE sql IMMUTABLE AS $$ SELECT '"' || replace(name, '"', '""') || '"' $$;
 -- Splits a template into literal text and column names. A name that contains a brace is written
 -- in double quotes, and is recognized only if it is among the given columns.
 CREATE OR REPLACE FUNCTION tgcache.split_template(template text, columns text[])
-RETURNS TABLE (literal text, column_name text) LANGUAGE plpgsql IMMUTABLE ${fixedPath} AS $$
+RETURNS TABLE (literal text, column_name text) LANGUAGE plpgsql IMMUTABLE ${safeSearchPath} AS $$
 DECLARE
   part text;
   quoted text[] := '{}';
@@ -75,7 +75,7 @@ END $$;
 -- of OLD are in an INSERT. concat() never runs a user-defined cast.
 CREATE OR REPLACE FUNCTION tgcache.array_code(
   templates text[], columns text[], start text, sides text[]
-) RETURNS text LANGUAGE plpgsql STABLE ${fixedPath} SET jit = off
+) RETURNS text LANGUAGE plpgsql STABLE ${safeSearchPath} SET jit = off
   SET plan_cache_mode = force_generic_plan AS $$
 BEGIN
   RETURN (SELECT format('ARRAY[%s]::text[]', string_agg((
@@ -98,7 +98,7 @@ END $$;
 -- table also requires USAGE on the schema. Read-only roles may have that, but the only tables that
 -- they can create are temporary.
 CREATE OR REPLACE FUNCTION tgcache.trigger_code(watch tgcache.watches, keys text[], tags text[])
-RETURNS text LANGUAGE plpgsql STABLE ${fixedPath} AS $$
+RETURNS text LANGUAGE plpgsql STABLE ${safeSearchPath} AS $$
 DECLARE
   columns text[] := ARRAY(SELECT jsonb_object_keys(watch.columns));
   static text[] := ARRAY['NEW.%s', 'OLD.%s'];

@@ -3,7 +3,7 @@
  * watched table. Version 1's functions `parse`, `names_code` and `inspect` aren't dropped, because
  * a running call may still need them.
  */
-import { fixedPath, literal } from './sql-text.js';
+import { literal, safeSearchPath } from './sql-text.js';
 import { newRowId } from './tables-sql.js';
 
 const markers = 'num_nulls|concat|tags :=';
@@ -13,7 +13,7 @@ const tokens = `(E{0,1}'([^']|'')*'|(NEW|OLD)[.]("([^"]|"")*"|[a-z0-9_]+)|${mark
 export const upgradeFunctions = `
 -- Version 1 did not store templates, but each call of num_nulls in its code lists their parts.
 CREATE OR REPLACE FUNCTION tgcache.recover_templates(code text) RETURNS jsonb
-LANGUAGE plpgsql STABLE ${fixedPath} AS $$
+LANGUAGE plpgsql STABLE ${safeSearchPath} AS $$
 DECLARE
   token text;
   template text;

@@ -4,7 +4,7 @@
  * migrations can call them. The caller creates the triggers, but the trigger functions belong to
  * the outbox's owner.
  */
-import { fixedPath, ourSchema, outboxOwner, unwatchLockKey } from './sql-text.js';
+import { ourSchema, outboxOwner, safeSearchPath, unwatchLockKey } from './sql-text.js';
 
 /** Changing triggers only waits briefly for the table's lock, because writers queue behind it. */
 const changeSettings = "SET lock_timeout = '3s' SET client_min_messages = warning SET jit = off";
@@ -24,13 +24,13 @@ export function searchedSchemas(parts: string): string {
 
 export const watchFunctions = `
 CREATE OR REPLACE FUNCTION tgcache.watch_name(target regclass, prefix text) RETURNS text
-LANGUAGE sql STABLE STRICT ${fixedPath} AS $$
+LANGUAGE sql STABLE STRICT ${safeSearchPath} AS $$
   SELECT 'tgcache_' || tgcache.digest(format('%s %L', target, prefix))
 $$;
 
 CREATE OR REPLACE FUNCTION tgcache.build_watch(
   target regclass, prefix text, keys text[], tags text[]
-) RETURNS tgcache.watches LANGUAGE plpgsql STABLE ${fixedPath} AS $$
+) RETURNS tgcache.watches LANGUAGE plpgsql STABLE ${safeSearchPath} AS $$
 DECLARE
   wanted tgcache.watches;
   columns text[] := ARRAY(SELECT attname FROM pg_attribute WHERE attrelid = target AND attnum > 0);
@@ -55,14 +55,14 @@ BEGIN
 END $$;
 
 CREATE OR REPLACE FUNCTION tgcache.store_watch(wanted tgcache.watches) RETURNS void
-LANGUAGE plpgsql ${fixedPath} AS $$
+LANGUAGE plpgsql ${safeSearchPath} AS $$
 DECLARE
   keeper regrole := ${outboxOwner};
 BEGIN
   DELETE FROM tgcache.watches w WHERE name = wanted.name AND w <> wanted;
   INSERT INTO tgcache.watches SELECT wanted.* ON CONFLICT DO NOTHING;
   EXECUTE format('CREATE OR REPLACE FUNCTION tgcache.%I() RETURNS trigger LANGUAGE plpgsql
-    SECURITY DEFINER ${fixedPath} AS %L', wanted.name, wanted.code);
+    SECURITY DEFINER ${safeSearchPath} AS %L', wanted.name, wanted.code);
   IF NOT has_function_privilege('public', format('tgcache.%I()', wanted.name), 'EXECUTE') THEN
     EXECUTE format('GRANT EXECUTE ON FUNCTION tgcache.%I() TO PUBLIC', wanted.name);
   END IF;
@@ -74,7 +74,7 @@ BEGIN
 END $$;
 
 CREATE OR REPLACE FUNCTION tgcache.drop_watch(watched text) RETURNS void
-LANGUAGE plpgsql ${fixedPath} AS $$
+LANGUAGE plpgsql ${safeSearchPath} AS $$
 BEGIN
   EXECUTE format('DROP FUNCTION IF EXISTS tgcache.%I() CASCADE', watched);
   DELETE FROM tgcache.watches WHERE name = watched;
@@ -83,7 +83,7 @@ END $$;
 -- The outbox owner acts for a role that was passed to allow, but only on that role's own tables.
 -- Otherwise the role could copy any column of another table into the outbox and read it there.
 CREATE OR REPLACE FUNCTION tgcache.check_caller(who name, watched text, target regclass)
-RETURNS void LANGUAGE plpgsql STABLE ${fixedPath} AS $$
+RETURNS void LANGUAGE plpgsql STABLE ${safeSearchPath} AS $$
 DECLARE
   other regclass;
 BEGIN
@@ -104,14 +104,14 @@ END $$;
 
 CREATE OR REPLACE FUNCTION tgcache.store_watch_for(
   who name, target regclass, prefix text, keys text[], tags text[]
-) RETURNS void LANGUAGE plpgsql SECURITY DEFINER ${fixedPath} AS $$
+) RETURNS void LANGUAGE plpgsql SECURITY DEFINER ${safeSearchPath} AS $$
 BEGIN
   PERFORM tgcache.check_caller(who, tgcache.watch_name(target, prefix), target);
   PERFORM tgcache.store_watch(tgcache.build_watch(target, prefix, keys, tags));
 END $$;
 
 CREATE OR REPLACE FUNCTION tgcache.drop_watch_for(who name, watched text) RETURNS void
-LANGUAGE plpgsql SECURITY DEFINER ${fixedPath} AS $$
+LANGUAGE plpgsql SECURITY DEFINER ${safeSearchPath} AS $$
 BEGIN
   PERFORM tgcache.check_caller(who, watched, NULL);
   PERFORM tgcache.drop_watch(watched);
@@ -119,7 +119,7 @@ END $$;
 
 -- Returns true if the caller can change this watch without the outbox owner's help.
 CREATE OR REPLACE FUNCTION tgcache.can_store(watched text) RETURNS boolean
-LANGUAGE sql STABLE ${fixedPath} AS $$
+LANGUAGE sql STABLE ${safeSearchPath} AS $$
   SELECT has_schema_privilege('tgcache', 'CREATE')
     AND has_table_privilege('tgcache.watches', 'DELETE')
     AND NOT EXISTS (SELECT FROM pg_proc WHERE proname = watched::name
@@ -127,7 +127,7 @@ LANGUAGE sql STABLE ${fixedPath} AS $$
 $$;
 
 CREATE OR REPLACE FUNCTION tgcache.add_triggers(target regclass, watched text) RETURNS void
-LANGUAGE plpgsql ${fixedPath} AS $$
+LANGUAGE plpgsql ${safeSearchPath} AS $$
 DECLARE
   step record;
   enabled "char";
@@ -159,7 +159,7 @@ END $$;
 
 CREATE OR REPLACE FUNCTION tgcache.watch(
   target regclass, prefix text, keys text[] DEFAULT '{}', tags text[] DEFAULT '{}'
-) RETURNS void LANGUAGE plpgsql ${fixedPath} ${changeSettings} AS $$
+) RETURNS void LANGUAGE plpgsql ${safeSearchPath} ${changeSettings} AS $$
 DECLARE
   wanted tgcache.watches := tgcache.build_watch(target, prefix, keys, tags);
   is_working boolean;

@@ -8,7 +8,7 @@ import { EventEmitter } from 'node:events';
 import { elapsedMs } from '../clock.js';
 import { type Codec, checkCodec, codecs } from '../codecs.js';
 import { CommandSender } from '../command-sender.js';
-import { isRefused, refusesLogin } from '../connect/outcome.js';
+import { isPermissionDenied, refusesLogin } from '../connect/outcome.js';
 import type { Driver } from '../driver/driver.js';
 import { driverOf, type KeyPrefixOptions, type RedisClient } from '../driver/driver-of.js';
 import { KnownNodes } from '../driver/known-nodes.js';
@@ -273,7 +273,7 @@ export class Replica<T>
     this.setConnected(false);
     this.errors.report(error);
     // Callers are waiting for the initial load, so fail it if a retry can't help.
-    const isPermanent = isRefused(error) || refusesLogin(error) || isUnsupported(error);
+    const isPermanent = isPermissionDenied(error) || refusesLogin(error) || isUnsupported(error);
     if (!isPermanent || this.state.wasWhole) return;
     this.reader.close();
     this.state.fail(error);

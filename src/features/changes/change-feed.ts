@@ -423,36 +423,36 @@ export class ChangeFeed implements KeyListener {
     // removal of the key.
     const isMore = name === 'expire' || name === 'persist' || name === 'expired';
     const belongs = isMore && this.isNoting && ring.isNewest(database, bytes, start, end);
-    const slot =
+    const record =
       kind === 'x' || kind === 'e'
         ? ABSENT
         : this.parts.group.keyspace().find(bytes, start, end, database);
-    this.check(name, slot, database, database);
-    if (belongs) ring.amend(this.noted, slot !== ABSENT);
+    this.check(name, record, database, database);
+    if (belongs) ring.amend(this.noted, record !== ABSENT);
     else this.note(bytes, start, end);
   }
 
   /** Fills in `noted` with the state of the key after the change. */
-  private check(event: string, slot: number, database: number, otherDatabase: number): void {
+  private check(event: string, record: number, database: number, otherDatabase: number): void {
     const { noted } = this;
     const keyspace = this.parts.group.keyspace();
     const { nowMs } = keyspace;
-    const dueMs = slot === ABSENT ? 0 : keyspace.dueMs(slot);
+    const dueMs = record === ABSENT ? 0 : keyspace.dueMs(record);
     noted.event = event;
     noted.timeMs = keyspace.unixMs;
     noted.database = database;
     noted.otherDatabase = otherDatabase;
-    noted.type = slot === ABSENT ? null : keyspace.typeOf(slot);
-    noted.valueBytes = slot === ABSENT ? this.removedBytes : keyspace.valueSize(slot);
+    noted.type = record === ABSENT ? null : keyspace.typeOf(record);
+    noted.valueBytes = record === ABSENT ? this.removedBytes : keyspace.valueSize(record);
     noted.ttlMs = dueMs === 0 ? null : dueMs - nowMs;
-    noted.version = slot === ABSENT ? 0 : keyspace.version(slot);
+    noted.version = record === ABSENT ? 0 : keyspace.version(record);
     const isHeld =
-      slot !== ABSENT &&
+      record !== ABSENT &&
       !isTree(noted.type!) &&
       this.ring!.valuesFloor !== null &&
       noted.valueBytes! <= changeLimits.changeValueBytesMax;
-    noted.value = isHeld ? keyspace.valueBuffer(slot) : null;
-    noted.valueStart = isHeld ? keyspace.valueStart(slot) : 0;
+    noted.value = isHeld ? keyspace.valueBuffer(record) : null;
+    noted.valueStart = isHeld ? keyspace.valueStart(record) : 0;
   }
 
   private note(bytes: Uint8Array | null, start = 0, end = 0): void {

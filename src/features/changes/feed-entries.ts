@@ -40,11 +40,11 @@ export class FeedEntries {
   }
 
   /** Adds the current value of a key if it is a string, otherwise its type. */
-  value(keyspace: StreamedView, slot: number): void {
-    const type = keyspace.typeOf(slot);
+  value(keyspace: StreamedView, record: number): void {
+    const type = keyspace.typeOf(record);
     if (isTree(type)) return this.type(type);
     this.encoded.text('value');
-    replyRange(keyspace, slot, 0, keyspace.valueLength(slot), this.encoded);
+    replyRange(keyspace, record, 0, keyspace.valueLength(record), this.encoded);
   }
 
   /** Adds the type of a value that is not a string. */

@@ -70,7 +70,7 @@ export class FeedRead implements Reader {
   /** The place of the newest entry. */
   private last: FeedPlace;
   /** The next record in the scan of existing keys, or null once they have all been sent. */
-  private slot: number | null;
+  private record: number | null;
   private checked = 0;
   /** Number of keys and changes that were skipped since the last entry. */
   private skipped = 0;
@@ -93,8 +93,8 @@ export class FeedRead implements Reader {
   ) {
     const { from, group } = parts;
     this.last = from;
-    this.slot = isLoading(from) ? from.due - 1 : null;
-    this.isDue = this.slot !== null;
+    this.record = isLoading(from) ? from.due - 1 : null;
+    this.isDue = this.record !== null;
     this.begunIndex = from === fromBegin ? group.appliedIndex : from.index;
     this.ended = new Promise((resolve) => {
       this.resolve = resolve;
@@ -140,7 +140,7 @@ export class FeedRead implements Reader {
 
   /** True if the read has everything, and only waits for new changes. */
   get isWaiting(): boolean {
-    return !this.isEnded && !this.isDue && this.slot === null && !this.cursor?.isAtChange;
+    return !this.isEnded && !this.isDue && this.record === null && !this.cursor?.isAtChange;
   }
 
   step(workMax: number): number {
@@ -149,7 +149,7 @@ export class FeedRead implements Reader {
     if (this.isEnded) return work;
     if (!cursor.isAtChange && !this.isFull) work += this.readExistingKeys(workMax - work);
     this.checked += work;
-    if (!cursor.isAtChange && this.slot === null) {
+    if (!cursor.isAtChange && this.record === null) {
       this.checked = 0;
       if (this.isDue || this.hasNews || this.isFull) this.endComplete();
     } else if (this.isFull) this.endPartial();
@@ -196,7 +196,7 @@ export class FeedRead implements Reader {
 
   private consider(change: Cursor): number {
     if (!this.wants(change)) return this.skip();
-    if (this.wanted.packsFills && change.mayWait && this.slot === null) return this.pack(change);
+    if (this.wanted.packsFills && change.mayWait && this.record === null) return this.pack(change);
     if (!change.isWhole || change.event !== 'swapdb') return this.giveChange(change);
     this.end('too-old');
     return 1;
@@ -221,10 +221,10 @@ export class FeedRead implements Reader {
    * Only SET is omitted, because it never moves a key that was already sent to another record.
    */
   private isSentLater({ event, isGone, bytes, keyStart, keyBytes }: Cursor): boolean {
-    if (this.slot === null || isGone || event !== 'set') return false;
+    if (this.record === null || isGone || event !== 'set') return false;
     const keyspace = this.parts.group.keyspace();
-    const slot = keyspace.find(bytes, keyStart, keyStart + keyBytes, this.wanted.database);
-    return slot !== ABSENT && slot >= this.slot && keyspace.dueMs(slot) === 0;
+    const record = keyspace.find(bytes, keyStart, keyStart + keyBytes, this.wanted.database);
+    return record !== ABSENT && record >= this.record && keyspace.dueMs(record) === 0;
   }
 
   private wantsKey(bytes: Uint8Array, start: number, length: number): boolean {
@@ -239,10 +239,10 @@ export class FeedRead implements Reader {
     const hasValue = wanted.hasValues && !isWhole && !isGone;
     const keyspace = this.parts.group.keyspace();
     const isRead = hasValue && heldBytes === null && !isTree(cursor.type);
-    const slot = isRead ? slotOf(keyspace, cursor, wanted.database) : ABSENT;
+    const record = isRead ? recordOf(keyspace, cursor, wanted.database) : ABSENT;
     // The value wasn't stored in the ring and has since changed, so a later change will report the
     // key.
-    if (isRead && slot === ABSENT) return this.skip();
+    if (isRead && record === ABSENT) return this.skip();
     const ttlMs = hasValue ? cursor.ttlMs : null;
     const fields = 2 + (isWhole ? 0 : 1) + (hasValue ? 1 : 0) + (ttlMs === null ? 0 : 1);
     const { index, place } = this.note(cursor);
@@ -251,7 +251,7 @@ export class FeedRead implements Reader {
     entries.field('event', cursor.event);
     const valueStart = keyStart + keyBytes;
     if (!isWhole) entries.bytes('key', bytes, keyStart, valueStart);
-    if (slot !== ABSENT) entries.value(keyspace, slot);
+    if (record !== ABSENT) entries.value(keyspace, record);
     else if (hasValue && heldBytes === null) entries.type(cursor.type);
     else if (hasValue) entries.bytes('value', bytes, valueStart, valueStart + heldBytes!);
     if (ttlMs !== null) entries.field('ttl', String(ttlMs));
@@ -287,7 +287,7 @@ export class FeedRead implements Reader {
   }
 
   private get due(): number {
-    return this.slot === null ? 0 : this.slot + 1;
+    return this.record === null ? 0 : this.record + 1;
   }
 
   private begin(place: FeedPlace, fields: number): void {
@@ -302,32 +302,32 @@ export class FeedRead implements Reader {
   private readExistingKeys(workMax: number): number {
     const keyspace = this.parts.group.keyspace();
     let work = 0;
-    while (work < workMax && !this.isFull && this.slot !== null) {
-      const slot = this.slot++;
-      if (slot >= keyspace.slotLimit) this.slot = null;
-      else if (!keyspace.isLiveIn(slot, this.wanted.database)) work += this.skip();
-      else if (!this.wantsSlot(keyspace, slot)) work += this.skip();
-      else work += this.giveKey(keyspace, slot);
+    while (work < workMax && !this.isFull && this.record !== null) {
+      const record = this.record++;
+      if (record >= keyspace.recordLimit) this.record = null;
+      else if (!keyspace.isLiveIn(record, this.wanted.database)) work += this.skip();
+      else if (!this.wantsRecord(keyspace, record)) work += this.skip();
+      else work += this.giveKey(keyspace, record);
     }
     return work;
   }
 
-  private wantsSlot(keyspace: StreamedView, slot: number): boolean {
+  private wantsRecord(keyspace: StreamedView, record: number): boolean {
     return this.wantsKey(
-      keyspace.keyBuffer(slot),
-      keyspace.keyStart(slot),
-      keyspace.keyLength(slot),
+      keyspace.keyBuffer(record),
+      keyspace.keyStart(record),
+      keyspace.keyLength(record),
     );
   }
 
-  private giveKey(keyspace: StreamedView, slot: number): number {
+  private giveKey(keyspace: StreamedView, record: number): number {
     const { entries, wanted } = this;
-    const ttlMs = wanted.hasValues ? remainingTtlMs(this.parts.group, slot) : null;
-    const start = keyspace.keyStart(slot);
+    const ttlMs = wanted.hasValues ? remainingTtlMs(this.parts.group, record) : null;
+    const start = keyspace.keyStart(record);
     const before = entries.byteLength;
     this.begin(this.currentPlace, 1 + (wanted.hasValues ? 1 : 0) + (ttlMs === null ? 0 : 1));
-    entries.bytes('key', keyspace.keyBuffer(slot), start, start + keyspace.keyLength(slot));
-    if (wanted.hasValues) entries.value(keyspace, slot);
+    entries.bytes('key', keyspace.keyBuffer(record), start, start + keyspace.keyLength(record));
+    if (wanted.hasValues) entries.value(keyspace, record);
     if (ttlMs !== null) entries.field('ttl', String(ttlMs));
     return workOf(entries.byteLength - before);
   }
@@ -387,10 +387,10 @@ export class FeedRead implements Reader {
 }
 
 /** Returns the key's record if the key hasn't changed since this change, and otherwise ABSENT. */
-function slotOf(keyspace: StreamedView, cursor: Cursor, database: number): number {
+function recordOf(keyspace: StreamedView, cursor: Cursor, database: number): number {
   const { bytes, keyStart, keyBytes, version } = cursor;
-  const slot = keyspace.find(bytes, keyStart, keyStart + keyBytes, database);
-  return slot !== ABSENT && keyspace.version(slot) === version ? slot : ABSENT;
+  const record = keyspace.find(bytes, keyStart, keyStart + keyBytes, database);
+  return record !== ABSENT && keyspace.version(record) === version ? record : ABSENT;
 }
 
 function invalidationOf(cursor: Cursor): Invalidation {

@@ -36,13 +36,13 @@ const ofListEnds = /^b?(lmove|rpoplpush|lmpop|lpop|rpop)$/;
 /** Returns the commands, or null if the whole value must be sent. `write` is null for expiry. */
 export function editCommands(
   keyspace: StreamedView,
-  slot: number,
+  record: number,
   edit: KeyEdit,
   write: AppliedWrite | null,
 ): readonly Words[] | null {
-  const commands = valueCommands(keyspace, slot, edit, write);
+  const commands = valueCommands(keyspace, record, edit, write);
   if (commands === null) return null;
-  const dueMs = keyspace.dueMs(slot);
+  const dueMs = keyspace.dueMs(record);
   if (dueMs === 0)
     return edit.events.has('persist') ? [...commands, ['persist', edit.key]] : commands;
   return [...commands, ['pexpireat', edit.key, String(Math.round(dueMs + keyspace.wallAheadMs))]];
@@ -50,7 +50,7 @@ export function editCommands(
 
 function valueCommands(
   keyspace: StreamedView,
-  slot: number,
+  record: number,
   { key, events, members }: KeyEdit,
   write: AppliedWrite | null,
 ): readonly Words[] | null {
@@ -61,13 +61,13 @@ function valueCommands(
   const name = write.spec.container ?? write.spec.name;
   const differs = differsBetweenServers(name, write.args) || mayFailInRedis(name, write.args);
   if (repeatableAsSent.has(name) && !differs) return [asSent(write)];
-  if (ofListEnds.test(name)) return listEnds(keyspace, slot, key, events);
-  const type = typeOfValue(keyspace, slot).memberCommands;
+  if (ofListEnds.test(name)) return listEnds(keyspace, record, key, events);
+  const type = typeOfValue(keyspace, record).memberCommands;
   if (type === undefined || members === null) return null;
   const isNamed = (event: string) => afterMembers.test(event) && !ofWhole.test(event);
   if (changes.length > 0 && (members.length === 0 || !changes.every(isNamed))) return null;
   const consumer = events.has(newConsumer) ? consumerOf(write) : [];
-  const commands = type.commandsFor(keyspace, slot, members, new Set());
+  const commands = type.commandsFor(keyspace, record, members, new Set());
   if (consumer === null || commands === null) return null;
   return [...consumer, ...commands].map(([command, ...rest]) => [
     ...String(command).split('|'),
@@ -83,9 +83,14 @@ function asSent({ spec, args }: AppliedWrite): Words {
   return [...names, ...rest.map((at) => args.view(at))];
 }
 
-function listEnds(keyspace: StreamedView, slot: number, key: Buffer, events: ReadonlySet<string>) {
+function listEnds(
+  keyspace: StreamedView,
+  record: number,
+  key: Buffer,
+  events: ReadonlySet<string>,
+) {
   const list = keyspace.collection(ListItems);
-  keyspace.openTree(slot, list);
+  keyspace.openTree(record, list);
   const { count, tree } = list;
   const commands: Words[] = [];
   for (const push of ['lpush', 'rpush'].filter((event) => events.has(event))) {

@@ -152,15 +152,15 @@ export class EditLog implements KeyListener {
     this.index = group.appliedIndex + 1;
     const named = event !== null && ofAnyKey.has(event) ? [] : this.takeNamed();
     const isReplaced = event !== null && replacing.has(event);
-    const slot = isReplaced ? ABSENT : keyspace.find(bytes, start, end, database);
-    if (slot === ABSENT || keyspace.valueSize(slot) <= smallValueBytesMax) {
+    const record = isReplaced ? ABSENT : keyspace.find(bytes, start, end, database);
+    if (record === ABSENT || keyspace.valueSize(record) <= smallValueBytesMax) {
       return this.add('whole', database, bytes.subarray(start, end));
     }
     const key = Buffer.from(bytes.subarray(start, end));
-    let edit = this.edits.get(slot);
+    let edit = this.edits.get(record);
     if (edit === undefined || !edit.key.equals(key) || edit.database !== database) {
       edit = { database, key, events: new Set(), members: [] };
-      this.edits.set(slot, edit);
+      this.edits.set(record, edit);
     }
     if (event !== null) edit.events.add(event);
     edit.members = named === null ? null : (edit.members?.concat(named) ?? null);
@@ -188,8 +188,8 @@ export class EditLog implements KeyListener {
     const keyspace = this.parts.group.keyspace();
     for (const edit of this.edits.values()) {
       const { database, key } = edit;
-      const slot = keyspace.find(key, 0, key.length, database);
-      const commands = slot === ABSENT ? null : editCommands(keyspace, slot, edit, write);
+      const record = keyspace.find(key, 0, key.length, database);
+      const commands = record === ABSENT ? null : editCommands(keyspace, record, edit, write);
       if (commands?.length === 0) continue;
       const words = commands?.flat() ?? [];
       const bytes = words.reduce((sum, { length }) => sum + length + wordBytes, key.length);

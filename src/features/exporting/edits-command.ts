@@ -137,18 +137,18 @@ class EditBatch {
     const name = `${database} ${key.toString('latin1')}`;
     if (whole.has(name)) return;
     whole.add(name);
-    const slot = keyspace.find(key, 0, key.length, database);
-    if (slot === ABSENT) {
+    const record = keyspace.find(key, 0, key.length, database);
+    if (record === ABSENT) {
       this.begin('gone', now, database, key, 0);
       return encoded.nil();
     }
-    const dueMs = keyspace.dueMs(slot);
-    const isString = !isTree(keyspace.typeOf(slot));
+    const dueMs = keyspace.dueMs(record);
+    const isString = !isTree(keyspace.typeOf(record));
     const wallMs = dueMs === 0 ? 0 : Math.round(dueMs + keyspace.wallAheadMs);
     this.begin(isString ? 'string' : 'dump', now, database, key, wallMs);
-    this.bytes += keyspace.valueSize(slot);
-    if (isString) replyRange(keyspace, slot, 0, keyspace.valueLength(slot), encoded);
-    else typeOfValue(keyspace, slot).dump(keyspace, slot, encoded);
+    this.bytes += keyspace.valueSize(record);
+    if (isString) replyRange(keyspace, record, 0, keyspace.valueLength(record), encoded);
+    else typeOfValue(keyspace, record).dump(keyspace, record, encoded);
   }
 
   private begin(form: string, { index }: Position, database: number, key: Buffer, due: number) {

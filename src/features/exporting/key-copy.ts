@@ -20,7 +20,7 @@ export class KeyCopy implements KeyListener {
   private changedCount = 0;
   private changedSinceStep = 0;
   private round = 1;
-  private nextSlot = 0;
+  private nextRecord = 0;
   private isLast = false;
   private hasFlushed = false;
   /** DUMP replies that haven't been spooled yet. Large ones are generated on demand. */
@@ -67,57 +67,57 @@ export class KeyCopy implements KeyListener {
     this.changedSinceStep = 0;
     if (this.isLast) this.nextRound();
     for (let [count, bytes] = [0, 0]; count < keysMax; count++) {
-      const slot = this.rounds.indexOf(changed, this.nextSlot);
-      if (slot < 0 || (bytes >= exportLimits.syncStepBytesMax && !this.isLast)) {
-        if (slot < 0 && !this.isLast && this.changedCount > exportLimits.syncKeysAtOnce)
+      const record = this.rounds.indexOf(changed, this.nextRecord);
+      if (record < 0 || (bytes >= exportLimits.syncStepBytesMax && !this.isLast)) {
+        if (record < 0 && !this.isLast && this.changedCount > exportLimits.syncKeysAtOnce)
           this.nextRound();
         break;
       }
-      this.nextSlot = slot + 1;
-      bytes += this.dump(slot);
+      this.nextRecord = record + 1;
+      bytes += this.dump(record);
     }
     if (this.isLast) this.onMoment();
   }
 
   private nextRound(): void {
-    this.nextSlot = 0;
+    this.nextRecord = 0;
     if (++this.round <= exportLimits.syncRoundsMax || this.isLast) return;
     throw new Error("the keys change faster than they can be written: use 'tgcache-node export'");
   }
 
   /** Returns the size of the value. */
-  private dump(slot: number): number {
+  private dump(record: number): number {
     const keyspace = this.group.keyspace();
     const { round } = this;
-    this.rounds[slot] = round;
+    this.rounds[record] = round;
     this.changedCount--;
-    if (slot >= keyspace.slotLimit || !keyspace.isLive(slot)) return 0;
-    const start = keyspace.keyStart(slot);
-    const key = keyspace.keyBuffer(slot).slice(start, start + keyspace.keyLength(slot));
-    const due = keyspace.dueMs(slot);
+    if (record >= keyspace.recordLimit || !keyspace.isLive(record)) return 0;
+    const start = keyspace.keyStart(record);
+    const key = keyspace.keyBuffer(record).slice(start, start + keyspace.keyLength(record));
+    const due = keyspace.dueMs(record);
     const dueMs = due === 0 ? 0 : due + keyspace.wallAheadMs;
-    this.spool.expect({ slot, round, key, dueMs, database: keyspace.databaseOf(slot) });
-    typeOfValue(keyspace, slot).dump(keyspace, slot, this.dumps);
-    return key.length + keyspace.valueSize(slot);
+    this.spool.expect({ record, round, key, dueMs, database: keyspace.databaseOf(record) });
+    typeOfValue(keyspace, record).dump(keyspace, record, this.dumps);
+    return key.length + keyspace.valueSize(record);
   }
 
   // KeyListener
 
-  slotChanged(slot: number): void {
-    if (slot >= this.rounds.length) this.grow(slot + 1 + (slot >>> 3));
-    if (this.rounds[slot] === changed) return;
-    this.rounds[slot] = changed;
+  recordChanged(record: number): void {
+    if (record >= this.rounds.length) this.grow(record + 1 + (record >>> 3));
+    if (this.rounds[record] === changed) return;
+    this.rounds[record] = changed;
     this.changedCount++;
     this.changedSinceStep++;
   }
 
   flushed(): void {
     this.hasFlushed = true;
-    const { slotLimit } = this.group.keyspace();
-    if (slotLimit > this.rounds.length) this.grow(slotLimit);
+    const { recordLimit } = this.group.keyspace();
+    if (recordLimit > this.rounds.length) this.grow(recordLimit);
     // Round 0 never matches, which invalidates spooled keys whose records are beyond the new limit.
-    this.rounds.fill(0).fill(changed, 0, slotLimit);
-    this.changedCount = slotLimit;
+    this.rounds.fill(0).fill(changed, 0, recordLimit);
+    this.changedCount = recordLimit;
   }
 
   databases(): void {

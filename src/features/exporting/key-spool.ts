@@ -20,7 +20,7 @@ const lineEndBytes = 2;
 const lineFeed = 10;
 
 export interface SpooledKey {
-  readonly slot: number;
+  readonly record: number;
   readonly round: number;
   readonly database: number;
   readonly key: Uint8Array;
@@ -87,12 +87,12 @@ export class KeySpool {
   }
 
   private beginRecord(kind: number): void {
-    const { slot, round, database, key, dueMs } = this.keys[this.nextKey++]!;
+    const { record, round, database, key, dueMs } = this.keys[this.nextKey++]!;
     const due = dueMs === 0 ? [] : [Uint8Array.of(Code.dueMs), dumpedTime(dueMs)];
     const parts = [...due, Uint8Array.of(kind), ...dumpedString(key)];
     const valueBytes = this.payloadBytes - 1 - footerBytes;
     const head = Buffer.allocUnsafe(headBytes);
-    head.writeUInt32LE(slot);
+    head.writeUInt32LE(record);
     head[4] = round;
     head[5] = database;
     head.writeDoubleLE(

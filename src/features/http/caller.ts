@@ -58,7 +58,7 @@ export class Caller implements ClientLink {
   private readonly certificateUsers: CertificateUsers;
   /** Null unless another shard has forwarded the request. */
   private readonly forwarded: ForwardedSocket | null;
-  isOfConsole = false;
+  isConsole = false;
   readonly hasInputRoom = false;
   readonly inputBytes = 0;
   private readonly commands: Args[] = [];

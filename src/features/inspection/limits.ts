@@ -61,7 +61,7 @@ export const inspectionLimits = {
    * The work budget of one periodic check: records to search for new queues, and queues, groups and
    * consumers to measure.
    */
-  queueSearchSlots: 16_384,
+  queueSearchRecords: 16_384,
   queueMeasureItems: 500,
   /** Maximum numbers of queues, and of their groups, in an answer of /v1/queues. */
   queuesShownMax: 500,

@@ -16,7 +16,7 @@ import {
   PayloadKind,
   PayloadReader,
   payloadHeaderBytes,
-  stampPlace,
+  stampOffset,
 } from '../../statemachine/api/entries.js';
 import { type KeyspaceSpec, keyCount, keyPositions } from '../../statemachine/api/specs.js';
 import { encodePart } from '../http/percent.js';
@@ -172,7 +172,7 @@ export function isTime({ kind, data }: Entry): boolean {
  */
 export function stampOf({ kind, data }: Entry): number | null {
   if (kind !== 'command' || data.length < payloadHeaderBytes) return null;
-  return new DataView(data.buffer, data.byteOffset).getFloat64(stampPlace, true);
+  return new DataView(data.buffer, data.byteOffset).getFloat64(stampOffset, true);
 }
 
 export function summaryOfMilestone({ entry, leader, before }: LogMilestone): LogEntrySummary {

@@ -38,16 +38,16 @@ export class KeyBatch {
   /** Adds a key with its whole value, or as a deletion if it doesn't exist. */
   add(database: number, bytes: Uint8Array, start: number, end: number): void {
     const { keyspace, encoded } = this;
-    const slot = keyspace.find(bytes, start, end, database);
-    const name = slot === ABSENT ? nameOf(database, bytes, start, end) : slot;
+    const record = keyspace.find(bytes, start, end, database);
+    const name = record === ABSENT ? nameOf(database, bytes, start, end) : record;
     if (this.added.get(name) === null) return;
     this.added.set(name, null);
-    const isString = slot !== ABSENT && !isTree(keyspace.typeOf(slot));
-    const form = slot === ABSENT ? Form.gone : isString ? Form.string : Form.dump;
-    this.begin(form, database, slot, bytes, start, end);
-    if (slot === ABSENT) encoded.text('');
-    else if (isString) replyRange(keyspace, slot, 0, keyspace.valueLength(slot), encoded);
-    else typeOfValue(keyspace, slot).dump(keyspace, slot, encoded);
+    const isString = record !== ABSENT && !isTree(keyspace.typeOf(record));
+    const form = record === ABSENT ? Form.gone : isString ? Form.string : Form.dump;
+    this.begin(form, database, record, bytes, start, end);
+    if (record === ABSENT) encoded.text('');
+    else if (isString) replyRange(keyspace, record, 0, keyspace.valueLength(record), encoded);
+    else typeOfValue(keyspace, record).dump(keyspace, record, encoded);
   }
 
   /**
@@ -62,23 +62,24 @@ export class KeyBatch {
     members: Iterable<Uint8Array>,
   ): void {
     const { keyspace, encoded } = this;
-    const slot = keyspace.find(bytes, start, end, database);
-    const isLarge = slot !== ABSENT && keyspace.valueSize(slot) > linkLimits.linkSmallValueBytes;
-    if (!isLarge || !isTree(keyspace.typeOf(slot))) return this.add(database, bytes, start, end);
-    const known = this.added.get(slot);
+    const record = keyspace.find(bytes, start, end, database);
+    const isLarge =
+      record !== ABSENT && keyspace.valueSize(record) > linkLimits.linkSmallValueBytes;
+    if (!isLarge || !isTree(keyspace.typeOf(record))) return this.add(database, bytes, start, end);
+    const known = this.added.get(record);
     if (known === null) return;
     const sent = known ?? new Set<string>();
     const changed = [...members].filter((member) => !sent.has(textOf(member)));
     if (changed.length === 0 && known !== undefined) return;
     for (const member of changed) sent.add(textOf(member));
-    this.added.set(slot, sent);
-    const { memberCommands } = typeOfValue(keyspace, slot);
+    this.added.set(record, sent);
+    const { memberCommands } = typeOfValue(keyspace, record);
     const withoutNames = changed.length > 0 ? null : [];
     const commands = memberCommands
-      ? memberCommands.commandsFor(keyspace, slot, changed, sent)
+      ? memberCommands.commandsFor(keyspace, record, changed, sent)
       : withoutNames;
     if (commands === null) return this.add(database, bytes, start, end);
-    this.begin(Form.members, database, slot, bytes, start, end);
+    this.begin(Form.members, database, record, bytes, start, end);
     encoded.array(commands.length);
     for (const words of commands) {
       encoded.array(words.length);
@@ -92,16 +93,18 @@ export class KeyBatch {
   private begin(
     form: string,
     database: number,
-    slot: number,
+    record: number,
     bytes: Uint8Array,
     start: number,
     end: number,
   ): void {
     const { keyspace, encoded } = this;
-    const dueMs = slot === ABSENT ? 0 : keyspace.dueMs(slot);
+    const dueMs = record === ABSENT ? 0 : keyspace.dueMs(record);
     this.count++;
     const wallMs = dueMs === 0 ? 0 : dueMs + keyspace.wallAheadMs;
-    encoded.text(formText(form, database, wallMs, slot === ABSENT ? '' : marksOf(keyspace, slot)));
+    encoded.text(
+      formText(form, database, wallMs, record === ABSENT ? '' : marksOf(keyspace, record)),
+    );
     encoded.bulk(bytes, start, end);
   }
 
@@ -119,9 +122,9 @@ export class KeyBatch {
 }
 
 /** Returns the words that follow a key's form (see `Mark`), each preceded by a space. */
-function marksOf(keyspace: StreamedView, slot: number): string {
-  const kept = keyspace.protection(slot) === Protection.waitedFor ? ` ${Mark.kept}` : '';
-  return isImposed(keyspace.deadline(slot)) ? `${kept} ${Mark.imposed}` : kept;
+function marksOf(keyspace: StreamedView, record: number): string {
+  const kept = keyspace.protection(record) === Protection.waitedFor ? ` ${Mark.kept}` : '';
+  return isImposed(keyspace.deadline(record)) ? `${kept} ${Mark.imposed}` : kept;
 }
 
 const textOf = (bytes: Uint8Array) => Buffer.from(bytes).toString('latin1');

@@ -510,11 +510,11 @@ export class LinkClient {
       found = [];
       return !this.isStopped;
     };
-    await visitPrefixes(this.parts, prefixes.map(decodePrefix), (keyspace, slot) => {
-      if (!keyspace.isUnchanged(slot, since)) return true;
-      const start = keyspace.keyStart(slot);
-      const key = keyspace.keyBuffer(slot).slice(start, start + keyspace.keyLength(slot));
-      const form = formText(Form.gone, keyspace.databaseOf(slot), 0);
+    await visitPrefixes(this.parts, prefixes.map(decodePrefix), (keyspace, record) => {
+      if (!keyspace.isUnchanged(record, since)) return true;
+      const start = keyspace.keyStart(record);
+      const key = keyspace.keyBuffer(record).slice(start, start + keyspace.keyLength(record));
+      const form = formText(Form.gone, keyspace.databaseOf(record), 0);
       found.push(Buffer.from(form), Buffer.from(key), Buffer.alloc(0));
       return found.length < 3 * limits.jobKeysAtOnce ? true : remove();
     });

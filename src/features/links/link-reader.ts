@@ -74,7 +74,7 @@ export class LinkReader {
   private copying: readonly string[] = [];
   private copied: readonly Uint8Array[] = [];
   /** The next keyspace record of the full copy, or null if no full copy is in progress. */
-  private slot: number | null = null;
+  private record: number | null = null;
   private isFirst = false;
   /** True from the end of a full copy until a batch has told the other cluster about it. */
   private hasCopied = false;
@@ -125,12 +125,12 @@ export class LinkReader {
     const { served, homes, refused } = offer;
     // The links may have changed since the other cluster was registered, so it has to ask again.
     if (!asked.linked.every((prefix) => prefix in homes || prefix in refused)) return reopen;
-    const [at, slot] = placeIn(asked.from?.cluster === cluster ? asked.from.at : '');
+    const [at, record] = parseResumePoint(asked.from?.cluster === cluster ? asked.from.at : '');
     const recorded = recordedFor(sharedSettings, asked);
     const isRecorded = (prefix: string) => (recorded[prefix] ?? Infinity) <= (at?.index ?? -1);
     // An interrupted full copy resumes at its record. If the position has none, the copy starts
     // over.
-    const isBegun = (prefix: string) => slot !== null && asked.copies.includes(prefix);
+    const isBegun = (prefix: string) => record !== null && asked.copies.includes(prefix);
     const known = served.filter(
       (prefix) => (asked.has.includes(prefix) || isBegun(prefix)) && isRecorded(prefix),
     );
@@ -149,21 +149,21 @@ export class LinkReader {
     reader.copy(
       served.filter((prefix) => !kept.includes(prefix)),
       kept.filter((prefix) => asked.copies.includes(prefix)),
-      slot,
+      record,
     );
     return reader;
   }
 
   /**
    * Starts a full copy of the `fresh` prefixes, and of the `begun` ones, whose copy was interrupted
-   * at the record `slot`. It only resumes at that record if there are no fresh prefixes.
+   * at `record`. It only resumes at that record if there are no fresh prefixes.
    */
-  private copy(fresh: readonly string[], begun: readonly string[], slot: number | null): void {
-    if (fresh.length === 0 && (begun.length === 0 || slot === null)) return;
+  private copy(fresh: readonly string[], begun: readonly string[], record: number | null): void {
+    if (fresh.length === 0 && (begun.length === 0 || record === null)) return;
     this.copying = [...begun, ...fresh];
     this.copied = this.copying.map(decodePrefix);
     this.isFirst = fresh.length > 0;
-    this.slot = this.isFirst ? 0 : slot;
+    this.record = this.isFirst ? 0 : record;
   }
 
   /** Ends the reader, which makes the other cluster reconnect. */
@@ -284,7 +284,7 @@ export class LinkReader {
     const isOver = () => {
       if (keys.isFull || isLimited) return true;
       // Only read the clock occasionally, because that costs as much as adding a short key.
-      const isDue = ++checks % limits.keyScanSlotsBetweenChecks === 0;
+      const isDue = ++checks % limits.keyScanRecordsBetweenChecks === 0;
       return isDue && clock.monotonicMs() - beganMs > linkLimits.linkBatchMsMax;
     };
     const homes = this.homesToSend;
@@ -296,18 +296,18 @@ export class LinkReader {
     const isAtEnd = !this.hasChanges;
     const { isFirst, copying } = this;
     this.hasCopied = false;
-    if (isAtEnd && this.slot !== null) this.addSlots(keys, keyspace, isOver);
+    if (isAtEnd && this.record !== null) this.addRecords(keys, keyspace, isOver);
     this.isFirst = false;
     const position = isAtEnd ? endOf(group.appliedIndex) : this.cursor.position;
     if (isAtEnd) this.cursor.position = position;
     const sent = this.safePosition(position);
     const isComplete = isAtEnd && copying.length === 0 && sent === position;
-    const { slot } = this;
+    const { record } = this;
     const head: BatchHead = {
-      at: positionText(sent) + (slot === null ? '' : `/${slot}`),
+      at: positionText(sent) + (record === null ? '' : `/${record}`),
       copying,
       isFirst,
-      share: slot === null ? 1 : slot / Math.max(1, keyspace.slotLimit),
+      share: record === null ? 1 : record / Math.max(1, keyspace.recordLimit),
       behind: group.appliedIndex - completeIndex(sent),
       homes: this.takeHomes(homes, isComplete),
     };
@@ -325,18 +325,18 @@ export class LinkReader {
     if (!this.holds(keyspace, record)) keys.add(database, bytes, keyStart, keyEnd);
   }
 
-  private addSlots(keys: KeyBatch, keyspace: StreamedView, isOver: () => boolean): void {
-    while (this.slot !== null && !isOver()) {
-      const slot = this.slot++;
-      if (slot >= keyspace.slotLimit) {
-        this.slot = null;
+  private addRecords(keys: KeyBatch, keyspace: StreamedView, isOver: () => boolean): void {
+    while (this.record !== null && !isOver()) {
+      const record = this.record++;
+      if (record >= keyspace.recordLimit) {
+        this.record = null;
         this.copying = [];
         this.hasCopied = true;
-      } else if (keyspace.isLive(slot)) {
-        const [bytes, start] = [keyspace.keyBuffer(slot), keyspace.keyStart(slot)];
-        const end = start + keyspace.keyLength(slot);
+      } else if (keyspace.isLive(record)) {
+        const [bytes, start] = [keyspace.keyBuffer(record), keyspace.keyStart(record)];
+        const end = start + keyspace.keyLength(record);
         if (!this.copied.some((prefix) => startsWith(bytes, start, end, prefix))) continue;
-        keys.add(keyspace.databaseOf(slot), bytes, start, end);
+        keys.add(keyspace.databaseOf(record), bytes, start, end);
       }
     }
   }
@@ -348,8 +348,8 @@ export class LinkReader {
    */
   private holds(keyspace: StreamedView, record: KeyRecord): boolean {
     const { database, bytes, keyStart, keyEnd } = record;
-    const slot = keyspace.find(bytes, keyStart, keyEnd, database);
-    const size = slot < 0 ? 0 : keyspace.valueSize(slot);
+    const recordId = keyspace.find(bytes, keyStart, keyEnd, database);
+    const size = recordId < 0 ? 0 : keyspace.valueSize(recordId);
     if (size <= limits.linkBatchBytesMax / 16) return false;
     const name = nameOf(database, bytes, keyStart, keyEnd);
     const known = this.large.get(name);
@@ -455,7 +455,7 @@ export class LinkReader {
     const nowMs = this.parts.clock.monotonicMs();
     const limitMs = bytesPerSecond === 0 ? 0 : (bytes * 1000) / bytesPerSecond;
     this.allowedMs = Math.max(this.allowedMs, nowMs) + limitMs;
-    const pauseMs = isAtEnd && this.slot === null && !this.isAwaited ? linkLimits.linkPauseMs : 0;
+    const pauseMs = isAtEnd && this.record === null && !this.isAwaited ? linkLimits.linkPauseMs : 0;
     this.nextMs = nowMs + pauseMs;
   }
 }
@@ -501,7 +501,7 @@ function returnedTo(
 }
 
 /** Parses a position like `42-3/1000` into its key log position and the full copy's next record. */
-function placeIn(text: string): readonly [at: Position | null, slot: number | null] {
-  const [at = '', slot] = text.split('/');
-  return [positionIn(at), slot === undefined ? null : Number(slot)];
+function parseResumePoint(text: string): readonly [at: Position | null, record: number | null] {
+  const [at = '', record] = text.split('/');
+  return [positionIn(at), record === undefined ? null : Number(record)];
 }

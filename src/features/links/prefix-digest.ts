@@ -36,17 +36,17 @@ export async function digestOf(
 ): Promise<PrefixDigest | null> {
   const sum = new Sum();
   let keys = 0;
-  await visitPrefixes(parts, [prefix], async (keyspace, slot) => {
+  await visitPrefixes(parts, [prefix], async (keyspace, record) => {
     if (signal.aborted) return false;
-    const start = keyspace.keyStart(slot);
-    const key = keyspace.keyBuffer(slot).slice(start, start + keyspace.keyLength(slot));
-    const type = keyspace.typeOf(slot);
-    const hash = createHash('sha1').update(`${keyspace.databaseOf(slot)} ${type} ${key.length} `);
+    const start = keyspace.keyStart(record);
+    const key = keyspace.keyBuffer(record).slice(start, start + keyspace.keyLength(record));
+    const type = keyspace.typeOf(record);
+    const hash = createHash('sha1').update(`${keyspace.databaseOf(record)} ${type} ${key.length} `);
     hash.update(key);
-    const members = typeOfValue(keyspace, slot).openMembers?.(keyspace, slot);
+    const members = typeOfValue(keyspace, record).openMembers?.(keyspace, record);
     if (members !== undefined) hash.update(String(await digestOfMembers(parts, keyspace, members)));
-    else if (isTree(type)) await addDump(parts, keyspace, slot, hash);
-    else await addString(parts, keyspace, slot, hash);
+    else if (isTree(type)) await addDump(parts, keyspace, record, hash);
+    else await addString(parts, keyspace, record, hash);
     sum.add(hash);
     keys++;
     return true;
@@ -58,17 +58,17 @@ export async function digestOf(
 async function addString(
   { clock }: PrefixScanParts,
   keyspace: StreamedView,
-  slot: number,
+  record: number,
   hash: Hash,
 ): Promise<void> {
-  const length = keyspace.valueLength(slot);
+  const length = keyspace.valueLength(record);
   const piece = agreedLimits.streamedPieceBytes;
   if (length <= piece) {
-    const start = keyspace.valueStart(slot);
-    hash.update(keyspace.valueBuffer(slot).subarray(start, start + length));
+    const start = keyspace.valueStart(record);
+    hash.update(keyspace.valueBuffer(record).subarray(start, start + length));
     return;
   }
-  const held = keyspace.holdValue(slot);
+  const held = keyspace.holdValue(record);
   try {
     for (let at = 0; at < length; at += piece) {
       hash.update(held.view(at, Math.min(length, at + piece)));
@@ -82,11 +82,11 @@ async function addString(
 async function addDump(
   { clock }: PrefixScanParts,
   keyspace: StreamedView,
-  slot: number,
+  record: number,
   hash: Hash,
 ): Promise<void> {
   const reply = new ReplyBuffer(() => {}, true);
-  typeOfValue(keyspace, slot).dump(keyspace, slot, reply);
+  typeOfValue(keyspace, record).dump(keyspace, record, reply);
   const piece = new ReplyBuffer();
   try {
     for (const part of reply.takeParts()) hash.update(part);
@@ -114,7 +114,7 @@ async function digestOfMembers(
   const sum = new Sum();
   try {
     for (let nth = 0; held.exists(); nth++, held.next()) {
-      if (nth % limits.keyScanSlotsBetweenChecks === 0 && nth > 0) await nextIteration(clock);
+      if (nth % limits.keyScanRecordsBetweenChecks === 0 && nth > 0) await nextIteration(clock);
       held.read();
       for (const member of membersIn?.(held.bytes, held.start) ?? []) {
         sum.add(createHash('sha1').update(member));

@@ -18,27 +18,27 @@ export interface PrefixScanParts {
  * Returns false to end the scan. If it returns a promise, the scan waits for it. A key that exists
  * throughout the scan is visited exactly once.
  */
-export type VisitSlot = (keyspace: StreamedView, slot: number) => boolean | Promise<boolean>;
+export type VisitRecord = (keyspace: StreamedView, record: number) => boolean | Promise<boolean>;
 
 export async function visitPrefixes(
   { group, clock }: PrefixScanParts,
   prefixes: readonly Uint8Array[],
-  visit: VisitSlot,
+  visit: VisitRecord,
 ): Promise<void> {
   let untilMs = clock.monotonicMs() + limits.keyScanStepMs;
-  for (let slot = 0; slot < group.keyspace().slotLimit; slot++) {
-    if (slot % limits.keyScanSlotsBetweenChecks === 0 && clock.monotonicMs() > untilMs) {
+  for (let record = 0; record < group.keyspace().recordLimit; record++) {
+    if (record % limits.keyScanRecordsBetweenChecks === 0 && clock.monotonicMs() > untilMs) {
       await nextIteration(clock);
       untilMs = clock.monotonicMs() + limits.keyScanStepMs;
     }
     while (group.keyspace().isReleased) await group.untilKeys();
     const keyspace = group.keyspace();
-    if (slot >= keyspace.slotLimit || !keyspace.isLive(slot)) continue;
-    const start = keyspace.keyStart(slot);
-    const end = start + keyspace.keyLength(slot);
-    const bytes = keyspace.keyBuffer(slot);
+    if (record >= keyspace.recordLimit || !keyspace.isLive(record)) continue;
+    const start = keyspace.keyStart(record);
+    const end = start + keyspace.keyLength(record);
+    const bytes = keyspace.keyBuffer(record);
     if (!prefixes.some((prefix) => startsWith(bytes, start, end, prefix))) continue;
-    const goesOn = visit(keyspace, slot);
+    const goesOn = visit(keyspace, record);
     if (!(typeof goesOn === 'boolean' ? goesOn : await goesOn)) return;
   }
 }

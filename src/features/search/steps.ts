@@ -4,7 +4,7 @@
  */
 export type Steps<Result = void> = Generator<undefined, Result, undefined>;
 
-export type Order<Item> = (one: Item, other: Item) => number;
+export type Comparator<Item> = (one: Item, other: Item) => number;
 
 /** The number of items per step, for work that takes well under a microsecond per item. */
 export const BATCH = 1024;
@@ -15,7 +15,7 @@ export const endsBatch = (nth: number) => (nth & (BATCH - 1)) === BATCH - 1;
 /** Returns the first `most` items in sorted order, using a stable merge sort. */
 export function* sorted<Item>(
   items: readonly Item[],
-  order: Order<Item>,
+  order: Comparator<Item>,
   most = items.length,
 ): Steps<Item[]> {
   if (items.length <= BATCH / 4) return [...items].sort(order).slice(0, most);
@@ -29,7 +29,7 @@ export function* sorted<Item>(
 function* merged<Item>(
   one: readonly Item[],
   other: readonly Item[],
-  order: Order<Item>,
+  order: Comparator<Item>,
   most: number,
 ): Steps<Item[]> {
   const all: Item[] = [];
@@ -46,7 +46,7 @@ function* merged<Item>(
 export function* inserted<Item>(
   many: readonly Item[],
   added: readonly Item[],
-  order: Order<Item>,
+  order: Comparator<Item>,
   most: number,
 ): Steps<Item[]> {
   if (added.length > Math.min(BATCH, many.length)) return yield* merged(many, added, order, most);

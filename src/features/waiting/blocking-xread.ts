@@ -71,18 +71,18 @@ async function waitForEntries(
   if (group.level < neededLevel(spec, args) && olderNodes(group, spec, args).length > 0) {
     return client.reply.error(refusalText('older-member', group, spec, args));
   }
-  const slotOf = (key: number) =>
+  const recordOf = (key: number) =>
     group.keyspace().find(args.bytes, args.start(key), args.end(key), database);
   return whileWaiting(client, { clock, ms: options.blockMs ?? 0 }, async (wait) => {
     if (!(await caughtUp({ group, clock }, client, wait))) return;
-    const ids = startOfRead(group.keyspace(), slotOf, args, options);
+    const ids = startOfRead(group.keyspace(), recordOf, args, options);
     if (typeof ids === 'string') return client.reply.error(ids);
     const replied = (isOver: boolean): boolean => {
       const { reply } = client;
       const keyspace = group.keyspace();
       const denial = client.denied(spec, args) ?? slotRefusal(keyspace, spec, args);
       if (denial !== null) reply.error(denial);
-      else if (!keyspace.isReleased && replyNews(keyspace, slotOf, args, options, ids, reply))
+      else if (!keyspace.isReleased && replyNews(keyspace, recordOf, args, options, ids, reply))
         return true;
       else if (isOver) replyNothing(client, wait);
       else {

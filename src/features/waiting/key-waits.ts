@@ -140,9 +140,9 @@ export class KeyWaits implements KeyListener {
 }
 
 /** Returns the ID of the newest entry of the stream in this record, or 0 if there is none. */
-function newestIdAt(keyspace: StreamedView, slot: number): StreamId {
-  if (slot === ABSENT) return 0n;
-  const stream = typeOfCode(keyspace.typeOf(slot)).openMembers?.(keyspace, slot).collection;
+function newestIdAt(keyspace: StreamedView, record: number): StreamId {
+  if (record === ABSENT) return 0n;
+  const stream = typeOfCode(keyspace.typeOf(record)).openMembers?.(keyspace, record).collection;
   return stream instanceof StreamItems ? stream.newestId : 0n;
 }
 

@@ -17,7 +17,7 @@ export const waitingLimits = {
   /** Number of consumer groups with waiting clients that a node reports. */
   waitedGroupsShownMax: 2000,
   /** Number of records that one periodic check searches for lists that nobody reads. */
-  unreadListSlotsPerCheck: 4096,
+  unreadListRecordsPerCheck: 4096,
   /** Maximum number of keys that the client list shows for a blocked client. */
   clientWaitKeysMax: 5,
   /**

@@ -9,41 +9,41 @@ import { timerMsMax } from '../../server/clients/blocked.js';
 const latenessShare = 0.05;
 const latenessMsMax = 100;
 
-interface Slot {
+interface SharedTimer {
   readonly runs: Set<() => void>;
   readonly cancel: () => void;
 }
 
 export class SharedTimers {
   /** By the monotonic time at which they fire. */
-  private readonly slots = new Map<number, Slot>();
+  private readonly timers = new Map<number, SharedTimer>();
 
   constructor(private readonly clock: Pick<Clock, 'after' | 'monotonicMs'>) {}
 
   /** Works like Clock.after(). */
   after(delayMs: number, run: () => void): () => void {
-    const { clock, slots } = this;
+    const { clock, timers } = this;
     const stepMs = Math.floor(Math.min(delayMs * latenessShare, latenessMsMax));
     if (stepMs <= 1 || delayMs + stepMs > timerMsMax) return clock.after(delayMs, run);
     const nowMs = clock.monotonicMs();
     const atMs = Math.ceil((nowMs + delayMs) / stepMs) * stepMs;
-    const slot = slots.get(atMs) ?? this.open(atMs, Math.ceil(atMs - nowMs));
-    slot.runs.add(run);
+    const timer = timers.get(atMs) ?? this.open(atMs, Math.ceil(atMs - nowMs));
+    timer.runs.add(run);
     return () => {
-      if (!slot.runs.delete(run) || slot.runs.size > 0 || slots.get(atMs) !== slot) return;
-      slot.cancel();
-      slots.delete(atMs);
+      if (!timer.runs.delete(run) || timer.runs.size > 0 || timers.get(atMs) !== timer) return;
+      timer.cancel();
+      timers.delete(atMs);
     };
   }
 
-  private open(atMs: number, delayMs: number): Slot {
+  private open(atMs: number, delayMs: number): SharedTimer {
     const runs = new Set<() => void>();
     const cancel = this.clock.after(delayMs, () => {
-      this.slots.delete(atMs);
+      this.timers.delete(atMs);
       for (const run of runs) run();
     });
-    const slot = { runs, cancel };
-    this.slots.set(atMs, slot);
-    return slot;
+    const timer = { runs, cancel };
+    this.timers.set(atMs, timer);
+    return timer;
   }
 }

@@ -28,7 +28,7 @@ export class UnreadLists {
   /** The result of the last complete scan. */
   private found = newTally();
   private counting = newTally();
-  private slot = 0;
+  private record = 0;
 
   constructor(
     private readonly server: Pick<Server, 'group' | 'acl'>,
@@ -43,30 +43,33 @@ export class UnreadLists {
       this.found = newTally();
       return this.restart();
     }
-    const end = Math.min(keyspace.slotLimit, this.slot + waitingLimits.unreadListSlotsPerCheck);
-    for (; this.slot < end; this.slot++) this.count(keyspace, this.slot);
-    if (this.slot < keyspace.slotLimit) return;
+    const end = Math.min(
+      keyspace.recordLimit,
+      this.record + waitingLimits.unreadListRecordsPerCheck,
+    );
+    for (; this.record < end; this.record++) this.count(keyspace, this.record);
+    if (this.record < keyspace.recordLimit) return;
     this.found = this.counting;
     this.restart();
   }
 
   private restart(): void {
     this.counting = newTally();
-    this.slot = 0;
+    this.record = 0;
   }
 
-  private count(keyspace: StreamedView, slot: number): void {
-    if (keyspace.protection(slot) !== Protection.waitedFor || !keyspace.isLive(slot)) return;
-    if (typeOfValue(keyspace, slot).name !== 'list') return;
-    const start = keyspace.keyStart(slot);
+  private count(keyspace: StreamedView, record: number): void {
+    if (keyspace.protection(record) !== Protection.waitedFor || !keyspace.isLive(record)) return;
+    if (typeOfValue(keyspace, record).name !== 'list') return;
+    const start = keyspace.keyStart(record);
     const name = Buffer.from(
-      keyspace.keyBuffer(slot).subarray(start, start + keyspace.keyLength(slot)),
+      keyspace.keyBuffer(record).subarray(start, start + keyspace.keyLength(record)),
     );
     if (keyspace.names.hasPrefix(name, 0, name.length)) return;
     if (this.queue.hasWaiters(name.toString('latin1'))) return;
     const { counting } = this;
     counting.lists++;
-    counting.bytes += keyspace.charge(slot);
+    counting.bytes += keyspace.charge(record);
     const isExample = counting.examples.length < examplesMax && name.length <= exampleBytesMax;
     if (isExample) counting.examples.push(name);
   }

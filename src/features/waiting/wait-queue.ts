@@ -340,9 +340,9 @@ export class WaitQueue implements HandOutListener, WriteTrigger {
     }
     const hasOtherType = (key: WaitedKey) => {
       if (absent.has(key)) return false;
-      const slot = this.slotOf(key);
-      if (slot === ABSENT) absent.add(key);
-      return slot !== ABSENT && keyspace.typeOf(slot) !== key.type;
+      const record = this.recordOf(key);
+      if (record === ABSENT) absent.add(key);
+      return record !== ABSENT && keyspace.typeOf(record) !== key.type;
     };
     return isNew && keys.some(hasOtherType);
   }
@@ -430,7 +430,7 @@ export class WaitQueue implements HandOutListener, WriteTrigger {
     group.hooks.useWriteTrigger(this, isUsed);
   }
 
-  private slotOf({ bytes, database }: WaitedKey): number {
+  private recordOf({ bytes, database }: WaitedKey): number {
     return this.parts.group.keyspace().find(bytes, 0, bytes.length, database);
   }
 
@@ -441,11 +441,12 @@ export class WaitQueue implements HandOutListener, WriteTrigger {
   private count(key: WaitedKey): number {
     const keyspace = this.parts.group.keyspace();
     const { type, group, waits, claimMs } = key;
-    const slot = this.slotOf(key);
-    if (slot === ABSENT || keyspace.typeOf(slot) !== type) return group === null ? 0 : waits.size;
-    if (group === null) return typeOfCode(type).openMembers!(keyspace, slot).collection.count;
+    const record = this.recordOf(key);
+    if (record === ABSENT || keyspace.typeOf(record) !== type)
+      return group === null ? 0 : waits.size;
+    if (group === null) return typeOfCode(type).openMembers!(keyspace, record).collection.count;
     const idleSinceMs = claimMs === null ? null : Math.floor(this.parts.group.clockMs) - claimMs;
-    return group.reads.unread(keyspace, slot, group.name, waits.size, idleSinceMs) ?? waits.size;
+    return group.reads.unread(keyspace, record, group.name, waits.size, idleSinceMs) ?? waits.size;
   }
 
   private unclaimed(key: WaitedKey): number {

@@ -5,7 +5,7 @@
 
 import { Choice } from '../import/choice.js';
 import { Destination } from '../import/destination.js';
-import type { ImportOrder } from '../import/import-order.js';
+import type { ImportOptions } from '../import/import-options.js';
 import { findSources, openWriter, warningLog } from '../source/both-sides.js';
 import { databasesOutside, scopeOf } from '../source/databases.js';
 import { librariesOf } from '../source/libraries.js';
@@ -16,15 +16,15 @@ import { ClusterReader } from './cluster-reader.js';
 import { Comparison } from './comparison.js';
 
 /** Prints each difference and then throws CommandError, or reports that all keys are equal. */
-export async function compareKeys(given: Source, order: ImportOrder): Promise<void> {
-  const onWarning = warningLog(order.operator);
-  const { sources, server } = await findSources(given, order, 'compare', onWarning);
-  const destination = await Destination.find(order.nodes);
+export async function compareKeys(given: Source, options: ImportOptions): Promise<void> {
+  const onWarning = warningLog(options.operator);
+  const { sources, server } = await findSources(given, options, 'compare', onWarning);
+  const destination = await Destination.find(options.nodes);
   const writer = await openWriter(destination, onWarning);
   const cluster = await ClusterReader.open(destination, onWarning);
   const readers = sources.map((source) => new SourceReader(source, onWarning));
   for (const reader of readers) reader.isInCluster = server.isCluster;
-  const verdict = new Verdict(order.operator.print);
+  const verdict = new Verdict(options.operator.print);
   const loseDatabases = (databases: readonly number[], side: string) => {
     for (const database of databases) {
       verdict.lose({ kind: 'database', database }, `database ${database} exists only ${side}`);
@@ -32,26 +32,26 @@ export async function compareKeys(given: Source, order: ImportOrder): Promise<vo
   };
   let keys = 0;
   try {
-    const scope = await scopeOf(writer, readers[0]!, order);
-    const common = { cluster, scope, verdict, match: order.match ?? null };
+    const scope = await scopeOf(writer, readers[0]!, options);
+    const common = { cluster, scope, verdict, match: options.match ?? null };
     for (const source of readers) {
       const comparison = new Comparison({ ...common, source, hasExpireTime: server.hasExpireTime });
       await comparison.run();
       keys += comparison.keys;
-      loseDatabases(await databasesOutside(source, scope, order), 'at the source, and has keys');
-      if (!new Choice(order).isAll) continue;
+      loseDatabases(await databasesOutside(source, scope, options), 'at the source, and has keys');
+      if (!new Choice(options).isAll) continue;
       for (const shard of cluster.shards) await compareFunctions(source, shard, verdict);
     }
     // A Redis Cluster only has database 0, so our other databases may hold unrelated data.
     for (const shard of server.isCluster ? [] : cluster.shards) {
-      loseDatabases(await databasesOutside(shard, scope, order), 'in the cluster, and has keys');
+      loseDatabases(await databasesOutside(shard, scope, options), 'in the cluster, and has keys');
     }
     await destination.checkUnchanged();
   } finally {
     for (const each of [writer, cluster, ...readers]) each.close();
   }
   verdict.check(`${differencesIn(verdict)} differ; see the list above`, { isListed: true });
-  order.operator.say(`All ${keys} keys are equal`);
+  options.operator.say(`All ${keys} keys are equal`);
 }
 
 async function compareFunctions(source: SourceReader, cluster: SourceReader, verdict: Verdict) {

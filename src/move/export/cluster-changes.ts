@@ -14,7 +14,7 @@ import type { Word } from '../../resp/words.js';
 import type { ChangeSink, KeysAndChanges, SaveCopy } from '../psync/keys-and-changes.js';
 import type { TargetName } from '../rdb/targets.js';
 import { type Edit, type EditBatch, readBatch, SentStates } from './edit-batch.js';
-import { type ExportOrder, lostKeysText, readRdb } from './read-rdb.js';
+import { type ExportOptions, lostKeysText, readRdb } from './read-rdb.js';
 import { TargetCommands } from './target-commands.js';
 
 /** The reply timeout is long, because a reply may contain a value of hundreds of megabytes. */
@@ -28,7 +28,7 @@ const retryMs = 200;
 const quietMs = 5000;
 const functionsEveryMs = 2000;
 
-export interface ChangesOrder extends Omit<ExportOrder, 'target'> {
+export interface ChangesOptions extends Omit<ExportOptions, 'target'> {
   /**
    * The format to send keys in. If null, it is chosen from what the followers say they can read.
    */
@@ -68,7 +68,7 @@ export class ClusterChanges implements KeysAndChanges {
   private wantedAtMs = Number.NEGATIVE_INFINITY;
   private isClosed = false;
 
-  constructor(private readonly order: ChangesOrder) {}
+  constructor(private readonly options: ChangesOptions) {}
 
   /** Throws CommandError if the followers lack keys. */
   checkVerdict(): void {
@@ -92,9 +92,9 @@ export class ClusterChanges implements KeysAndChanges {
     const [first = before ?? 'redis7.0'] = reads;
     // All servers read what is written for Redis 7.0.
     const target =
-      this.order.target ?? (reads.every((each) => each === first) ? first : 'redis7.0');
+      this.options.target ?? (reads.every((each) => each === first) ? first : 'redis7.0');
     if (target === before) return;
-    this.commands = new TargetCommands(target, this.order.operator.say);
+    this.commands = new TargetCommands(target, this.options.operator.say);
     if (before !== undefined) this.restart(`keys are now being sent in the format for ${target}`);
   }
 
@@ -117,10 +117,10 @@ export class ClusterChanges implements KeysAndChanges {
       if (held.failure === null) verdict.lose(...loss);
     };
     try {
-      const { index, indexes } = await readRdb({ ...this.order, target }, { lose }, save);
+      const { index, indexes } = await readRdb({ ...this.options, target }, { lose }, save);
       // Missing search indexes are reported but don't block the switch, because they can't be
       // created on the target while it is still a replica.
-      for (const line of indexes) this.order.operator.say(line);
+      for (const line of indexes) this.options.operator.say(line);
       while ((this.last?.index ?? -1) < index && held.failure === null) await sleep(checkMs);
       if (held.failure !== null) throw new Error(held.failure);
       this.write(held.edits.filter((edit) => edit.index <= index));
@@ -165,7 +165,7 @@ export class ClusterChanges implements KeysAndChanges {
    * position `$` means now.
    */
   private async open(position: string): Promise<Opened> {
-    const { addresses, ...login } = this.order.nodes.find();
+    const { addresses, ...login } = this.options.nodes.find();
     let failure: Error = new Error('no node responded');
     for (const address of await rankedNodes(addresses, login, followersFirst)) {
       let session: RespSession | null = null;
@@ -192,7 +192,7 @@ export class ClusterChanges implements KeysAndChanges {
   }
 
   private async reopen(): Promise<RespSession | null> {
-    const { say } = this.order.operator;
+    const { say } = this.options.operator;
     const sinceMs = performance.now();
     for (let isReported = false; !this.isClosed; ) {
       try {

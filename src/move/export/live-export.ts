@@ -11,9 +11,9 @@ import { parseHostPort } from '../../settings/node-config.js';
 import { moveLimits } from '../limits.js';
 import type { FollowerStatus } from '../psync/follower.js';
 import { FollowerServer } from '../psync/follower-server.js';
-import { type ChangesOrder, ClusterChanges } from './cluster-changes.js';
+import { type ChangesOptions, ClusterChanges } from './cluster-changes.js';
 
-export interface LiveExportOrder extends ChangesOrder {
+export interface LiveExportOptions extends ChangesOptions {
   /** The address to listen on, as the operator has typed it. */
   readonly listen: string;
   /** The password that followers must send as `masterauth`. Defaults to the nodes' password. */
@@ -24,7 +24,7 @@ export interface LiveExportOrder extends ChangesOrder {
 
 /** Calls `untilStopped` once the port is open, and serves followers until its promise resolves. */
 export async function exportLive(
-  options: LiveExportOrder,
+  options: LiveExportOptions,
   untilStopped: () => Promise<unknown>,
 ): Promise<void> {
   const { say } = options.operator;

@@ -14,7 +14,7 @@ import { shownKey, withDatabase } from '../rdb/shown-key.js';
 import type { TargetName } from '../rdb/targets.js';
 import { keyIn, type Thing, type Verdict } from '../verdict/verdict.js';
 
-export interface ExportOrder {
+export interface ExportOptions {
   readonly nodes: NodeFinder;
   readonly operator: Operator;
   /** The oldest server version that must be able to read the export. */
@@ -56,7 +56,7 @@ export function lostKeysText(verdict: Verdict): string {
  * verdict. The file can't contain search indexes, so `indexes` has a message for each one.
  */
 export async function readRdb(
-  { nodes, operator, target }: ExportOrder,
+  { nodes, operator, target }: ExportOptions,
   verdict: Pick<Verdict, 'lose'>,
   save: (pieces: AsyncIterable<Uint8Array>) => Promise<void>,
 ): Promise<{ readonly index: number; readonly keys: number; readonly indexes: string[] }> {

@@ -8,7 +8,7 @@ import { readBackup } from '../../admin/restore/restore.js';
 import { type FixedShard, readShards } from '../../admin/shard-backup/read-shards.js';
 import { RdbFile } from '../rdb/rdb-writer.js';
 import { keyIn, Verdict } from '../verdict/verdict.js';
-import { type ExportOrder, indexLines, laterVersionAdvice, loseParts } from './read-rdb.js';
+import { type ExportOptions, indexLines, laterVersionAdvice, loseParts } from './read-rdb.js';
 
 export interface ShardsExport {
   readonly keys: number;
@@ -22,7 +22,7 @@ export interface ShardsExport {
 type Libraries = Map<string, { readonly source: string; readonly shard: string }>;
 
 export async function readShardsRdb(
-  { nodes, operator, target }: ExportOrder,
+  { nodes, operator, target }: ExportOptions,
   output: Output,
 ): Promise<ShardsExport> {
   let result!: ShardsExport;

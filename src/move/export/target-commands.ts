@@ -39,8 +39,8 @@ export class TargetCommands {
 
   /** Call this when all of the target's keys, or those in one database, are deleted or replaced. */
   forgetLosses(database?: number): void {
-    this.verdict.mendAll('key', database);
-    this.verdict.mendAll('part', database);
+    this.verdict.resolveAll('key', database);
+    this.verdict.resolveAll('part', database);
   }
 
   /**
@@ -67,7 +67,7 @@ export class TargetCommands {
     if (this.needed.size > 0) this.needed.delete(idOf(edit));
     const { payload, lost = [] } = form === 'dump' ? payloadOf(this.target, value as Buffer) : {};
     if (lost.length > 0) loseParts(this.verdict, database, key, lost);
-    else this.verdict.mend(partsOfKey(database, key));
+    else this.verdict.resolve(partsOfKey(database, key));
     if (payload === null) {
       this.verdict.lose(
         keyIn(database, key),
@@ -76,7 +76,7 @@ export class TargetCommands {
       );
       return [['DEL', key]];
     }
-    this.verdict.mend(keyIn(database, key));
+    this.verdict.resolve(keyIn(database, key));
     if (payload !== undefined) return [['RESTORE', key, due, payload, 'REPLACE', 'ABSTTL']];
     if (form === 'gone') return [['DEL', key]];
     return [['SET', key, value as Buffer, ...(due === '0' ? [] : ['PXAT', due])]];

@@ -6,12 +6,12 @@ import type { NodeFinder } from '../../admin/client/nodes.js';
 import { CommandError } from '../../admin/command-error.js';
 import { shardNameAt } from '../../admin/shards/one-shard.js';
 import {
+  findProblem,
   nodesOfShards,
   runningMoves,
   type ShardRow,
   shardStatus,
   statusWhen,
-  troubleOf,
 } from '../../admin/shards/shards.js';
 import type { Word } from '../../resp/words.js';
 import { HASH_SLOTS, type SlotRanges, slotOf, tagOfSlot } from '../../statemachine/api/slots.js';
@@ -48,7 +48,7 @@ export class Destination {
   /** Throws CommandError if a shard is down, or slots are being moved. */
   static async find(nodes: NodeFinder): Promise<Destination> {
     if ((await shardNameAt(nodes)) === null) return new Destination(nodes, []);
-    const { shards } = await statusWhen(nodes, (status) => troubleOf(status.shards));
+    const { shards } = await statusWhen(nodes, (status) => findProblem(status.shards));
     if (runningMoves(shards).length > 0) {
       throw new CommandError(
         'slots are being moved between shards: wait for the migration to finish',

@@ -17,7 +17,7 @@ import { keyIn, Verdict } from '../verdict/verdict.js';
 import { Choice } from './choice.js';
 import { ClusterWriter } from './cluster-writer.js';
 import { Destination } from './destination.js';
-import type { ImportOrder } from './import-order.js';
+import type { ImportOptions } from './import-options.js';
 import { changesBySettings } from './import-settings.js';
 import { RdbContent } from './rdb-content.js';
 
@@ -29,7 +29,7 @@ const evictionAdvice =
   'Keys were evicted: raise maxmemory and maxkeys, and import again with --replace.';
 
 /** Throws CommandError unless everything that was selected from the file reached the cluster. */
-export async function importKeys(file: Input, options: ImportOrder): Promise<void> {
+export async function importKeys(file: Input, options: ImportOptions): Promise<void> {
   const { confirm, print, say } = options.operator;
   const choice = new Choice(options);
   const content = file.size() === null ? null : await contentOf(file, choice, say, null);
@@ -122,7 +122,7 @@ async function send(
   choice: Choice,
   hasLines: boolean,
   verdict: Verdict,
-  options: ImportOrder,
+  options: ImportOptions,
 ): Promise<ImportResult> {
   const { say } = options.operator;
   const sender = new KeySender((words) => writer.run(words), {

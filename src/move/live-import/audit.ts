@@ -8,7 +8,7 @@ import { z } from 'zod';
 import { CommandError } from '../../admin/command-error.js';
 import { Choice } from '../import/choice.js';
 import type { ClusterWriter } from '../import/cluster-writer.js';
-import type { ImportOrder } from '../import/import-order.js';
+import type { ImportOptions } from '../import/import-options.js';
 import type { Sources } from '../source/both-sides.js';
 import type { Scope } from '../source/changes.js';
 import { databasesOutside } from '../source/databases.js';
@@ -33,7 +33,7 @@ export type SavedAudit = z.infer<typeof savedAuditSchema>;
 const again = 'press Ctrl-C, and run the same command again.';
 
 export interface AuditOptions extends Sources {
-  readonly order: ImportOrder;
+  readonly request: ImportOptions;
   readonly writer: ClusterWriter;
   /** One for each source. */
   readonly readers: readonly SourceReader[];
@@ -55,10 +55,10 @@ export class Audit {
   private last: Promise<unknown> = Promise.resolve();
 
   constructor(private readonly options: AuditOptions) {
-    const { order, sources, verdict, writer } = options;
-    this.isWhole = new Choice(order).isAll;
+    const { request, sources, verdict, writer } = options;
+    this.isWhole = new Choice(request).isAll;
     const { shards } = writer;
-    const [{ user }, replaces] = [sources[0]!.login, order.replace === true];
+    const [{ user }, replaces] = [sources[0]!.login, request.replace === true];
     this.users = shards.map((shard) => new UserCopier(shard, verdict.part(), user));
     this.functions = shards.map((shard) => new FunctionCopier(shard, verdict.part(), replaces));
     this.indexes = shards.map((shard, at) => {
@@ -125,14 +125,14 @@ export class Audit {
   /** Call it regularly, and before each claim of success. */
   run(): Promise<void> {
     return this.inTurn(async () => {
-      const { order, readers } = this.options;
+      const { request, readers } = this.options;
       const copying = this.isWhole ? this.users.map((copier) => copier.copy(readers)) : [];
       const names = [...new Set((await Promise.all(copying)).flat())];
-      if (names.length > 0) order.operator.say(`Users copied: ${names.join(', ')}`);
+      if (names.length > 0) request.operator.say(`Users copied: ${names.join(', ')}`);
       const indexing = this.isWhole ? this.indexes.map((copier) => copier.copy(readers)) : [];
       const indexes = (await Promise.all(indexing)).flat();
       if (indexes.length > 0) {
-        order.operator.say(`Indexes copied, without aliases and synonyms: ${indexes.join(', ')}`);
+        request.operator.say(`Indexes copied, without aliases and synonyms: ${indexes.join(', ')}`);
       }
       await Promise.all([this.checkDatabases(), this.checkSlots(), this.evictions.check()]);
       const { destination } = this.options.writer;
@@ -148,8 +148,8 @@ export class Audit {
   }
 
   private async otherDatabases(): Promise<number[]> {
-    const { order, readers, scope } = this.options;
-    const found = await Promise.all(readers.map((each) => databasesOutside(each, scope, order)));
+    const { request, readers, scope } = this.options;
+    const found = await Promise.all(readers.map((each) => databasesOutside(each, scope, request)));
     return [...new Set(found.flat())];
   }
 
@@ -157,7 +157,7 @@ export class Audit {
     const { verdict } = this.options;
     const databases = await this.otherDatabases();
     for (const database of this.databases) {
-      if (!databases.includes(database)) verdict.mend({ kind: 'database', database });
+      if (!databases.includes(database)) verdict.resolve({ kind: 'database', database });
     }
     for (const database of databases) {
       verdict.lose(

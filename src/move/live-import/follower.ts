@@ -381,7 +381,7 @@ export class Follower {
     large.forgetOffsets();
     if (this.needsCheck) await this.check(content);
     else progress.write(cluster, null);
-    for (const kind of ['key', 'other'] as const) verdict.mendAll(kind);
+    for (const kind of ['key', 'other'] as const) verdict.resolveAll(kind);
     for (const name of content.modules) if (!isAboutIndexes(name)) loseModuleData(verdict, name);
     const sender = new KeySender(this.sendCopy(offset), {
       keepsKnown: false,

@@ -9,7 +9,7 @@ import { OnceWriter } from '../../admin/client/once-writer.js';
 import { type FeedEntry, parseFeedEntries } from '../../client/feed-entries.js';
 import type { ClusterWriter } from '../import/cluster-writer.js';
 import type { Destination } from '../import/destination.js';
-import type { ImportOrder } from '../import/import-order.js';
+import type { ImportOptions } from '../import/import-options.js';
 import type { Scope } from '../source/changes.js';
 import { repeatMark } from './large-values.js';
 import type { Saved } from './saved-progress.js';
@@ -147,7 +147,7 @@ export async function mayContinue(
   { isEnded, lastChange }: Saved,
   scope: Scope,
   { shards }: Destination,
-  options: ImportOrder,
+  options: ImportOptions,
 ): Promise<boolean> {
   const ids = lastChange?.split(' ') ?? [];
   const answers = await Promise.all(

@@ -29,7 +29,7 @@ export class FunctionCopier {
     const thing = { kind: 'functions', name: ` ${source}` } as const;
     const libraries = await librariesOf(reader);
     const failure = libraries instanceof Error ? libraries : await this.take(source, libraries);
-    if (failure === null) return this.verdict.mend(thing);
+    if (failure === null) return this.verdict.resolve(thing);
     const line = `can't copy the functions from ${source}: ${withRights(failure.message)}`;
     this.verdict.lose(thing, line, 'Allow FUNCTION on both sides, and start the import again.');
   }
@@ -38,7 +38,7 @@ export class FunctionCopier {
     const { copied, found, judged, verdict, writer } = this;
     found.set(source, libraries);
     const wanted = new Map([...found.values()].flatMap((each) => [...each]));
-    for (const name of judged) if (!wanted.has(name)) verdict.mend({ kind: 'functions', name });
+    for (const name of judged) if (!wanted.has(name)) verdict.resolve({ kind: 'functions', name });
     judged.clear();
     if (wanted.size + copied.size === 0 && !this.replaces) return null;
     const list = await writer.ask(listLibraries).catch((error: Error) => error);
@@ -59,7 +59,7 @@ export class FunctionCopier {
       const why = present.get(name) === code ? null : await this.load(code);
       const differs = [...found.values()].some((each) => (each.get(name) ?? code) !== code);
       const loss = why ?? (differs ? 'differs between the masters' : null);
-      if (loss === null) verdict.mend({ kind: 'functions', name });
+      if (loss === null) verdict.resolve({ kind: 'functions', name });
       else verdict.lose({ kind: 'functions', name }, `the library ${name} ${loss}`, advice);
     }
     return null;

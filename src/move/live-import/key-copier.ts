@@ -77,7 +77,7 @@ export class KeyCopier {
   ): Promise<void> {
     const { match, isOnlySource, large, source, verdict, writer } = this.options;
     if (isEmptied || isUnknown) {
-      verdict.mendAll('key', database);
+      verdict.resolveAll('key', database);
       large.forgetDatabase(database);
     }
     if (isEmptied && !isUnknown && match === null && isOnlySource) {
@@ -163,7 +163,7 @@ export class KeyCopier {
       const reply = await writer.write(command);
       if (!(reply instanceof Error)) {
         large.copied(database, name, state);
-        return verdict.mend(keyIn(database, name));
+        return verdict.resolve(keyIn(database, name));
       }
       if (!lacksSpace.test(reply.message)) {
         loseKey(verdict, database, name, `'${shownKey(key)}' ${whyRefused(state, reply)}`);

@@ -11,7 +11,7 @@ import type { Reply } from '../../resp/reply.js';
 import { listenAddress } from '../export/live-export.js';
 import type { ClusterWriter } from '../import/cluster-writer.js';
 import { Destination } from '../import/destination.js';
-import type { ImportOrder } from '../import/import-order.js';
+import type { ImportOptions } from '../import/import-options.js';
 import { changesBySettings } from '../import/import-settings.js';
 import type { RdbContent } from '../import/rdb-content.js';
 import { shownKey } from '../rdb/shown-key.js';
@@ -43,7 +43,7 @@ const approveMs = 10_000;
 
 const acceptAdvice = 'To switch anyway, press Ctrl-C and run the same command with --accept-loss.';
 
-export interface LiveImportOrder extends ImportOrder {
+export interface LiveImportOptions extends ImportOptions {
   /** The address that the source connects to at FAILOVER, and the `masterauth` it must send. */
   readonly listen?: string;
   readonly listenPassword?: string;
@@ -58,7 +58,7 @@ export interface LiveImportOrder extends ImportOrder {
 /** Calls `untilStopped` once copying begins, and shuts down cleanly when its promise resolves. */
 export async function importLive(
   source: Source,
-  options: LiveImportOrder,
+  options: LiveImportOptions,
   untilStopped: () => Promise<undefined>,
 ): Promise<void> {
   const onWarning = warningLog(options.operator);
@@ -91,7 +91,7 @@ class LiveImport {
     private readonly sources: readonly Source[],
     private readonly server: SourceServer,
     private readonly destination: Destination,
-    private readonly options: LiveImportOrder,
+    private readonly options: LiveImportOptions,
     private readonly onWarning: (message: string) => void,
   ) {
     const names = sources.map(({ name }) => name);
@@ -153,7 +153,7 @@ class LiveImport {
     this.cluster = cluster;
     const scope = await scopeOf(cluster, readers[0]!, options);
     const audit = new Audit({
-      order: options,
+      request: options,
       writer: cluster,
       readers,
       scope,
@@ -319,8 +319,8 @@ class LiveImport {
         }
       }
       if (!isDue) continue;
-      const trouble = await this.failover?.trouble();
-      if (trouble != null) this.say(trouble);
+      const problem = await this.failover?.findProblem();
+      if (problem != null) this.say(problem);
       if (isComplete && tick % (followingEveryMs / checkEveryMs) !== 0) continue;
       const text = this.parts.map((part) => this.stateOf(part)).join('\n');
       if (text !== last) this.say(text);

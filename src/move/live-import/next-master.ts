@@ -15,11 +15,11 @@ import {
   withoutMapping,
 } from '../../net/host-port.js';
 import { ClusterChanges } from '../export/cluster-changes.js';
-import type { ExportOrder } from '../export/read-rdb.js';
+import type { ExportOptions } from '../export/read-rdb.js';
 import { moveLimits } from '../limits.js';
 import { FollowerServer, type TakeOver } from '../psync/follower-server.js';
 
-export interface NextMasterOptions extends ExportOrder {
+export interface NextMasterOptions extends ExportOptions {
   /**
    * Where to listen. If null, a free port on the replication connection's local address is used.
    */

@@ -47,7 +47,7 @@ export class IndexCopier {
     const wanted = await definitionsOf(sources);
     const created = wanted instanceof Error ? wanted : await this.take(wanted);
     if (!(created instanceof Error)) {
-      this.verdict.mend(thing);
+      this.verdict.resolve(thing);
       return created;
     }
     const why = withRights(created.message);
@@ -85,7 +85,7 @@ export class IndexCopier {
       if (reply instanceof Error) {
         verdict.lose(thingOf(name), `the index '${shown}' was refused: ${reply.message}`, advice);
       } else {
-        verdict.mend(thingOf(name));
+        verdict.resolve(thingOf(name));
         if (reply !== null) created.push(shown);
       }
     }

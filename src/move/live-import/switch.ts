@@ -86,7 +86,7 @@ export class Failover {
    * Returns advice if the source refuses writes but can't connect to its new master, which it would
    * retry forever. Returns null if all is well or the problem was already reported.
    */
-  async trouble(): Promise<string | null> {
+  async findProblem(): Promise<string | null> {
     const info = parseInfo(String(await this.reader.must(0, ['INFO', 'replication'])));
     const isHanging =
       info.get('master_failover_state') === 'failover-in-progress' &&

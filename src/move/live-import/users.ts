@@ -38,7 +38,7 @@ export class UserCopier {
     const lost = new Map<string, Loss>();
     const names = await this.copyAll(sources, lost);
     for (const name of this.lost.keys()) {
-      if (!lost.has(name)) this.verdict.mend({ kind: 'user', name });
+      if (!lost.has(name)) this.verdict.resolve({ kind: 'user', name });
     }
     for (const [name, { line, advice }] of lost) {
       this.verdict.lose({ kind: 'user', name }, line, advice);

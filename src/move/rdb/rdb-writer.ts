@@ -123,7 +123,7 @@ function* keyParts(
   for (let database = 0; database < DATABASES_MAX; database++) {
     if (keyspace.sizeOf(database) === 0) continue;
     yield* [Uint8Array.of(Code.database), dumpedLength(database)];
-    for (let slot = 0; slot < keyspace.slotLimit; slot++) {
+    for (let slot = 0; slot < keyspace.recordLimit; slot++) {
       if (!keyspace.isLiveIn(slot, database)) continue;
       const start = keyspace.keyStart(slot);
       const key = keyspace.keyBuffer(slot).slice(start, start + keyspace.keyLength(slot));

@@ -37,7 +37,7 @@ interface Group {
   readonly kind: Kind;
   readonly database: number;
   readonly named: Map<string, Loss>;
-  /** The number of losses whose names are not kept. Only mendAll() forgets them. */
+  /** The number of losses whose names are not kept. Only resolveAll() forgets them. */
   unnamed: number;
 }
 
@@ -85,7 +85,7 @@ export class Verdict {
   }
 
   /** Clears a loss, if it was recorded, because the item has since been copied or deleted. */
-  mend({ kind, database = 0, name = '' }: Thing): void {
+  resolve({ kind, database = 0, name = '' }: Thing): void {
     if (this.names === 0) return;
     if (this.groups.get(`${kind} ${database}`)?.named.delete(idOf(name))) this.names--;
   }
@@ -96,7 +96,7 @@ export class Verdict {
   }
 
   /** Clears all losses of a kind, optionally in one database, before everything is copied again. */
-  mendAll(kind: Kind, database?: number): void {
+  resolveAll(kind: Kind, database?: number): void {
     for (const [id, group] of this.groups) {
       if (group.kind !== kind || group.database !== (database ?? group.database)) continue;
       this.names -= group.named.size;

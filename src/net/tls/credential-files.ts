@@ -15,7 +15,7 @@ export interface TlsFiles {
   /** The text of each file by its path, or the reason why it could not be read. */
   readonly texts: ReadonlyMap<string, string | Error>;
   /** The paths of the files in `tls-ca-cert-dir`, or the reason why it could not be read. */
-  readonly folder: readonly string[] | Error;
+  readonly directory: readonly string[] | Error;
 }
 
 const fileSettings = [
@@ -40,29 +40,29 @@ export const credentialSettings: readonly string[] = [
 /** Blocks the process, which is acceptable at the start and for CONFIG SET. */
 export function readNow(settings: TlsSettings): TlsFiles {
   const named = settings.get('tls-ca-cert-dir');
-  const folder = attempt(() => (named === '' ? [] : inFolder(named, readdirSync(named))));
-  const paths = pathsOf(settings, folder);
+  const directory = attempt(() => (named === '' ? [] : inFolder(named, readdirSync(named))));
+  const paths = pathsOf(settings, directory);
   const texts = paths.map((file) => attempt(() => readFileSync(file, 'utf8')));
-  return { texts: new Map(paths.map((file, at) => [file, texts[at]!])), folder };
+  return { texts: new Map(paths.map((file, at) => [file, texts[at]!])), directory };
 }
 
 /** Does not block the process, even if the disk or the network behind it hangs. */
 export async function readInBackground(settings: TlsSettings): Promise<TlsFiles> {
   const named = settings.get('tls-ca-cert-dir');
   const listed = named === '' ? [] : await readdir(named).catch(errorOf);
-  const folder = listed instanceof Error ? listed : inFolder(named, listed);
-  const paths = pathsOf(settings, folder);
+  const directory = listed instanceof Error ? listed : inFolder(named, listed);
+  const paths = pathsOf(settings, directory);
   const texts = await Promise.all(paths.map((file) => readFile(file, 'utf8').catch(errorOf)));
-  return { texts: new Map(paths.map((file, at) => [file, texts[at]!])), folder };
+  return { texts: new Map(paths.map((file, at) => [file, texts[at]!])), directory };
 }
 
-function inFolder(folder: string, names: readonly string[]): readonly string[] {
-  return [...names].sort().map((name) => path.join(folder, name));
+function inFolder(directory: string, names: readonly string[]): readonly string[] {
+  return [...names].sort().map((name) => path.join(directory, name));
 }
 
-function pathsOf(settings: TlsSettings, folder: readonly string[] | Error): readonly string[] {
+function pathsOf(settings: TlsSettings, directory: readonly string[] | Error): readonly string[] {
   const named = fileSettings.map((name) => settings.get(name)).filter((file) => file !== '');
-  return [...new Set([...named, ...(folder instanceof Error ? [] : folder)])];
+  return [...new Set([...named, ...(directory instanceof Error ? [] : directory)])];
 }
 
 function attempt<T>(read: () => T): T | Error {

@@ -192,7 +192,7 @@ function sourceOf(files: TlsFiles, settings: TlsSettings): string {
   const texts = [...files.texts].map(([file, text]) => [file, String(text)]);
   return JSON.stringify([
     texts,
-    String(files.folder),
+    String(files.directory),
     credentialSettings.map((name) => settings.get(name)),
   ]);
 }
@@ -224,8 +224,8 @@ function load(files: TlsFiles, settings: TlsSettings): Loaded {
 function trustedIn(files: TlsFiles, settings: TlsSettings): readonly X509Certificate[] {
   const file = settings.get('tls-ca-cert-file');
   const found = file === '' ? [] : certificatesOf(files, 'tls-ca-cert-file', file);
-  const folder = settings.get('tls-ca-cert-dir');
-  if (folder !== '') found.push(...authoritiesIn(files, folder));
+  const directory = settings.get('tls-ca-cert-dir');
+  if (directory !== '') found.push(...authoritiesIn(files, directory));
   return [...new Map(found.map((each) => [each.fingerprint256, each])).values()];
 }
 
@@ -233,9 +233,11 @@ function trustedIn(files: TlsFiles, settings: TlsSettings): readonly X509Certifi
  * Returns the CA certificates in a directory, ignoring other files such as keys and server
  * certificates.
  */
-function authoritiesIn({ texts, folder }: TlsFiles, name: string): readonly X509Certificate[] {
-  if (folder instanceof Error) throw unreadable('tls-ca-cert-dir', name, folder);
-  const readable = folder.map((file) => texts.get(file)).filter((text) => typeof text === 'string');
+function authoritiesIn({ texts, directory }: TlsFiles, name: string): readonly X509Certificate[] {
+  if (directory instanceof Error) throw unreadable('tls-ca-cert-dir', name, directory);
+  const readable = directory
+    .map((file) => texts.get(file))
+    .filter((text) => typeof text === 'string');
   const found = readable.flatMap(parseReadable).filter(({ ca }) => ca);
   if (found.length > 0) return found;
   throw new TgError('BAD_CONFIG', `tls-ca-cert-dir ${name} contains no CA certificates`);

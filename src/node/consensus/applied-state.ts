@@ -28,7 +28,7 @@ export class AppliedState {
   /** Bytes received of a snapshot from the leader, or null if none is being received. */
   receivedBytes: number | null = null;
   /** Called with the record of each key that a read on this node used. */
-  onTouch: ((slot: number) => void) | null = null;
+  onTouch: ((record: number) => void) | null = null;
   onMiss: StateMachine['onMiss'] = null;
   /** Called with the size of keys that have become garbage. */
   onKeysReleased: ((bytes: number) => void) | null = null;

@@ -26,7 +26,7 @@ export class Loading {
     this.contentBytes += bytes;
   }
 
-  took(bytes: number): void {
+  addLoaded(bytes: number): void {
     this.loadedBytes += bytes;
   }
 

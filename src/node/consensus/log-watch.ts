@@ -30,7 +30,7 @@ class NotesRing {
   private expiredBefore: number;
   private evictedBefore: number;
 
-  constructor({ expired, evicted }: Left) {
+  constructor({ expired, evicted }: RemovalCounts) {
     this.expiredBefore = expired;
     this.evictedBefore = evicted;
   }
@@ -40,7 +40,7 @@ class NotesRing {
   }
 
   /** `cameMs` is when the entry arrived at this node, or undefined if that is unknown. */
-  applied(index: LogIndex, cameMs: number | undefined, { expired, evicted }: Left): void {
+  applied(index: LogIndex, cameMs: number | undefined, { expired, evicted }: RemovalCounts): void {
     const at = index % nodeLimits.logNotesMax;
     this.indexes[at] = index;
     const committedMs = this.committedMs[at]!;
@@ -86,7 +86,7 @@ interface WallShift {
 }
 
 /** How many keys have expired or been evicted since the keyspace was created. */
-interface Left {
+interface RemovalCounts {
   readonly expired: number;
   readonly evicted: number;
 }

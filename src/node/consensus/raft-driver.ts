@@ -140,7 +140,7 @@ export class RaftDriver {
    * True once an entry from the current term has been applied. Until then, a new leader's state may
    * lack writes that its predecessor acknowledged.
    */
-  get hasAppliedOwn(): boolean {
+  get hasAppliedCurrentTerm(): boolean {
     return this.lastAppliedTerm === this.core.term;
   }
 

@@ -26,7 +26,7 @@ export interface WallCorrectionOptions {
  * A new offset is only logged once it has lasted this long. A clock that was set wrongly may soon
  * be set back, and keys that expired in the meantime would be lost.
  */
-const believedAfterMs = 20_000;
+const stableOffsetMs = 20_000;
 
 /**
  * Returns the largest difference that LogClock corrects by slewing. It is unlimited while the
@@ -54,7 +54,7 @@ export class WallCorrection {
     if (this.wanted === null || Math.abs(this.wanted.aheadMs - aheadMs) > clockToleranceMs) {
       this.wanted = { aheadMs, sinceMs: nowMs };
     }
-    if (nowMs - this.wanted.sinceMs < believedAfterMs) return;
+    if (nowMs - this.wanted.sinceMs < stableOffsetMs) return;
     // Wait until earlier proposals are applied, so that only one correction is in flight.
     if (consensus.isAhead) return;
     consensus.log((stamp, seed) => encodeWallClock(stamp, seed, aheadMs), consensus.laterStamp());

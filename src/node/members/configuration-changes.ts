@@ -41,7 +41,7 @@ export function replaced(configuration: Configuration, lost: NodeId, spare: Node
 }
 
 /** Assigns a new data directory to a member, which becomes a learner until it has caught up. */
-export function rebound(
+export function withIncarnation(
   configuration: Configuration,
   id: NodeId,
   incarnation: string,

@@ -147,7 +147,7 @@ export class MemberChanges implements Membership {
       }
       const wanted = promoted(configuration, id);
       return (
-        this.quorumFault(core, wanted, `promote ${id}`) ?? { wanted, note: `${id} is a voter` }
+        this.quorumRefusal(core, wanted, `promote ${id}`) ?? { wanted, note: `${id} is a voter` }
       );
     });
   }
@@ -230,7 +230,7 @@ export class MemberChanges implements Membership {
     const wanted = without(configuration, id);
     if (wanted.voters.length === 0) return failed(`ERR can't remove ${id}: it is the only voter`);
     const fault = configuration.voters.includes(id)
-      ? this.quorumFault(core, wanted, `remove ${id}`)
+      ? this.quorumRefusal(core, wanted, `remove ${id}`)
       : null;
     if (fault !== null) return fault;
     this.options.reconciler.decline(id);
@@ -305,7 +305,11 @@ export class MemberChanges implements Membership {
    * error is TRYAGAIN if enough of the missing voters are connected and just haven't answered this
    * leader yet, as happens right after a leader change.
    */
-  private quorumFault(core: RaftCore, wanted: Configuration, action: string): MemberOutcome | null {
+  private quorumRefusal(
+    core: RaftCore,
+    wanted: Configuration,
+    action: string,
+  ): MemberOutcome | null {
     const { view } = this.options;
     const storing = this.options.storing(core);
     if (keepsQuorum(wanted, storing)) return null;

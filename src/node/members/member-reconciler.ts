@@ -15,7 +15,7 @@ import {
   memberOf,
   promoted,
   readdressed,
-  rebound,
+  withIncarnation,
   withLearner,
 } from './configuration-changes.js';
 import type { MovedMembers } from './moved-members.js';
@@ -75,7 +75,7 @@ export class MemberReconciler {
    * votes and acknowledgements are dropped. Its other messages are kept, because it may be the
    * leader under a newer configuration, which this node has yet to receive from it.
    */
-  believed(
+  filterMessages(
     configuration: Configuration,
     from: NodeId,
     messages: readonly Message[],
@@ -134,7 +134,7 @@ export class MemberReconciler {
       if (peer.joining && member.peerAddress !== peerAddress) return null;
       // The new directory has to catch up from scratch.
       this.forget(id);
-      return rebound(configuration, id, incarnation);
+      return withIncarnation(configuration, id, incarnation);
     }
     const taken = configuration.members.some((other) => other.peerAddress === peerAddress);
     const returns = this.options.wasReplaced(id);

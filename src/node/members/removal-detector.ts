@@ -39,7 +39,7 @@ export class RemovalDetector {
   private isOut(core: RaftCore): boolean {
     const own = { index: core.configurationIndex, configuration: core.configuration };
     const heard = [...this.peers()].map(committedOf);
-    this.wasAdmitted ||= heard.some((each) => this.directoryIn(each) === this.self.incarnation);
+    this.wasAdmitted ||= heard.some((each) => this.incarnationIn(each) === this.self.incarnation);
     // A node that was never a member is still waiting to join.
     if (!core.wasMember && !this.wasAdmitted) return false;
     const newest = heard.reduce((best, each) => (each.index >= best.index ? each : best), own);
@@ -63,11 +63,11 @@ export class RemovalDetector {
   }
 
   private isNamed(known: Known): boolean {
-    return this.directoryIn(known) !== undefined;
+    return this.incarnationIn(known) !== undefined;
   }
 
   /** Returns this node's incarnation in the given configuration, if it is a member there. */
-  private directoryIn({ configuration }: Known): string | undefined {
+  private incarnationIn({ configuration }: Known): string | undefined {
     return memberOf(configuration, this.self.id)?.incarnation;
   }
 }

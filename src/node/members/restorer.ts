@@ -12,7 +12,7 @@ import type { Configuration, SnapshotMeta } from '../../raft/types.js';
 import { type StateMachine, StateMachineRestorer } from '../../statemachine/state-machine.js';
 import type { BackupHead } from '../../storage/backup-format.js';
 import type { AppliedState } from '../consensus/applied-state.js';
-import { beginOfLog, pauseLinks, writeState } from '../snapshots/first-state.js';
+import { newLogStartIndex, pauseLinks, writeState } from '../snapshots/first-state.js';
 import { finishRestore } from '../snapshots/recovery.js';
 import { restoredIdOf } from './formation.js';
 
@@ -74,7 +74,7 @@ export class Restorer {
    * number than the old cluster's, so that their feed positions can't be confused.
    */
   private firstMeta(head: BackupHead, configuration: Configuration): SnapshotMeta {
-    for (let index = beginOfLog(head.index, this.options.clock.wallMs()); ; index++) {
+    for (let index = newLogStartIndex(head.index, this.options.clock.wallMs()); ; index++) {
       const meta = { lastIncludedIndex: index, lastIncludedTerm: head.term + 1, configuration };
       if (logNumber(restoredIdOf(meta)) !== logNumber(head.clusterId)) return meta;
     }

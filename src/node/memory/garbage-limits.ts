@@ -33,7 +33,7 @@ const lastCollectionChecks = 150;
  * A full collection visits every object, so in a large heap the growth limit is this fraction of
  * the memory in use.
  */
-const growthOfUsed = 1 / 8;
+const growthFraction = 1 / 8;
 /** Releasing less memory than this isn't worth a collection. */
 export const shrinkBytesMin = 4 * 1024 * 1024;
 /**
@@ -43,7 +43,7 @@ export const shrinkBytesMin = 4 * 1024 * 1024;
  */
 const shrinkBytesMax = 48 * 1024 * 1024;
 /** A smaller release is only collected if it exceeds this fraction of what is still held. */
-const shrinkOfHeld = 1 / 16;
+const shrinkFraction = 1 / 16;
 /** The keyspace counts as settled once it hasn't shrunk for this many checks. */
 const settledChecks = 10;
 
@@ -85,7 +85,7 @@ export class GrowthLimit {
     this.heldMost = Math.max(this.heldMost, heldBytes);
     if (bytes <= this.leastBytes) this.measureFrom(bytes);
     const growth = bytes - this.leastBytes;
-    const most = Math.min(bytesMax, Math.max(growthBytesMin, this.leastBytes * growthOfUsed));
+    const most = Math.min(bytesMax, Math.max(growthBytesMin, this.leastBytes * growthFraction));
     const hasGrown = growth > most * earlyShare;
     if (hasGrown) this.idleChecks = 0;
     const hasSurvived = this.hasCollectedYoung && growth > most * earlyShare * survivingShare;
@@ -152,7 +152,7 @@ export class ShrinkLimit {
     this.lastBytes = bytes;
     this.mostBytes = Math.max(this.mostBytes, bytes);
     const released = this.mostBytes - bytes;
-    const isWorthIt = released > Math.max(shrinkBytesMin, bytes * shrinkOfHeld);
+    const isWorthIt = released > Math.max(shrinkBytesMin, bytes * shrinkFraction);
     const isSettled = this.checksSinceShrinking >= settledChecks;
     if (released >= shrinkBytesMax || (isWorthIt && isSettled)) {
       this.collect();

@@ -97,7 +97,7 @@ export class Applier implements EntryApplier {
     if (entry.kind === 'command') work = this.applyPayload(entry);
     else state.machine.skipEntry(entry.index);
     if (work === null) return null;
-    if (state.loading) state.loadingProgress.took(bytes);
+    if (state.loading) state.loadingProgress.addLoaded(bytes);
     this.observeTime(entry);
     // Size alone isn't enough. JSON documents and RESTORE payloads are large too, but they take far
     // longer to apply than a plain copy.

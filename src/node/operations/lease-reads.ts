@@ -24,7 +24,7 @@ export interface LeaseReadsOptions {
   readonly health: Pick<Health, 'ailment'>;
   readonly state: AppliedState;
   readonly consensus: Pick<Consensus, 'core' | 'driver'>;
-  readonly readTime: Pick<ReadTime, 'isPresentAt'>;
+  readonly readTime: Pick<ReadTime, 'isTimeCurrentAt'>;
   readonly clock: Pick<Clock, 'elapsedMs' | 'wallMs'>;
 }
 
@@ -64,9 +64,9 @@ export class LeaseReads {
     if (lease === null || !this.isValid(ageMs) || !this.hasApplied(lease, core)) return false;
     const mayRun =
       core.role === 'leader'
-        ? this.options.readTime.isPresentAt(nowMs)
+        ? this.options.readTime.isTimeCurrentAt(nowMs)
         : this.unapplied.check(core, machine) &&
-          this.unapplied.leaveAlone(spec, args, database, this.logMsAt(lease, ageMs));
+          this.unapplied.isUnaffected(spec, args, database, this.logMsAt(lease, ageMs));
     if (mayRun) this.reads++;
     return mayRun;
   }

@@ -29,7 +29,7 @@ export class MemoryRefusals {
    * Takes a write's `refusal` under the current state, and returns it if it can be trusted.
    * Otherwise, returns 'catching-up', which makes the client wait and retry.
    */
-  judge(origin: Origin, refusal: Refusal | null): Refusal | null {
+  confirmRefusal(origin: Origin, refusal: Refusal | null): Refusal | null {
     if (refusal === null && this.waiting.size === 0) return null;
     const wait = this.waiting.get(origin);
     if (refusal === null || wait?.isCurrent === true) {

@@ -23,7 +23,7 @@ import type { Hooks } from './hooks.js';
 import { lostReplies, type UncertainCounts } from './lost-operations.js';
 import type { OperationQueue, ReceivedCommands } from './operation-queue.js';
 import type { ReadTime } from './read-time.js';
-import type { CheckedUsers, SentBatches } from './sent-batches.js';
+import type { SentBatches, UsersVersion } from './sent-batches.js';
 import type { WaitingReads } from './waiting-reads.js';
 
 export interface ProposerOptions {
@@ -52,11 +52,11 @@ export class Proposer {
    * The version of the users against which the forming batch's first write was authorized. It is
    * forwarded with the batch, so that a follower that lags behind can't use revoked permissions.
    */
-  private unsentUsers: CheckedUsers = { mark: 0, index: 0 };
+  private unsentUsers: UsersVersion = { mark: 0, index: 0 };
   /** A forwarded batch may wait for a leader, so it can't share a page with entries. */
   private readonly sentMemory: PayloadMemory = {
     take: (bytes) =>
-      bytes < limits.pooledCommandBytesMin ? null : this.options.entryMemory.takeAlone(bytes),
+      bytes < limits.pooledCommandBytesMin ? null : this.options.entryMemory.takeUnshared(bytes),
   };
   private iterationWillEnd = false;
   private readonly endIterationNow = () => this.endIteration();
@@ -74,7 +74,7 @@ export class Proposer {
    */
   write(origin: Origin, spec: KeyspaceSpec, args: Args): boolean {
     const { scripts } = this.options.state.machine;
-    if (isLarge(args)) this.proposeGathered();
+    if (isLarge(args)) this.proposeFormingBatch();
     this.queue.pushWrite(origin, spec, args, mayTakeLong(spec, args, scripts));
     const isFull = this.queue.batchIsFull;
     if (isFull) this.proposeBatch();
@@ -127,7 +127,7 @@ export class Proposer {
   /**
    * Proposes the forming batch now, so that its writes precede the entry that the caller logs next.
    */
-  proposeGathered(): void {
+  proposeFormingBatch(): void {
     if (!this.queue.hasUnlogged) return;
     this.proposeBatch();
     this.scheduleIterationEnd();

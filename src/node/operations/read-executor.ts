@@ -56,7 +56,7 @@ export class ReadExecutor {
     const { machine } = state;
     const now = this.clockMs;
     const counts = origin.noTouch !== true || spec.name === 'touch';
-    const isSilent = !counts && origin.isOfConsole === true;
+    const isSilent = !counts && origin.isConsole === true;
     const context = isSilent
       ? machine.silentContext(now, randomU32, origin.database)
       : machine.readContext(now, randomU32, counts, origin.database);

@@ -59,7 +59,7 @@ export class CurrentReadFacts implements ReadFacts {
     return this.options.leaseReads.mayRun(this.spec, this.args, this.origin.database);
   }
 
-  get takesOld(): boolean {
+  get acceptsStale(): boolean {
     if (!this.origin.stale || this.isAlwaysConfirmed) return false;
     return this.options.replicaReads() === 'local';
   }

@@ -18,7 +18,7 @@ export interface ReadFacts {
   /**
    * True if the client accepts stale data from a follower: `replica-reads local` after READONLY.
    */
-  readonly takesOld: boolean;
+  readonly acceptsStale: boolean;
   /** True if the applied state is not older than `max-staleness-ms`. */
   readonly isFresh: boolean;
   /** True for WATCH, because a write that depends on it will follow. */
@@ -53,7 +53,7 @@ export function allowsLease(consistency: ReadConsistency, isLeader: boolean): bo
 
 export function chooseReadPath(read: ReadFacts): ReadPath {
   const { status, isLeader, consistency } = read;
-  const isLocal = consistency === 'local' || (!isLeader && read.takesOld);
+  const isLocal = consistency === 'local' || (!isLeader && read.acceptsStale);
   const refusal = isLocal ? status.localReads : status.reads;
   if (refusal !== null) return refusal;
   if (!isLeader) {

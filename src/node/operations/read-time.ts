@@ -37,14 +37,14 @@ export class ReadTime {
    * Returns true on a leader whose applied state contains no key that expired more than `lateMsMax`
    * ago. `nowMs` is that of Clock.elapsedMs().
    */
-  isPresentAt(nowMs: number): boolean {
+  isTimeCurrentAt(nowMs: number): boolean {
     const { state, consensus, logClock } = this.options;
     if (nowMs < this.presentUntilMs) return true;
     if (state.loading || !consensus.hasTime) return false;
     const { keyspace } = state.machine;
     const dueMs = keyspace.nextDueMs();
     // Until an entry from this term is applied, earlier terms' entries may still add deadlines.
-    const knowsAll = consensus.driver!.hasAppliedOwn;
+    const knowsAll = consensus.driver!.hasAppliedCurrentTerm;
     if (!knowsAll || dueMs !== 0) {
       const sinceMs = knowsAll ? Math.max(dueMs, keyspace.nowMs) : keyspace.nowMs;
       if (logClock.now() - sinceMs > lateMsMax) return false;
@@ -59,7 +59,7 @@ export class ReadTime {
    */
   floor(): LogIndex {
     const { state, consensus, clock, logClock } = this.options;
-    if (!consensus.isLeader || this.isPresentAt(clock.elapsedMs())) return 0;
+    if (!consensus.isLeader || this.isTimeCurrentAt(clock.elapsedMs())) return 0;
     if (state.loading || !consensus.hasTime) return Number.POSITIVE_INFINITY;
     // An entry that is already in flight only makes a pulse unnecessary if its timestamp is recent.
     const isLogged = logClock.now() - consensus.lastStampMs <= lateMsMax;

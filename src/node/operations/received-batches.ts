@@ -32,7 +32,7 @@ import type { ReplicatedGroup } from './replicated-group.js';
 export interface ReceivedBatchesOptions {
   readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly consensus: Consensus;
-  readonly proposer: Pick<Proposer, 'writeReceived' | 'proposeGathered'>;
+  readonly proposer: Pick<Proposer, 'writeReceived' | 'proposeFormingBatch'>;
   readonly group: GroupView & Pick<ReplicatedGroup, 'isNewestLevel' | 'raiseLevel'>;
   readonly level: Pick<ClusterLevel, 'writeRefusal'>;
   readonly state: Pick<AppliedState, 'machine'>;
@@ -85,7 +85,7 @@ export class ReceivedBatches {
     const refuse = (error: string | null) => this.refuse(from, head, error);
     const isInTerm = () => consensus.isLeader && consensus.core!.term === head.term;
     // Large commands start a new batch, because only then can their buffer become the entry.
-    if (reader.remaining >= limits.takenBytesMin) proposer.proposeGathered();
+    if (reader.remaining >= limits.takenBytesMin) proposer.proposeFormingBatch();
     if (!isInTerm()) return refuse(null);
     const refusal = this.options.refusal();
     if (refusal !== null) return refuse(this.textOf(refusal));

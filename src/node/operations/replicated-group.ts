@@ -220,7 +220,7 @@ export class ReplicatedGroup implements Group {
     // Check the level here, or the leader would refuse the whole batch, including others' commands.
     const held = raisesLevel ? level.writeRefusal(spec, args) : null;
     const lack = held ?? this.admission.memory(spec, args, origin.database);
-    const refusal = this.memoryRefusals.judge(origin, lack);
+    const refusal = this.memoryRefusals.confirmRefusal(origin, lack);
     if (refusal !== null) return refusal;
     if (!proposer.maySend) return 'overloaded';
     proposer.sendWrite(origin, spec, args, raisesLevel);

@@ -81,7 +81,7 @@ export interface SentBatchesOptions {
 }
 
 /** A version of the ACL users: their fingerprint, and the applied index at which it was taken. */
-export interface CheckedUsers {
+export interface UsersVersion {
   readonly mark: number;
   readonly index: LogIndex;
 }
@@ -91,7 +91,7 @@ interface SentBatch {
   /** The encoded entry. Its timestamp is only filled in if this node ends up logging it itself. */
   payload: Uint8Array;
   /** The version of the users against which its commands were authorized. */
-  users: CheckedUsers;
+  users: UsersVersion;
   /** The number of its message, or 0 while it waits to be sent. */
   message: number;
   /** True if it could not be sent at once, or must be sent again. */
@@ -158,7 +158,7 @@ export class SentBatches {
   }
 
   /** This node's current version of the users. */
-  get users(): CheckedUsers {
+  get users(): UsersVersion {
     const { state, users } = this.options;
     return { mark: users.mark, index: state.machine.appliedIndex };
   }
@@ -167,7 +167,7 @@ export class SentBatches {
    * Sends a batch as soon as possible. `payload` is its encoded entry, and `users` is the version
    * against which its commands were authorized.
    */
-  add(segment: Batch, payload: Uint8Array, users: CheckedUsers, raisesLevel = false): void {
+  add(segment: Batch, payload: Uint8Array, users: UsersVersion, raisesLevel = false): void {
     if (this.isEmpty) this.waitedTicks = 0;
     const state = { message: 0, hasWaited: false, isRefused: false, raisesLevel };
     const batch: SentBatch = { segment, payload, users, ...state };
@@ -189,7 +189,7 @@ export class SentBatches {
     if (core.term <= this.endedTerm || !isConnected(leader)) return;
     this.term = core.term;
     this.target = leader;
-    this.dropLeft();
+    this.dropAbandoned();
     const [first] = this.batches;
     for (const batch of this.batches) {
       if (batch.message > 0) continue;
@@ -205,7 +205,7 @@ export class SentBatches {
    * Fails the writes that have waited and would need a higher level, or whose client has left,
    * because it may have sent them again elsewhere. Other clients' writes stay in their batch.
    */
-  private dropLeft(): void {
+  private dropAbandoned(): void {
     const waiting = this.batches.filter(({ message, hasWaited }) => message === 0 && hasWaited);
     for (const batch of waiting) {
       const origins = batch.segment.origins.filter((origin) => origin !== null);
@@ -260,7 +260,7 @@ export class SentBatches {
     if (this.hasSent || this.isLogging || !mayLog()) return;
     // Taking a timestamp runs any skipped ticks, which may reenter this method.
     this.isLogging = true;
-    this.dropLeft();
+    this.dropAbandoned();
     const { batches } = this;
     for (const batch of batches) {
       this.checkAgain(batch);

@@ -91,8 +91,8 @@ export class Touches {
   constructor(private readonly options: TouchesOptions) {}
 
   /** Notes that a read on this node used the key in this record. */
-  readonly note = (slot: number): void => {
-    this.collector.note(this.options.state.machine.keyspace, slot);
+  readonly note = (record: number): void => {
+    this.collector.note(this.options.state.machine.keyspace, record);
   };
 
   /** Records that a read of this node missed the key in argument `index`. */
@@ -115,10 +115,10 @@ export class Touches {
   private endWindow(): void {
     const { state, consensus } = this.options;
     const { keyspace } = state.machine;
-    const slots = this.collector.drain(keyspace);
+    const records = this.collector.drain(keyspace);
     const missed = this.misses.drain(keyspace);
-    if (slots.length + missed.length === 0) return;
-    const touches = encodeTouches({ validAt: keyspace.changes, slots, missed });
+    if (records.length + missed.length === 0) return;
+    const touches = encodeTouches({ validAt: keyspace.changes, records, missed });
     if (consensus.isLeader) return this.log(touches);
     this.options.sendToLeader(encodeTouchesMessage(touches));
   }

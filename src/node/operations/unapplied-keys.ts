@@ -15,8 +15,8 @@ import { keyPositions, type SpecBase } from '../../statemachine/api/specs.js';
 import type { StateMachine } from '../../statemachine/state-machine.js';
 import { nodeLimits } from '../limits.js';
 
-const slots = 16_384;
-const slotMask = slots - 1;
+const filterCells = 16_384;
+const cellMask = filterCells - 1;
 /** Only this many bytes at the end of a key are hashed. */
 const hashedBytesMax = 256;
 
@@ -26,9 +26,9 @@ export class UnappliedKeys {
    * it, so it becomes clear when that entry is applied. With one cell per key, too many unrelated
    * reads would need a round trip. It is allocated on first use, as only leases need it.
    */
-  private named = new Float64Array(0);
+  private filter = new Float64Array(0);
   /** The newest entry that may change any key, and the newest time in an entry. */
-  private allNamed = 0;
+  private anyKeyIndex = 0;
   private newestStampMs = 0;
   private keyspace: Keyspace | null = null;
   /** No key expires before this time. */
@@ -54,8 +54,12 @@ export class UnappliedKeys {
     if (last - appliedIndex > nodeLimits.leaseUnappliedEntriesMax) return false;
     if (!isSame) {
       // Start over, because a new leader or a snapshot may have replaced the entries.
-      [this.term, this.keyspace, this.named] = [core.term, keyspace, new Float64Array(slots)];
-      [this.scanned, this.allNamed, this.newestStampMs] = [0, 0, 0];
+      [this.term, this.keyspace, this.filter] = [
+        core.term,
+        keyspace,
+        new Float64Array(filterCells),
+      ];
+      [this.scanned, this.anyKeyIndex, this.newestStampMs] = [0, 0, 0];
     }
     for (this.scanned = Math.max(this.scanned, appliedIndex); this.scanned < last; this.scanned++) {
       const entry = core.entryAt(this.scanned + 1);
@@ -71,17 +75,17 @@ export class UnappliedKeys {
    * Returns true if the read's reply can't be changed by any unapplied entry, or by anything that
    * expires up to the log time `logMs`. Call check() first.
    */
-  leaveAlone(spec: SpecBase, args: Args, database: number, logMs: number): boolean {
+  isUnaffected(spec: SpecBase, args: Args, database: number, logMs: number): boolean {
     const untilMs = this.latestMs(logMs);
     const mayExpire = this.nextDueMs <= untilMs;
     if (this.scanned === this.applied && !mayExpire) return true;
-    if (this.allNamed > this.applied || !hasKnownKeys(spec)) return false;
+    if (this.anyKeyIndex > this.applied || !hasKnownKeys(spec)) return false;
     const keyspace = this.keyspace!;
     for (const at of keyPositions(spec, args)) {
       if (this.isNamed(args, at)) return false;
       if (!mayExpire) continue;
-      const slot = keyspace.find(args.bytes, args.start(at), args.end(at), database);
-      if (slot !== ABSENT && keyspace.firstDueMs(slot) <= untilMs) return false;
+      const record = keyspace.find(args.bytes, args.start(at), args.end(at), database);
+      if (record !== ABSENT && keyspace.firstDueMs(record) <= untilMs) return false;
     }
     return true;
   }
@@ -90,7 +94,7 @@ export class UnappliedKeys {
    * False if an unapplied entry may change more than its keys, such as a user. Call check() first.
    */
   get changeOnlyNamedKeys(): boolean {
-    return this.allNamed <= this.applied;
+    return this.anyKeyIndex <= this.applied;
   }
 
   /**
@@ -101,28 +105,28 @@ export class UnappliedKeys {
   }
 
   private isNamed(args: Args, at: number): boolean {
-    const { named, applied } = this;
+    const { filter, applied } = this;
     const hash = hashOf(args, at);
-    return named[hash & slotMask]! > applied && named[(hash >>> 16) & slotMask]! > applied;
+    return filter[hash & cellMask]! > applied && filter[(hash >>> 16) & cellMask]! > applied;
   }
 
   private note({ index, data }: Entry): void {
-    const { reader, args, named } = this;
+    const { reader, args, filter } = this;
     reader.open(data);
     this.newestStampMs = Math.max(this.newestStampMs, reader.stampMs);
     if (reader.kind === PayloadKind.pulse || reader.kind === PayloadKind.touches) return;
     if (reader.kind !== PayloadKind.batch || data.length > nodeLimits.leaseScannedBytesMax) {
-      this.allNamed = index;
+      this.anyKeyIndex = index;
       return;
     }
     const noteCommand = (opcode: number, command: Args) => {
       const spec = specByOpcode(opcode);
-      if (!hasKnownKeys(spec)) this.allNamed = index;
+      if (!hasKnownKeys(spec)) this.anyKeyIndex = index;
       else {
         for (const at of keyPositions(spec, command)) {
           const hash = hashOf(command, at);
-          named[hash & slotMask] = index;
-          named[(hash >>> 16) & slotMask] = index;
+          filter[hash & cellMask] = index;
+          filter[(hash >>> 16) & cellMask] = index;
         }
       }
     };

@@ -84,7 +84,7 @@ export class WaitingReads {
   answerNow(origin: Origin, spec: KeyspaceSpec | SessionReadSpec, args: Args): void {
     // Tracked reads can't join a group, because a tracker must see them in order of arrival.
     const mayWait = spec.kind === 'read' && origin.tracker === null && isCheap(spec);
-    const isLast = origin.hasSentNoMore === true;
+    const isLast = origin.isLastInPipeline === true;
     const isAlone = isLast && origin.pending === 0;
     if (mayWait && !isAlone && this.readBatch.push(origin, spec, args))
       return isLast ? this.readBatch.run() : this.options.scheduleIterationEnd();

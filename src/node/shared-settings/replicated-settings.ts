@@ -31,7 +31,7 @@ export interface ReplicatedSettingsOptions {
   readonly freshness: { readonly freshAtMs: number };
   readonly holds: Pick<Holds, 'isActive'>;
   /** Proposes the client writes batched so far, so that they precede the next proposal. */
-  readonly proposeGathered: () => void;
+  readonly proposeFormingBatch: () => void;
   /** Same as Group.catchUp(). */
   readonly catchUp: () => Promise<boolean>;
   /** Returns false if the message was certainly not sent. */
@@ -95,11 +95,11 @@ export class ReplicatedSettings implements SharedSettings {
 
   /** Proposes a change on the leader and resolves when it is applied. */
   propose(pairs: SettingPairs): Promise<SettingOutcome> {
-    const { consensus, state, proposeGathered } = this.options;
+    const { consensus, state, proposeFormingBatch } = this.options;
     if (consensus.leader === null) return Promise.resolve('no-leader');
     if (!consensus.isLeader) return Promise.resolve('not-leader');
     // Writes that were accepted under the old settings are logged first.
-    proposeGathered();
+    proposeFormingBatch();
     const proposal = consensus.log((stamp, seed) => encodeSettings(stamp, seed, pairs));
     if (!proposal.ok) return Promise.resolve('overloaded');
     return new Promise((resolve) => {

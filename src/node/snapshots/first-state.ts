@@ -15,7 +15,7 @@ const distanceMin = 1e9;
  * Returns the index after which the log of a new cluster begins. It grows with time, so it is also
  * after the logs of earlier restores of the same backup.
  */
-export function beginOfLog(last: LogIndex, nowMs: number): LogIndex {
+export function newLogStartIndex(last: LogIndex, nowMs: number): LogIndex {
   return Math.max(last + distanceMin, Math.floor(nowMs) * entriesPerMs);
 }
 

@@ -63,7 +63,7 @@ async function* paced(
 ): AsyncGenerator<Uint8Array, void, void> {
   let fromMs = clock.monotonicMs();
   for await (const piece of pieces) {
-    const restMs = (clock.monotonicMs() - fromMs) * nodeLimits.snapshotRestShare;
+    const restMs = (clock.monotonicMs() - fromMs) * nodeLimits.snapshotPauseFactor;
     yield piece;
     await new Promise<void>((resolve) =>
       clock.after(Math.min(nodeLimits.snapshotRestMsMax, restMs), resolve),

@@ -59,7 +59,7 @@ export async function inspect(
     const isApplied = index > (latest?.lastIncludedIndex ?? 0);
     if (isApplied) logBytes += bytes;
     loading.expect(isApplied ? 2 * bytes : bytes);
-    loading.took(bytes);
+    loading.addLoaded(bytes);
   });
   checkBase(log, latest);
   onSizes?.(snapshotBytes, logBytes);
@@ -69,7 +69,7 @@ export async function inspect(
     else replacing = latest;
   }
   const machine = await restoreMachine(snapshots, latest, (bytes) => {
-    loading.took(bytes);
+    loading.addLoaded(bytes);
     loading.restoredBytes += bytes;
   });
   return { log, machine, snapshotBytes, replacing };

@@ -260,7 +260,7 @@ export class Snapshotter {
    * disk.
    */
   private get isReserved(): boolean {
-    return this.reservations > 0 && this.weightedLogBytes < nodeLimits.reservedLogDues * this.due;
+    return this.reservations > 0 && this.weightedLogBytes < nodeLimits.reservedLogFactor * this.due;
   }
 
   /** True if the last snapshot is far larger than a new one would be. */
@@ -445,7 +445,7 @@ export class Snapshotter {
   private openView(): SpooledView {
     const { keyspace, snapshotStore, openView, onError } = this.options;
     const { allocatedBytes } = keyspace().stats;
-    return this.boundView(openView(), () =>
+    return this.limitViewMemory(openView(), () =>
       snapshotStore.openSpool(allocatedBytes).catch((error: unknown) => {
         onError("can't use a temporary file for the snapshot, so it will use more memory", error);
         return null;
@@ -454,7 +454,7 @@ export class Snapshotter {
   }
 
   /** Keeps a view that has just been opened within the memory plan. */
-  boundView(view: StateView, openSpool: () => Promise<SnapshotSpool | null>): SpooledView {
+  limitViewMemory(view: StateView, openSpool: () => Promise<SnapshotSpool | null>): SpooledView {
     const { keyspace, clock } = this.options;
     const { snapshotBytes, cowBytesTotal } = keyspace().stats;
     const { appliedBytes } = this;
@@ -486,7 +486,7 @@ export class Snapshotter {
   private rest(tookMs: number): Promise<void> | null {
     const hasGrown = this.appliedBytes - this.bytesAtSnapshot >= this.scheduler.graceBytes;
     if (this.stopped || this.isOverdue || hasGrown || this.view?.isLate === true) return null;
-    const restMs = Math.min(nodeLimits.snapshotRestMsMax, tookMs * nodeLimits.snapshotRestShare);
+    const restMs = Math.min(nodeLimits.snapshotRestMsMax, tookMs * nodeLimits.snapshotPauseFactor);
     return new Promise((resolve) => this.options.clock.after(restMs, resolve));
   }
 

@@ -19,7 +19,7 @@ export interface LoadSources {
   readonly activeMs: () => number;
 }
 
-export class ProcessorLoad {
+export class CpuLoad {
   private measuredMs: number;
   private activeBefore: number;
   private lateMs = 0;

@@ -8,13 +8,13 @@ import { uptime } from 'node:os';
 import type { Clock, IterationStage } from '../../ports.js';
 import { ElapsedTime } from './elapsed-time.js';
 import { IterationQueue } from './iteration-queue.js';
-import { ProcessorLoad } from './processor-load.js';
+import { CpuLoad } from './processor-load.js';
 
 export class SystemClock implements Clock {
   private readonly queue = new IterationQueue();
   private readonly runIteration = () => this.queue.run();
 
-  private readonly load = new ProcessorLoad({
+  private readonly load = new CpuLoad({
     monotonicMs: () => this.monotonicMs(),
     activeMs: () => performance.eventLoopUtilization().active,
   });

@@ -61,7 +61,7 @@ export class Ticker {
     // Stop short of the planned tick. It may have real work, so it runs after pending input is
     // read.
     const due = Math.min(this.passed, this.planned - 1);
-    this.makeTicks(due);
+    this.runTicks(due);
     this.planned -= due;
     this.options.clock.endOfIteration(() => this.check(), 'clients');
   }
@@ -86,7 +86,7 @@ export class Ticker {
   private timerFired(): void {
     if (!this.isOn) return;
     const { passed, planned } = this;
-    this.makeTicks(Math.max(1, Math.min(passed, planned)));
+    this.runTicks(Math.max(1, Math.min(passed, planned)));
     // Ticks in which the process was paused are skipped.
     if (passed > planned + 1) {
       this.doneMs = this.options.clock.monotonicMs();
@@ -95,7 +95,7 @@ export class Ticker {
     if (this.isOn) this.plan(this.nextWork());
   }
 
-  private makeTicks(ticks: number): void {
+  private runTicks(ticks: number): void {
     this.isTicking = true;
     for (let made = 0; made < ticks && this.isOn; made++) {
       this.doneMs += tickMs;

@@ -15,7 +15,7 @@ import type { Digest } from './verdict.js';
 export interface OwnDigestOptions {
   readonly state: Pick<AppliedState, 'machine'>;
   readonly memory: { readonly cowBytesMax: number };
-  readonly snapshotter: Pick<Snapshotter, 'isSaving' | 'reservations' | 'boundView'>;
+  readonly snapshotter: Pick<Snapshotter, 'isSaving' | 'reservations' | 'limitViewMemory'>;
   readonly clock: Pick<Clock, 'after' | 'monotonicMs' | 'nextIteration'>;
 }
 
@@ -104,7 +104,7 @@ export class OwnDigest {
       if (chunk !== null) hash.update(chunk);
       return chunk;
     };
-    const view = snapshotter.boundView({ ...plain, next }, async () => nowhere);
+    const view = snapshotter.limitViewMemory({ ...plain, next }, async () => nowhere);
     this.view = view;
     snapshotter.reservations++;
     try {
@@ -123,7 +123,7 @@ export class OwnDigest {
     let restMs = 0;
     let fromMs = clock.monotonicMs();
     for await (const _ of view.chunks()) {
-      restMs += view.isLate ? 0 : (clock.monotonicMs() - fromMs) * nodeLimits.snapshotRestShare;
+      restMs += view.isLate ? 0 : (clock.monotonicMs() - fromMs) * nodeLimits.snapshotPauseFactor;
       // Timers can't be shorter than 1 ms, so shorter pauses are accumulated.
       if (restMs < 1) await new Promise<void>((resolve) => clock.nextIteration(resolve));
       else {

@@ -207,7 +207,7 @@ export class Verifier {
   /** A new leader may not know the latest result until it has applied an entry of its own term. */
   private get isReadyLeader(): boolean {
     const { consensus } = this.options;
-    return consensus.isLeader && consensus.driver!.hasAppliedOwn;
+    return consensus.isLeader && consensus.driver!.hasAppliedCurrentTerm;
   }
 
   private serveRepair(request: RepairRequest): boolean {
@@ -336,7 +336,7 @@ export class Verifier {
       if ((await sharedSettings.propose([[verificationSetting, JSON.stringify(result)]])) === null)
         logger.info({ index: result.index, results }, 'finished a consistency check');
       const nowMs = clock.monotonicMs();
-      const restMs = nodeLimits.checkRestShare * (nowMs - fromMs);
+      const restMs = nodeLimits.checkPauseFactor * (nowMs - fromMs);
       this.restsUntilMs = nowMs + Math.max(nodeLimits.checkGapMs, restMs);
     }
     this.isChecking = false;

@@ -4,7 +4,7 @@
  * default.
  */
 import type { Group, Refusal } from '../../group/group.js';
-import { sendsAway } from '../../group/refusals.js';
+import { redirectsClient } from '../../group/refusals.js';
 import type { Args } from '../../resp/args.js';
 import { fullName, type SpecBase } from '../../statemachine/api/specs.js';
 
@@ -72,6 +72,6 @@ export function provisionalRefusal(spec: Command, args: Args, node: Node): Refus
   if (isAllowed(spec, args, node)) return null;
   const { writes, logins } = node.status;
   const isOfApplications = spec.kind === 'write' || spec.flags.includes('pubsub');
-  if (isOfApplications && (sendsAway(writes) || writes === 'hung-disk')) return writes;
+  if (isOfApplications && (redirectsClient(writes) || writes === 'hung-disk')) return writes;
   return logins === 'local' ? 'no-leader' : 'unconfirmed-login';
 }

@@ -63,7 +63,7 @@ export interface ClientLink extends ReplyTaker {
    */
   readonly endsWithLogin?: boolean;
   /** True if the client acts on behalf of a console user. */
-  readonly isOfConsole?: boolean;
+  readonly isConsole?: boolean;
   /** The user that the certificate of the client names, or null. */
   readonly certificateUser?: string | null;
   /**
@@ -258,7 +258,7 @@ export class Client implements Origin, Subscriber, Recipient {
     return this.session.readOnly;
   }
 
-  get hasSentNoMore(): boolean {
+  get isLastInPipeline(): boolean {
     return this.link.inputBytes === 0;
   }
 
@@ -283,8 +283,8 @@ export class Client implements Origin, Subscriber, Recipient {
     return this.link.goesToLeader === true || this.session.goesToLeader;
   }
 
-  get isOfConsole(): boolean {
-    return this.link.isOfConsole === true;
+  get isConsole(): boolean {
+    return this.link.isConsole === true;
   }
 
   /** Whether the client waits for events: messages of channels, MONITOR or changes to keys. */

@@ -113,7 +113,7 @@ export function configCommands(parts: ConfigCommandParts): LocalSpec[] {
         (_client, _args, reply) => {
           parts.stats.reset();
           parts.usage.reset();
-          parts.report.forgetHits();
+          parts.report.resetHitCounts();
           reply.ok();
         },
       ),

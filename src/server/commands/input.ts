@@ -49,8 +49,8 @@ export function inputCommand({ clients, senders, clock }: InputCommandParts): Lo
 
 /** `busy` means that the node itself is the reason why nothing is read or answered. */
 function stateOf(client: Client): 'busy' | 'partial' | 'idle' {
-  const { pending, isReady, memory, unreadBytes, hasSentNoMore } = client;
+  const { pending, isReady, memory, unreadBytes, isLastInPipeline } = client;
   const isHeldBack = memory.isWaiting || !memory.hasSpace;
   if (pending > 0 || !isReady || isHeldBack || unreadBytes > 0) return 'busy';
-  return hasSentNoMore ? 'idle' : 'partial';
+  return isLastInPipeline ? 'idle' : 'partial';
 }

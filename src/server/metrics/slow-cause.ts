@@ -22,7 +22,7 @@ export interface SlowCause {
    */
   readonly valueBytes: number;
   /** True if the command was sent for a user of the console. */
-  readonly isOfConsole: boolean;
+  readonly isConsole: boolean;
 }
 
 const nameBytesMax = 64 * 1024;
@@ -35,7 +35,7 @@ export function slowCauseOf(
 ): SlowCause {
   const common = {
     command: fullName(spec),
-    isOfConsole: origin instanceof Client && origin.isOfConsole,
+    isConsole: origin instanceof Client && origin.isConsole,
   };
   // The arguments contain the whole transaction.
   if (isExec(spec)) return { ...common, argumentCount: 1, longestArgumentBytes: 4, valueBytes: 0 };
@@ -59,6 +59,6 @@ function valueBytes(
   const { first } = keys;
   // Looking up a very long key would take as long as the command itself.
   if (first === 0 || first >= args.count || args.length(first) > nameBytesMax) return 0;
-  const slot = keyspace.find(args.bytes, args.start(first), args.end(first), database);
-  return slot === ABSENT ? 0 : keyspace.valueSize(slot);
+  const record = keyspace.find(args.bytes, args.start(first), args.end(first), database);
+  return record === ABSENT ? 0 : keyspace.valueSize(record);
 }

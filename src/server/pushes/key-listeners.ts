@@ -54,8 +54,8 @@ function all(listeners: readonly HandOutListener[]): HandOutListener {
   return {
     ...(members.length === 0 ? {} : { members: allMembers(members) }),
     ...allDetails(listeners),
-    slotChanged(slot) {
-      for (const listener of listeners) listener.slotChanged?.(slot);
+    recordChanged(record) {
+      for (const listener of listeners) listener.recordChanged?.(record);
     },
     applied(spec, args) {
       for (const listener of listeners) listener.applied?.(spec, args);

@@ -45,11 +45,11 @@ export class KeepAlive {
     for (const socket of this.probed) this.begin(socket);
     this.probed = [];
     if (periodMs() === 0) return;
-    const slots = Math.floor(periodMs() / 2 / lookMs);
-    const slot = this.checks++ % slots;
+    const buckets = Math.floor(periodMs() / 2 / lookMs);
+    const bucket = this.checks++ % buckets;
     const idleSince = wallMs - periodMs() / 2;
     for (const { client, socket } of connections) {
-      if (client.id % slots !== slot || this.recentlyProbed.delete(socket)) continue;
+      if (client.id % buckets !== bucket || this.recentlyProbed.delete(socket)) continue;
       if (client.lastActiveMs > idleSince) continue;
       this.recentlyProbed.add(socket);
       socket.setKeepAlive(true, atOnceMs);

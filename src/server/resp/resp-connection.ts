@@ -220,7 +220,7 @@ export class RespConnection implements ClientLink {
     if (refusal !== null) {
       this.parser.error = this.refusal = refusal;
       memory.releaseCommand();
-      this.endBroken();
+      this.endWithError();
       return false;
     }
     if (!memory.reserveCommand(bytes, session.queuedBytes + held)) return false;
@@ -234,7 +234,7 @@ export class RespConnection implements ClientLink {
       parser.authenticated = client.isAuthenticated;
       this.needsInput = !parser.next();
       if (this.needsInput) {
-        if (parser.failed) this.endBroken();
+        if (parser.failed) this.endWithError();
         return;
       }
       client.run(parser.args);
@@ -453,7 +453,7 @@ export class RespConnection implements ClientLink {
    * Ends the connection after a parser error or a refusal. The error reply must follow the replies
    * to any pending commands, so this is called again once the last of them has been answered.
    */
-  private endBroken(): void {
+  private endWithError(): void {
     const { client } = this;
     if (this.parser.tooLarge) {
       this.server.stats.inputDisconnections++;

@@ -13,7 +13,7 @@ export {
   verdicts,
   wasReplaced,
 } from '../parts/shards/census.js';
-export type { Order } from '../parts/shards/giving.js';
+export type { MoveRequest as Order } from '../parts/shards/giving.js';
 export { type Beginning, disableError, firstState, withShard } from '../parts/shards/membership.js';
 export { MovedKeys } from '../parts/shards/moved-keys.js';
 export { highestEpoch, runOf, slotsOf } from '../parts/shards/owners.js';

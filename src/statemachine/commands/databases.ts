@@ -11,11 +11,11 @@ function move(context: ApplyContext, args: Args, reply: ReplySink): void {
   const target = databaseAt(context, args, 2);
   if (target < 0) return reply.error(outOfRange);
   if (target === database) return reply.error(sameObject);
-  const slot = context.peek(args, 1);
+  const record = context.peek(args, 1);
   const held = keyspace.find(args.bytes, args.start(1), args.end(1), target);
-  const moves = slot !== ABSENT && held === ABSENT;
+  const moves = record !== ABSENT && held === ABSENT;
   if (moves) {
-    keyspace.moveTo(slot, target);
+    keyspace.moveTo(record, target);
     context.notify('n', 'new', args, 1, target);
     context.notify('g', 'move_from', args, 1);
     context.notify('g', 'move_to', args, 1, target);

@@ -28,10 +28,10 @@ import { typeOfDump, typeOfValue } from './value-types.js';
 const group = 'generic' as const;
 
 function dump(context: ReadContext, args: Args, reply: ReplySink): void {
-  const slot = context.find(args, 1);
+  const record = context.find(args, 1);
   const { keyspace } = context;
-  if (slot === ABSENT) reply.nil();
-  else typeOfValue(keyspace, slot).dump(keyspace, slot, reply);
+  if (record === ABSENT) reply.nil();
+  else typeOfValue(keyspace, record).dump(keyspace, record, reply);
 }
 
 interface RestoreOptions {
@@ -84,8 +84,8 @@ const unsupported =
 function restore(context: ApplyContext, args: Args, reply: ReplySink): void {
   const { replace, absolute } = restoreOptions(args) as RestoreOptions;
   const { nowMs } = context;
-  const slot = context.peek(args, 1);
-  if (slot !== ABSENT && !replace) {
+  const record = context.peek(args, 1);
+  if (record !== ABSENT && !replace) {
     return reply.error('BUSYKEY Target key name already exists.');
   }
   const ttl = parseInt64(args.bytes, args.start(2), args.end(2));
@@ -114,13 +114,13 @@ function restore(context: ApplyContext, args: Args, reply: ReplySink): void {
   const at = dueOf(BigInt(ttl), absolute ? 0 : nowMs);
   const due = absolute && at !== 0 ? deadlineAtWall(keyspace, at) : at;
   if (ttl === 0 || due > nowMs) {
-    if (slot !== ABSENT) context.notify('n', 'new', args, 1);
+    if (record !== ABSENT) context.notify('n', 'new', args, 1);
     context.put(args, 1, value, due, type.code);
     context.notify('g', 'restore', args, 1);
   } else {
     if (isTree(type.code)) keyspace.dropTree(value);
     keyspace.countPast('expired');
-    removeOrInvalidate(context, args, 1, slot);
+    removeOrInvalidate(context, args, 1, record);
   }
   reply.ok();
 }

@@ -56,15 +56,15 @@ function allows({ nx, xx, gt, lt }: Conditions, current: number, due: number): b
 }
 
 function expire(context: ApplyContext, args: Args, unit: ExpireUnit, reply: ReplySink): void {
-  const slot = context.peek(args, 1);
+  const record = context.peek(args, 1);
   const due = dueOf(context, args, 2, unit);
-  if (slot === ABSENT) {
+  if (record === ABSENT) {
     if (due <= context.nowMs) invalidateAbsent(context, args, 1);
     return reply.integer(0);
   }
-  const current = context.keyspace.dueMs(slot);
+  const current = context.keyspace.dueMs(record);
   if (!allows(conditions(args) as Conditions, current, Math.ceil(due))) return reply.integer(0);
-  expireAt(context, args, slot, due);
+  expireAt(context, args, record, due);
   reply.integer(1);
 }
 
@@ -97,9 +97,9 @@ function ttlSpec(
   value: (context: ReadContext, dueMs: number) => number,
 ): ReadSpec {
   return readSpec(opcode, name, 2, { group, since, summary }, (context, args, reply) => {
-    const slot = inspectKey(context, args, 1);
-    if (slot === ABSENT) return reply.integer(-2);
-    const due = context.keyspace.dueMs(slot);
+    const record = inspectKey(context, args, 1);
+    if (record === ABSENT) return reply.integer(-2);
+    const due = context.keyspace.dueMs(record);
     reply.integer(due === 0 ? -1 : value(context, due));
   });
 }
@@ -111,9 +111,9 @@ const wallOf = ({ keyspace }: ReadContext, due: number) =>
 const seconds = (ms: number) => Math.floor((ms + 500) / 1000);
 
 function persist(context: ApplyContext, args: Args, reply: ReplySink): void {
-  const slot = context.peek(args, 1);
-  const has = slot !== ABSENT && context.keyspace.dueMs(slot) !== 0;
-  if (has) persistKey(context, args, slot);
+  const record = context.peek(args, 1);
+  const has = record !== ABSENT && context.keyspace.dueMs(record) !== 0;
+  if (has) persistKey(context, args, record);
   reply.integer(has ? 1 : 0);
 }
 

@@ -38,9 +38,9 @@ const noSuchKey = 'ERR no such key';
 function del(context: ApplyContext, args: Args, reply: ReplySink): void {
   let deleted = 0;
   for (let index = 1; index < args.count; index++) {
-    const slot = context.peek(args, index);
-    removeOrInvalidate(context, args, index, slot);
-    if (slot !== ABSENT) deleted++;
+    const record = context.peek(args, index);
+    removeOrInvalidate(context, args, index, record);
+    if (record !== ABSENT) deleted++;
   }
   reply.integer(deleted);
 }
@@ -66,7 +66,7 @@ export function nameNeedsSpace(level: number, args: Args): boolean {
   return level >= Level.chargedRenames && args.length(2) - args.length(1) > freeNameGrowthMax;
 }
 
-function hasSpaceForName(context: ApplyContext, args: Args, slot: number): boolean {
+function hasSpaceForName(context: ApplyContext, args: Args, record: number): boolean {
   const growth = args.length(2) - args.length(1);
   const { keyspace, level, isAdmitted } = context;
   if (isAdmitted || !nameNeedsSpace(level, args)) return true;
@@ -75,27 +75,28 @@ function hasSpaceForName(context: ApplyContext, args: Args, slot: number): boole
   // Replacing an existing key frees more memory than the longer name needs.
   if (context.peek(args, 2) !== ABSENT) return true;
   const staying =
-    protectedBytes + (keyspace.protection(slot) === Protection.none ? keyspace.charge(slot) : 0);
+    protectedBytes +
+    (keyspace.protection(record) === Protection.none ? keyspace.charge(record) : 0);
   return keyspace.canEvict() && staying + growth <= maxmemory;
 }
 
 function rename(onlyIfAbsent: boolean): WriteSpec['apply'] {
   return (context, args, reply) => {
     const { keyspace } = context;
-    const slot = context.peek(args, 1);
-    if (slot === ABSENT) return reply.error(noSuchKey);
+    const record = context.peek(args, 1);
+    if (record === ABSENT) return reply.error(noSuchKey);
     const same = sameArgument(args, 1, 2);
     if (onlyIfAbsent && (same || context.peek(args, 2) !== ABSENT)) return reply.integer(0);
-    if (!hasSpaceForName(context, args, slot)) {
+    if (!hasSpaceForName(context, args, record)) {
       return reply.error(keyspace.budget.noteLimit(fullText(keyspace)));
     }
     if (!same) {
-      const entry = entryOf(keyspace, slot);
+      const entry = entryOf(keyspace, record);
       // A queue stays protected from eviction, because its elements are still jobs even when a
       // worker has renamed it.
-      const staysProtected = keyspace.protection(slot) === Protection.waitedFor;
-      const uses = keyspace.usesToCarry(slot);
-      keyspace.remove(slot);
+      const staysProtected = keyspace.protection(record) === Protection.waitedFor;
+      const uses = keyspace.usesToCarry(record);
+      keyspace.remove(record);
       keyspace.addCarriedUses(putAs(context, args, entry, context.database, staysProtected), uses);
       context.notify('g', 'rename_from', args, 1);
       context.notify('g', 'rename_to', args, 2);
@@ -133,11 +134,11 @@ function copy(context: ApplyContext, args: Args, reply: ReplySink): void {
     if (target < 0) return reply.error(outOfRange);
   }
   if (target === database && sameArgument(args, 1, 2)) return reply.error(sameObject);
-  const slot = lookUp(context, args, 1);
-  if (slot === ABSENT) return reply.integer(0);
+  const record = lookUp(context, args, 1);
+  if (record === ABSENT) return reply.integer(0);
   const held = keyspace.find(args.bytes, args.start(2), args.end(2), target);
   if (held !== ABSENT && !replace) return reply.integer(0);
-  putAs(context, args, entryOf(keyspace, slot), target);
+  putAs(context, args, entryOf(keyspace, record), target);
   context.notify('g', 'copy_to', args, 2, target);
   reply.integer(1);
 }
@@ -152,17 +153,17 @@ interface Entry {
   readonly wasExempt: boolean;
 }
 
-function entryOf(keyspace: ApplyContext['keyspace'], slot: number): Entry {
-  const type = keyspace.typeOf(slot);
-  const value = isTree(type) ? copyValue(keyspace, slot) : steadyValue(keyspace, slot);
+function entryOf(keyspace: ApplyContext['keyspace'], record: number): Entry {
+  const type = keyspace.typeOf(record);
+  const value = isTree(type) ? copyValue(keyspace, record) : steadyValue(keyspace, record);
   if (isTree(type)) keyspace.shareTree(value);
   keyspace.budget.visited(value.length / copiedBytesPerStep);
   return {
     type,
     value,
-    due: keyspace.deadline(slot),
-    edited: keyspace.isEdited(slot),
-    wasExempt: keyspace.isExempt(slot),
+    due: keyspace.deadline(record),
+    edited: keyspace.isEdited(record),
+    wasExempt: keyspace.isExempt(record),
   };
 }
 
@@ -171,11 +172,11 @@ function entryOf(keyspace: ApplyContext['keyspace'], slot: number): Entry {
  * isn't copied, because its buffer is never reused for another value (see
  * keyspace/memory/long-memory.ts).
  */
-function steadyValue(keyspace: KeyspaceView, slot: number): Uint8Array {
-  const buffer = keyspace.valueBuffer(slot);
-  if (buffer.length <= machineLimits.pooledValueBytesMax) return copyValue(keyspace, slot);
-  const start = keyspace.valueStart(slot);
-  return buffer.subarray(start, start + keyspace.valueLength(slot));
+function steadyValue(keyspace: KeyspaceView, record: number): Uint8Array {
+  const buffer = keyspace.valueBuffer(record);
+  if (buffer.length <= machineLimits.pooledValueBytesMax) return copyValue(keyspace, record);
+  const start = keyspace.valueStart(record);
+  return buffer.subarray(start, start + keyspace.valueLength(record));
 }
 
 /**
@@ -195,27 +196,27 @@ function putAs(
   if (keyspace.find(name.bytes, name.start, name.end, database) !== ABSENT) {
     context.notify('n', 'new', args, 2, database);
   }
-  const slot = keyspace.put(name, new ByteRange(value), due, database, type);
-  if (edited) keyspace.markEdited(slot);
-  if (staysProtected) keyspace.protectKey(slot);
-  if (!wasExempt || keyspace.isExempt(slot)) return slot;
+  const record = keyspace.put(name, new ByteRange(value), due, database, type);
+  if (edited) keyspace.markEdited(record);
+  if (staysProtected) keyspace.protectKey(record);
+  if (!wasExempt || keyspace.isExempt(record)) return record;
   const limited = context.limited(due);
-  if (limited !== due) keyspace.setDue(slot, limited);
-  return slot;
+  if (limited !== due) keyspace.setDue(record, limited);
+  return record;
 }
 
 /** Replies with the first live key at or after a random record. Visits each record at most once. */
 function randomKey(context: ReadContext, _args: Args, reply: ReplySink): void {
   const { keyspace } = context;
-  const { slotLimit } = keyspace;
-  const from = slotLimit === 0 ? 0 : context.random() % slotLimit;
+  const { recordLimit } = keyspace;
+  const from = recordLimit === 0 ? 0 : context.random() % recordLimit;
   if (keyspace.sizeOf(context.database) === 0) return reply.nil();
-  for (let step = 0; step < slotLimit; step++) {
-    const slot = (from + step) % slotLimit;
-    if (!keyspace.isLiveIn(slot, context.database)) continue;
+  for (let step = 0; step < recordLimit; step++) {
+    const record = (from + step) % recordLimit;
+    if (!keyspace.isLiveIn(record, context.database)) continue;
     keyspace.budget.visited(step / 4);
-    const start = keyspace.keyStart(slot);
-    return reply.bulk(keyspace.keyBuffer(slot), start, start + keyspace.keyLength(slot));
+    const start = keyspace.keyStart(record);
+    return reply.bulk(keyspace.keyBuffer(record), start, start + keyspace.keyLength(record));
   }
   reply.nil();
 }
@@ -316,8 +317,8 @@ export const keyCommands: readonly KeyspaceSpec[] = [
     2,
     { keys: withKeyUses(oneKey, 'RO'), group, summary: 'Returns the type of a key.' },
     (context, args, reply) => {
-      const slot = inspectKey(context, args, 1);
-      reply.simple(slot === ABSENT ? 'none' : typeOfValue(context.keyspace, slot).name);
+      const record = inspectKey(context, args, 1);
+      reply.simple(record === ABSENT ? 'none' : typeOfValue(context.keyspace, record).name);
     },
   ),
   writeSpec(

@@ -20,8 +20,8 @@ const noIdleTime =
   'switching between policies at runtime LRU and LFU data will take some time to adjust.';
 
 /** Returns the encoding that Redis would use for the value. */
-export function encodingOf(keyspace: StreamedView, slot: number): string {
-  return typeOfValue(keyspace, slot).encodingOf(keyspace, slot);
+export function encodingOf(keyspace: StreamedView, record: number): string {
+  return typeOfValue(keyspace, record).encodingOf(keyspace, record);
 }
 
 /** The refcount that Redis reports for its shared integers, 0 to 9999 (OBJ_SHARED_REFCOUNT). */
@@ -29,19 +29,19 @@ const sharedCount = 2 ** 31 - 1;
 const sharedDigitsMax = 4;
 
 /** Returns true if Redis would share this value. The value must be an integer. */
-function isSmallNumber(keyspace: KeyspaceView, slot: number): boolean {
-  const isNegative = keyspace.valueBuffer(slot)[keyspace.valueStart(slot)] === 45;
-  return keyspace.valueLength(slot) <= sharedDigitsMax && !isNegative;
+function isSmallNumber(keyspace: KeyspaceView, record: number): boolean {
+  const isNegative = keyspace.valueBuffer(record)[keyspace.valueStart(record)] === 45;
+  return keyspace.valueLength(record) <= sharedDigitsMax && !isNegative;
 }
 
-type DescribeKey = (context: ReadContext, slot: number, reply: ReplySink, args: Args) => void;
+type DescribeKey = (context: ReadContext, record: number, reply: ReplySink, args: Args) => void;
 
 /** Creates a read that calls `describe` for the key in argument 2, or `absent` if it is missing. */
 function ofKey(absent: (reply: ReplySink) => void, describe: DescribeKey): ReadSpec['read'] {
   return (context, args, reply) => {
-    const slot = context.peek(args, 2);
-    if (slot === ABSENT) absent(reply);
-    else describe(context, slot, reply, args);
+    const record = context.peek(args, 2);
+    if (record === ABSENT) absent(reply);
+    else describe(context, record, reply, args);
   };
 }
 
@@ -73,7 +73,7 @@ const objectReads: readonly ReadSpec[] = [
       summary: 'Returns the encoding that Redis would use for the value.',
     },
     90,
-    ofKey(nil, ({ keyspace }, slot, reply) => reply.text(encodingOf(keyspace, slot))),
+    ofKey(nil, ({ keyspace }, record, reply) => reply.text(encodingOf(keyspace, record))),
   ),
   sub(
     'object',
@@ -84,8 +84,8 @@ const objectReads: readonly ReadSpec[] = [
       summary: 'Returns how often a key was used recently, from 0 to 3 (under TLRU or LRU).',
     },
     91,
-    ofKey(nil, ({ keyspace }, slot, reply) => {
-      const uses = keyspace.useCount(slot);
+    ofKey(nil, ({ keyspace }, record, reply) => {
+      const uses = keyspace.useCount(record);
       if (uses === null) reply.error(noFrequency);
       else reply.integer(uses);
     }),
@@ -99,7 +99,7 @@ const objectReads: readonly ReadSpec[] = [
       summary: "Fails, because tgcache doesn't record when a key was last used.",
     },
     92,
-    ofKey(nil, (_context, _slot, reply) => reply.error(noIdleTime)),
+    ofKey(nil, (_context, _record, reply) => reply.error(noIdleTime)),
   ),
   sub(
     'object',
@@ -110,8 +110,8 @@ const objectReads: readonly ReadSpec[] = [
       summary: "Simulates Redis's reference count: 2147483647 for a small integer, otherwise 1.",
     },
     93,
-    ofKey(nil, ({ keyspace }, slot, reply) => {
-      const isShared = encodingOf(keyspace, slot) === 'int' && isSmallNumber(keyspace, slot);
+    ofKey(nil, ({ keyspace }, record, reply) => {
+      const isShared = encodingOf(keyspace, record) === 'int' && isSmallNumber(keyspace, record);
       reply.integer(isShared ? sharedCount : 1);
     }),
   ),
@@ -130,9 +130,9 @@ const memoryUsage = sub(
   (context, args, reply) => {
     const error = samplesError(args);
     if (error !== null) return reply.error(error);
-    const slot = context.peek(args, 2);
-    if (slot === ABSENT) reply.nil();
-    else reply.integer(context.keyspace.charge(slot));
+    const record = context.peek(args, 2);
+    if (record === ABSENT) reply.nil();
+    else reply.integer(context.keyspace.charge(record));
   },
   { acl: ['read', 'slow'] },
 );
@@ -154,11 +154,11 @@ const debugObject: ReadSpec = {
     95,
     ofKey(
       (reply) => reply.error('ERR no such key'),
-      ({ keyspace }, slot, reply) => {
-        const encoding = encodingOf(keyspace, slot);
-        const length = keyspace.valueSize(slot);
+      ({ keyspace }, record, reply) => {
+        const encoding = encodingOf(keyspace, record);
+        const length = keyspace.valueSize(record);
         reply.simple(
-          `Value at:0x${slot.toString(16)} refcount:1 encoding:${encoding} ` +
+          `Value at:0x${record.toString(16)} refcount:1 encoding:${encoding} ` +
             `serializedlength:${length} lru:0 lru_seconds_idle:0`,
         );
       },

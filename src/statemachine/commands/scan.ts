@@ -18,17 +18,17 @@ import { typeNamed } from './value-types.js';
 /** Number of skipped records that count as one step of a script's work. */
 const skippedPerStep = 16;
 
-function keyMatches(keyspace: KeyspaceView, slot: number, glob: LimitedGlob): boolean {
-  const start = keyspace.keyStart(slot);
-  const end = start + keyspace.keyLength(slot);
-  return glob.matches(keyspace.keyBuffer(slot), start, end);
+function keyMatches(keyspace: KeyspaceView, record: number, glob: LimitedGlob): boolean {
+  const start = keyspace.keyStart(record);
+  const end = start + keyspace.keyLength(record);
+  return glob.matches(keyspace.keyBuffer(record), start, end);
 }
 
-function replySlots(keyspace: KeyspaceView, slots: readonly number[], reply: ReplySink): void {
-  reply.array(slots.length);
-  for (const slot of slots) {
-    const start = keyspace.keyStart(slot);
-    reply.bulk(keyspace.keyBuffer(slot), start, start + keyspace.keyLength(slot));
+function replyKeyNames(keyspace: KeyspaceView, records: readonly number[], reply: ReplySink): void {
+  reply.array(records.length);
+  for (const record of records) {
+    const start = keyspace.keyStart(record);
+    reply.bulk(keyspace.keyBuffer(record), start, start + keyspace.keyLength(record));
   }
 }
 
@@ -36,7 +36,7 @@ function keys(context: ReadContext, args: Args, reply: ReplySink): void {
   const { keyspace, database } = context;
   const pattern = new Uint8Array(args.view(1));
   const all = pattern.length === 1 && pattern[0] === 42;
-  keyspace.budget.visited(2 * keyspace.slotLimit);
+  keyspace.budget.visited(2 * keyspace.recordLimit);
   const glob = new LimitedGlob(pattern, keyspace.budget);
   const wants: KeyTest = (...key) => all || glob.matches(...key);
   replyKeys(keyspace, database, wants, reply, undefined, () => glob.finish(true));
@@ -54,31 +54,31 @@ function scan(context: ReadContext, args: Args, reply: ReplySink): void {
   const canSkip = context.level >= Level.scanSkipsOtherDatabases;
   const skipsMax = canSkip ? agreedLimits.scanSkippedRecords : 0;
   let skipped = 0;
-  let slot = canSkip && keyspace.sizeOf(database) === 0 ? keyspace.slotLimit : cursor;
+  let record = canSkip && keyspace.sizeOf(database) === 0 ? keyspace.recordLimit : cursor;
   // A call visits up to ten records per requested key, so a sparse keyspace takes fewer calls.
   let budget = options.count * 10;
   const bytesMax = scanBytesMax(context.level);
   let [seen, seenBytes] = [0, 0];
-  for (; slot < keyspace.slotLimit && seen < options.count && budget > 0; slot++) {
+  for (; record < keyspace.recordLimit && seen < options.count && budget > 0; record++) {
     if (seenBytes >= bytesMax) break;
-    const end = Math.min(keyspace.slotLimit, slot + skipsMax - skipped);
-    const next = keyspace.nextSlotIn(database, slot, end);
-    skipped += next - slot;
-    slot = next;
+    const end = Math.min(keyspace.recordLimit, record + skipsMax - skipped);
+    const next = keyspace.nextRecordIn(database, record, end);
+    skipped += next - record;
+    record = next;
     budget--;
-    if (!keyspace.isLiveIn(slot, database)) continue;
+    if (!keyspace.isLiveIn(record, database)) continue;
     seen++;
-    seenBytes += keyspace.keyLength(slot);
-    if (options.type !== null && keyspace.typeOf(slot) !== type?.code) continue;
-    if (glob !== null && !keyMatches(keyspace, slot, glob)) continue;
-    found.push(slot);
+    seenBytes += keyspace.keyLength(record);
+    if (options.type !== null && keyspace.typeOf(record) !== type?.code) continue;
+    if (glob !== null && !keyMatches(keyspace, record, glob)) continue;
+    found.push(record);
   }
   if (skipped > 0) keyspace.budget.visited(skipped / skippedPerStep);
   const refusal = glob?.finish() ?? null;
   if (refusal !== null) return reply.error(refusal);
   reply.array(2);
-  reply.text(slot >= keyspace.slotLimit ? '0' : String(slot));
-  replySlots(keyspace, found, reply);
+  reply.text(record >= keyspace.recordLimit ? '0' : String(record));
+  replyKeyNames(keyspace, found, reply);
 }
 
 export const scanCommands: readonly KeyspaceSpec[] = [

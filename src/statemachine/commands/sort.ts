@@ -25,9 +25,9 @@ import { limited, Sorting, SortReply } from './sorting/sort-reply.js';
 import { sortingBytes, tooLarge } from './sorting/sorted-elements.js';
 import { typeOfValue } from './value-types.js';
 
-function membersAt(keyspace: StreamedView, slot: number): Members | undefined {
-  const type = typeOfValue(keyspace, slot);
-  return type.isUnsortable ? undefined : type.openMembers?.(keyspace, slot);
+function membersAt(keyspace: StreamedView, record: number): Members | undefined {
+  const type = typeOfValue(keyspace, record);
+  return type.isUnsortable ? undefined : type.openMembers?.(keyspace, record);
 }
 
 /**
@@ -40,9 +40,9 @@ function openMembers(
   reply: ReplySink,
   options: SortOptions,
 ): Members | null | undefined {
-  const slot = context.find(args, 1);
-  if (slot === ABSENT) return null;
-  const members = membersAt(context.keyspace, slot);
+  const record = context.find(args, 1);
+  if (record === ABSENT) return null;
+  const members = membersAt(context.keyspace, record);
   if (members === undefined) {
     reply.error(wrongType);
     return undefined;
@@ -204,9 +204,9 @@ const readFor: WriteSpec['readFor'] = (args, keyspace, database) => {
   if (options.storeAt > 0) return null;
   if (options.patternAt === 0) return sortWithoutStore;
   if (keyspace.isReleased) return null;
-  const slot = keyspace.find(args.bytes, args.start(1), args.end(1), database);
-  if (slot === ABSENT) return sortWithoutStore;
-  const members = membersAt(keyspace, slot);
+  const record = keyspace.find(args.bytes, args.start(1), args.end(1), database);
+  if (record === ABSENT) return sortWithoutStore;
+  const members = membersAt(keyspace, record);
   const count = members?.collection.count ?? 0;
   return lookUps(options, count) > lookUpsMax ? null : sortWithoutStore;
 };

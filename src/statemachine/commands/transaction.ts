@@ -48,12 +48,12 @@ export function watchVersion(context: ReadContext, args: Args, index: number): n
  * Returns a record's version. As in Redis, an expired key counts as missing, even if the log's time
  * hasn't reached its expiry time yet.
  */
-function versionAt({ keyspace, clockMs, level }: ReadContext, slot: number): number {
-  if (slot === ABSENT) return 0;
-  const dueMs = keyspace.dueMs(slot);
+function versionAt({ keyspace, clockMs, level }: ReadContext, record: number): number {
+  if (record === ABSENT) return 0;
+  const dueMs = keyspace.dueMs(record);
   if (dueMs !== 0 && dueMs <= clockMs) return 0;
   // A key that was written at an earlier level may have version 0, which would look missing.
-  return keyspace.version(slot) || (level < Level.nonZeroVersions ? 0 : 2 ** 31);
+  return keyspace.version(record) || (level < Level.nonZeroVersions ? 0 : 2 ** 31);
 }
 
 /** One argument of EXEC: a command, or a finished reply. */
@@ -324,8 +324,8 @@ export function watchesHold(context: ReadContext, args: Args): boolean {
     const keyStart = at + 8;
     const word = wordAt(bytes, at + 4);
     const keyEnd = keyStart + keyLengthOf(word);
-    const slot = context.keyspace.find(bytes, keyStart, keyEnd, databaseOfKey(word));
-    if (versionAt(context, slot) !== version) return false;
+    const record = context.keyspace.find(bytes, keyStart, keyEnd, databaseOfKey(word));
+    if (versionAt(context, record) !== version) return false;
     if (!context.keyspace.slots.serves(bytes, keyStart, keyEnd)) return false;
     at = keyEnd;
   }

@@ -29,8 +29,8 @@ export const valueTypes: readonly ValueType[] = [
 ];
 
 /** Returns the type of a record's value. */
-export function typeOfValue(keyspace: KeyspaceView, slot: number): ValueType {
-  return typeOfCode(keyspace.typeOf(slot));
+export function typeOfValue(keyspace: KeyspaceView, record: number): ValueType {
+  return typeOfCode(keyspace.typeOf(record));
 }
 
 /** Finds a type by name, ignoring case. */

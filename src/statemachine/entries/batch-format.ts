@@ -22,9 +22,9 @@ import { latin1Bytes, latin1Text } from '../bytes/latin1.js';
 export const batchVersion = 1;
 export const payloadHeaderBytes = 18;
 /** Offset of the time stamp in the payload. */
-export const stampPlace = 2;
+export const stampOffset = 2;
 /** Offset of the number of commands. */
-const countPlace = 14;
+const countOffset = 14;
 
 /**
  * A node stops if it reaches an entry of an unknown kind, so new kinds need a level (levels.ts).
@@ -314,7 +314,7 @@ export class BatchWriter {
 /** Replaces the timestamp and the seed of a finished batch, for when it is logged later. */
 export function restampBatch(payload: Uint8Array, stampMs: number, seed: number): void {
   const view = new DataView(payload.buffer, payload.byteOffset, payload.byteLength);
-  writeHeader(payload, PayloadKind.batch, stampMs, seed, view.getUint32(countPlace, true));
+  writeHeader(payload, PayloadKind.batch, stampMs, seed, view.getUint32(countOffset, true));
 }
 
 /** Returns true if there is enough space before each argument, except the first, for its length. */
@@ -352,9 +352,9 @@ function writeHeader(
 ): void {
   header[0] = batchVersion;
   header[1] = kind;
-  headerView.setFloat64(stampPlace, stampMs, true);
+  headerView.setFloat64(stampOffset, stampMs, true);
   headerView.setUint32(10, seed >>> 0, true);
-  headerView.setUint32(countPlace, count, true);
+  headerView.setUint32(countOffset, count, true);
   copyBytes(target, 0, header, 0, payloadHeaderBytes);
 }
 
@@ -379,9 +379,9 @@ export class PayloadReader {
     copyBytes(header, 0, bytes, 0, payloadHeaderBytes);
     this.bytes = bytes;
     this.kind = bytes[1]!;
-    this.stampMs = headerView.getFloat64(stampPlace, true);
+    this.stampMs = headerView.getFloat64(stampOffset, true);
     this.seed = headerView.getUint32(10, true);
-    this.count = headerView.getUint32(countPlace, true);
+    this.count = headerView.getUint32(countOffset, true);
     this.at = payloadHeaderBytes;
   }
 
@@ -396,7 +396,7 @@ export class PayloadReader {
       const length = this.varint();
       const start = this.at;
       this.at += length;
-      if (this.at > this.bytes.length) throw tooShort();
+      if (this.at > this.bytes.length) throw damagedPayload();
       args.push(start, this.at);
     }
     if (isAttempt(code)) takeAttempt(args);
@@ -511,14 +511,14 @@ export class PayloadReader {
       const opcode = opcodeOf(this.varint());
       const parts = this.varint();
       const isWanted = wants(opcode, parts);
-      if (isWanted === null) throw tooShort();
+      if (isWanted === null) throw damagedPayload();
       if (isWanted) {
         this.at = at;
         const code = this.next(counted);
         take(opcode, counted, databaseOf(code));
       } else this.skipArguments(parts);
     }
-    if (this.at > commands.length) throw tooShort();
+    if (this.at > commands.length) throw damagedPayload();
     // Drop the references, so that a large message isn't retained until the next call.
     this.bytes = noBytes;
     counted.reset(noBytes);
@@ -534,20 +534,20 @@ export class PayloadReader {
     let value = 0;
     for (let factor = 1; factor < varintFactorMax; factor *= 128) {
       const byte = this.bytes[this.at++];
-      if (byte === undefined) throw tooShort();
+      if (byte === undefined) throw damagedPayload();
       if (byte < 128) return value + byte * factor;
       value += (byte & 127) * factor;
     }
-    throw tooShort();
+    throw damagedPayload();
   }
 }
 
 function takeAttempt(args: Args): void {
-  if (args.count < 3) throw tooShort();
+  if (args.count < 3) throw damagedPayload();
   args.takeAttempt();
 }
 
-function tooShort(): TgError {
+function damagedPayload(): TgError {
   return new TgError('CORRUPT', "an entry's payload is damaged");
 }
 
@@ -609,7 +609,7 @@ export function encodeWallClock(stampMs: number, seed: number, aheadMs: number):
 }
 
 export function decodeWallClock(body: Uint8Array): number {
-  if (body.length !== 8) throw tooShort();
+  if (body.length !== 8) throw damagedPayload();
   return new DataView(body.buffer, body.byteOffset).getFloat64(0, true);
 }
 

@@ -15,14 +15,14 @@ import { TgError } from '../../errors.js';
 
 /** The part of the keyspace that the collector needs. */
 export interface TouchedKeyspace {
-  readonly slotLimit: number;
-  wantsTouch(slot: number): boolean;
-  version(slot: number): number;
+  readonly recordLimit: number;
+  wantsTouch(record: number): boolean;
+  version(record: number): number;
 }
 
 export class TouchCollector {
-  private readonly slots = new Int32Array(agreedLimits.touchSlotsMax);
-  private readonly versions = new Float64Array(agreedLimits.touchSlotsMax);
+  private readonly records = new Int32Array(agreedLimits.touchRecordsMax);
+  private readonly versions = new Float64Array(agreedLimits.touchRecordsMax);
   private held = 0;
   /** A bitmap of the records that have been noted in this window. */
   private noted = new Uint32Array(1024);
@@ -33,19 +33,19 @@ export class TouchCollector {
   }
 
   get isFull(): boolean {
-    return this.count === agreedLimits.touchSlotsMax;
+    return this.count === agreedLimits.touchRecordsMax;
   }
 
   /** Call this when a read has used the key in this record. */
-  note(keyspace: TouchedKeyspace, slot: number): void {
+  note(keyspace: TouchedKeyspace, record: number): void {
     if (this.isFull) return;
-    const word = slot >>> 5;
+    const word = record >>> 5;
     if (word >= this.noted.length) this.widen(word);
-    const bit = 1 << (slot & 31);
-    if ((this.noted[word]! & bit) !== 0 || !keyspace.wantsTouch(slot)) return;
+    const bit = 1 << (record & 31);
+    if ((this.noted[word]! & bit) !== 0 || !keyspace.wantsTouch(record)) return;
     this.noted[word] = this.noted[word]! | bit;
-    this.slots[this.held] = slot;
-    this.versions[this.held] = keyspace.version(slot);
+    this.records[this.held] = record;
+    this.versions[this.held] = keyspace.version(record);
     this.held++;
   }
 
@@ -57,13 +57,14 @@ export class TouchCollector {
   drain(keyspace: TouchedKeyspace): Int32Array {
     let kept = 0;
     for (let at = 0; at < this.held; at++) {
-      const slot = this.slots[at]!;
-      this.noted[slot >>> 5] = 0;
-      if (slot >= keyspace.slotLimit || keyspace.version(slot) !== this.versions[at]) continue;
-      this.slots[kept++] = slot;
+      const record = this.records[at]!;
+      this.noted[record >>> 5] = 0;
+      if (record >= keyspace.recordLimit || keyspace.version(record) !== this.versions[at])
+        continue;
+      this.records[kept++] = record;
     }
     this.held = 0;
-    return this.slots.slice(0, kept).sort();
+    return this.records.slice(0, kept).sort();
   }
 
   private widen(word: number): void {
@@ -102,22 +103,22 @@ export class MissCollector {
 export interface TouchBatch {
   /** The value of Keyspace.changes when the records were collected. */
   readonly validAt: number;
-  readonly slots: Int32Array;
+  readonly records: Int32Array;
   /** The hashes of missed keys, if there are any. */
   readonly missed?: Int32Array;
 }
 
 const VARINT_BYTES_MAX = 5;
 
-/** `slots` must be in ascending order without duplicates. */
-export function encodeTouches({ validAt, slots, missed }: TouchBatch): Uint8Array {
-  const bytes = new Uint8Array((slots.length + (missed?.length ?? 0) + 3) * VARINT_BYTES_MAX);
+/** `records` must be in ascending order without duplicates. */
+export function encodeTouches({ validAt, records, missed }: TouchBatch): Uint8Array {
+  const bytes = new Uint8Array((records.length + (missed?.length ?? 0) + 3) * VARINT_BYTES_MAX);
   let at = writeVarint(bytes, 0, validAt >>> 0);
-  at = writeVarint(bytes, at, slots.length);
+  at = writeVarint(bytes, at, records.length);
   let previous = -1;
-  for (let index = 0; index < slots.length; index++) {
-    at = writeVarint(bytes, at, slots[index]! - previous - 1);
-    previous = slots[index]!;
+  for (let index = 0; index < records.length; index++) {
+    at = writeVarint(bytes, at, records[index]! - previous - 1);
+    previous = records[index]!;
   }
   if (missed !== undefined && missed.length > 0) {
     at = writeVarint(bytes, at, missed.length);
@@ -131,20 +132,20 @@ export function decodeTouches(bytes: Uint8Array, start: number, end: number): To
   const reader = new VarintReader(bytes, start, end);
   const validAt = reader.next();
   const count = reader.next();
-  if (count > agreedLimits.touchSlotsMax) throw damaged();
-  const slots = new Int32Array(count);
+  if (count > agreedLimits.touchRecordsMax) throw damaged();
+  const records = new Int32Array(count);
   let previous = -1;
   for (let index = 0; index < count; index++) {
     previous += reader.next() + 1;
     if (previous > 0x7fffffff) throw damaged();
-    slots[index] = previous;
+    records[index] = previous;
   }
-  if (reader.isAtEnd) return { validAt, slots };
+  if (reader.isAtEnd) return { validAt, records };
   const length = reader.next();
   if (length === 0 || length > agreedLimits.touchMissesMax) throw damaged();
   const missed = Int32Array.from({ length }, () => reader.next());
   if (!reader.isAtEnd) throw damaged();
-  return { validAt, slots, missed };
+  return { validAt, records, missed };
 }
 
 function writeVarint(bytes: Uint8Array, start: number, value: number): number {

@@ -8,7 +8,7 @@ import { Keyspace } from './keyspace.js';
 import { type Header, INT_COUNT, Int, Num, newHeader, WALL_SHIFT_AT } from './memory/header.js';
 import { OpenViews, type PagedRegion } from './memory/paged-region.js';
 import { Measure } from './records/databases.js';
-import { PAGE_SLOTS, packedBytes, RECORD_BYTES } from './records/record-pages.js';
+import { PAGE_RECORDS, packedBytes, RECORD_BYTES } from './records/record-pages.js';
 import {
   ALL_REGIONS,
   CHUNK_HEADER_BYTES,
@@ -25,7 +25,7 @@ import {
 import { KeyspaceState, Kind } from './state/keyspace-state.js';
 import { policyName } from './state/policy-numbers.js';
 
-const SLOTS_MAX = 2 ** 30;
+const TABLE_LENGTH_MAX = 2 ** 30;
 const SLAB_PAGES_MAX = 2 ** 15;
 
 const signedNums: readonly number[] = [
@@ -47,7 +47,7 @@ export class KeyspaceRestorer {
   /** The length of each page of records that is packed, otherwise 0. */
   private packed: Int32Array = new Int32Array(0);
   /** The timers of the records below this number have already been counted. */
-  private countedSlots = 0;
+  private countedRecords = 0;
   private version = 0;
 
   constructor(private readonly mode: RestoreMode = 'check-and-load') {}
@@ -83,11 +83,11 @@ export class KeyspaceRestorer {
 
   /** Counts the timers in newly loaded record pages. Only call it when no page is half loaded. */
   private countTimers({ records, timers, header }: KeyspaceState): void {
-    const end = Math.min(records.region.pageCount * PAGE_SLOTS, header.ints[Int.slotLimit]!);
-    for (let slot = this.countedSlots; slot < end; slot++) {
-      if (timers.has(slot)) timers.count(slot, 1);
+    const end = Math.min(records.region.pageCount * PAGE_RECORDS, header.ints[Int.recordLimit]!);
+    for (let record = this.countedRecords; record < end; record++) {
+      if (timers.has(record)) timers.count(record, 1);
     }
-    this.countedSlots = end;
+    this.countedRecords = end;
   }
 
   private readHeader(words: Int32Array): void {
@@ -127,8 +127,8 @@ export class KeyspaceRestorer {
 function countCharges(state: KeyspaceState): void {
   const { records, databases, header } = state;
   if (databases.stored(Measure.keys, 0) === header.ints[Int.size]) return;
-  for (let slot = 0; slot < header.ints[Int.slotLimit]!; slot++) {
-    if (records.database(slot) !== 0) state.countInDatabase(slot, 1);
+  for (let record = 0; record < header.ints[Int.recordLimit]!; record++) {
+    if (records.database(record) !== 0) state.countInDatabase(record, 1);
   }
 }
 
@@ -163,7 +163,7 @@ function parseHeader(words: Int32Array): {
   new Int32Array(header.nums.buffer).set(words.subarray(numsAt, intsAt));
   header.ints.set(words.subarray(intsAt, end));
   checkHeader(header);
-  const pages = Math.ceil(header.ints[Int.slotLimit]! / PAGE_SLOTS);
+  const pages = Math.ceil(header.ints[Int.recordLimit]! / PAGE_RECORDS);
   const packed = words.slice(packedAt);
   if (packed.length !== (version >= Version.compacted ? pages : 0)) throw corrupt('header');
   if (!packed.every(isPackedLength)) throw corrupt('length of a page of records');
@@ -171,7 +171,7 @@ function parseHeader(words: Int32Array): {
 }
 
 function isPackedLength(bytes: number): boolean {
-  const isWithin = bytes >= packedBytes(0) && bytes < PAGE_SLOTS * RECORD_BYTES;
+  const isWithin = bytes >= packedBytes(0) && bytes < PAGE_RECORDS * RECORD_BYTES;
   return bytes === 0 || (isWithin && bytes % RECORD_BYTES === 0);
 }
 
@@ -187,18 +187,19 @@ function checkHeader({ nums, ints }: Header): void {
     const value = ints[at]!;
     if (value < least || value > most) throw corrupt(`header field ${at} is ${value}`);
   };
-  within(Int.slotLimit, 0, SLOTS_MAX);
-  const slots = ints[Int.slotLimit]!;
-  for (const at of [Int.size, Int.freeSlot, Int.heapSize, Int.keysWithTtl]) within(at, 0, slots);
+  within(Int.recordLimit, 0, TABLE_LENGTH_MAX);
+  const recordLimit = ints[Int.recordLimit]!;
+  for (const at of [Int.size, Int.freeRecord, Int.heapSize, Int.keysWithTtl])
+    within(at, 0, recordLimit);
   for (const at of [Int.probationHead, Int.probationTail, Int.mainHead, Int.mainTail]) {
-    within(at, -1, slots - 1);
+    within(at, -1, recordLimit - 1);
   }
-  within(Int.bucketCount, 1, SLOTS_MAX);
-  within(Int.ghostSets, 0, SLOTS_MAX);
-  within(Int.sweepAt, -1, slots);
-  within(WALL_SHIFT_AT, 0, slots + 1);
+  within(Int.bucketCount, 1, TABLE_LENGTH_MAX);
+  within(Int.ghostSets, 0, TABLE_LENGTH_MAX);
+  within(Int.sweepAt, -1, recordLimit);
+  within(WALL_SHIFT_AT, 0, recordLimit + 1);
   within(Int.slabPages, 0, SLAB_PAGES_MAX);
-  within(Int.largeLimit, 0, SLOTS_MAX);
+  within(Int.largeLimit, 0, TABLE_LENGTH_MAX);
   if (policyName(ints[Int.policy]!) === null) throw corrupt('policy');
   for (const at of nums.keys()) {
     if (!(signedNums.includes(at) ? Number.isFinite(nums[at]) : nums[at]! >= 0)) {

@@ -43,38 +43,38 @@ export interface KeyspaceView {
    */
   find(bytes: Uint8Array, start: number, end: number, database?: number): number;
   /** The code of the value's type (values/value-type.ts). */
-  typeOf(slot: number): number;
-  keyBuffer(slot: number): Uint8Array;
-  keyStart(slot: number): number;
-  keyLength(slot: number): number;
-  valueBuffer(slot: number): Uint8Array;
-  valueStart(slot: number): number;
-  valueLength(slot: number): number;
+  typeOf(record: number): number;
+  keyBuffer(record: number): Uint8Array;
+  keyStart(record: number): number;
+  keyLength(record: number): number;
+  valueBuffer(record: number): Uint8Array;
+  valueStart(record: number): number;
+  valueLength(record: number): number;
   /** The log's time at which the key expires, in whole ms, or 0 if it never expires. */
-  dueMs(slot: number): number;
+  dueMs(record: number): number;
   /**
    * The deadline in the form that put() and setDue() accept, to copy it to another key
    * (deadline.ts).
    */
-  deadline(slot: number): number;
+  deadline(record: number): number;
   /** How far the wall clock is ahead of the log's time, in ms. */
   readonly wallAheadMs: number;
   /** The wall-clock time of the newest entry, in Unix ms. */
   readonly unixMs: number;
   /** Bytes that the key counts towards maxmemory (docs/operate/eviction.md). */
-  charge(slot: number): number;
+  charge(record: number): number;
   /** Uses of the key, 0 to 3, or null if the policy does not count them. */
-  useCount(slot: number): number | null;
+  useCount(record: number): number | null;
   /** True if the value was changed in place (APPEND, SETRANGE) since it was written as a whole. */
-  isEdited(slot: number): boolean;
+  isEdited(record: number): boolean;
   /** Changes with every modification of the key; for WATCH. */
-  version(slot: number): number;
+  version(record: number): number;
   /** All record numbers are below this. SCAN and KEYS visit each of them, and check isLive(). */
-  readonly slotLimit: number;
+  readonly recordLimit: number;
   /** Returns true if the record holds a key that has not expired. */
-  isLive(slot: number): boolean;
-  isLiveIn(slot: number, database: number): boolean;
-  databaseOf(slot: number): number;
+  isLive(record: number): boolean;
+  isLiveIn(record: number, database: number): boolean;
+  databaseOf(record: number): number;
   /** Receives what happens to keys; null if there is no listener. */
   readonly listener: KeyListener | null;
   /** Number of keys in one database, counted as in `size`. */
@@ -89,9 +89,9 @@ export interface StreamedView extends KeyspaceView {
   /** The hash slots that this cluster serves. */
   readonly slots: ServedSlots;
   /** Length of a string, or what the items of a tree count towards maxmemory. */
-  valueSize(slot: number): number;
+  valueSize(record: number): number;
   /** Opens the tree that is the key's value. */
-  openTree(slot: number, collection: Collection): void;
+  openTree(record: number, collection: Collection): void;
   /**
    * Returns the shared object that commands use to open values of this class. It can only have one
    * value open at a time.
@@ -105,7 +105,7 @@ export interface StreamedView extends KeyspaceView {
   /** Number of modifications modulo 2^32, which is also the newest version(). */
   readonly changes: number;
   /** Returns true if the record has the same key and version as when `changes` was `validAt`. */
-  isUnchanged(slot: number, validAt: number): boolean;
+  isUnchanged(record: number, validAt: number): boolean;
   /** Returns true if the key has definitely not been written or invalidated since entry `index`. */
   isUnchangedSince(index: number, key: ByteRange, database: number): boolean;
   /** Limit for the number of keys; 0 means no limit. */
@@ -129,11 +129,11 @@ export interface StreamedView extends KeyspaceView {
   readonly protectedKeys: number;
   readonly protectedBytes: number;
   /** Returns why the key is never evicted (Protection in record-table.ts), or Protection.none. */
-  protection(slot: number): number;
+  protection(record: number): number;
   /** Returns the first record in this range that may have a key of the database, or `end`. */
-  nextSlotIn(database: number, from: number, end: number): number;
+  nextRecordIn(database: number, from: number, end: number): number;
   /** Keeps the present value readable. Call release() on the result. */
-  holdValue(slot: number): HeldValue;
+  holdValue(record: number): HeldValue;
   /** Iterates over the live keys of a database. Call close() on the result. */
   walkKeys(database: number, visit: VisitKey): KeyWalk;
 }
@@ -146,7 +146,7 @@ export interface MutableTrees {
    * Stores the changes of an open tree. Counts as a modification and a touch. May evict other keys,
    * but never this one.
    */
-  saveTree(slot: number, collection: Collection): void;
+  saveTree(record: number, collection: Collection): void;
   /**
    * Prepares a copy of a handle to be stored under another key. The two values share their items
    * copy-on-write, so later changes to one don't affect the other.
@@ -165,13 +165,13 @@ export interface KeyProtection {
   /** Protects all keys with this name from now on, because a client has blocked on it. */
   protectWaitedFor(name: Uint8Array): void;
   /** Protects a single key in the same way, for as long as it exists. */
-  protectKey(slot: number): void;
+  protectKey(record: number): void;
   /** Protects a key for as long as it has a TTL that a client set. */
-  protectUntilDue(slot: number): void;
+  protectUntilDue(record: number): void;
   /** Applies a new value of `keep-prefixes`. */
   protectPrefixes(text: string): void;
   /** Returns true if `default-ttl` and `max-ttl` don't apply, because the key is protected. */
-  isExempt(slot: number): boolean;
+  isExempt(record: number): boolean;
 }
 
 /** Changes that belong together, so that either all of them remain or none. */
@@ -202,30 +202,30 @@ export interface MutableKeyspace extends KeyspaceView {
    * Replaces the value of a live key and keeps its type and due time. Counts as a modification and
    * a touch. May evict other keys.
    */
-  replaceValue(slot: number, value: Uint8Array, start: number, end: number): void;
+  replaceValue(record: number, value: Uint8Array, start: number, end: number): void;
   /**
    * Makes the value `length` bytes long, keeping what fits and filling the rest with zeros. The
    * caller then writes the bytes between `from` and `to` (by default, all) in valueBuffer(). Counts
    * as a modification and a touch (APPEND, SETRANGE).
    */
-  resizeValue(slot: number, length: number, from?: number, to?: number): void;
+  resizeValue(record: number, length: number, from?: number, to?: number): void;
   /** Marks a value that was just put as edited, because it is a copy of an edited one. */
-  markEdited(slot: number): void;
+  markEdited(record: number): void;
   /**
    * Sets a deadline; 0 removes the TTL. Counts as a modification (as in Redis, EXPIRE affects
    * WATCH) and a touch.
    */
-  setDue(slot: number, dueMs: number): void;
-  remove(slot: number): void;
+  setDue(record: number, dueMs: number): void;
+  remove(record: number): void;
   /**
    * Moves the key to a database that does not hold it. Counts as a modification and a touch.
    */
-  moveTo(slot: number, database: number): void;
+  moveTo(record: number, database: number): void;
   /** Exchanges the contents of two databases. */
   swapDatabases(one: number, other: number): void;
   flushDatabase(database: number, isAsync?: boolean): void;
   /** Records a use of the key. */
-  touch(slot: number): void;
+  touch(record: number): void;
   /** Removes all keys. */
   flush(): void;
 }
@@ -236,11 +236,11 @@ export interface UseCounting {
   beginCommand(): number;
   endCommand(): void;
   /** Records the use of a key by a write that has left it unchanged. */
-  touchUnchanged(slot: number): void;
+  touchUnchanged(record: number): void;
   readonly changes: number;
   /** Returns true if the record has the same key and version as when `changes` was `validAt`. */
-  isUnchanged(slot: number, validAt: number): boolean;
+  isUnchanged(record: number, validAt: number): boolean;
   /** Returns the use count that a renamed key keeps. The rename itself counts as a use. */
-  usesToCarry(slot: number): number;
-  addCarriedUses(slot: number, uses: number): void;
+  usesToCarry(record: number): number;
+  addCarriedUses(record: number, uses: number): void;
 }

@@ -14,7 +14,7 @@ import {
 } from './eviction/eviction.js';
 import type { ProtectedNames } from './eviction/protected-names.js';
 import { countedBytes, countedKeys, Int, Num, WALL_SHIFT_AT } from './memory/header.js';
-import type { NamedSlots } from './orders/own-keys.js';
+import type { NamedRecords } from './orders/own-keys.js';
 import { byWall, imposed } from './records/deadline.js';
 import { ABSENT } from './records/record-table.js';
 import { isLimited } from './state/capacity.js';
@@ -62,7 +62,7 @@ export class SpaceReclaimer {
   }
 
   /** Protects the keys of the write that is starting, until the limits are met again (rule 7). */
-  beginWrite(named: NamedSlots): void {
+  beginWrite(named: NamedRecords): void {
     const { header, level, ownKeys } = this.state;
     if (level < Level.evictionSparesOwnKeys || !isLimited(header)) return;
     if (this.isFallingBehind) ownKeys.releaseAll();
@@ -113,24 +113,24 @@ export class SpaceReclaimer {
     const { flushed, records } = this.state;
     if (flushed.isEmpty) return;
     const { flushedBytesPerRecord, flushedBytesPerKeyMax } = agreedLimits;
-    let slot = this.nums[Num.flushedAt]!;
-    for (let left = bytes; left > 0 && !flushed.isEmpty; slot++) {
-      if (slot >= this.ints[Int.slotLimit]!) slot = 0;
+    let record = this.nums[Num.flushedAt]!;
+    for (let left = bytes; left > 0 && !flushed.isEmpty; record++) {
+      if (record >= this.ints[Int.recordLimit]!) record = 0;
       left -= flushedBytesPerRecord;
-      if (!flushed.hasAnyIn(records.database(slot))) continue;
+      if (!flushed.hasAnyIn(records.database(record))) continue;
       // Telling whether a key is flushed takes a pass over its name.
-      const hashed = records.keyLength(slot);
-      const freed = flushed.has(slot) ? this.entries.dropFlushed(slot) : 0;
+      const hashed = records.keyLength(record);
+      const freed = flushed.has(record) ? this.entries.dropFlushed(record) : 0;
       left -= Math.max(hashed, Math.min(freed, flushedBytesPerKeyMax));
     }
-    this.nums[Num.flushedAt] = slot;
+    this.nums[Num.flushedAt] = record;
   }
 
   /** Frees the key of this record or timer if it is flushed, and returns whether it was. */
-  private freeIfFlushed(slot: number): boolean {
+  private freeIfFlushed(record: number): boolean {
     const { flushed, records, timers } = this.state;
     if (flushed.isEmpty) return false;
-    const key = records.isTimer(slot) ? timers.ownerOf(slot) : slot;
+    const key = records.isTimer(record) ? timers.ownerOf(record) : record;
     if (!flushed.has(key)) return false;
     this.entries.dropFlushed(key);
     return true;
@@ -164,22 +164,22 @@ export class SpaceReclaimer {
   make(
     bytes: number,
     keys: number,
-    protectedSlot: number,
+    protectedRecord: number,
     most: number = agreedLimits.evictPerWriteMax,
   ): void {
     for (let evicted = 0, postponed = 0; evicted < most; ) {
       const shortage = this.shortage(bytes, keys);
       if (shortage === null) return;
-      const step = this.evictOne(protectedSlot, shortage);
+      const step = this.evictOne(protectedRecord, shortage);
       if (step === Step.removed) evicted++;
       else if (step === Step.stuck || ++postponed >= Math.max(most, POSTPONED_PER_CALL)) return;
     }
   }
 
   /** Removes an expired key. */
-  expireSlot(slot: number): void {
-    this.policy.leaving(slot);
-    this.entries.drop(slot, 'expired');
+  expireRecord(record: number): void {
+    this.policy.leaving(record);
+    this.entries.drop(record, 'expired');
     this.nums[Num.expired] = this.nums[Num.expired]! + 1;
   }
 
@@ -187,11 +187,11 @@ export class SpaceReclaimer {
    * Removes the key with this record, or at most `most` expired members if it is a timer. Returns
    * how many were removed, or 1 if the timer was only moved.
    */
-  private expireDue(slot: number, most: number): number {
+  private expireDue(record: number, most: number): number {
     const { records, timers } = this.state;
-    if (this.freeIfFlushed(slot)) return 1;
-    if (records.isTimer(slot)) return this.expireMembers(timers.ownerOf(slot), most) || 1;
-    this.expireSlot(slot);
+    if (this.freeIfFlushed(record)) return 1;
+    if (records.isTimer(record)) return this.expireMembers(timers.ownerOf(record), most) || 1;
+    this.expireRecord(record);
     return 1;
   }
 
@@ -200,35 +200,35 @@ export class SpaceReclaimer {
     return records.isTimer(timer) && timers.ownerOf(timer) === owner;
   }
 
-  private expireMembers(slot: number, most: number): number {
+  private expireMembers(record: number, most: number): number {
     const { expiring, capacity, level } = this.state;
     const allowed = level < Level.nodeCapacities ? most : Math.min(most, capacity.removableMembers);
     if (allowed === 0) {
       // Shared nodes would have to be copied. Until pages are free, reads hide the members.
-      this.entries.setMemberDue(slot, this.state.postponeTimers());
+      this.entries.setMemberDue(record, this.state.postponeTimers());
       return 0;
     }
-    this.openMembers(slot);
+    this.openMembers(record);
     const fields: Uint8Array[] | null = this.entries.reportsFields ? [] : null;
     const removed = expiring.removeExpired(allowed, fields);
     if (removed === 0) {
-      this.entries.setMemberDue(slot, expiring.nextDueMs);
+      this.entries.setMemberDue(record, expiring.nextDueMs);
       return 0;
     }
     this.nums[Num.expiredMembers] = this.nums[Num.expiredMembers]! + removed;
     // A new version discards the key's unlogged touches, so this counts as a use in their place.
-    if (this.state.level >= Level.usesOfAllWrites) this.policy.touched(slot);
-    this.entries.saveTree(slot, expiring);
-    this.entries.reportEvent(slot, 'h', 'hexpired');
-    if (fields !== null) this.entries.reportFields(slot, 'hexpired', fields);
+    if (this.state.level >= Level.usesOfAllWrites) this.policy.touched(record);
+    this.entries.saveTree(record, expiring);
+    this.entries.reportEvent(record, 'h', 'hexpired');
+    if (fields !== null) this.entries.reportFields(record, 'hexpired', fields);
     if (expiring.count > 0) return removed;
-    this.policy.leaving(slot);
-    this.entries.dropEmpty(slot);
+    this.policy.leaving(record);
+    this.entries.dropEmpty(record);
     return removed;
   }
 
-  private openMembers(slot: number): void {
-    const { bytes, start } = this.state.valueAt(slot);
+  private openMembers(record: number): void {
+    const { bytes, start } = this.state.valueAt(record);
     this.state.expiring.open(bytes, start);
   }
 
@@ -239,33 +239,33 @@ export class SpaceReclaimer {
     return capacity.isExceeded(keys) ? 'capacity' : null;
   }
 
-  private evictOne(protectedSlot: number, shortage: Shortage): number {
+  private evictOne(protectedRecord: number, shortage: Shortage): number {
     const due = this.state.wheel.nextDue(this.nums[Num.nowMs]!, CASCADE_PER_VICTIM);
-    if (due !== ABSENT && !this.isTimerOf(due, protectedSlot)) {
+    if (due !== ABSENT && !this.isTimerOf(due, protectedRecord)) {
       this.expireDue(due, EXPIRED_PER_VICTIM);
       return Step.removed;
     }
-    let slot = this.policy.victim(protectedSlot, shortage);
-    if (slot === ABSENT && this.ints[Int.sweepAt]! >= 0) {
+    let record = this.policy.victim(protectedRecord, shortage);
+    if (record === ABSENT && this.ints[Int.sweepAt]! >= 0) {
       this.sweep();
-      slot = this.policy.victim(protectedSlot, shortage);
+      record = this.policy.victim(protectedRecord, shortage);
     }
-    if (slot === ABSENT) return Step.stuck;
-    if (this.freeIfFlushed(slot)) return Step.removed;
-    if (this.state.ownKeys.has(slot)) return this.postpone(slot);
+    if (record === ABSENT) return Step.stuck;
+    if (this.freeIfFlushed(record)) return Step.removed;
+    if (this.state.ownKeys.has(record)) return this.postpone(record);
     this.nums[Num.postponedInRow] = 0;
-    if (this.state.level >= Level.evictionCountsByKind) this.countKindOf(slot);
-    this.policy.evicting(slot);
-    this.entries.drop(slot, 'evicted');
+    if (this.state.level >= Level.evictionCountsByKind) this.countKindOf(record);
+    this.policy.evicting(record);
+    this.entries.drop(record, 'evicted');
     this.nums[Num.evicted] = this.nums[Num.evicted]! + 1;
     return Step.removed;
   }
 
   /** Skips a key that a write is sparing (rule 7). If no other key is left, the limits win. */
-  private postpone(slot: number): number {
+  private postpone(record: number): number {
     const { probation, main, heap, ownKeys } = this.state;
     const inRow = ++this.nums[Num.postponedInRow]!;
-    this.policy.postpone(slot, inRow);
+    this.policy.postpone(record, inRow);
     if (inRow <= postponementsMax(probation.count + main.count + heap.count)) return Step.postponed;
     this.nums[Num.postponedInRow] = 0;
     // After a change of policy, other keys may not be in a queue yet.
@@ -275,13 +275,13 @@ export class SpaceReclaimer {
   }
 
   /** Counts a key that is about to be evicted. */
-  private countKindOf(slot: number): void {
+  private countKindOf(record: number): void {
     const { nums } = this;
     const { records } = this.state;
-    if (this.names.hasWaitedFor && (!records.hasDue(slot) || records.isDueImposed(slot))) {
+    if (this.names.hasWaitedFor && (!records.hasDue(record) || records.isDueImposed(record))) {
       nums[Num.evictedWithoutTtl] = nums[Num.evictedWithoutTtl]! + 1;
     }
-    if (!this.entries.isShared(slot)) nums[Num.evictedUnlinked] = nums[Num.evictedUnlinked]! + 1;
+    if (!this.entries.isShared(record)) nums[Num.evictedUnlinked] = nums[Num.evictedUnlinked]! + 1;
   }
 
   /** Removes at most `most` expired keys and members. */
@@ -290,10 +290,10 @@ export class SpaceReclaimer {
     const nowMs = this.nums[Num.nowMs]!;
     let moves = Math.max(most, agreedLimits.cascadePerEntryMax);
     for (let left = most; left > 0; ) {
-      const slot = wheel.nextDue(nowMs, moves);
+      const record = wheel.nextDue(nowMs, moves);
       moves -= wheel.stepsTaken;
-      if (slot === ABSENT) break;
-      left -= this.expireDue(slot, left);
+      if (record === ABSENT) break;
+      left -= this.expireDue(record, left);
     }
     if (!wheel.owed(nowMs)) wheel.catchUp(nowMs);
   }
@@ -303,36 +303,36 @@ export class SpaceReclaimer {
     const { ints } = this;
     const { records } = this.state;
     const from = ints[WALL_SHIFT_AT]! - 1;
-    const end = Math.min(ints[Int.slotLimit]!, from + agreedLimits.deadlinesSeenPerEntryMax);
-    let slot = from;
-    for (let moves = 0; slot < end && moves < agreedLimits.deadlinesMovedPerEntryMax; slot++) {
-      if (this.freeIfFlushed(slot)) moves++;
-      else if (records.isTimer(slot)) {
-        const owner = this.state.timers.ownerOf(slot);
+    const end = Math.min(ints[Int.recordLimit]!, from + agreedLimits.deadlinesSeenPerEntryMax);
+    let record = from;
+    for (let moves = 0; record < end && moves < agreedLimits.deadlinesMovedPerEntryMax; record++) {
+      if (this.freeIfFlushed(record)) moves++;
+      else if (records.isTimer(record)) {
+        const owner = this.state.timers.ownerOf(record);
         this.openMembers(owner);
         this.entries.setMemberDue(owner, this.state.expiring.nextDueMs);
         moves++;
       }
-      if (!records.isDueByWall(slot)) continue;
-      const due = byWall(records.dueMs(slot) - this.nums[Num.wallShift]!);
+      if (!records.isDueByWall(record)) continue;
+      const due = byWall(records.dueMs(record) - this.nums[Num.wallShift]!);
       // Mark this record as done first, so that setDue() doesn't adjust for a pending shift.
-      ints[WALL_SHIFT_AT] = slot + 2;
-      this.entries.setDue(slot, records.isDueImposed(slot) ? imposed(due) : due);
-      this.policy.dueChanged(slot, true);
+      ints[WALL_SHIFT_AT] = record + 2;
+      this.entries.setDue(record, records.isDueImposed(record) ? imposed(due) : due);
+      this.policy.dueChanged(record, true);
       moves++;
     }
-    ints[WALL_SHIFT_AT] = slot >= ints[Int.slotLimit]! ? 0 : slot + 1;
+    ints[WALL_SHIFT_AT] = record >= ints[Int.recordLimit]! ? 0 : record + 1;
   }
 
   private sweep(): void {
     const from = this.ints[Int.sweepAt]!;
     if (from < 0) return;
-    const end = this.ints[Int.slotLimit]!;
+    const end = this.ints[Int.recordLimit]!;
     const to = Math.min(end, from + agreedLimits.sweepPerEntryMax);
-    for (let slot = from; slot < to; slot++) {
-      if (!this.state.records.isHeld(slot) || this.freeIfFlushed(slot)) continue;
-      this.policy.adopt(slot);
-      this.entries.exempt(slot);
+    for (let record = from; record < to; record++) {
+      if (!this.state.records.isHeld(record) || this.freeIfFlushed(record)) continue;
+      this.policy.adopt(record);
+      this.entries.exempt(record);
     }
     this.ints[Int.sweepAt] = to === end ? -1 : to;
   }

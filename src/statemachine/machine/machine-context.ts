@@ -37,7 +37,7 @@ export class LocalReadContext implements ReadContext {
   database = 0;
   clockMs = 0;
   random: () => number = () => 0;
-  onTouch: ((slot: number) => void) | null = null;
+  onTouch: ((record: number) => void) | null = null;
   onMiss: MissListener | null = null;
   /** False if the current read does not count as a use of its keys (CLIENT NO-TOUCH). */
   counts = true;
@@ -59,16 +59,16 @@ export class LocalReadContext implements ReadContext {
   }
 
   find(args: Args, index: number, wantsValue = true): number {
-    const slot = this.peek(args, index);
+    const record = this.peek(args, index);
     const isCounted = !isBookkeeping(args, index);
-    if (slot === ABSENT) {
+    if (record === ABSENT) {
       if (isCounted) this.misses++;
       this.missed(args, index, wantsValue);
     } else {
       if (isCounted) this.hits++;
-      if (this.counts) this.onTouch?.(slot);
+      if (this.counts) this.onTouch?.(record);
     }
-    return slot;
+    return record;
   }
 
   missed(args: Args, index: number, wantsValue = true): void {
@@ -130,10 +130,10 @@ export class LogApplyContext implements ApplyContext {
   }
 
   find(args: Args, index: number, wantsValue = true): number {
-    const slot = this.peek(args, index);
-    if (slot === ABSENT) this.missed(args, index, wantsValue);
-    else if (args !== this.writeArgs) this.keyspace.touch(slot);
-    return slot;
+    const record = this.peek(args, index);
+    if (record === ABSENT) this.missed(args, index, wantsValue);
+    else if (args !== this.writeArgs) this.keyspace.touch(record);
+    return record;
   }
 
   missed(args: Args, index: number, wantsValue = true): void {
@@ -159,9 +159,9 @@ export class LogApplyContext implements ApplyContext {
   peek(args: Args, index: number): number {
     const start = args.start(index);
     const end = args.end(index);
-    const slot = this.keyspace.find(args.bytes, start, end, this.database);
-    if (slot === ABSENT) this.keyspace.listener?.lacked?.(args.bytes, start, end, this.database);
-    return slot;
+    const record = this.keyspace.find(args.bytes, start, end, this.database);
+    if (record === ABSENT) this.keyspace.listener?.lacked?.(args.bytes, start, end, this.database);
+    return record;
   }
 
   put(args: Args, key: number, value: Uint8Array, dueMs: number, type = 0): number {
@@ -177,18 +177,18 @@ export class LogApplyContext implements ApplyContext {
   private putValue(args: Args, key: number, dueMs: number, type: number): number {
     const due = this.limited(dueMs);
     this.key.set(args.bytes, args.start(key), args.end(key));
-    const slot = this.keyspace.put(this.key, this.value, due, this.database, type);
+    const record = this.keyspace.put(this.key, this.value, due, this.database, type);
     this.key.release();
     this.value.release();
     // We only know whether a key is protected once it exists. If it is, restore the deadline that
     // `max-ttl` shortened. The keyspace itself rejects imposed deadlines for such keys.
     const isShortened = dueMs !== 0 && due !== dueMs;
-    if (isShortened && this.keyspace.isExempt(slot)) this.keyspace.setDue(slot, dueMs);
-    return slot;
+    if (isShortened && this.keyspace.isExempt(record)) this.keyspace.setDue(record, dueMs);
+    return record;
   }
 
-  setDue(slot: number, dueMs: number): void {
-    this.keyspace.setDue(slot, this.keyspace.isExempt(slot) ? dueMs : this.capped(dueMs));
+  setDue(record: number, dueMs: number): void {
+    this.keyspace.setDue(record, this.keyspace.isExempt(record) ? dueMs : this.capped(dueMs));
   }
 
   limited(dueMs: number): number {

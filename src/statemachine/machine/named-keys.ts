@@ -6,15 +6,15 @@ import type { Args } from '../../resp/args.js';
 import { specByName } from '../commands/client-commands.js';
 import { execOpcode, forEachQueued } from '../commands/transaction.js';
 import type { Keyspace } from '../keyspace/keyspace.js';
-import type { NamedSlots } from '../keyspace/orders/own-keys.js';
+import type { NamedRecords } from '../keyspace/orders/own-keys.js';
 import type { KeyspaceSpec } from '../specs/command-spec.js';
 import { hasOneKey, keyPositions } from '../specs/key-arguments.js';
 import { specByOpcode } from './logged-commands.js';
 
-export class NamedKeys implements NamedSlots {
+export class NamedKeys implements NamedRecords {
   private spec: KeyspaceSpec | null = null;
   private database = 0;
-  private slots: Set<number> | null = null;
+  private records: Set<number> | null = null;
 
   /** `args` always has the arguments of the command that is being applied. */
   constructor(
@@ -23,26 +23,26 @@ export class NamedKeys implements NamedSlots {
   ) {}
 
   /** Call before each write. The result is valid until the next call. */
-  of(spec: KeyspaceSpec, database: number): NamedSlots {
+  of(spec: KeyspaceSpec, database: number): NamedRecords {
     this.spec = spec;
     this.database = database;
-    this.slots = null;
+    this.records = null;
     return this;
   }
 
-  has(slot: number): boolean {
+  has(record: number): boolean {
     const spec = this.spec!;
     // The keyspace itself protects the key that it is changing.
     if (spec.opcode !== execOpcode && hasOneKey(spec)) return false;
-    this.slots ??= this.find(spec);
-    return this.slots.has(slot);
+    this.records ??= this.find(spec);
+    return this.records.has(record);
   }
 
   private find(spec: KeyspaceSpec): Set<number> {
-    const slots = new Set<number>();
+    const records = new Set<number>();
     const add = (opcode: number, args: Args, database: number) => {
       for (const key of keyPositions(specByOpcode(opcode), args)) {
-        slots.add(this.keyspace.find(args.bytes, args.start(key), args.end(key), database));
+        records.add(this.keyspace.find(args.bytes, args.start(key), args.end(key), database));
       }
     };
     if (spec.opcode === execOpcode) forEachQueued(this.args, add);
@@ -50,6 +50,6 @@ export class NamedKeys implements NamedSlots {
       const command = this.args.from(spec.commandAt);
       add(specByName(command.text(0))!.opcode, command, this.database);
     } else add(spec.opcode, this.args, this.database);
-    return slots;
+    return records;
   }
 }

@@ -137,12 +137,12 @@ export class Preparation {
     this.want(this.contextOf(database).peek(args, key), args, key, database, length);
   }
 
-  private want(slot: number, args: Args, key: number, database: number, length: number): void {
+  private want(record: number, args: Args, key: number, database: number, length: number): void {
     if (length <= BLOCK_BYTES_MAX) return;
     const hash = hashKey(args.bytes, args.start(key), args.end(key), database);
     const keyLength = args.length(key);
     if (keyLength + length <= (this.wanted.get(hash) ?? 0)) return;
-    const bytes = this.keyspace.freshBytes(slot, keyLength, length);
+    const bytes = this.keyspace.freshBytes(record, keyLength, length);
     if (bytes > 0 && this.wantBytes(bytes)) this.wanted.set(hash, bytes);
   }
 

@@ -86,7 +86,7 @@ function visitedBy(name: string, words: readonly string[], level: number): numbe
       ? words.findIndex((word, at) => at > 1 && word.toLowerCase() === 'count')
       : countOptionIn(words, name === 'scan' ? 2 : 3);
   const count = option < 0 ? 0 : Number(words[option + 1]);
-  return count > 0 ? Math.min(count, agreedLimits.scanSlotsMax) : 0;
+  return count > 0 ? Math.min(count, agreedLimits.scanRecordsMax) : 0;
 }
 
 /** Returns the position of the last option COUNT, which is the one that a scan uses, or -1. */

@@ -60,14 +60,14 @@ function hasRoom(context: ReadContext, spec: WriteSpec, args: Args): boolean {
 function isHarmlessRename(context: ReadContext, { name }: WriteSpec, args: Args): boolean {
   const { keyspace, level } = context;
   if (level < Level.oversizedRenames || (name !== 'rename' && name !== 'renamenx')) return false;
-  const slot = context.peek(args, 1);
-  if (slot === ABSENT) return false;
+  const record = context.peek(args, 1);
+  if (record === ABSENT) return false;
   const { policy, maxmemory } = keyspace;
-  if (policy === 'noeviction' || (isVolatile(policy) && keyspace.dueMs(slot) === 0)) return true;
+  if (policy === 'noeviction' || (isVolatile(policy) && keyspace.dueMs(record) === 0)) return true;
   const isReleased = keyspace.names.isEvictableQueue(args.bytes, args.start(2), args.end(2));
-  if (keyspace.protection(slot) === Protection.waitedFor && !isReleased) return true;
+  if (keyspace.protection(record) === Protection.waitedFor && !isReleased) return true;
   if (keyspace.names.hasPrefix(args.bytes, args.start(2), args.end(2))) return true;
-  return isTree(keyspace.typeOf(slot)) && keyspace.charge(slot) > maxmemory;
+  return isTree(keyspace.typeOf(record)) && keyspace.charge(record) > maxmemory;
 }
 
 /** Returns the charge of the command's result, or null if its arguments already show the size. */
@@ -83,10 +83,10 @@ function resultCharge(context: ReadContext, spec: WriteSpec, args: Args): number
 /** Returns the charge of the source key's members if the new name is longer, and otherwise 0. */
 function movedTreeBytes(context: ReadContext, args: Args): number {
   if (context.level < Level.chargedRenames || args.length(2) <= args.length(1)) return 0;
-  const slot = context.peek(args, 1);
-  if (slot === ABSENT) return 0;
+  const record = context.peek(args, 1);
+  if (record === ABSENT) return 0;
   const { keyspace } = context;
-  return keyspace.charge(slot) - chargeFor(args.length(1), keyspace.valueLength(slot));
+  return keyspace.charge(record) - chargeFor(args.length(1), keyspace.valueLength(record));
 }
 
 /**
@@ -104,10 +104,10 @@ export function fitsBesideProtected(context: ApplyContext, spec: WriteSpec, args
   if (!spec.flags.includes('denyoom') || spec.flags.includes('noscript')) return true;
   const written = spec.movesValue ? [2] : keyPositions(spec, args);
   const replaced = written.map((key) => {
-    const slot = keyspace.find(args.bytes, args.start(key), args.end(key), database);
-    return slot === ABSENT || keyspace.protection(slot) === Protection.none
+    const record = keyspace.find(args.bytes, args.start(key), args.end(key), database);
+    return record === ABSENT || keyspace.protection(record) === Protection.none
       ? 0
-      : keyspace.charge(slot);
+      : keyspace.charge(record);
   });
   return missing <= replaced.reduce((sum, bytes) => sum + bytes, 0);
 }

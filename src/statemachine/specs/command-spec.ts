@@ -361,7 +361,7 @@ export interface ApplyContext extends ReadContext {
    */
   notify(kind: EventClass, event: string, args: Args, index: number, database?: number): void;
   /** Sets the due time as keyspace.setDue does, limited by max-ttl unless the key is protected. */
-  setDue(slot: number, dueMs: number): void;
+  setDue(record: number, dueMs: number): void;
   /** Returns the deadline after applying `default-ttl` and `max-ttl`, as for a non-exempt key. */
   limited(dueMs: number): number;
 }
@@ -414,7 +414,7 @@ export interface WaitingRead {
    */
   unread(
     keyspace: StreamedView,
-    slot: number,
+    record: number,
     group: Uint8Array,
     most: number,
     idleSinceMs: number | null,

@@ -13,31 +13,31 @@ export const wrongType = 'WRONGTYPE Operation against a key holding the wrong ki
 export function ofType(
   type: number,
   { keyspace }: ReadContext,
-  slot: number,
+  record: number,
   reply: ReplySink,
 ): number | null {
-  if (slot === ABSENT || keyspace.typeOf(slot) === type) return slot;
+  if (record === ABSENT || keyspace.typeOf(record) === type) return record;
   reply.error(wrongType);
   return null;
 }
 
 /** Looks up a key as peek() does, and reports a miss. */
 export function lookUp(context: ReadContext, args: Args, index: number): number {
-  const slot = context.peek(args, index);
-  if (slot === ABSENT) context.missed(args, index);
-  return slot;
+  const record = context.peek(args, index);
+  if (record === ABSENT) context.missed(args, index);
+  return record;
 }
 
 /** Like lookUp(), for a command that doesn't ask for the value, such as EXISTS or TTL. */
 export function inspectKey(context: ReadContext, args: Args, index: number): number {
-  const slot = context.peek(args, index);
-  if (slot === ABSENT) context.missed(args, index, false);
-  return slot;
+  const record = context.peek(args, index);
+  if (record === ABSENT) context.missed(args, index, false);
+  return record;
 }
 
 /** Removes the key in argument `index` and sends the notification. */
-export function removeKey(context: ApplyContext, args: Args, index: number, slot: number): void {
-  context.keyspace.remove(slot);
+export function removeKey(context: ApplyContext, args: Args, index: number, record: number): void {
+  context.keyspace.remove(record);
   context.notify('g', 'del', args, index);
 }
 
@@ -56,20 +56,20 @@ export function removeOrInvalidate(
   context: ApplyContext,
   args: Args,
   index: number,
-  slot: number,
+  record: number,
 ): void {
-  if (slot === ABSENT) invalidateAbsent(context, args, index);
-  else removeKey(context, args, index, slot);
+  if (record === ABSENT) invalidateAbsent(context, args, index);
+  else removeKey(context, args, index, record);
 }
 
 /** Returns the length of the key's value, or 0 if the key does not exist. */
 export function heldBytes(context: ReadContext, args: Args, index: number): number {
-  const slot = context.peek(args, index);
-  return slot === ABSENT ? 0 : context.keyspace.valueLength(slot);
+  const record = context.peek(args, index);
+  return record === ABSENT ? 0 : context.keyspace.valueLength(record);
 }
 
 /** Copies a value, so that it can be used after a change of the keyspace. */
-export function copyValue(keyspace: KeyspaceView, slot: number): Uint8Array {
-  const start = keyspace.valueStart(slot);
-  return keyspace.valueBuffer(slot).slice(start, start + keyspace.valueLength(slot));
+export function copyValue(keyspace: KeyspaceView, record: number): Uint8Array {
+  const start = keyspace.valueStart(record);
+  return keyspace.valueBuffer(record).slice(start, start + keyspace.valueLength(record));
 }

@@ -35,8 +35,8 @@ export function endUses(context: ApplyContext, spec: WriteSpec, args: Args, befo
   if (isCancelled) return;
   if (hasOneKey(spec) ? keyspace.changes !== before : changesAllKeys(spec)) return;
   for (const key of keyPositions(spec, args)) {
-    const slot = keyspace.find(args.bytes, args.start(key), args.end(key), database);
-    if (slot !== ABSENT && keyspace.isUnchanged(slot, before)) keyspace.touchUnchanged(slot);
+    const record = keyspace.find(args.bytes, args.start(key), args.end(key), database);
+    if (record !== ABSENT && keyspace.isUnchanged(record, before)) keyspace.touchUnchanged(record);
   }
 }
 

@@ -165,9 +165,9 @@ function treeRefusal(context: ApplyContext, spec: WriteSpec, args: Args): string
   const least = keyspace.capacity.limits.fullTreeBytesMin;
   if (keyspace.usedBytes < least || !hasTrees(spec)) return null;
   const { treeItemsMax, treeBytesMax } = agreedLimits;
-  for (const slot of slotsOf(context, spec, args)) {
-    if (!isTree(keyspace.typeOf(slot))) continue;
-    const [bytes, start] = [keyspace.valueBuffer(slot), keyspace.valueStart(slot)];
+  for (const record of recordsOf(context, spec, args)) {
+    if (!isTree(keyspace.typeOf(record))) continue;
+    const [bytes, start] = [keyspace.valueBuffer(record), keyspace.valueStart(record)];
     const charge = chargeIn(bytes, start);
     if (charge < least) continue;
     const items = Math.max(countIn(bytes, start), keyspace.nodes.total(rootIn(bytes, start)));
@@ -177,14 +177,14 @@ function treeRefusal(context: ApplyContext, spec: WriteSpec, args: Args): string
   return null;
 }
 
-export function slotsOf(
+export function recordsOf(
   { keyspace, database }: ApplyContext,
   spec: WriteSpec,
   args: Args,
 ): number[] {
   return keyPositions(spec, args)
     .map((key) => keyspace.find(args.bytes, args.start(key), args.end(key), database))
-    .filter((slot) => slot !== ABSENT);
+    .filter((record) => record !== ABSENT);
 }
 
 /** Returns true if the write cannot allocate more than `free` bytes, or must never be refused. */
@@ -209,7 +209,10 @@ function certainlyFits(context: ApplyContext, spec: WriteSpec, args: Args, free:
   const ofPatterns = spec.keys.patternAt === undefined ? 0 : 4 * agreedLimits.sortedBytesMax;
   // No key is larger than the whole keyspace, so this bound may save looking up the keys.
   if (growthMax * args.count * keyspace.usedBytes + ofPatterns <= left) return true;
-  const ofKeys = slotsOf(context, spec, args).reduce((sum, slot) => sum + keyspace.charge(slot), 0);
+  const ofKeys = recordsOf(context, spec, args).reduce(
+    (sum, record) => sum + keyspace.charge(record),
+    0,
+  );
   return growthMax * ofKeys + ofPatterns <= left;
 }
 

@@ -63,15 +63,15 @@ export function dueOf(
  * Sets the deadline of the key in argument 1 and sends the notification. Deletes the key if the
  * deadline has passed.
  */
-export function expireAt(context: ApplyContext, args: Args, slot: number, dueMs: number): void {
-  if (dueMs <= context.nowMs) return removeKey(context, args, 1, slot);
-  context.setDue(slot, dueMs);
+export function expireAt(context: ApplyContext, args: Args, record: number, dueMs: number): void {
+  if (dueMs <= context.nowMs) return removeKey(context, args, 1, record);
+  context.setDue(record, dueMs);
   context.notify('g', 'expire', args, 1);
 }
 
 /** Removes the deadline of the key in argument 1 and sends the notification. */
-export function persistKey(context: ApplyContext, args: Args, slot: number): void {
-  context.setDue(slot, 0);
+export function persistKey(context: ApplyContext, args: Args, record: number): void {
+  context.setDue(record, 0);
   context.notify('g', 'persist', args, 1);
 }
 

@@ -39,7 +39,7 @@ export function sendStreamed(
 /** Replies with bytes from..to of a value as a bulk string. */
 export function replyRange(
   keyspace: StreamedView,
-  slot: number,
+  record: number,
   from: number,
   to: number,
   reply: ReplySink,
@@ -47,10 +47,10 @@ export function replyRange(
   const length = to - from;
   const isLong = length >= agreedLimits.streamedValueBytesMin;
   if (isLong ? reply.defers(length) : length > 2 * overheadBytes && reply.isFull === true) {
-    return reply.late(new ValueReply(keyspace.holdValue(slot), from, to));
+    return reply.late(new ValueReply(keyspace.holdValue(record), from, to));
   }
-  const start = keyspace.valueStart(slot);
-  reply.bulk(keyspace.valueBuffer(slot), start + from, start + to);
+  const start = keyspace.valueStart(record);
+  reply.bulk(keyspace.valueBuffer(record), start + from, start + to);
 }
 
 /** The approximate memory of a pending streamed reply, excluding the data that it holds. */
@@ -160,7 +160,7 @@ export function countKeys(
 }
 
 function giveKeys(late: OfKeys, keyspace: StreamedView, reply: ReplySink): void {
-  sendStreamed(late, keyspace.slotLimit > agreedLimits.streamedPieceKeys, reply);
+  sendStreamed(late, keyspace.recordLimit > agreedLimits.streamedPieceKeys, reply);
 }
 
 abstract class OfKeys implements StreamedReply {

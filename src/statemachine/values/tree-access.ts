@@ -47,10 +47,10 @@ export function openTree<Opened extends Collection>(
   collection: Opened,
   key = 1,
 ): Opened | null | undefined {
-  const slot = ofType(code, context, context.find(args, key), reply);
-  if (slot === null) return undefined;
-  if (slot === ABSENT) return null;
-  context.keyspace.openTree(slot, collection);
+  const record = ofType(code, context, context.find(args, key), reply);
+  if (record === null) return undefined;
+  if (record === ABSENT) return null;
+  context.keyspace.openTree(record, collection);
   return collection;
 }
 
@@ -80,12 +80,12 @@ export function changeTree<Opened extends Collection>(
   key = 1,
 ): void {
   const { keyspace } = context;
-  const slot = ofType(code, context, context.peek(args, key), reply);
-  if (slot === null) return;
-  if (grows && !fitsMemory(context, slot, args.byteLength))
+  const record = ofType(code, context, context.peek(args, key), reply);
+  if (record === null) return;
+  if (grows && !fitsMemory(context, record, args.byteLength))
     return reply.error(context.keyspace.budget.noteLimit(largerThanMemory));
-  if (slot === ABSENT) collection.create();
-  else keyspace.openTree(slot, collection);
+  if (record === ABSENT) collection.create();
+  else keyspace.openTree(record, collection);
   collection.listener = keyspace.listener?.members ?? null;
   let names: ReturnType<typeof change>;
   try {
@@ -94,9 +94,9 @@ export function changeTree<Opened extends Collection>(
     // Reset this even if a capacity error interrupts the write, because the object is reused.
     collection.listener = null;
   }
-  if (slot !== ABSENT) {
+  if (record !== ABSENT) {
     if (names === null) return;
-    keyspace.saveTree(slot, collection);
+    keyspace.saveTree(record, collection);
   } else if (collection.isRemoved || (names === null && collection.count === 0)) {
     keyspace.dropTree(handleOf(collection));
   } else context.put(args, key, handleOf(collection), 0, code);
@@ -104,7 +104,7 @@ export function changeTree<Opened extends Collection>(
     context.notify(event, name, args, key);
     afterEvent?.(name);
   }
-  if (slot !== ABSENT && collection.isRemoved) removeKey(context, args, key, slot);
+  if (record !== ABSENT && collection.isRemoved) removeKey(context, args, key, record);
 }
 
 /**
@@ -135,13 +135,13 @@ export function storeTree(
 }
 
 /** Returns false if growing by `more` bytes would make this value alone exceed `maxmemory`. */
-export function fitsMemory(context: ApplyContext, slot: number, more: number): boolean {
+export function fitsMemory(context: ApplyContext, record: number, more: number): boolean {
   const { keyspace, returnsElements, isAdmitted } = context;
   const { maxmemory } = keyspace;
   return (
     returnsElements ||
     isAdmitted ||
     maxmemory === 0 ||
-    more + (slot === ABSENT ? 0 : keyspace.charge(slot)) <= maxmemory
+    more + (record === ABSENT ? 0 : keyspace.charge(record)) <= maxmemory
   );
 }

@@ -63,7 +63,7 @@ export interface MemberCommands {
    */
   commandsFor(
     keyspace: StreamedView,
-    slot: number,
+    record: number,
     members: readonly Uint8Array[],
     sent: Set<string>,
   ): readonly Words[] | null;
@@ -108,8 +108,8 @@ interface AnyType {
   readonly level: number;
   readonly commands: readonly KeyspaceSpec[];
   /** Returns the encoding that Redis would use for the value (OBJECT ENCODING). */
-  encodingOf(keyspace: StreamedView, slot: number): string;
-  dump(keyspace: StreamedView, slot: number, reply: ReplySink): void;
+  encodingOf(keyspace: StreamedView, record: number): string;
+  dump(keyspace: StreamedView, record: number, reply: ReplySink): void;
   /**
    * Converts a dump() payload for Valkey, or returns null if Valkey can read it unchanged. Omit
    * this if that is always the case.
@@ -146,13 +146,13 @@ export interface TreeType extends AnyType {
    * Opens a value for reading its members. Null if equal values can have different items, depending
    * on their history. Links then compare the output of dump() instead.
    */
-  readonly openMembers: ((keyspace: StreamedView, slot: number) => Members) | null;
+  readonly openMembers: ((keyspace: StreamedView, record: number) => Members) | null;
   /** The value's form in exports, imports, HTTP responses and the console. */
   readonly json: JsonForm;
   /** Whether clients wait for its members, so that it is watched as a queue. */
   readonly isQueue: boolean;
   /** Missing unless the type has consumer groups. */
-  progress?(keyspace: StreamedView, slot: number): StreamProgress;
+  progress?(keyspace: StreamedView, record: number): StreamProgress;
   /** True if its trees' items aren't sorted by their bytes. */
   readonly hasOwnOrder?: true;
   /**

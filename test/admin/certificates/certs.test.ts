@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import {
-  type CertificateOrder,
+  type CertificateRequest,
   type CertificateState,
   updateCertificates,
 } from '../../../src/admin/certificates/certificate-files.js';
@@ -25,7 +25,7 @@ const read = (name: string) => readFileSync(path.join(dir, name), 'utf8');
 const certificate = (name: string) => new X509Certificate(read(`${name}.crt`));
 const node = (name: string, ...hosts: string[]) => ({ kind: 'node', name, hosts }) as const;
 
-function update(order: Partial<CertificateOrder> = {}, at = now): Promise<CertificateState[]> {
+function update(order: Partial<CertificateRequest> = {}, at = now): Promise<CertificateState[]> {
   const usual = { subjects: [], days: 365, renewsAll: false, authority: 'keep' } as const;
   return updateCertificates(dir, { ...usual, ...order }, at);
 }

@@ -4,14 +4,14 @@ import { expect, it } from 'vitest';
 import { newClusterId } from '../../../src/admin/restore/new-cluster.js';
 import { feedId, placeOfId } from '../../../src/features/changes/feed-id.js';
 import { logNumber } from '../../../src/group/log-number.js';
-import { beginOfLog } from '../../../src/node/snapshots/first-state.js';
+import { newLogStartIndex } from '../../../src/node/snapshots/first-state.js';
 import { CommandMachine } from '../../statemachine/command-machine.js';
 
 it('a log begins after all logs that were begun before, whatever the clock says', () => {
   const nowMs = 1_790_000_000_000;
-  const first = beginOfLog(4711, nowMs);
-  expect(beginOfLog(4711, nowMs + 1)).toBeGreaterThan(first);
-  expect(beginOfLog(first + 10, 0)).toBeGreaterThan(first + 10);
+  const first = newLogStartIndex(4711, nowMs);
+  expect(newLogStartIndex(4711, nowMs + 1)).toBeGreaterThan(first);
+  expect(newLogStartIndex(first + 10, 0)).toBeGreaterThan(first + 10);
   const place = { index: first, place: 1, due: 0 };
   expect(placeOfId(feedId(place, 7), 7)).toEqual(place);
 });
@@ -29,7 +29,7 @@ it('keys keep their values, sessions end, and versions are not used again', () =
   cluster.once(session, 1, 'SET', 'k', 'v');
   const { machine } = cluster;
   const before = machine.keyspace.changes;
-  machine.beginLog(beginOfLog(machine.appliedIndex, 0));
+  machine.beginLog(newLogStartIndex(machine.appliedIndex, 0));
   expect(cluster.run('GET', 'k')).toBe('$1\r\nv\r\n');
   expect(cluster.once(session, 2, 'SET', 'k', 'w')).toMatch(/^-NOSESSION /);
   expect(cluster.openSession()).not.toBe(session);

@@ -6,7 +6,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { outputOf } from '../../../cmd/data-files.js';
 import { wipeShards } from '../../../src/admin/local-cluster/local-shards.js';
 import { writeShardsFile } from '../../../src/admin/local-cluster/shards-file.js';
-import { outputDirectory } from '../../../src/admin/shard-backup/backup-folder.js';
+import { outputDirectory } from '../../../src/admin/shard-backup/backup-directory.js';
 
 function emptyFolder(): string {
   const dir = mkdtempSync(path.join(tmpdir(), 'tgcache-test-'));

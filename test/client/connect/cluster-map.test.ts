@@ -52,7 +52,7 @@ describe('the order of nodes', () => {
       return { ...node, endpoint: 'host', health: 'online', 'availability-zone': zones[at] };
     });
     map.learn([{ slots: [], nodes: inZones }]);
-    const equals = () => map.equals.map(({ address }) => nameOf(address)).join(' ');
+    const equals = () => map.bestNodes.map(({ address }) => nameOf(address)).join(' ');
     expect(equals()).toBe('host:2 host:3 host:4');
     map.responseTimes = new Map([
       ['host:1', 1],

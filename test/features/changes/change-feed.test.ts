@@ -56,7 +56,7 @@ const knownBytes = (type: number, bytes: number) =>
 
 function contentsOf(keyspace: Keyspace): string[] {
   const rows: string[] = [];
-  for (let slot = 0; slot < keyspace.slotLimit; slot++) {
+  for (let slot = 0; slot < keyspace.recordLimit; slot++) {
     if (!keyspace.isLive(slot)) continue;
     const start = keyspace.keyStart(slot);
     const bytes = keyspace.keyBuffer(slot).subarray(start, start + keyspace.keyLength(slot));

@@ -32,7 +32,7 @@ function keysOf(keyspace: Keyspace): Keys {
   const keys = new Map<string, Held>();
   const text = (bytes: Uint8Array, start: number, length: number) =>
     Buffer.from(bytes.subarray(start, start + length)).toString('latin1');
-  for (let slot = 0; slot < keyspace.slotLimit; slot++) {
+  for (let slot = 0; slot < keyspace.recordLimit; slot++) {
     if (!keyspace.isLiveIn(slot, database)) continue;
     const buffer = keyspace.keyBuffer(slot);
     const key = text(buffer, keyspace.keyStart(slot), keyspace.keyLength(slot));

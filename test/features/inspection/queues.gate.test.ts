@@ -206,7 +206,7 @@ describe('consumer groups', () => {
 
   it('are all measured in steps, up to a limit, and have few series', async () => {
     const most = { watchedGroupsMax: 40, watchedQueuesMax: 8, queueSeriesMax: 2 };
-    onTestFinished(useLimits({ ...most, queueMeasureItems: 5, queueSearchSlots: 3 }));
+    onTestFinished(useLimits({ ...most, queueMeasureItems: 5, queueSearchRecords: 3 }));
     const node = await startNode(set);
     await node.connect();
     const names = Array.from({ length: 35 }, (_, at) => `g${'\0'.repeat(at % 3)}${at >> 1}`);

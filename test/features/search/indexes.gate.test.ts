@@ -101,7 +101,7 @@ it('a drop that is delayed leaves a newer index of the same name alone', async (
 
 it('DD deletes the keys of the index, and a node without one listens to no write', async () => {
   const node = await startNode();
-  const heard = vi.spyOn(node.use(search).indexes, 'slotChanged');
+  const heard = vi.spyOn(node.use(search).indexes, 'recordChanged');
   await fill(node, 1100);
   await node.command('SET', 'k:string', 1);
   await node.command(...create);

@@ -249,5 +249,5 @@ function pair(one: NodeId, other: NodeId): string {
 /** Like the real transport, receives a large application message into reusable memory. */
 function received(payload: Uint8Array, { entryMemory }: TransportHandler): Uint8Array {
   if (payload.length < limits.pooledCommandBytesMin) return payload;
-  return entryMemory?.takeAlone(payload.length)?.fill(payload) ?? payload;
+  return entryMemory?.takeUnshared(payload.length)?.fill(payload) ?? payload;
 }

@@ -4,7 +4,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { encodeHello } from '../../../src/codec/hello.js';
 import { Prng } from '../../../src/statemachine/bytes/prng.js';
 import { freePorts } from '../../../src/testing/ports.js';
-import { cutFrames, frameType } from '../../../src/transport/frame.js';
+import { frameType, splitIntoFrames } from '../../../src/transport/frame.js';
 import { helloOf } from '../../transport/peer-fixtures.js';
 import { Links } from './shared/links.js';
 import { Relay } from './shared/relay.js';
@@ -32,7 +32,7 @@ class End {
 
 function helloFrom(id: string): Uint8Array {
   const said = encodeHello({ hello: helloOf(id), purpose: 'peer', sequence: 0 });
-  return Buffer.concat([...cutFrames(frameType.hello, [said], 1 << 20)].flat());
+  return Buffer.concat([...splitIntoFrames(frameType.hello, [said], 1 << 20)].flat());
 }
 
 let links: Links;

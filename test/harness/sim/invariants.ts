@@ -100,7 +100,7 @@ export class Invariants {
   /** Checks a packet when it is sent, before it can be lost. */
   watch(packet: Packet): void {
     if (packet.kind !== 'messages') return;
-    for (const message of packet.messages) this.checkPromise(packet.from, message);
+    for (const message of packet.messages) this.checkDurableIndex(packet.from, message);
   }
 
   /** Checks now that states at equal indexes are equal. */
@@ -168,7 +168,7 @@ export class Invariants {
     throw new SimFailure('configuration', `${id} has ${text} at ${commitIndex}, others ${known}`);
   }
 
-  private checkPromise(from: NodeId, message: Message): void {
+  private checkDurableIndex(from: NodeId, message: Message): void {
     const disk = this.watched.get(from)!.node.disk;
     if (message.kind === 'vote-request' && !message.preVote) {
       this.checkVote(disk, from, message.term, from);

@@ -16,12 +16,12 @@ it('reports a loss once, and forgets it when it is mended', () => {
     /^no\n {2}a is lost\n {2}a of 1 is lost\n {2}Delete it.$/,
   );
   expect(() => verdict.check('no', { isListed: true })).toThrow(/^no\n {2}Delete it.$/);
-  verdict.mend(keyIn(0, 'a'));
-  verdict.mend({ kind: 'user', name: 'a' });
+  verdict.resolve(keyIn(0, 'a'));
+  verdict.resolve({ kind: 'user', name: 'a' });
   expect(verdict.count('key')).toBe(1);
-  verdict.mendAll('key', 0);
+  verdict.resolveAll('key', 0);
   expect(verdict.isEmpty).toBe(false);
-  verdict.mendAll('key', 1);
+  verdict.resolveAll('key', 1);
   expect(verdict.isEmpty).toBe(true);
 });
 
@@ -34,7 +34,7 @@ it('counts the losses of its parts, which are saved by themselves', () => {
   later.restore(savedVerdictSchema.parse(JSON.parse(JSON.stringify(part.save()))));
   expect(later.report()).toEqual(['  lost']);
   expect(later.keys()).toEqual([[3, '\xff']]);
-  later.mend(keyIn(3, '\xff'));
+  later.resolve(keyIn(3, '\xff'));
   expect(later.isEmpty).toBe(true);
 });
 
@@ -49,9 +49,9 @@ it('only counts the keys above its limit, and never takes them for mended', () =
     '  the functions',
     expect.stringMatching(/only a new full copy updates this count/),
   ]);
-  for (const name of names) verdict.mend(keyIn(0, name));
+  for (const name of names) verdict.resolve(keyIn(0, name));
   expect(verdict.count('key')).toBe(5);
-  verdict.mendAll('key');
+  verdict.resolveAll('key');
   expect(verdict.report()).toEqual(['  the functions']);
 });
 

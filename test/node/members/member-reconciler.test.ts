@@ -138,8 +138,8 @@ describe('MemberReconciler', () => {
     const reconciler = intakeFor(three);
     reconciler.peerUp(hello({ ...three.members[1]!, incarnation: 'fresh' }));
     const { append, acked, granted } = fromPeer('n2');
-    expect(reconciler.believed(three, 'n2', [acked, append, granted])).toEqual([append]);
-    expect(reconciler.believed(three, 'n3', [acked, append])).toEqual([acked, append]);
+    expect(reconciler.filterMessages(three, 'n2', [acked, append, granted])).toEqual([append]);
+    expect(reconciler.filterMessages(three, 'n3', [acked, append])).toEqual([acked, append]);
   });
 
   it('does not take in again by itself whom an operator removed', () => {

@@ -11,7 +11,7 @@ it('does not judge a write by a state that was up to date for an earlier one', a
   const signal = { changed: () => {} };
   const refusals = new MemoryRefusals({ clock, group: { catchUp }, signal });
   const origin = plainOrigin();
-  const judge = () => refusals.judge(origin, 'out-of-memory');
+  const judge = () => refusals.confirmRefusal(origin, 'out-of-memory');
   expect(judge()).toBe('catching-up');
   await Promise.resolve();
   expect(judge()).toBe('out-of-memory');

@@ -13,7 +13,7 @@ const leader: ReadFacts = {
   isLeader: true,
   consistency: 'linearizable',
   hasLease: false,
-  takesOld: false,
+  acceptsStale: false,
   isFresh: false,
   precedesWrite: false,
   forwards: false,
@@ -25,7 +25,7 @@ const leader: ReadFacts = {
 const follower: ReadFacts = { ...leader, isLeader: false, status: statusOf(bit.following) };
 const lease = { consistency: 'lease', hasLease: true } as const;
 const local = { consistency: 'local' } as const;
-const stale = { takesOld: true, isFresh: true } as const;
+const stale = { acceptsStale: true, isFresh: true } as const;
 
 type Line = readonly [ReadPath, Partial<ReadFacts>];
 

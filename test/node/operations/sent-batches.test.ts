@@ -55,7 +55,7 @@ class Leader {
       level: { writeRefusal: () => this.levelRefusal },
       state: { machine: new StateMachine() },
       consensus: Object.assign(this, { driver }) as never,
-      proposer: { writeReceived, proposeGathered() {} },
+      proposer: { writeReceived, proposeFormingBatch() {} },
       users: this.users,
       isHeld: () => false,
       refusal: () => this.refusal,

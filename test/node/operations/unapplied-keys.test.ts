@@ -78,7 +78,7 @@ it('no write changes a key that it is said to leave alone', () => {
     expect(unapplied.check(core as unknown as RaftCore, machine)).toBe(true);
     const alone = databases.flatMap((database) =>
       [...keys]
-        .filter((key) => unapplied.leaveAlone(specOf('get'), argsOf('get', key), database, 0))
+        .filter((key) => unapplied.isUnaffected(specOf('get'), argsOf('get', key), database, 0))
         .map((key) => [key, database] as const),
     );
     const facts = () => alone.map((at) => `${at} ${factsOf(machine, ...at)}`);

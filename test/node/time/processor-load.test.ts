@@ -1,15 +1,15 @@
 /** The load is high when the process uses or lacks processor time, and only then. */
 import { beforeEach, expect, it } from 'vitest';
-import { ProcessorLoad } from '../../../src/node/time/processor-load.js';
+import { CpuLoad } from '../../../src/node/time/processor-load.js';
 
 let now: number;
 let active: number;
-let load: ProcessorLoad;
+let load: CpuLoad;
 
 beforeEach(() => {
   now = 1000;
   active = 500;
-  load = new ProcessorLoad({ monotonicMs: () => now, activeMs: () => active });
+  load = new CpuLoad({ monotonicMs: () => now, activeMs: () => active });
 });
 
 it('is high while the event loop seldom waits, until the next measurement', () => {

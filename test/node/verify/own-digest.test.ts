@@ -20,7 +20,7 @@ async function digestOf(chunks: readonly Uint8Array[]) {
       run();
     },
   };
-  function boundView(view: StateView) {
+  function limitViewMemory(view: StateView) {
     const next = () => {
       const chunk = view.next();
       times.workMs += (chunk?.length ?? 0) / bytesPerMs;
@@ -39,7 +39,7 @@ async function digestOf(chunks: readonly Uint8Array[]) {
   const own = new OwnDigest({
     clock,
     state: { machine: { appliedIndex: 1, keyspace: {}, openSnapshot: () => view } },
-    snapshotter: { isSaving: false, reservations: 0, boundView },
+    snapshotter: { isSaving: false, reservations: 0, limitViewMemory },
   } as unknown as OwnDigestOptions);
   own.begin({ copiedIndex: 0, copiedFrom: null, wrongIndex: 0 });
   await expect.poll(() => own.last!.found, { interval: 1 }).not.toBeNull();
@@ -50,7 +50,7 @@ it.each([4096, 2 ** 20])('pauses have their share of the time with chunks of %i'
   const chunks = Array.from({ length: totalBytes / bytes }, () => Buffer.alloc(bytes));
   const { workMs, restMs } = await digestOf(chunks);
   expect(workMs).toBe(totalBytes / bytesPerMs);
-  expect(restMs).toBeGreaterThan(workMs * nodeLimits.snapshotRestShare - 1);
+  expect(restMs).toBeGreaterThan(workMs * nodeLimits.snapshotPauseFactor - 1);
 });
 
 it('each flipped bit, added zero and swap of chunks gives another digest', async () => {

@@ -50,12 +50,12 @@ describe('TouchCollector', () => {
 
   it('has a limited size', () => {
     const collector = new TouchCollector();
-    const keyspace = { slotLimit: 10 ** 9, wantsTouch: () => true, version: () => 1 };
-    for (let slot = 0; slot < agreedLimits.touchSlotsMax + 500; slot++) {
+    const keyspace = { recordLimit: 10 ** 9, wantsTouch: () => true, version: () => 1 };
+    for (let slot = 0; slot < agreedLimits.touchRecordsMax + 500; slot++) {
       collector.note(keyspace, slot * 3);
     }
-    expect(collector.count).toBe(agreedLimits.touchSlotsMax);
-    expect(collector.drain(keyspace).length).toBe(agreedLimits.touchSlotsMax);
+    expect(collector.count).toBe(agreedLimits.touchRecordsMax);
+    expect(collector.drain(keyspace).length).toBe(agreedLimits.touchRecordsMax);
   });
 });
 
@@ -84,11 +84,11 @@ describe('batch of touches', () => {
         fc.uniqueArray(fc.integer({ min: 0, max: 2 ** 30 }), { maxLength: 300 }),
         fc.integer({ min: 0, max: 2 ** 32 - 1 }),
         (numbers, validAt) => {
-          const slots = Int32Array.from(numbers).sort();
-          const bytes = encodeTouches({ validAt, slots });
+          const records = Int32Array.from(numbers).sort();
+          const bytes = encodeTouches({ validAt, records });
           const framed = new Uint8Array(bytes.length + 4);
           framed.set(bytes, 2);
-          expect(decodeTouches(framed, 2, 2 + bytes.length)).toEqual({ validAt, slots });
+          expect(decodeTouches(framed, 2, 2 + bytes.length)).toEqual({ validAt, records });
         },
       ),
       { seed: 1 },
@@ -96,19 +96,19 @@ describe('batch of touches', () => {
   });
 
   it('takes about a byte per slot if most slots are used', () => {
-    const slots = Int32Array.from({ length: 1000 }, (_, at) => at * 60);
-    expect(encodeTouches({ validAt: 5, slots }).length).toBeLessThan(1010);
+    const records = Int32Array.from({ length: 1000 }, (_, at) => at * 60);
+    expect(encodeTouches({ validAt: 5, records }).length).toBeLessThan(1010);
   });
 
   it('refuses truncated batches, extra bytes and invalid numbers', () => {
-    const bytes = encodeTouches({ validAt: 9, slots: Int32Array.from([1, 500, 70_000]) });
+    const bytes = encodeTouches({ validAt: 9, records: Int32Array.from([1, 500, 70_000]) });
     for (let end = 0; end < bytes.length; end++) {
       expect(() => decodeTouches(bytes, 0, end)).toThrow(TgError);
     }
     const longer = new Uint8Array([...bytes, 0]);
     expect(() => decodeTouches(longer, 0, longer.length)).toThrow(TgError);
     expect(() => decodeTouches(new Uint8Array(20).fill(255), 0, 20)).toThrow(TgError);
-    const huge = encodeTouches({ validAt: 0, slots: new Int32Array(0) });
+    const huge = encodeTouches({ validAt: 0, records: new Int32Array(0) });
     huge[1] = 0xff;
     expect(() => decodeTouches(huge, 0, huge.length)).toThrow(TgError);
   });
@@ -130,7 +130,7 @@ describe('misses', () => {
 
   it('follow the slots, and are refused if bytes are missing or left over', () => {
     const roundTrip = fc.property(fc.int32Array({ minLength: 1 }), (missed) => {
-      const batch = { validAt: 3, slots: Int32Array.of(4), missed };
+      const batch = { validAt: 3, records: Int32Array.of(4), missed };
       const bytes = Uint8Array.of(...encodeTouches(batch), 1);
       expect(decodeTouches(bytes, 0, bytes.length - 1)).toEqual(batch);
       for (const end of [bytes.length - 2, bytes.length]) {

@@ -60,7 +60,7 @@ export function keyText(keyspace: KeyspaceView, slot: number): string {
 /** Returns all live keys with value, due time and version, sorted. */
 export function contents(keyspace: KeyspaceView): string[] {
   const lines: string[] = [];
-  for (let slot = 0; slot < keyspace.slotLimit; slot++) {
+  for (let slot = 0; slot < keyspace.recordLimit; slot++) {
     if (!keyspace.isLive(slot)) continue;
     const value = valueBytes(keyspace, slot);
     let sum = 0;

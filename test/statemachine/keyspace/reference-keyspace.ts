@@ -58,7 +58,7 @@ export class ReferenceKeyspace implements MutableKeyspace {
     return null;
   }
 
-  get slotLimit(): number {
+  get recordLimit(): number {
     return this.entries.length;
   }
 

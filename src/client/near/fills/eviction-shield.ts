@@ -3,7 +3,7 @@
  * then be refused. The `tlru-due` policy would evict them first, since their TTLs are short.
  */
 import { elapsedMs } from '../../clock.js';
-import { isRefused } from '../../connect/outcome.js';
+import { isPermissionDenied } from '../../connect/outcome.js';
 import type { Keyspace } from '../../keyspace.js';
 import type { LoadSettings } from '../options.js';
 
@@ -75,7 +75,7 @@ export class EvictionShield {
       this.protectedLeasesMax = Math.floor(count * protectedShareMax);
     } catch (error) {
       // The permission for DBSIZE is optional.
-      if (!isRefused(error)) this.onError(error as Error);
+      if (!isPermissionDenied(error)) this.onError(error as Error);
     }
   }
 }

@@ -3,7 +3,7 @@
  * the ticket needs a version or a lease that doesn't exist, it creates that and reads again.
  */
 import { elapsedMs } from '../../clock.js';
-import { isRefused } from '../../connect/outcome.js';
+import { isPermissionDenied } from '../../connect/outcome.js';
 import { loadKey, noValueMarker, tagKey } from '../../library-keys.js';
 import { bounded, type Stop } from '../../waiting.js';
 import type { ReadValue } from '../near-store.js';
@@ -114,7 +114,7 @@ export class Lookup<T> {
       const found = await store.readWatched(key, all, watch);
       return { found, read: new KeyRead(target, watch, found, guardKey), isGuarded };
     } catch (error) {
-      if (!isRefused(error)) throw error;
+      if (!isPermissionDenied(error)) throw error;
       const found = await store.readWatched(key, { tags, withExpiry }, watch);
       if (found.value === undefined) store.onError(error as Error);
       return { found, read: null, isGuarded };

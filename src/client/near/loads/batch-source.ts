@@ -6,7 +6,7 @@
 
 import { nextTick } from '../../timers.js';
 import { Stop } from '../../waiting.js';
-import { callLoader, type LoaderCounts, type Source } from './loader-calls.js';
+import { callLoader, type LoaderCounts, type LoaderSource } from './loader-calls.js';
 import { LoaderNode } from './wait-graph.js';
 
 /**
@@ -32,7 +32,7 @@ class Batch<T> {
   stop: Stop | null = null;
 }
 
-export class BatchSource<T> implements Source<T> {
+export class BatchSource<T> implements LoaderSource<T> {
   readonly node = new LoaderNode();
   private next = new Batch<T>();
   /** The loads that may still join the next batch. */

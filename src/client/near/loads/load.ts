@@ -21,7 +21,7 @@ import type { Ticket } from '../fills/ticket.js';
 import type { NearStore, ReadValue } from '../near-store.js';
 import type { LoadSettings } from '../options.js';
 import type { Flight } from './cluster-flight.js';
-import { isLoadTimeout, loadTimeout, type Source } from './loader-calls.js';
+import { isLoadTimeout, type LoaderSource, loadTimeout } from './loader-calls.js';
 import type { LoaderNode } from './wait-graph.js';
 
 type State = 'lookup' | 'loading' | 'queued' | 'storing' | 'ended';
@@ -54,7 +54,7 @@ export interface LoadParts<T> {
 /** One caller's request for a key. Several calls can share a load. */
 export interface Call<T> {
   readonly key: string;
-  readonly source: Source<T>;
+  readonly source: LoaderSource<T>;
   readonly settings: LoadSettings;
   /** The loader that has made this call, if one is known. */
   readonly caller: LoaderNode | null;
@@ -80,7 +80,7 @@ export class Load<T> {
   readonly released: Promise<void>;
   private state: State = 'lookup';
   private readonly key: string;
-  readonly source: Source<T>;
+  readonly source: LoaderSource<T>;
   private readonly settings: LoadSettings;
   private readonly stop = new Stop();
   private readonly lookup: Lookup<T>;

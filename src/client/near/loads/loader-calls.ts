@@ -17,7 +17,7 @@ export interface LoaderCounts {
 }
 
 /** Where the loads of a call get their values. */
-export interface Source<T> {
+export interface LoaderSource<T> {
   readonly node: LoaderNode;
   /** Called for each new load. */
   preparing?(load: object): void;
@@ -29,7 +29,7 @@ export interface Source<T> {
   isReported?: boolean;
 }
 
-export function singleSource<T>(loader: Loader<T>, counts: LoaderCounts): Source<T> {
+export function singleSource<T>(loader: Loader<T>, counts: LoaderCounts): LoaderSource<T> {
   const node = new LoaderNode();
   return {
     node,

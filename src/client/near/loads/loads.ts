@@ -13,7 +13,7 @@ import { FillQueue } from '../fills/fill-queue.js';
 import type { LoadSettings } from '../options.js';
 import { clusterFlight, processFlight } from './cluster-flight.js';
 import { type Call, Load, type LoadParts, outdated, tickMs } from './load.js';
-import type { Source } from './loader-calls.js';
+import type { LoaderSource } from './loader-calls.js';
 import { LoaderNode } from './wait-graph.js';
 
 export interface LoadsParts<T> extends Pick<LoadParts<T>, 'store' | 'encode'> {
@@ -58,7 +58,7 @@ export class Loads<T> {
    */
   get(
     key: string,
-    source: Source<T>,
+    source: LoaderSource<T>,
     settings: LoadSettings,
     near: Entry | undefined,
   ): Promise<T | undefined> {
@@ -83,7 +83,7 @@ export class Loads<T> {
     };
     const isStale = near?.value !== undefined && nowMs < near.dueMs;
     return isStale
-      ? this.newOrOld(call, near.value as T, null)
+      ? this.refreshOrServeStale(call, near.value as T, null)
       : this.follow(call, this.loadFor(call));
   }
 
@@ -138,7 +138,7 @@ export class Loads<T> {
   /** Waits for a load, and for another one if that turns out to be too old for this call. */
   private async follow(call: Call<T>, first: Load<T>): Promise<T | undefined> {
     for (let load = first; ; load = this.loadFor(call)) {
-      const result = load.outcomeFor(call, (old) => this.newOrOld(call, old, load));
+      const result = load.outcomeFor(call, (old) => this.refreshOrServeStale(call, old, load));
       const outcome = await (call.caller?.waitFor(load.source.node, result) ?? result);
       if (outcome !== outdated) return outcome;
       this.retire(call.key, load);
@@ -150,7 +150,11 @@ export class Loads<T> {
    * fails. A loader's error is emitted as an event instead of being thrown. `known` is the load
    * that found the stale value, or null if it came from memory.
    */
-  private async newOrOld(call: Call<T>, old: T, known: Load<T> | null): Promise<T | undefined> {
+  private async refreshOrServeStale(
+    call: Call<T>,
+    old: T,
+    known: Load<T> | null,
+  ): Promise<T | undefined> {
     const { timeoutMs, signal } = call.settings;
     const load = this.hasJustFailed(call.key) ? null : (known ?? this.loadFor(call));
     if (load !== null && timeoutMs > 0) {

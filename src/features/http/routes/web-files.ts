@@ -10,7 +10,7 @@ import { memberOrigins } from '../member-origins.js';
 import type { Route } from '../route.js';
 
 /** When the sources run directly, the files are still in dist, where the build writes them. */
-const folder = new URL(
+const directory = new URL(
   import.meta.url.endsWith('.ts') ? '../../../../dist/web/' : '../../../../web/',
   import.meta.url,
 );
@@ -35,7 +35,7 @@ const files = new Map<string, WebFile>();
 /** Reads a file that the build of the console has written. */
 export function readWebFile(name: string): Buffer {
   try {
-    return readFileSync(new URL(name, folder));
+    return readFileSync(new URL(name, directory));
   } catch {
     throw new HttpError(
       404,

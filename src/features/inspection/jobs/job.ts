@@ -34,7 +34,7 @@ const jobRestMsMax = 10;
 /** A batch is closed once the names of its keys exceed this size. */
 const jobKeyBytesAtOnce = 64 * 1024;
 
-export interface JobOrder {
+export interface JobRequest {
   readonly action: JobAction;
   readonly database: number;
   readonly match: Uint8Array;
@@ -83,13 +83,13 @@ export class Job {
 
   constructor(
     readonly id: string,
-    readonly order: JobOrder,
+    readonly request: JobRequest,
     private readonly worker: Worker,
     private readonly parts: JobParts,
   ) {
     this.startedAtMs = parts.clock.wallMs();
     this.begunMs = parts.clock.monotonicMs();
-    this.spec = parts.table.named(commandOf[order.action])!;
+    this.spec = parts.table.named(commandOf[request.action])!;
     this.initialUser = worker.client.user.copy();
   }
 
@@ -145,26 +145,29 @@ export class Job {
   }
 
   private async count(): Promise<void> {
-    const scan = this.scan((keyspace, slot) => {
-      if (this.judge(keyspace, slot) === 'meant') this.keys++;
+    const scan = this.scan((keyspace, record) => {
+      if (this.judge(keyspace, record) === 'meant') this.keys++;
     });
     await this.parts.keyScans.schedule(scan, this.isOverMeanwhile);
   }
 
   private scan(visit: KeyVisitor): KeyScan {
-    const { database, match, type } = this.order;
+    const { database, match, type } = this.request;
     return this.parts.keyScans.begin({ user: this.initialUser, database, match, type }, visit);
   }
 
-  private judge(keyspace: StreamedView, slot: number): 'meant' | 'spared' | 'refused' | 'needless' {
-    const { action, until } = this.order;
-    if (!keyspace.isUnchanged(slot, until)) return 'spared';
-    if (action === 'persist' && keyspace.dueMs(slot) === 0) return 'needless';
-    const start = keyspace.keyStart(slot);
-    const end = start + keyspace.keyLength(slot);
+  private judge(
+    keyspace: StreamedView,
+    record: number,
+  ): 'meant' | 'spared' | 'refused' | 'needless' {
+    const { action, until } = this.request;
+    if (!keyspace.isUnchanged(record, until)) return 'spared';
+    if (action === 'persist' && keyspace.dueMs(record) === 0) return 'needless';
+    const start = keyspace.keyStart(record);
+    const end = start + keyspace.keyLength(record);
     const { user } = this.worker.client;
     if (user.unrestricted) return 'meant';
-    this.command.reset(keyspace.keyBuffer(slot));
+    this.command.reset(keyspace.keyBuffer(record));
     // An empty argument in place of the command name.
     this.command.push(start, start);
     this.command.push(start, end);
@@ -178,13 +181,13 @@ export class Job {
   private async changeFound(): Promise<void> {
     let found: SeenKey[] = [];
     let bytes = 0;
-    const scan = this.scan((keyspace, slot) => {
-      const verdict = this.judge(keyspace, slot);
+    const scan = this.scan((keyspace, record) => {
+      const verdict = this.judge(keyspace, record);
       if (verdict === 'spared') this.spared++;
       else if (verdict === 'refused') this.refused++;
       if (verdict !== 'meant') return;
-      found.push({ key: keyOf(keyspace, slot), version: keyspace.version(slot) });
-      bytes += keyspace.keyLength(slot);
+      found.push({ key: keyOf(keyspace, record), version: keyspace.version(record) });
+      bytes += keyspace.keyLength(record);
       if (found.length === limits.jobKeysAtOnce || bytes > jobKeyBytesAtOnce) scan.rest();
     });
     while (!scan.isWhole && !this.isOver) {
@@ -220,7 +223,7 @@ export class Job {
    */
   private async changeTogether(keys: readonly SeenKey[], wasOpen: boolean): Promise<void> {
     const { clock, group } = this.parts;
-    const { action, ttlMs } = this.order;
+    const { action, ttlMs } = this.request;
     let left = keys;
     while (left.length > 0 && !this.isOver) {
       const before = left.length;
@@ -256,18 +259,18 @@ export class Job {
    */
   private isUnchanged({ key, version }: SeenKey, wasOpen: boolean): boolean {
     const keyspace = this.parts.group.keyspace();
-    const slot = keyspace.find(key, 0, key.length, this.order.database);
-    if (slot !== ABSENT && keyspace.version(slot) === version) return true;
-    if (wasOpen && this.isAlreadyChanged(keyspace, slot)) this.done++;
-    else if (slot === ABSENT) this.already++;
+    const record = keyspace.find(key, 0, key.length, this.request.database);
+    if (record !== ABSENT && keyspace.version(record) === version) return true;
+    if (wasOpen && this.isAlreadyChanged(keyspace, record)) this.done++;
+    else if (record === ABSENT) this.already++;
     else this.spared++;
     return false;
   }
 
-  private isAlreadyChanged(keyspace: StreamedView, slot: number): boolean {
-    const { action, ttlMs } = this.order;
-    if (slot === ABSENT) return action === 'delete';
-    const dueMs = keyspace.dueMs(slot);
+  private isAlreadyChanged(keyspace: StreamedView, record: number): boolean {
+    const { action, ttlMs } = this.request;
+    if (record === ABSENT) return action === 'delete';
+    const dueMs = keyspace.dueMs(record);
     if (action === 'persist') return dueMs === 0;
     return action === 'expire' && dueMs !== 0 && dueMs <= keyspace.nowMs + ttlMs!;
   }

@@ -3,16 +3,16 @@
  * so they are lost when the node stops.
  */
 import { inspectionLimits } from '../limits.js';
-import { Job, type JobOrder, type JobParts } from './job.js';
+import { Job, type JobParts, type JobRequest } from './job.js';
 import type { Worker } from './key-changes.js';
 
 /** The report about a job that nodes send each other. */
 export type JobReport = ReturnType<typeof reportOf>;
 
 function reportOf(job: Job) {
-  const { id, order, state, why, startedAtMs, keys } = job;
+  const { id, request, state, why, startedAtMs, keys } = job;
   const { done, already, spared, refused, notKnown } = job;
-  const { action, database, type, ttlMs } = order;
+  const { action, database, type, ttlMs } = request;
   return {
     id,
     state,
@@ -28,7 +28,7 @@ function reportOf(job: Job) {
     ttlMs,
     user: Buffer.from(job.userName, 'latin1').toString(),
     /** Latin1 text, with one character per byte. */
-    match: Buffer.from(order.match).toString('latin1'),
+    match: Buffer.from(request.match).toString('latin1'),
     db: database,
     startedAt: startedAtMs,
     tookMs: Math.round(job.tookMs),
@@ -46,13 +46,13 @@ export class Jobs {
   }
 
   /** Starts a job, which takes ownership of the worker's client and closes it at the end. */
-  begin(order: JobOrder, worker: Worker): JobReport {
+  begin(request: JobRequest, worker: Worker): JobReport {
     const ended = this.jobs
       .filter(({ hasEnded }) => hasEnded)
       .slice(-inspectionLimits.jobsEndedMax);
     // The id contains the time, so that it differs from the ids before a restart.
     const id = `${this.parts.nodeId}-${this.parts.clock.wallMs().toString(36)}${this.begun++}`;
-    const job = new Job(id, order, worker, this.parts);
+    const job = new Job(id, request, worker, this.parts);
     this.jobs = [...this.jobs.filter((each) => !each.hasEnded || ended.includes(each)), job];
     void job.run();
     return reportOf(job);

@@ -243,7 +243,7 @@ export class KeyHistory implements HandOutListener {
       return;
     }
     const { newest } = this;
-    this.countPlace();
+    this.countOffset();
     const isExpired = kind === 'x' || kind === 'e';
     const ring = this.rings[isExpired ? 'expired' : isEnding(name) ? 'deleted' : 'changed'];
     if (!ring.takes(this.parts.group.keyspace().unixMs)) return;
@@ -268,7 +268,7 @@ export class KeyHistory implements HandOutListener {
    * Numbers the changes within a log entry. Skipped changes count too, because another node may
    * record them, and all nodes must give a change the same position.
    */
-  private countPlace(): void {
+  private countOffset(): void {
     const index = this.parts.group.appliedIndex + 1;
     if (index !== this.countedIndex) {
       this.countedIndex = index;
@@ -306,7 +306,7 @@ export class KeyHistory implements HandOutListener {
   }
 
   databases(event: DatabaseEvent, database: number, other: number): void {
-    this.countPlace();
+    this.countOffset();
     this.note(event, true);
     const databases = event === 'flushall' ? [] : [database, other];
     const all = [{ ...this.shown(this.newest), databases }, ...this.databaseChanges];

@@ -18,7 +18,7 @@ export interface Ranked {
 }
 
 interface Found extends Ranked {
-  readonly slot: number;
+  readonly record: number;
 }
 
 /** Names up to this length are kept whole. In a URL they fit into the headers of a request. */
@@ -27,12 +27,13 @@ const headBytes = 8 * 1024;
 /** The rank of a key in each order. Keys without a TTL expire last. */
 const rankOf = {
   key: () => 0,
-  bytes: (keyspace: StreamedView, slot: number) => keyspace.charge(slot),
-  ttl: (keyspace: StreamedView, slot: number) => keyspace.dueMs(slot) || Number.POSITIVE_INFINITY,
+  bytes: (keyspace: StreamedView, record: number) => keyspace.charge(record),
+  ttl: (keyspace: StreamedView, record: number) =>
+    keyspace.dueMs(record) || Number.POSITIVE_INFINITY,
 } as const;
 
 export const orders = ['key', '-key', 'bytes', '-bytes', 'ttl', '-ttl'] as const;
-export type Order = (typeof orders)[number];
+export type SortOrder = (typeof orders)[number];
 
 export class TopKeys {
   /** `found` counts all added keys, and `behind` counts those that sort after `after`. */
@@ -41,12 +42,12 @@ export class TopKeys {
   private rows: Found[] = [];
   /** Keys that come after this one are not needed; null while any key may be needed. */
   private worst: Ranked | null = null;
-  private readonly rank: (keyspace: StreamedView, slot: number) => number;
+  private readonly rank: (keyspace: StreamedView, record: number) => number;
   private readonly rankSign: number;
   private readonly keySign: number;
 
   constructor(
-    order: Order,
+    order: SortOrder,
     private readonly count: number,
     private readonly after: Ranked | null,
   ) {
@@ -55,18 +56,18 @@ export class TopKeys {
     this.keySign = order === '-key' ? -1 : 1;
   }
 
-  add(keyspace: StreamedView, slot: number): void {
+  add(keyspace: StreamedView, record: number): void {
     this.found++;
-    const rank = this.rank(keyspace, slot);
-    const bytes = keyspace.keyBuffer(slot);
-    const start = keyspace.keyStart(slot);
-    const length = keyspace.keyLength(slot);
+    const rank = this.rank(keyspace, record);
+    const bytes = keyspace.keyBuffer(record);
+    const start = keyspace.keyStart(record);
+    const length = keyspace.keyLength(record);
     const end = start + Math.min(length, headBytes);
     const hash = length > headBytes ? hashBytes(bytes, start, start + length) : null;
     if (this.after !== null && this.compare(rank, bytes, start, end, hash, this.after) <= 0) return;
     this.behind++;
     if (this.worst !== null && this.compare(rank, bytes, start, end, hash, this.worst) >= 0) return;
-    this.rows.push({ rank, head: bytes.slice(start, end), hash, slot });
+    this.rows.push({ rank, head: bytes.slice(start, end), hash, record });
     if (this.rows.length === 2 * this.count) this.worst = this.best().at(-1)!;
   }
 
@@ -104,13 +105,13 @@ const noHash = -(2 ** 32);
 /** Returns true if the key is still in the record where the scan found it. */
 export function isStillAt(
   keyspace: StreamedView,
-  { slot, head, hash }: Found,
+  { record, head, hash }: Found,
   database: number,
 ): boolean {
-  if (!keyspace.isLiveIn(slot, database)) return false;
-  const bytes = keyspace.keyBuffer(slot);
-  const start = keyspace.keyStart(slot);
-  const length = keyspace.keyLength(slot);
+  if (!keyspace.isLiveIn(record, database)) return false;
+  const bytes = keyspace.keyBuffer(record);
+  const start = keyspace.keyStart(record);
+  const length = keyspace.keyLength(record);
   if (hash === null ? length !== head.length : length <= head.length) return false;
   if (!equalBytes(bytes, start, head, 0, head.length)) return false;
   return hash === null || hash === hashBytes(bytes, start, start + length);

@@ -42,10 +42,10 @@ export class FolderCount {
     private readonly separator: Uint8Array,
   ) {}
 
-  add(keyspace: StreamedView, slot: number): void {
-    const bytes = keyspace.keyBuffer(slot);
-    const start = keyspace.keyStart(slot);
-    const end = start + keyspace.keyLength(slot);
+  add(keyspace: StreamedView, record: number): void {
+    const bytes = keyspace.keyBuffer(record);
+    const start = keyspace.keyStart(record);
+    const end = start + keyspace.keyLength(record);
     const { prefix, separator } = this;
     if (!isAt(prefix, bytes, start, end)) return;
     const from = start + prefix.length;
@@ -55,10 +55,10 @@ export class FolderCount {
     while (at < last && (bytes[at] !== first || !isAt(separator, bytes, at, end))) at++;
     if (at === last) {
       this.ownKeys++;
-      this.ownBytes += keyspace.charge(slot);
+      this.ownBytes += keyspace.charge(record);
       return;
     }
-    const charge = keyspace.charge(slot);
+    const charge = keyspace.charge(record);
     this.inFolders++;
     this.bytesInFolders += charge;
     const folder = this.folderAt(bytes, from, at + separator.length);

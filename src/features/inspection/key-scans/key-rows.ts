@@ -29,16 +29,16 @@ export class KeyRows {
     return this.nameBytes >= inspectionLimits.httpPageNameBytesMax;
   }
 
-  add(keyspace: StreamedView, slot: number): void {
-    const key = keyOf(keyspace, slot);
+  add(keyspace: StreamedView, record: number): void {
+    const key = keyOf(keyspace, record);
     const mayTime = this.timed.has(key, 0, key.length);
     const mayMeasure = this.measured.has(key, 0, key.length);
     this.all.push({
       key,
       fields: {
-        type: typeOfValue(keyspace, slot).name,
-        ...(mayTime ? { ttlMs: remainingTtlMs(this.exchange.server.group, slot) } : {}),
-        bytes: mayMeasure ? keyspace.charge(slot) : null,
+        type: typeOfValue(keyspace, record).name,
+        ...(mayTime ? { ttlMs: remainingTtlMs(this.exchange.server.group, record) } : {}),
+        bytes: mayMeasure ? keyspace.charge(record) : null,
       },
     });
     this.nameBytes += key.length;

@@ -28,11 +28,11 @@ export interface KeyScanFilter {
 }
 
 /** Called for each selected key. */
-export type KeyVisitor = (keyspace: StreamedView, slot: number) => void;
+export type KeyVisitor = (keyspace: StreamedView, record: number) => void;
 
 const star = 42;
 /** This many bytes of a key's name cost as much as visiting one more record. */
-const bytesPerSlot = 1024;
+const bytesPerRecord = 1024;
 
 /** One pass over all records. KeyScanScheduler.schedule() drives it. */
 export class KeyScan {
@@ -50,7 +50,7 @@ export class KeyScan {
     private readonly visit: KeyVisitor,
     private readonly readable: ReadableKeys,
     /** The next record to visit. */
-    public slot: number,
+    public record: number,
   ) {
     const { match, type } = wanted;
     this.match = match?.length === 1 && match[0] === star ? null : match;
@@ -63,29 +63,29 @@ export class KeyScan {
   }
 
   /**
-   * Visits up to `slots` records, or fewer if their keys have long names. Returns true if the scan
+   * Visits up to `count` records, or fewer if their keys have long names. Returns true if the scan
    * is paused or complete.
    */
-  step(keyspace: StreamedView, slots: number): boolean {
+  step(keyspace: StreamedView, count: number): boolean {
     const { database } = this.wanted;
     this.rests = false;
-    for (let left = slots; left > 0 && this.slot < keyspace.slotLimit && !this.rests; left--) {
-      const slot = this.slot++;
-      if (!keyspace.isLiveIn(slot, database)) continue;
-      left -= Math.floor(keyspace.keyLength(slot) / bytesPerSlot);
-      if (this.wants(keyspace, slot)) this.visit(keyspace, slot);
+    for (let left = count; left > 0 && this.record < keyspace.recordLimit && !this.rests; left--) {
+      const record = this.record++;
+      if (!keyspace.isLiveIn(record, database)) continue;
+      left -= Math.floor(keyspace.keyLength(record) / bytesPerRecord);
+      if (this.wants(keyspace, record)) this.visit(keyspace, record);
     }
-    this.isWhole = this.slot >= keyspace.slotLimit;
+    this.isWhole = this.record >= keyspace.recordLimit;
     return this.isWhole || this.rests;
   }
 
-  private wants(keyspace: StreamedView, slot: number): boolean {
-    const bytes = keyspace.keyBuffer(slot);
-    const start = keyspace.keyStart(slot);
-    const end = start + keyspace.keyLength(slot);
+  private wants(keyspace: StreamedView, record: number): boolean {
+    const bytes = keyspace.keyBuffer(record);
+    const start = keyspace.keyStart(record);
+    const end = start + keyspace.keyLength(record);
     if (!this.readable.has(bytes, start, end)) return false;
     this.looked++;
-    if (this.type !== null && keyspace.typeOf(slot) !== this.type) return false;
+    if (this.type !== null && keyspace.typeOf(record) !== this.type) return false;
     return this.match === null || globMatchesRange(this.match, bytes, start, end);
   }
 }
@@ -156,7 +156,7 @@ export class KeyScanScheduler {
     const keyspace = group.keyspace();
     const until = clock.monotonicMs() + limits.keyScanStepMs;
     do {
-      if (scan.step(keyspace, limits.keyScanSlotsBetweenChecks)) return true;
+      if (scan.step(keyspace, limits.keyScanRecordsBetweenChecks)) return true;
     } while (clock.monotonicMs() < until);
     return false;
   }

@@ -22,24 +22,24 @@ export class KeyStats {
 
   constructor(private readonly random: Random) {}
 
-  add(keyspace: StreamedView, slot: number): void {
+  add(keyspace: StreamedView, record: number): void {
     this.keys++;
-    this.bytes += keyspace.charge(slot);
-    const dueMs = keyspace.dueMs(slot);
+    this.bytes += keyspace.charge(record);
+    const dueMs = keyspace.dueMs(record);
     if (dueMs !== 0 && dueMs <= keyspace.nowMs + soonMs) this.soonGone++;
-    const uses = keyspace.useCount(slot);
+    const uses = keyspace.useCount(record);
     if (uses === null) this.usedMost = null;
     else if (uses >= usedMost && this.usedMost !== null) this.usedMost++;
-    if (keyspace.keyLength(slot) > sampleBytesMax) return;
+    if (keyspace.keyLength(record) > sampleBytesMax) return;
     const place = this.random.below(++this.sampled);
-    if (this.samples.length < samplesMax) this.samples.push(keyOf(keyspace, slot));
-    else if (place < samplesMax) this.samples[place] = keyOf(keyspace, slot);
+    if (this.samples.length < samplesMax) this.samples.push(keyOf(keyspace, record));
+    else if (place < samplesMax) this.samples[place] = keyOf(keyspace, record);
   }
 }
 
 /** Returns a copy of the key. */
-export function keyOf(keyspace: StreamedView, slot: number): Uint8Array {
-  const start = keyspace.keyStart(slot);
-  const end = start + keyspace.keyLength(slot);
-  return new Uint8Array(keyspace.keyBuffer(slot).subarray(start, end));
+export function keyOf(keyspace: StreamedView, record: number): Uint8Array {
+  const start = keyspace.keyStart(record);
+  const end = start + keyspace.keyLength(record);
+  return new Uint8Array(keyspace.keyBuffer(record).subarray(start, end));
 }

@@ -91,7 +91,7 @@ export class QueueWatch implements HandOutListener {
   private readonly queues = new Map<string, WatchedQueue>();
   private groupCount = 0;
   /** The record at which the search for queues continues. */
-  private slot = 0;
+  private record = 0;
   /** Measures all queues once, and yields the cost of each step. Null between two rounds. */
   private round: Generator<number, undefined> | null = null;
   private nextRoundMs = 0;
@@ -176,14 +176,14 @@ export class QueueWatch implements HandOutListener {
   private search(): void {
     const keyspace = this.parts.group.keyspace();
     if (keyspace.protectedKeys === 0) return;
-    if (this.slot >= keyspace.slotLimit) this.slot = 0;
-    const end = Math.min(keyspace.slotLimit, this.slot + inspectionLimits.queueSearchSlots);
-    for (let left: number = inspectionLimits.queueMeasureItems; left > 0 && this.slot < end; ) {
-      const slot = this.slot++;
-      if (!isQueue(keyspace, slot)) continue;
-      const start = keyspace.keyStart(slot);
-      const key = latin1(keyspace.keyBuffer(slot), start, start + keyspace.keyLength(slot));
-      this.watch(keyspace.databaseOf(slot), key);
+    if (this.record >= keyspace.recordLimit) this.record = 0;
+    const end = Math.min(keyspace.recordLimit, this.record + inspectionLimits.queueSearchRecords);
+    for (let left: number = inspectionLimits.queueMeasureItems; left > 0 && this.record < end; ) {
+      const record = this.record++;
+      if (!isQueue(keyspace, record)) continue;
+      const start = keyspace.keyStart(record);
+      const key = latin1(keyspace.keyBuffer(record), start, start + keyspace.keyLength(record));
+      this.watch(keyspace.databaseOf(record), key);
       left--;
     }
   }
@@ -208,12 +208,12 @@ export class QueueWatch implements HandOutListener {
   }
 
   /** Returns null if the key does not exist, or cannot be a queue. */
-  private find({ db, key }: WatchedQueue): { slot: number; type: ValueType } | null {
+  private find({ db, key }: WatchedQueue): { record: number; type: ValueType } | null {
     const keyspace = this.parts.group.keyspace();
-    const slot = keyspace.find(Buffer.from(key, 'latin1'), 0, key.length, db);
-    if (slot === ABSENT) return null;
-    const type = typeOfValue(keyspace, slot);
-    return type.isQueue ? { slot, type } : null;
+    const record = keyspace.find(Buffer.from(key, 'latin1'), 0, key.length, db);
+    if (record === ABSENT) return null;
+    const type = typeOfValue(keyspace, record);
+    return type.isQueue ? { record, type } : null;
   }
 
   /** Returns true if the key exists and is a queue. */
@@ -222,19 +222,19 @@ export class QueueWatch implements HandOutListener {
     const keyspace = group.keyspace();
     const nowMs = clock.monotonicMs();
     const found = this.find(queue);
-    const length = found?.type.openMembers?.(keyspace, found.slot).collection.count ?? 0;
-    const progress = found?.type.progress?.(keyspace, found.slot);
+    const length = found?.type.openMembers?.(keyspace, found.record).collection.count ?? 0;
+    const progress = found?.type.progress?.(keyspace, found.record);
     queue.backlog.measured(length, nowMs);
     if (length === 0) queue.backlog.activeMs = nowMs;
     queue.oldestMs = progress?.oldestMs ?? null;
     queue.groupCount = progress?.groupCount ?? 0;
     if (found === null) return false;
     queue.type = found.type.name;
-    queue.hasTtl = keyspace.dueMs(found.slot) !== 0;
+    queue.hasTtl = keyspace.dueMs(found.record) !== 0;
     const name = Buffer.from(queue.key, 'latin1');
     const { elsewhere } = group.state.homes;
     queue.isCopy = elsewhere.some(({ prefix }) => startsWith(name, 0, name.length, prefix));
-    return isQueue(keyspace, found.slot);
+    return isQueue(keyspace, found.record);
   }
 
   /** The stream may change between two steps, so each step finds it again. */
@@ -247,7 +247,7 @@ export class QueueWatch implements HandOutListener {
     let left = groups.size + inspectionLimits.watchedGroupsMax - this.groupCount;
     for (let after: string | null = null; left > 0; ) {
       const found = this.find(queue);
-      const progress = found?.type.progress?.(this.parts.group.keyspace(), found.slot);
+      const progress = found?.type.progress?.(this.parts.group.keyspace(), found.record);
       const most = Math.min(left, groupsPerStep);
       const some: readonly GroupProgress[] = progress?.groupsAfter(after, most) ?? [];
       let cost = 0;
@@ -318,11 +318,11 @@ export class QueueWatch implements HandOutListener {
   }
 }
 
-function isQueue(keyspace: StreamedView, slot: number): boolean {
-  const kept = keyspace.protection(slot);
-  if (kept === Protection.none || !keyspace.isLive(slot) || !isTree(keyspace.typeOf(slot)))
+function isQueue(keyspace: StreamedView, record: number): boolean {
+  const kept = keyspace.protection(record);
+  if (kept === Protection.none || !keyspace.isLive(record) || !isTree(keyspace.typeOf(record)))
     return false;
-  if (keyspace.keyLength(slot) > agreedLimits.waitedNameBytesMax) return false;
-  if (kept === Protection.waitedFor) return typeOfValue(keyspace, slot).isQueue === true;
-  return isProtectedIn(keyspace.valueBuffer(slot), keyspace.valueStart(slot));
+  if (keyspace.keyLength(record) > agreedLimits.waitedNameBytesMax) return false;
+  if (kept === Protection.waitedFor) return typeOfValue(keyspace, record).isQueue === true;
+  return isProtectedIn(keyspace.valueBuffer(record), keyspace.valueStart(record));
 }

@@ -85,13 +85,13 @@ function rowsOf(
   const readable = new ReadableKeys(caller.client.session.user, server.table.named('get')!);
   const rows: NamedRow<Omit<EvictionRow, 'key'>>[] = [];
   let [place, nameBytes] = [0, 0];
-  for (const { slot, leaves, why, uses, usesForSize, alsoStay } of next) {
+  for (const { record, leaves, why, uses, usesForSize, alsoStay } of next) {
     if (leaves) place++;
-    const db = keyspace.databaseOf(slot);
-    const start = keyspace.keyStart(slot);
-    const end = start + keyspace.keyLength(slot);
+    const db = keyspace.databaseOf(record);
+    const start = keyspace.keyStart(record);
+    const end = start + keyspace.keyLength(record);
     if (database !== null && db !== database) continue;
-    if (!readable.has(keyspace.keyBuffer(slot), start, end)) continue;
+    if (!readable.has(keyspace.keyBuffer(record), start, end)) continue;
     if (nameBytes >= inspectionLimits.httpPageNameBytesMax) break;
     nameBytes += end - start;
     const fields = {
@@ -100,12 +100,12 @@ function rowsOf(
       why,
       uses,
       usesForSize,
-      bytes: keyspace.charge(slot),
-      ttlMs: remainingTtlMs(server.group, slot),
-      changedMsAgo: changedMsAgo(parts.changeTimes, server, keyspace.version(slot)),
+      bytes: keyspace.charge(record),
+      ttlMs: remainingTtlMs(server.group, record),
+      changedMsAgo: changedMsAgo(parts.changeTimes, server, keyspace.version(record)),
       alsoStay,
     };
-    rows.push({ key: keyOf(keyspace, slot), fields });
+    rows.push({ key: keyOf(keyspace, record), fields });
   }
   return rows;
 }

@@ -54,12 +54,12 @@ async function countKeys(exchange: Exchange<Parts>): Promise<void> {
   const figures = new KeyStats(server.random);
   const isLeftOut = undumpable(exchange);
   let [until, notExportable]: [string | null, number] = [null, 0];
-  const counted = await runKeyScan(exchange, (keyspace, slot) => {
+  const counted = await runKeyScan(exchange, (keyspace, record) => {
     // The moment at which counting begins. Keys that are set after it may be counted, but the job
     // leaves them alone.
     until ??= momentNow(keyspace);
-    figures.add(keyspace, slot);
-    if (isLeftOut(keyspace, slot)) notExportable++;
+    figures.add(keyspace, record);
+    if (isLeftOut(keyspace, record)) notExportable++;
   });
   if (counted === null) return;
   const { keys, bytes, soonGone, usedMost, samples } = figures;

@@ -34,10 +34,10 @@ import { startKeyScan } from './key-pages.js';
 /** A multiple of three bytes, which base64 encodes without padding. */
 const pieceBytes = 3 * 64 * 1024;
 
-function valueAt(keyspace: StreamedView, slot: number): Buffer {
-  const start = keyspace.valueStart(slot);
-  const { buffer, byteOffset } = keyspace.valueBuffer(slot);
-  return Buffer.from(buffer, byteOffset + start, keyspace.valueLength(slot));
+function valueAt(keyspace: StreamedView, record: number): Buffer {
+  const start = keyspace.valueStart(record);
+  const { buffer, byteOffset } = keyspace.valueBuffer(record);
+  return Buffer.from(buffer, byteOffset + start, keyspace.valueLength(record));
 }
 
 /** The bytes of a long string, piece by piece. */
@@ -103,23 +103,23 @@ class Lines {
   /**
    * Adds the line of a key. Returns false if no more lines may be added before send() has finished.
    */
-  add(keyspace: StreamedView, slot: number): boolean {
-    const start = keyspace.keyStart(slot);
-    const key = keyspace.keyBuffer(slot).subarray(start, start + keyspace.keyLength(slot));
-    const ttlMs = remainingTtlMs(this.server.group, slot);
-    const { name: type } = typeOfValue(keyspace, slot);
+  add(keyspace: StreamedView, record: number): boolean {
+    const start = keyspace.keyStart(record);
+    const key = keyspace.keyBuffer(record).subarray(start, start + keyspace.keyLength(record));
+    const ttlMs = remainingTtlMs(this.server.group, record);
+    const { name: type } = typeOfValue(keyspace, record);
     const row = { key, fields: { keyEncoding: 'percent', type, ttlMs } };
-    if (isTree(keyspace.typeOf(slot))) return this.addCollection(row, keyspace, slot);
-    if (keyspace.valueLength(slot) > pieceBytes) {
-      return this.addLong(row, piecesOf(keyspace.holdValue(slot)));
+    if (isTree(keyspace.typeOf(record))) return this.addCollection(row, keyspace, record);
+    if (keyspace.valueLength(record) > pieceBytes) {
+      return this.addLong(row, piecesOf(keyspace.holdValue(record)));
     }
-    const bytes = valueAt(keyspace, slot);
+    const bytes = valueAt(keyspace, record);
     return this.addShort(row, utf8TextOf(bytes), bytes);
   }
 
-  private addCollection(row: NamedRow, keyspace: StreamedView, slot: number): boolean {
+  private addCollection(row: NamedRow, keyspace: StreamedView, record: number): boolean {
     const reply = new ReplyBuffer(() => {}, true);
-    typeOfValue(keyspace, slot).dump(keyspace, slot, reply);
+    typeOfValue(keyspace, record).dump(keyspace, record, reply);
     if (reply.nextLate !== null) return this.addLong(row, piecesOfDump(reply.nextLate));
     const bulk = reply.take()!;
     const payload = bulk.subarray(bulk.indexOf('\r\n') + 2, -2);
@@ -160,10 +160,10 @@ class Lines {
  */
 export function undumpable({ caller, server }: Exchange) {
   const dumpable = new ReadableKeys(caller.client.user, server.table.named('dump')!);
-  return (keyspace: StreamedView, slot: number): boolean => {
-    if (!isTree(keyspace.typeOf(slot))) return false;
-    const start = keyspace.keyStart(slot);
-    return !dumpable.has(keyspace.keyBuffer(slot), start, start + keyspace.keyLength(slot));
+  return (keyspace: StreamedView, record: number): boolean => {
+    if (!isTree(keyspace.typeOf(record))) return false;
+    const start = keyspace.keyStart(record);
+    return !dumpable.has(keyspace.keyBuffer(record), start, start + keyspace.keyLength(record));
   };
 }
 
@@ -177,10 +177,10 @@ async function canExportAll(exchange: Exchange<ScanParts>): Promise<boolean> {
   if (user.unrestricted) return true;
   const isLeftOut = undumpable(exchange);
   let found: string | null = null;
-  const visit = (keyspace: StreamedView, slot: number) => {
-    if (!isLeftOut(keyspace, slot)) return;
-    const name = encodePart(keyOf(keyspace, slot).subarray(0, 100));
-    found = `'${name}' is a ${typeOfValue(keyspace, slot).name}`;
+  const visit = (keyspace: StreamedView, record: number) => {
+    if (!isLeftOut(keyspace, record)) return;
+    const name = encodePart(keyOf(keyspace, record).subarray(0, 100));
+    found = `'${name}' is a ${typeOfValue(keyspace, record).name}`;
     scan.rest();
   };
   const scan = await startKeyScan(exchange, visit, 'get');
@@ -204,9 +204,9 @@ async function exportKeys(exchange: Exchange<ScanParts>): Promise<void> {
   let isWhole = true;
   const scan = await startKeyScan(
     exchange,
-    (keyspace, slot) => {
-      if (isLeftOut(keyspace, slot)) isWhole = false;
-      else if (lines.add(keyspace, slot)) return;
+    (keyspace, record) => {
+      if (isLeftOut(keyspace, record)) isWhole = false;
+      else if (lines.add(keyspace, record)) return;
       scan.rest();
     },
     'get',

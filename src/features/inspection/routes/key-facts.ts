@@ -61,12 +61,12 @@ async function giveFacts(exchange: Exchange<Parts>): Promise<void> {
   const changed = version === null ? null : parts.changeTimes.of(version);
   await server.group.untilKeys();
   const keyspace = server.group.keyspace();
-  const slot = keyspace.find(key, 0, key.length, caller.client.database);
-  if (version === 0 || slot === ABSENT) throw noSuchKey();
+  const record = keyspace.find(key, 0, key.length, caller.client.database);
+  if (version === 0 || record === ABSENT) throw noSuchKey();
   const rows = new KeyRows(exchange);
-  rows.add(keyspace, slot);
-  const kept = reasons[keyspace.protection(slot)] ?? null;
-  const uses = keyspace.useCount(slot);
+  rows.add(keyspace, record);
+  const kept = reasons[keyspace.protection(record)] ?? null;
+  const uses = keyspace.useCount(record);
   const name = key.toString('latin1');
   const [holders, waiting] = await Promise.all([
     countAll(server, 'holders-of-key', name),

@@ -25,7 +25,7 @@ export interface ScanParts {
 }
 
 /** An unsorted page visits at most this many records per requested key. */
-const slotsPerKey = 10;
+const recordsPerKey = 10;
 
 async function listKeys(exchange: Exchange<ScanParts>): Promise<void> {
   const { query, response, server } = exchange;
@@ -38,16 +38,16 @@ async function listKeys(exchange: Exchange<ScanParts>): Promise<void> {
   const from = parseCursor(cursor ?? '0');
   if (from === null) throw new HttpError(400, invalidCursor);
   const rows = new KeyRows(exchange);
-  const visit: KeyVisitor = (keyspace, slot) => {
-    rows.add(keyspace, slot);
+  const visit: KeyVisitor = (keyspace, record) => {
+    rows.add(keyspace, record);
     if (rows.all.length === count || rows.isFull) scan.rest();
   };
   const scan = await keyScanFor(exchange, visit, 'type', from);
   await server.group.untilKeys();
   const keyspace = server.group.keyspace();
-  scan.step(keyspace, count * slotsPerKey);
+  scan.step(keyspace, count * recordsPerKey);
   const page: Omit<KeyPage, 'keys'> = {
-    cursor: scan.isWhole ? null : scan.slot + ownLabel(exchange),
+    cursor: scan.isWhole ? null : scan.record + ownLabel(exchange),
   };
   await sendJsonPieces(response, server.clock, jsonOfRows('keys', rows.all, page));
 }
@@ -133,7 +133,7 @@ async function listInOrder(
   const { caller, query, response, server } = exchange;
   const order = query.choice('order', orders)!;
   const first = new TopKeys(order, count, rowAt(after));
-  const begun = await runKeyScan(exchange, (keyspace, slot) => first.add(keyspace, slot));
+  const begun = await runKeyScan(exchange, (keyspace, record) => first.add(keyspace, record));
   if (begun === null) return;
   await server.group.untilKeys();
   const keyspace = server.group.keyspace();
@@ -141,8 +141,8 @@ async function listInOrder(
   const found = first.best();
   let shown = 0;
   for (; shown < found.length && !rows.isFull; shown++) {
-    const { slot } = found[shown]!;
-    if (isStillAt(keyspace, found[shown]!, caller.client.database)) rows.add(keyspace, slot);
+    const { record } = found[shown]!;
+    if (isStillAt(keyspace, found[shown]!, caller.client.database)) rows.add(keyspace, record);
   }
   const page: Omit<OrderedKeyPage, 'keys'> = {
     cursor: first.behind > shown ? cursorOf(found[shown - 1]!) + ownLabel(exchange) : null,
@@ -157,7 +157,7 @@ async function listFolders(exchange: Exchange<ScanParts>): Promise<void> {
   const separator = query.bytes('separator') ?? Buffer.from(':');
   await select(exchange);
   const count = new FolderCount(query.bytes('prefix') ?? Buffer.alloc(0), separator);
-  const scan = () => runKeyScan(exchange, (keyspace, slot) => count.add(keyspace, slot));
+  const scan = () => runKeyScan(exchange, (keyspace, record) => count.add(keyspace, record));
   if ((await scan()) === null) return;
   if (count.isRough) {
     count.recountShown();

@@ -95,7 +95,7 @@ async function write(
 async function deleteKeys(call: Call, named: NamedIndex): Promise<void> {
   const { index } = named;
   call.checkShard(index.definition);
-  const cursor = { record: 0, end: index.keyspace().slotLimit };
+  const cursor = { record: 0, end: index.keyspace().recordLimit };
   let hasDeleted = false;
   try {
     do {

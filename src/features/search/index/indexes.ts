@@ -152,7 +152,7 @@ export class Indexes implements KeyListener {
 
   // KeyListener
 
-  slotChanged(record: number): void {
+  recordChanged(record: number): void {
     const keyspace = this.parts.group.keyspace();
     const start = keyspace.keyStart(record);
     const end = start + keyspace.keyLength(record);

@@ -75,7 +75,7 @@ export class SearchIndex {
   }
 
   private get walkEnd(): number {
-    return Math.max(this.keyspace().slotLimit, this.records.limit);
+    return Math.max(this.keyspace().recordLimit, this.records.limit);
   }
 
   /** True if the index knows of changes that it does not contain yet. */
@@ -188,7 +188,7 @@ export class SearchIndex {
 
   private covers(keyspace: StreamedView, record: number): boolean {
     return (
-      record < keyspace.slotLimit &&
+      record < keyspace.recordLimit &&
       keyspace.isLiveIn(record, 0) &&
       keyspace.typeOf(record) === typeCodes[this.definition.keyType] &&
       this.hasPrefixOf(keyspace, record)

@@ -5,7 +5,7 @@
  */
 import { searchLimits } from '../limits.js';
 import { SearchError } from '../search-error.js';
-import { inserted, type Order, type Steps, sorted } from '../steps.js';
+import { type Comparator, inserted, type Steps, sorted } from '../steps.js';
 import type { RowSet } from '../store/row-set.js';
 import type { Value } from '../syntax/expression-parser.js';
 
@@ -32,7 +32,7 @@ export class Ranking<Hit extends { readonly row: number }> {
   private offered: Hit[] = [];
 
   constructor(
-    private readonly order: Order<Hit>,
+    private readonly order: Comparator<Hit>,
     private readonly capacity: number,
   ) {}
 

@@ -10,7 +10,7 @@ import type { Field } from '../fields/field.js';
 import type { SearchIndex } from '../index/search-index.js';
 import { searchLimits } from '../limits.js';
 import { SearchError } from '../search-error.js';
-import { type Order, type Steps, sorted } from '../steps.js';
+import { type Comparator, type Steps, sorted } from '../steps.js';
 import { RowSet } from '../store/row-set.js';
 import type { Value } from '../syntax/expression-parser.js';
 import type { Query } from '../syntax/query.js';
@@ -84,7 +84,7 @@ function sortsByKeys({ sortBy }: Plan<unknown>): boolean {
 const noDistances: readonly number[] = [];
 
 type AnyHit = Hit<unknown>;
-const byDistance: Order<AnyHit> = (a, b) =>
+const byDistance: Comparator<AnyHit> = (a, b) =>
   a.distances[0]! - b.distances[0]! || a.record - b.record;
 
 class Attempt<Loaded> {
@@ -92,7 +92,7 @@ class Attempt<Loaded> {
   private readonly ranking: Ranking<Hit<Loaded>>;
   private readonly scores: Scores | null;
   private readonly neighbours: readonly Neighbours[];
-  private readonly order: Order<AnyHit>;
+  private readonly order: Comparator<AnyHit>;
   /** The k of a KNN query, or null for other queries. */
   private readonly nearest: number | null;
   /** How many of the top matches are needed to produce the result. */

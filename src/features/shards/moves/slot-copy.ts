@@ -50,7 +50,7 @@ export class SlotCopy implements KeyListener, CopyTools {
   ) {
     this.batch = new MovedKeys(keyspace, shiftMs, mayEvict);
     this.trees = new TreeChanges(keyspace.nodes);
-    this.endRecord = keyspace.slotLimit;
+    this.endRecord = keyspace.recordLimit;
     listeners.use(this, true);
     const endWatch = keyspace.watchTrees(this.trees);
     this.close = () => {
@@ -61,7 +61,7 @@ export class SlotCopy implements KeyListener, CopyTools {
 
   /** True once the scan has visited every key that existed when the copy began. */
   get isScanned(): boolean {
-    return this.nextRecord >= Math.min(this.endRecord, this.keyspace.slotLimit);
+    return this.nextRecord >= Math.min(this.endRecord, this.keyspace.recordLimit);
   }
 
   /**
@@ -111,7 +111,7 @@ export class SlotCopy implements KeyListener, CopyTools {
 
   private scan(): void {
     const { keyspace, batch } = this;
-    const limit = Math.min(this.endRecord, keyspace.slotLimit);
+    const limit = Math.min(this.endRecord, keyspace.recordLimit);
     const end = Math.min(limit, this.nextRecord + shardLimits.moveRecordsAtOnce);
     while (this.nextRecord < end && !batch.isFull) {
       const record = this.nextRecord++;

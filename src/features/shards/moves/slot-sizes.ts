@@ -29,9 +29,9 @@ export async function measureSlots({
   const keys = new Array<number>(HASH_SLOTS).fill(0);
   const [bytes, protectedKeys, protectedBytes] = [[...keys], [...keys], [...keys]];
   const largestBytes = [...keys];
-  for (let record = 0; record < keyspace.slotLimit; ) {
+  for (let record = 0; record < keyspace.recordLimit; ) {
     if (keyspace.isReleased) throw new ShardError('TRYAGAIN this node is loading a snapshot');
-    const end = Math.min(keyspace.slotLimit, record + shardLimits.moveRecordsAtOnce);
+    const end = Math.min(keyspace.recordLimit, record + shardLimits.moveRecordsAtOnce);
     for (; record < end; record++) {
       if (!keyspace.isLive(record)) continue;
       const slot = keyspace.hashSlotOf(record);

@@ -26,7 +26,7 @@ interface ChangeParts extends ExchangeParts, Pick<Server, 'sharedSettings'> {
   readonly exchange: SharingExchange;
 }
 
-type Order = ShardMethods['order'];
+type OrderMethod = ShardMethods['order'];
 
 const stampOf = ({ epoch, founder, version }: Stamp): Stamp => ({ epoch, founder, version });
 
@@ -82,7 +82,7 @@ export class OrderedChanges implements ChangeRoute {
    * Logs a change on the ordering shard. A failure is returned rather than thrown, so that the
    * caller can tell it from a lost response, whose outcome is unknown.
    */
-  async order({ basis, pairs }: Order['params']): Promise<Order['result']> {
+  async order({ basis, pairs }: OrderMethod['params']): Promise<OrderMethod['result']> {
     const { store } = this.parts;
     let isOutdated = false;
     try {
@@ -103,7 +103,7 @@ export class OrderedChanges implements ChangeRoute {
    * Sends a change to the ordering shard. Returns its stamp, or null if it was computed from a
    * stale state and must be computed again.
    */
-  private async submit(order: Order['params']): Promise<Stamp | null> {
+  private async submit(order: OrderMethod['params']): Promise<Stamp | null> {
     const { store, exchange } = this.parts;
     const { news, sharing } = store.standing;
     checkMember({ news, sharing });
@@ -193,7 +193,7 @@ export class OrderedChanges implements ChangeRoute {
   }
 }
 
-function stampIn(answer: Order['result']): Stamp | null {
+function stampIn(answer: OrderMethod['result']): Stamp | null {
   if ('error' in answer) throw new ShardError(answer.error);
   return answer.stamp;
 }

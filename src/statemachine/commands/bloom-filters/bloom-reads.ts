@@ -12,10 +12,10 @@ import { Option, type Shape, sumOf } from './layers.js';
 /** As in Redis, a key of another type is treated as an empty filter rather than as an error. */
 function exists(context: ReadContext, args: Args, reply: ReplySink, isMultiple: boolean): void {
   const { keyspace } = context;
-  const slot = context.find(args, 1);
-  const isFilter = slot !== ABSENT && keyspace.typeOf(slot) === bloomCode;
+  const record = context.find(args, 1);
+  const isFilter = record !== ABSENT && keyspace.typeOf(record) === bloomCode;
   const filter = isFilter ? keyspace.collection(BloomFilter) : null;
-  if (filter !== null) keyspace.openTree(slot, filter);
+  if (filter !== null) keyspace.openTree(record, filter);
   const results: boolean[] = [];
   for (let at = 2; at < args.count; at++) {
     if (filter?.isExhausted(args.count - 2)) break;

@@ -17,9 +17,9 @@ import { bloomReads } from './bloom-reads.js';
 import { bloomWrites } from './bloom-writes.js';
 import { changedChunks, chunkCommands } from './chunks.js';
 
-function open(keyspace: StreamedView, slot: number): BloomFilter {
+function open(keyspace: StreamedView, record: number): BloomFilter {
   const filter = keyspace.collection(BloomFilter);
-  keyspace.openTree(slot, filter);
+  keyspace.openTree(record, filter);
   return filter;
 }
 
@@ -31,8 +31,8 @@ export const bloomType: ValueType = {
   commands: [...bloomWrites, ...bloomReads, ...chunkCommands],
   isQueue: false,
   // Equal filters have equal tree items, so links use the items as members in their digests.
-  openMembers: (keyspace, slot) => ({
-    collection: open(keyspace, slot),
+  openMembers: (keyspace, record) => ({
+    collection: open(keyspace, record),
     strings: elements,
     isOrdered: true,
   }),
@@ -40,7 +40,7 @@ export const bloomType: ValueType = {
   json: filterJson,
   memberCommands: changedChunks,
   encodingOf: () => 'raw',
-  dump: (keyspace, slot, reply) => dumpFilter(keyspace, open(keyspace, slot), reply),
+  dump: (keyspace, record, reply) => dumpFilter(keyspace, open(keyspace, record), reply),
   dumpKinds: [moduleKind],
   restore: restoreFilter,
   restoredBytes,

@@ -132,9 +132,9 @@ function loadChunk(context: ApplyContext, args: Args, reply: ReplySink): void {
 
 export const changedChunks: MemberCommands = {
   names: ['bf.loadchunk'],
-  commandsFor(keyspace, slot, names) {
+  commandsFor(keyspace, record, names) {
     const filter = keyspace.collection(BloomFilter);
-    keyspace.openTree(slot, filter);
+    keyspace.openTree(record, filter);
     // Skip ranges that don't fit. The key then holds a new filter, which is sent in full later.
     const ranges = names
       .flatMap((name) => [...rangesIn(name)])

@@ -10,7 +10,7 @@ import { CHARGE_OVERHEAD_BYTES } from '../../keyspace/state/keyspace-state.js';
 
 import { fitsBesideProtected } from '../../specs/apply-write.js';
 import { type ApplyContext, fullName, type KeyspaceSpec } from '../../specs/command-spec.js';
-import { admitsTogether, mayAdd, slotsOf } from '../../specs/within-capacity.js';
+import { admitsTogether, mayAdd, recordsOf } from '../../specs/within-capacity.js';
 import { nameNeedsSpace } from '../keys.js';
 import { type CommandOf, isLiteral, readQueued } from '../transaction.js';
 
@@ -139,12 +139,12 @@ export class BoundedTail {
       context.database = databaseOf(code);
       if (!fitsBesideProtected(context, spec, queued)) return false;
       if (spec.group === 'string') continue;
-      const slots = slotsOf(context, spec, queued).filter((slot) => !moved.has(slot));
-      const grown = slots.reduce((sum, slot) => sum + keyspace.charge(slot), gained);
+      const records = recordsOf(context, spec, queued).filter((record) => !moved.has(record));
+      const grown = records.reduce((sum, record) => sum + keyspace.charge(record), gained);
       if (grown > keyspace.maxmemory) return false;
       if (!moves) continue;
       gained = grown;
-      for (const slot of slots) moved.add(slot);
+      for (const record of records) moved.add(record);
     }
     return true;
   }

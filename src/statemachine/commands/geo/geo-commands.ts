@@ -122,11 +122,11 @@ function geodist(context: ReadContext, args: Args, reply: ReplySink): void {
  */
 function openSearch(context: ReadContext, args: Args, reply: ReplySink, form: SearchForm) {
   const { keyspace } = context;
-  const slot = ofType(sortedSetCode, context, context.find(args, form.source), reply);
-  if (slot === null) return null;
+  const record = ofType(sortedSetCode, context, context.find(args, form.source), reply);
+  if (record === null) return null;
   const set =
-    slot === ABSENT ? null : new SortedSetItems(keyspace.collection(SortedSetItems).tree.nodes);
-  if (set !== null) keyspace.openTree(slot, set);
+    record === ABSENT ? null : new SortedSetItems(keyspace.collection(SortedSetItems).tree.nodes);
+  if (set !== null) keyspace.openTree(record, set);
   const options = searchOptions(args, form, set, levelOfRead(context));
   if (typeof options !== 'string') return { set, options };
   if (options === tooManyVertices) keyspace.budget.noteLimit(options);

@@ -110,12 +110,12 @@ export function timeError(
  */
 export function longestValue(context: ReadContext, args: Args, first: number): number {
   const { keyspace } = context;
-  const slot = context.peek(args, 1);
-  if (slot === ABSENT || keyspace.typeOf(slot) !== hashCode) return 0;
+  const record = context.peek(args, 1);
+  if (record === ABSENT || keyspace.typeOf(record) !== hashCode) return 0;
   // Shorter values need no preparation (preparation.ts).
-  if (keyspace.valueSize(slot) < machineLimits.preparedBytesMin) return 0;
+  if (keyspace.valueSize(record) < machineLimits.preparedBytesMin) return 0;
   const hash = keyspace.collection(HashItems);
-  keyspace.openTree(slot, hash);
+  keyspace.openTree(record, hash);
   let longest = 0;
   for (let at = first; at < args.count; at++) {
     if (!finds(hash, args, at)) continue;

@@ -24,15 +24,15 @@ import { Encoding, HashStrings, hashCode } from './hash-values.js';
 import { hashWrites } from './hash-writes.js';
 import { valuesWithExpiry } from './values-with-expiry.js';
 
-function open(keyspace: StreamedView, slot: number): HashItems {
-  keyspace.openTree(slot, keyspace.collection(HashItems));
+function open(keyspace: StreamedView, record: number): HashItems {
+  keyspace.openTree(record, keyspace.collection(HashItems));
   return keyspace.collection(HashItems);
 }
 
 const encodingNames = Object.keys(Encoding) as readonly (keyof typeof Encoding)[];
 
-function encodingOf(keyspace: StreamedView, slot: number): string {
-  const { encoding } = open(keyspace, slot);
+function encodingOf(keyspace: StreamedView, record: number): string {
+  const { encoding } = open(keyspace, record);
   return encodingNames.find((name) => Encoding[name] === encoding)!;
 }
 
@@ -63,8 +63,8 @@ const json: JsonForm = {
 
 const memberCommands: MemberCommands = {
   names: ['hset', 'hdel', 'hsetex'],
-  commandsFor(keyspace, slot, fields) {
-    const hash = open(keyspace, slot);
+  commandsFor(keyspace, record, fields) {
+    const hash = open(keyspace, record);
     const { nodes } = hash.tree;
     const timed: Words[] = [];
     const changes = changesOf('hset', 'hdel', fields, (field) => {
@@ -88,16 +88,16 @@ export const hashType: ValueType = {
   commands: [...hashWrites, ...hashReads, ...fieldExpiry, ...valuesWithExpiry],
   isQueue: false,
   shiftTimes: shiftFieldDeadline,
-  openMembers: (keyspace, slot) => {
-    const hash = open(keyspace, slot);
+  openMembers: (keyspace, record) => {
+    const hash = open(keyspace, record);
     return { collection: hash, strings: new HashStrings(hash, 'both'), isOrdered: false };
   },
   isUnsortable: true,
   json,
   memberCommands,
   encodingOf,
-  dump: (keyspace: StreamedView, slot: number, reply: ReplySink) =>
-    dumpHash(keyspace, open(keyspace, slot), reply),
+  dump: (keyspace: StreamedView, record: number, reply: ReplySink) =>
+    dumpHash(keyspace, open(keyspace, record), reply),
   dumpForValkey: (payload) => (isTimed(payload) ? payloadForValkey(payload) : null),
   dumpKinds: Object.values(Kind),
   restore: (payload, keyspace) =>

@@ -48,30 +48,30 @@ const damaged = 'INVALIDOBJ Corrupted HLL object detected';
  */
 function valueIn(
   context: ReadContext,
-  slot: number,
+  record: number,
   reply: ReplySink,
 ): HyperLogLog | null | undefined {
-  if (slot === ABSENT) return null;
-  if (ofType(stringCode, context, slot, reply) === null) return undefined;
-  const isLong = context.keyspace.valueLength(slot) > hyperLogLogBytesMax;
-  const value = isLong ? null : parseHyperLogLog(copyValue(context.keyspace, slot));
+  if (record === ABSENT) return null;
+  if (ofType(stringCode, context, record, reply) === null) return undefined;
+  const isLong = context.keyspace.valueLength(record) > hyperLogLogBytesMax;
+  const value = isLong ? null : parseHyperLogLog(copyValue(context.keyspace, record));
   if (value !== null) return value;
   reply.error(wrongValue);
   return undefined;
 }
 
-function store(context: ApplyContext, args: Args, slot: number, value: HyperLogLog): void {
+function store(context: ApplyContext, args: Args, record: number, value: HyperLogLog): void {
   const { keyspace } = context;
   const { bytes } = value;
   value.forgetCached();
-  if (slot !== ABSENT) keyspace.replaceValue(slot, bytes, 0, bytes.length);
-  keyspace.markEdited(slot === ABSENT ? context.put(args, 1, bytes, 0) : slot);
+  if (record !== ABSENT) keyspace.replaceValue(record, bytes, 0, bytes.length);
+  keyspace.markEdited(record === ABSENT ? context.put(args, 1, bytes, 0) : record);
   context.notify('$', 'pfadd', args, 1);
 }
 
 function pfadd(context: ApplyContext, args: Args, reply: ReplySink): void {
-  const slot = context.peek(args, 1);
-  const held = valueIn(context, slot, reply);
+  const record = context.peek(args, 1);
+  const held = valueIn(context, record, reply);
   if (held === undefined) return;
   const value = held ?? emptyHyperLogLog();
   let isChanged = held === null;
@@ -80,7 +80,7 @@ function pfadd(context: ApplyContext, args: Args, reply: ReplySink): void {
     if (changes === null) return reply.error(damaged);
     isChanged ||= changes;
   }
-  if (isChanged) store(context, args, slot, value);
+  if (isChanged) store(context, args, record, value);
   reply.integer(isChanged ? 1 : 0);
 }
 
@@ -135,21 +135,21 @@ function pfmerge(context: ApplyContext, args: Args, reply: ReplySink): void {
   const registers = new Uint8Array(registerCount);
   const isDense = mergeAll(context, args, registers, reply);
   if (isDense === null) return;
-  const slot = context.peek(args, 1);
-  const value = valueIn(context, slot, reply) ?? emptyHyperLogLog();
+  const record = context.peek(args, 1);
+  const value = valueIn(context, record, reply) ?? emptyHyperLogLog();
   context.keyspace.budget.visited(8 * mergeSteps);
   if (isDense) value.makeDense();
   for (const [register, count] of registers.entries()) {
     if (count > 0) value.raise(register, count);
   }
-  store(context, args, slot, value);
+  store(context, args, record, value);
   reply.ok();
 }
 
 type Inspect = (
   context: ApplyContext,
   args: Args,
-  slot: number,
+  record: number,
   value: HyperLogLog,
   reply: ReplySink,
 ) => void;
@@ -158,14 +158,14 @@ type Inspect = (
  * Converts the value to the dense encoding, or returns false after an error reply. Unlike Redis,
  * this emits a keyspace event, because near caches and other copies hold the bytes that change.
  */
-const storeDense = (...[context, args, slot, value, reply]: Parameters<Inspect>): boolean => {
+const storeDense = (...[context, args, record, value, reply]: Parameters<Inspect>): boolean => {
   const { keyspace } = context;
   if (!value.makeDense()) {
     reply.error(damaged);
     return false;
   }
-  keyspace.replaceValue(slot, value.bytes, 0, value.bytes.length);
-  keyspace.markEdited(slot);
+  keyspace.replaceValue(record, value.bytes, 0, value.bytes.length);
+  keyspace.markEdited(record);
   context.notify('$', 'pfadd', args, 2);
   return true;
 };
@@ -174,8 +174,8 @@ const storeDense = (...[context, args, slot, value, reply]: Parameters<Inspect>)
 const inspections: ReadonlyMap<string, Inspect> = new Map<string, Inspect>([
   [
     'getreg',
-    (context, args, slot, value, reply) => {
-      if (!value.isDense && !storeDense(context, args, slot, value, reply)) return;
+    (context, args, record, value, reply) => {
+      if (!value.isDense && !storeDense(context, args, record, value, reply)) return;
       const registers = new Uint8Array(registerCount);
       value.mergeInto(registers);
       reply.array(registerCount);
@@ -184,33 +184,33 @@ const inspections: ReadonlyMap<string, Inspect> = new Map<string, Inspect>([
   ],
   [
     'decode',
-    (_context, _args, _slot, value, reply) => {
+    (_context, _args, _record, value, reply) => {
       if (value.isDense) reply.error('ERR HLL encoding is not sparse');
       else reply.text(value.describeRuns());
     },
   ],
   [
     'encoding',
-    (_context, _args, _slot, value, reply) => reply.simple(value.isDense ? 'dense' : 'sparse'),
+    (_context, _args, _record, value, reply) => reply.simple(value.isDense ? 'dense' : 'sparse'),
   ],
   [
     'todense',
-    (context, args, slot, value, reply) => {
+    (context, args, record, value, reply) => {
       if (value.isDense) reply.integer(0);
-      else if (storeDense(context, args, slot, value, reply)) reply.integer(1);
+      else if (storeDense(context, args, record, value, reply)) reply.integer(1);
     },
   ],
 ]);
 
 function pfdebug(context: ApplyContext, args: Args, reply: ReplySink): void {
-  const slot = context.peek(args, 2);
-  if (slot === ABSENT) return reply.error('ERR The specified key does not exist');
-  const value = valueIn(context, slot, reply);
+  const record = context.peek(args, 2);
+  if (record === ABSENT) return reply.error('ERR The specified key does not exist');
+  const value = valueIn(context, record, reply);
   if (value === undefined || value === null) return;
   const name = args.printed(1, 128);
   const inspect = inspections.get(name.toLowerCase());
   if (inspect === undefined) reply.error(`ERR Unknown PFDEBUG subcommand '${name}'`);
-  else inspect(context, args, slot, value, reply);
+  else inspect(context, args, record, value, reply);
 }
 
 export const hyperLogLogCommands: readonly KeyspaceSpec[] = [

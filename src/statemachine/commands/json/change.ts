@@ -52,7 +52,7 @@ export class Change {
     const { keyspace } = call.context;
     const { tree } = document;
     if (opened === null) document.create();
-    else this.deadline = keyspace.deadline(opened.slot);
+    else this.deadline = keyspace.deadline(opened.record);
     this.document = document;
     this.chargeBefore = tree.charge;
     const fits = this.refusalFor(tree.charge + GROWTH_MAX * options.addedBytes) === null;
@@ -147,14 +147,15 @@ export class Change {
     const { keyspace, database } = context;
     const { document, stored } = this;
     const { key } = this.options;
-    let slot = this.opened?.slot ?? ABSENT;
+    let record = this.opened?.record ?? ABSENT;
     // Another key of JSON.MSET may have evicted this one.
-    if (stored !== null) slot = keyspace.find(args.bytes, args.start(key), args.end(key), database);
-    if (slot === ABSENT) context.put(args, key, handleOf(document), this.deadline, jsonCode);
+    if (stored !== null)
+      record = keyspace.find(args.bytes, args.start(key), args.end(key), database);
+    if (record === ABSENT) context.put(args, key, handleOf(document), this.deadline, jsonCode);
     else {
-      keyspace.saveTree(slot, document);
+      keyspace.saveTree(record, document);
       if (stored !== null) this.dropShared(stored, 0);
-      if (this.removesKey) keyspace.remove(slot);
+      if (this.removesKey) keyspace.remove(record);
       else this.paths?.report();
     }
     context.notify('d', event, args, key);

@@ -135,12 +135,12 @@ export class Call<Context extends ReadContext = ReadContext> {
   }
 
   /** Opens a record's document, or returns null for ABSENT. */
-  open(slot: number, document = this.context.keyspace.collection(Document)): Opened | null {
+  open(record: number, document = this.context.keyspace.collection(Document)): Opened | null {
     const { keyspace } = this.context;
-    if (slot === ABSENT) return null;
-    if (keyspace.typeOf(slot) !== jsonCode) throw new Refusal(wrongType);
-    keyspace.openTree(slot, document);
-    return new Opened(slot, document, new Reader(document, this.work));
+    if (record === ABSENT) return null;
+    if (keyspace.typeOf(record) !== jsonCode) throw new Refusal(wrongType);
+    keyspace.openTree(record, document);
+    return new Opened(record, document, new Reader(document, this.work));
   }
 
   /** Opens the document in a key argument for a read. */
@@ -151,7 +151,7 @@ export class Call<Context extends ReadContext = ReadContext> {
 
 export class Opened {
   constructor(
-    readonly slot: number,
+    readonly record: number,
     readonly document: Document,
     readonly reader: Reader,
   ) {}

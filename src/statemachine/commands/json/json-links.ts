@@ -142,9 +142,9 @@ class ChangeCommands {
 
 export const memberCommands: MemberCommands = {
   names: ['json.set', 'json.merge', 'json.arrtrim', 'json.arrappend'],
-  commandsFor(keyspace, slot, members, sent) {
+  commandsFor(keyspace, record, members, sent) {
     const document = keyspace.collection(Document);
-    keyspace.openTree(slot, document);
+    keyspace.openTree(record, document);
     const changes = new ChangeCommands(new Reader(document, new Work()), sent);
     for (const name of members.map(latin1Text)) {
       const steps = stepsIn(name);

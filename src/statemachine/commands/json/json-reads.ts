@@ -38,11 +38,16 @@ import { Refusal, stepsOfText } from './work.js';
 /** Maximum length of the options INDENT, NEWLINE and SPACE. */
 const LAYOUT_BYTES_MAX = 1024;
 
-function jsonAnswer(call: Call, { slot, document }: Opened, shown: Shown, layout: Layout): Answer {
+function jsonAnswer(
+  call: Call,
+  { record, document }: Opened,
+  shown: Shown,
+  layout: Layout,
+): Answer {
   const { keyspace } = call.context;
   return (reply) => {
     // Reopen the document, because JSON.MGET may have opened others in the meantime.
-    keyspace.openTree(slot, document);
+    keyspace.openTree(record, document);
     const length = replyText({ keyspace, document, shown, layout }, reply);
     // Charge a calling script now, before JSON.MGET writes the next document.
     reply.worked?.(stepsOfText(length));
@@ -100,9 +105,9 @@ function multipleGet(call: Call): Answer {
   const { args, context } = call;
   const path = call.path(args.count - 1);
   return Array.from({ length: args.count - 2 }, (_, nth) => {
-    const slot = context.find(args, 1 + nth);
+    const record = context.find(args, 1 + nth);
     const opened = call.open(
-      slot !== ABSENT && context.keyspace.typeOf(slot) === jsonCode ? slot : ABSENT,
+      record !== ABSENT && context.keyspace.typeOf(record) === jsonCode ? record : ABSENT,
     );
     const places = opened?.trySelect(path);
     const shown = path.isLegacy ? places?.[0] : places;

@@ -253,7 +253,7 @@ export function remove(call: WriteCall): Answer {
   const [path, opened] = [call.path(2), openForWrite(call)];
   if (opened === null) return 0;
   if (path.isRoot) {
-    context.keyspace.remove(opened.slot);
+    context.keyspace.remove(opened.record);
     context.notify('d', 'json.del', args, 1);
     return 1;
   }

@@ -50,9 +50,9 @@ const dumpFrame: Frame = (length) => {
   };
 };
 
-function dump(keyspace: StreamedView, slot: number, reply: ReplySink): void {
+function dump(keyspace: StreamedView, record: number, reply: ReplySink): void {
   const document = keyspace.collection(Document);
-  keyspace.openTree(slot, document);
+  keyspace.openTree(record, document);
   const shown = new Reader(document, new Work()).root();
   replyText({ keyspace, document, shown, layout: compact, frame: dumpFrame }, reply);
 }

@@ -25,17 +25,17 @@ const Kind = { strings: 1, ziplist: 10, ziplists: 14, nodes: 18 } as const;
 /** The kinds of nodes. */
 const Node = { element: 1, listpack: 2 } as const;
 
-function open(keyspace: StreamedView, slot: number): ListItems {
-  keyspace.openTree(slot, keyspace.collection(ListItems));
+function open(keyspace: StreamedView, record: number): ListItems {
+  keyspace.openTree(record, keyspace.collection(ListItems));
   return keyspace.collection(ListItems);
 }
 
-function encodingOf(keyspace: StreamedView, slot: number): string {
-  return open(keyspace, slot).encoding === Encoding.listpack ? 'listpack' : 'quicklist';
+function encodingOf(keyspace: StreamedView, record: number): string {
+  return open(keyspace, record).encoding === Encoding.listpack ? 'listpack' : 'quicklist';
 }
 
-function dump(keyspace: StreamedView, slot: number, reply: ReplySink): void {
-  const list = open(keyspace, slot);
+function dump(keyspace: StreamedView, record: number, reply: ReplySink): void {
+  const list = open(keyspace, record);
   if (list.encoding !== Encoding.listpack) {
     return replyDumped(keyspace, list, Kind.strings, elements, reply);
   }
@@ -80,8 +80,8 @@ export const listType: ValueType = {
   commands: [...listWrites, ...listReads, ...blockingListPops],
   isQueue: true,
   hasOwnOrder: true,
-  openMembers: (keyspace, slot) => ({
-    collection: open(keyspace, slot),
+  openMembers: (keyspace, record) => ({
+    collection: open(keyspace, record),
     strings: elements,
     isOrdered: true,
   }),

@@ -14,7 +14,7 @@ export type Operation = 'inter' | 'union' | 'diff';
 
 /** A reference to an unopened set or sorted set. It is valid until the keyspace changes. */
 export interface Operand {
-  readonly slot: number;
+  readonly record: number;
   readonly hasScores: boolean;
   /** The factor for its scores. The members of a set have the score 1. */
   readonly weight: number;
@@ -38,22 +38,22 @@ class SearchedSet extends SetItems {}
 /** Opens an operand. The returned object is only valid until the next one is opened. */
 export function openOperand(
   keyspace: StreamedView,
-  { slot, hasScores }: Pick<Operand, 'slot' | 'hasScores'>,
+  { record, hasScores }: Pick<Operand, 'record' | 'hasScores'>,
 ): SetItems | SortedSetItems {
   const set = hasScores ? keyspace.collection(ReadSortedSet) : keyspace.collection(ReadSet);
-  keyspace.openTree(slot, set);
+  keyspace.openTree(record, set);
   return set;
 }
 
 export function operandAt(
   keyspace: StreamedView,
-  slot: number,
+  record: number,
   hasScores = false,
   weight = 1,
 ): Operand | null {
-  if (slot === ABSENT) return null;
-  const { count, tree, isSorted } = openOperand(keyspace, { slot, hasScores });
-  return { slot, hasScores, weight, count, charge: tree.charge, isSorted };
+  if (record === ABSENT) return null;
+  const { count, tree, isSorted } = openOperand(keyspace, { record, hasScores });
+  return { record, hasScores, weight, count, charge: tree.charge, isSorted };
 }
 
 /** Visits the members of an operand in the order of its tree, until `use` returns false. */
@@ -83,12 +83,12 @@ export function forEachMember(
 /** Tests membership in a plain set. It is safe to call this during forEachMember(). */
 export function hasMember(
   keyspace: StreamedView,
-  { slot }: Operand,
+  { record }: Operand,
   bytes: Uint8Array,
   start: number,
   end: number,
 ): boolean {
   const set = keyspace.collection(SearchedSet);
-  keyspace.openTree(slot, set);
+  keyspace.openTree(record, set);
   return set.find(bytes, start, end);
 }

@@ -24,19 +24,19 @@ const Kind = { strings: 2, ints: 11, listpack: 20 } as const;
 /** An intset starts with the width (u32) and count (u32) of its integers. */
 const intsAt = 8;
 
-function open(keyspace: StreamedView, slot: number): SetItems {
-  keyspace.openTree(slot, keyspace.collection(SetItems));
+function open(keyspace: StreamedView, record: number): SetItems {
+  keyspace.openTree(record, keyspace.collection(SetItems));
   return keyspace.collection(SetItems);
 }
 
-function encodingOf(keyspace: StreamedView, slot: number): string {
-  const set = open(keyspace, slot);
+function encodingOf(keyspace: StreamedView, record: number): string {
+  const set = open(keyspace, record);
   if (set.hasInts) return 'intset';
   return set.encoding === SetEncoding.listpack ? 'listpack' : 'hashtable';
 }
 
-function dump(keyspace: StreamedView, slot: number, reply: ReplySink): void {
-  const set = open(keyspace, slot);
+function dump(keyspace: StreamedView, record: number, reply: ReplySink): void {
+  const set = open(keyspace, record);
   if (!set.hasInts) {
     return replyDumped(keyspace, set, Kind.strings, new HashStrings(set, 'fields'), reply);
   }
@@ -114,8 +114,8 @@ function readMembers(
 
 const memberCommands: MemberCommands = {
   names: ['sadd', 'srem'],
-  commandsFor(keyspace, slot, members) {
-    const set = open(keyspace, slot);
+  commandsFor(keyspace, record, members) {
+    const set = open(keyspace, record);
     const isHeld = (member: Uint8Array) => set.find(member, 0, member.length);
     return changesOf('sadd', 'srem', members, (member) => (isHeld(member) ? [member] : null));
   },
@@ -127,8 +127,8 @@ export const setType: ValueType = {
   level: Level.sets,
   commands: [...setWrites, ...setReads],
   isQueue: false,
-  openMembers: (keyspace, slot) => {
-    const set = open(keyspace, slot);
+  openMembers: (keyspace, record) => {
+    const set = open(keyspace, record);
     return { collection: set, strings: new HashStrings(set, 'fields'), isOrdered: false };
   },
   json: arrayJson('set', Kind.strings, true, readMembers),

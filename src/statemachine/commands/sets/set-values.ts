@@ -50,9 +50,9 @@ export function findSets(
   if (!admitsKeys(keyspace.budget, end - first, reply)) return null;
   const sets: (Operand | null)[] = [];
   for (let index = first; index < end; index++) {
-    const slot = ofType(setCode, context, context.find(args, index), reply);
-    if (slot === null) return null;
-    sets.push(operandAt(keyspace, slot));
+    const record = ofType(setCode, context, context.find(args, index), reply);
+    if (record === null) return null;
+    sets.push(operandAt(keyspace, record));
   }
   const { budget } = keyspace;
   if (!admitsOperands(budget, operation, sets, isStored, reply)) return null;

@@ -62,7 +62,7 @@ function smove(context: ApplyContext, args: Args, reply: ReplySink): void {
   const member = [args.bytes, args.start(3), args.end(3)] as const;
   const [from, to] = [context.peek(args, 1), context.peek(args, 2)];
   if (from === ABSENT) return reply.integer(0);
-  for (const slot of [from, to]) if (ofType(setCode, context, slot, reply) === null) return;
+  for (const record of [from, to]) if (ofType(setCode, context, record, reply) === null) return;
   context.keyspace.openTree(from, sets);
   const isHeld = sets.find(...member);
   reply.integer(isHeld ? 1 : 0);
@@ -90,19 +90,19 @@ function checkPop(args: Args): string | null {
 function spop(context: ApplyContext, args: Args, reply: ReplySink): void {
   const { keyspace } = context;
   const sets = keyspace.collection(SetItems);
-  const slot = ofType(setCode, context, context.peek(args, 1), reply);
-  if (slot === null) return;
+  const record = ofType(setCode, context, context.peek(args, 1), reply);
+  if (record === null) return;
   const isOne = args.count === 2;
   const count = popped(args)!;
-  if (slot === ABSENT || count === 0) return isOne ? reply.nil() : reply.set(0);
-  keyspace.openTree(slot, sets);
+  if (record === ABSENT || count === 0) return isOne ? reply.nil() : reply.set(0);
+  keyspace.openTree(record, sets);
   // Popping the whole set is streamed, but a partial pop is sent at once, so it must fit.
   if (!isOne && count < sets.count && !admitsPicks(keyspace, sets, count, reply)) return;
   if (!isOne) reply.set(Math.min(count, sets.count));
   if (count >= sets.count) {
     replyItems(keyspace, sets.tree, new HashStrings(sets, 'fields'), reply);
     context.notify('s', 'spop', args, 1);
-    return removeKey(context, args, 1, slot);
+    return removeKey(context, args, 1, record);
   }
   changeTree(context, args, reply, shrinking, sets, (set) => {
     const { nodes } = set.tree;

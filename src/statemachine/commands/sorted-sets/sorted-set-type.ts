@@ -29,17 +29,17 @@ import { zaddCommands } from './zadd.js';
  */
 const Kind = { texts: 3, doubles: 5, ziplist: 12, listpack: 17 } as const;
 
-function open(keyspace: StreamedView, slot: number): SortedSetItems {
-  keyspace.openTree(slot, keyspace.collection(SortedSetItems));
+function open(keyspace: StreamedView, record: number): SortedSetItems {
+  keyspace.openTree(record, keyspace.collection(SortedSetItems));
   return keyspace.collection(SortedSetItems);
 }
 
-function encodingOf(keyspace: StreamedView, slot: number): string {
-  return open(keyspace, slot).encoding === Encoding.listpack ? 'listpack' : 'skiplist';
+function encodingOf(keyspace: StreamedView, record: number): string {
+  return open(keyspace, record).encoding === Encoding.listpack ? 'listpack' : 'skiplist';
 }
 
-function dump(keyspace: StreamedView, slot: number, reply: ReplySink): void {
-  const set = open(keyspace, slot);
+function dump(keyspace: StreamedView, record: number, reply: ReplySink): void {
+  const set = open(keyspace, record);
   const strings = new MemberStrings('flat');
   // Redis writes the members of large sets from the last one to the first.
   if (set.encoding !== Encoding.listpack) {
@@ -125,8 +125,8 @@ function scoreIn(member: string, score: unknown): number {
 
 const memberCommands: MemberCommands = {
   names: ['zadd', 'zrem'],
-  commandsFor(keyspace, slot, members) {
-    const set = open(keyspace, slot);
+  commandsFor(keyspace, record, members) {
+    const set = open(keyspace, record);
     return changesOf('zadd', 'zrem', members, (member) => {
       const score = set.score(member, 0, member.length);
       return Number.isNaN(score) ? null : [textOfDouble(score), member];
@@ -146,8 +146,8 @@ export const sortedSetType: ValueType = {
     ...sortedSetResults,
   ],
   isQueue: true,
-  openMembers: (keyspace, slot) => ({
-    collection: open(keyspace, slot),
+  openMembers: (keyspace, record) => ({
+    collection: open(keyspace, record),
     strings: new MemberStrings('flat'),
     isOrdered: true,
   }),

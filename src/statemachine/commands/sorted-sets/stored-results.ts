@@ -65,20 +65,20 @@ function openSources(
   if (typeof keyCount === 'string') return fail(reply, keyCount);
   const { keyspace } = context;
   const first = countAt + 1;
-  const slots: number[] = [];
+  const records: number[] = [];
   for (let nth = 0; nth < keyCount; nth++) {
-    const slot = context.find(args, first + nth);
-    const isSet = slot === ABSENT || [setCode, sortedSetCode].includes(keyspace.typeOf(slot));
+    const record = context.find(args, first + nth);
+    const isSet = record === ABSENT || [setCode, sortedSetCode].includes(keyspace.typeOf(record));
     if (!isSet) return fail(reply, wrongType);
-    slots.push(slot);
+    records.push(record);
   }
   const level = levelOfRead(context);
   const options = mergeOptions(args, first + keyCount, keyCount, operation, use, level);
   if (typeof options === 'string') return fail(reply, options);
   if (!admitsKeys(keyspace.budget, keyCount, reply)) return null;
-  const sources = slots.map((slot, nth) => {
-    const hasScores = slot !== ABSENT && keyspace.typeOf(slot) === sortedSetCode;
-    return operandAt(keyspace, slot, hasScores, options.weights[nth]!);
+  const sources = records.map((record, nth) => {
+    const hasScores = record !== ABSENT && keyspace.typeOf(record) === sortedSetCode;
+    return operandAt(keyspace, record, hasScores, options.weights[nth]!);
   });
   const main = use === 'store' ? mainPart(operation, sources) : null;
   // A copy keeps its scores, so it can only be used if they don't need adjusting.
@@ -198,13 +198,13 @@ function checkKeys(name: string): WriteSpec['check'] {
 function zrangestore(context: ApplyContext, args: Args, reply: ReplySink): void {
   const { keyspace } = context;
   const wanted = wantedRange(args, 2, {}, true) as WantedRange;
-  const slot = ofType(sortedSetCode, context, context.find(args, 2), reply);
-  if (slot === null) return;
+  const record = ofType(sortedSetCode, context, context.find(args, 2), reply);
+  if (record === null) return;
   const result = keyspace.collection(SortedSetItems);
   result.create();
-  if (slot !== ABSENT) {
+  if (record !== ABSENT) {
     const source = new SortedSetItems(keyspace.nodes);
-    keyspace.openTree(slot, source);
+    keyspace.openTree(record, source);
     copyRange(source, wanted, result);
     keyspace.budget.visited(
       result.count * copiedMemberSteps + result.tree.charge / comparedBytesPerStep,

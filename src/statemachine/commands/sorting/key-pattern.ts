@@ -61,17 +61,21 @@ export class KeyPattern {
     if (this.isElement) return element;
     if (this.wildcard < 0) return null;
     const { keyspace } = context;
-    const slot = this.findKey(context, element);
-    if (slot === ABSENT) return null;
-    const type = keyspace.typeOf(slot);
+    const record = this.findKey(context, element);
+    if (record === ABSENT) return null;
+    const type = keyspace.typeOf(record);
     if (this.keyEnd === this.pattern.length) {
       if (type !== stringCode) return null;
-      const from = keyspace.valueStart(slot);
-      return this.found.set(keyspace.valueBuffer(slot), from, from + keyspace.valueLength(slot));
+      const from = keyspace.valueStart(record);
+      return this.found.set(
+        keyspace.valueBuffer(record),
+        from,
+        from + keyspace.valueLength(record),
+      );
     }
     if (type !== hashCode) return null;
     const hashes = keyspace.collection(HashItems);
-    keyspace.openTree(slot, hashes);
+    keyspace.openTree(record, hashes);
     if (!hashes.find(this.pattern, this.keyEnd + 2, this.pattern.length)) return null;
     hashes.readValue();
     const { nodes } = hashes.tree;

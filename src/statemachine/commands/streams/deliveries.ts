@@ -97,11 +97,11 @@ function wantedOf(
   { groupAt, streams }: ReadOptions,
   reply: ReplySink,
 ): Wanted | null {
-  const slot = ofType(streamCode, context, context.find(args, key), reply);
-  if (slot === null) return null;
+  const record = ofType(streamCode, context, context.find(args, key), reply);
+  if (record === null) return null;
   const stream = context.keyspace.collection(StreamItems);
-  if (slot !== ABSENT) context.keyspace.openTree(slot, stream);
-  const hasGroup = slot !== ABSENT && stream.groups.find(args.view(groupAt)) !== null;
+  if (record !== ABSENT) context.keyspace.openTree(record, stream);
+  const hasGroup = record !== ABSENT && stream.groups.find(args.view(groupAt)) !== null;
   const at = key + streams;
   const after = args.is(at, '>') ? ID_MAX : idAt(args, at);
   if (!hasGroup) reply.error(`${noGroup(args, key, groupAt)} in XREADGROUP with GROUP option`);
@@ -243,9 +243,9 @@ const reads: WaitingRead = {
     return args.text((readOptionsIn(args, true) as ReadOptions).groupAt);
   },
   claimMsIn: (args) => (readOptionsIn(args, true) as ReadOptions).claimMs,
-  unread(keyspace, slot, name, most, idleSinceMs) {
+  unread(keyspace, record, name, most, idleSinceMs) {
     const stream = keyspace.collection(StreamItems);
-    keyspace.openTree(slot, stream);
+    keyspace.openTree(record, stream);
     const group = stream.groups.find(name);
     if (group === null) return null;
     const fresh = stream.lastId > group.lastId ? stream.ids(group.lastId + 1n, most).length : 0;
@@ -258,9 +258,9 @@ const reads: WaitingRead = {
     const { keysAt, streams, groupAt } = readOptionsIn(args, true) as ReadOptions;
     const stream = keyspace.collection(StreamItems);
     for (let key = keysAt; key < keysAt + streams; key++) {
-      const slot = keyspace.find(args.bytes, args.start(key), args.end(key), database);
-      if (slot === ABSENT || keyspace.typeOf(slot) !== streamCode) return true;
-      keyspace.openTree(slot, stream);
+      const record = keyspace.find(args.bytes, args.start(key), args.end(key), database);
+      if (record === ABSENT || keyspace.typeOf(record) !== streamCode) return true;
+      keyspace.openTree(record, stream);
       const group = stream.groups.find(args.view(groupAt));
       // An ID other than `>` returns pending entries, and a missing group returns an error.
       if (!args.is(key + streams, '>') || group === null) return true;

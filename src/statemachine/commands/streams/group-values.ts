@@ -57,11 +57,11 @@ export function openGroup(
   reply: ReplySink,
   key = 1,
 ): OpenGroup | null {
-  const slot = ofType(streamCode, context, context.find(args, key), reply);
-  if (slot === null) return null;
+  const record = ofType(streamCode, context, context.find(args, key), reply);
+  if (record === null) return null;
   const stream = context.keyspace.collection(StreamItems);
-  if (slot !== ABSENT) context.keyspace.openTree(slot, stream);
-  const group = slot === ABSENT ? null : stream.groups.find(args.view(key + 1));
+  if (record !== ABSENT) context.keyspace.openTree(record, stream);
+  const group = record === ABSENT ? null : stream.groups.find(args.view(key + 1));
   if (group === null) reply.error(noGroup(args, key, key + 1));
   return group === null ? null : { stream, group };
 }

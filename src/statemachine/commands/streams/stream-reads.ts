@@ -75,8 +75,8 @@ function xread(context: ReadContext, args: Args, reply: ReplySink): void {
   const { keyspace } = context;
   const ids = startOfRead(keyspace, (key) => context.find(args, key), args, options);
   if (typeof ids === 'string') return reply.error(ids);
-  const slotOf = (key: number) => context.peek(args, key);
-  if (!replyNews(keyspace, slotOf, args, options, ids, reply)) reply.nilArray();
+  const recordOf = (key: number) => context.peek(args, key);
+  if (!replyNews(keyspace, recordOf, args, options, ids, reply)) reply.nilArray();
 }
 
 const noFeeds =
@@ -84,7 +84,7 @@ const noFeeds =
   'streams of entries';
 
 /** Returns the record of the key in this argument, or ABSENT. */
-export type SlotOf = (key: number) => number;
+export type RecordOf = (key: number) => number;
 
 /**
  * Returns the IDs after which entries are wanted, or an error text. `$` stands for the last ID of
@@ -92,21 +92,21 @@ export type SlotOf = (key: number) => number;
  */
 export function startOfRead(
   keyspace: StreamedView,
-  slotOf: SlotOf,
+  recordOf: RecordOf,
   args: Args,
   { keysAt, streams }: ReadOptions,
 ): StreamId[] | string {
   const stream = keyspace.collection(StreamItems);
   const ids: StreamId[] = [];
   for (let key = keysAt; key < keysAt + streams; key++) {
-    const slot = slotOf(key);
-    if (slot !== ABSENT && keyspace.typeOf(slot) !== streamCode) return wrongType;
+    const record = recordOf(key);
+    if (record !== ABSENT && keyspace.typeOf(record) !== streamCode) return wrongType;
     const at = key + streams;
     const isNew = args.is(at, '$');
     if (isNew || args.is(at, '+')) {
-      if (slot === ABSENT) ids.push(0n);
+      if (record === ABSENT) ids.push(0n);
       else {
-        keyspace.openTree(slot, stream);
+        keyspace.openTree(record, stream);
         const { lastId, newestId } = stream;
         ids.push(isNew || newestId === 0n ? lastId : newestId - 1n);
       }
@@ -122,7 +122,7 @@ export function startOfRead(
 /** Replies with the entries after these IDs. Returns false, without a reply, if there are none. */
 export function replyNews(
   keyspace: StreamedView,
-  slotOf: SlotOf,
+  recordOf: RecordOf,
   args: Args,
   { keysAt, most }: ReadOptions,
   ids: readonly StreamId[],
@@ -130,9 +130,9 @@ export function replyNews(
 ): boolean {
   const stream = keyspace.collection(StreamItems);
   const isOpen = (key: number) => {
-    const slot = slotOf(key);
-    if (slot === ABSENT || keyspace.typeOf(slot) !== streamCode) return false;
-    keyspace.openTree(slot, stream);
+    const record = recordOf(key);
+    if (record === ABSENT || keyspace.typeOf(record) !== streamCode) return false;
+    keyspace.openTree(record, stream);
     return true;
   };
   const served = ids

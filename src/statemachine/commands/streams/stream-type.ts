@@ -37,8 +37,8 @@ import { streamReads } from './stream-reads.js';
 import { streamCode } from './stream-values.js';
 import { streamWrites } from './stream-writes.js';
 
-function open(keyspace: StreamedView, slot: number): StreamItems {
-  keyspace.openTree(slot, keyspace.collection(StreamItems));
+function open(keyspace: StreamedView, record: number): StreamItems {
+  keyspace.openTree(record, keyspace.collection(StreamItems));
   return keyspace.collection(StreamItems);
 }
 
@@ -131,8 +131,8 @@ const memberCommands: MemberCommands = {
     'xnack',
     'xidmprecord',
   ],
-  commandsFor(keyspace, slot, members, sent) {
-    const stream = open(keyspace, slot);
+  commandsFor(keyspace, record, members, sent) {
+    const stream = open(keyspace, record);
     const names = members.map((member) => latin1Text(member));
     const idsAfter = (mark: string) =>
       names
@@ -200,13 +200,13 @@ export const streamType: ValueType = {
   level: Level.streams,
   isQueue: true,
   shiftTimes: shiftGroupTimes,
-  openMembers: (keyspace, slot) => ({
-    collection: open(keyspace, slot),
+  openMembers: (keyspace, record) => ({
+    collection: open(keyspace, record),
     strings: new BlockNodes(),
     isOrdered: true,
     membersIn: entriesInBlock,
   }),
-  progress: (keyspace, slot) => progressOf(keyspace, open(keyspace, slot)),
+  progress: (keyspace, record) => progressOf(keyspace, open(keyspace, record)),
   isUnsortable: true,
   commands: [
     ...streamWrites,
@@ -221,7 +221,7 @@ export const streamType: ValueType = {
   json,
   memberCommands,
   encodingOf: () => 'stream',
-  dump: (keyspace, slot, reply) => dumpStream(keyspace, open(keyspace, slot), reply),
+  dump: (keyspace, record, reply) => dumpStream(keyspace, open(keyspace, record), reply),
   olderDump,
   dumpKinds: Object.values(Kind),
   restore: (payload, keyspace) =>

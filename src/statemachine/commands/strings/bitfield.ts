@@ -101,11 +101,11 @@ function fieldAt(args: Args, index: number): Field | string {
 }
 
 /** Reads a field as unsigned, whatever its type. Bits past the end of the value read as zero. */
-function readBits(keyspace: KeyspaceView, slot: number, { offset, bits }: Field): bigint {
-  if (slot === ABSENT) return 0n;
-  const bytes = keyspace.valueBuffer(slot);
-  const start = keyspace.valueStart(slot);
-  const length = keyspace.valueLength(slot);
+function readBits(keyspace: KeyspaceView, record: number, { offset, bits }: Field): bigint {
+  if (record === ABSENT) return 0n;
+  const bytes = keyspace.valueBuffer(record);
+  const start = keyspace.valueStart(record);
+  const length = keyspace.valueLength(record);
   const last = offset + bits - 1;
   let value = 0n;
   for (let at = Math.floor(offset / 8); at <= Math.floor(last / 8); at++) {
@@ -115,10 +115,10 @@ function readBits(keyspace: KeyspaceView, slot: number, { offset, bits }: Field)
 }
 
 /** Call only if the value is long enough and writable. */
-function writeBits(keyspace: KeyspaceView, slot: number, field: Field, value: bigint): void {
+function writeBits(keyspace: KeyspaceView, record: number, field: Field, value: bigint): void {
   const { offset, bits } = field;
-  const bytes = keyspace.valueBuffer(slot);
-  const start = keyspace.valueStart(slot);
+  const bytes = keyspace.valueBuffer(record);
+  const start = keyspace.valueStart(record);
   for (let bit = 0; bit < bits; bit++) {
     const place = offset + bits - 1 - bit;
     const at = start + Math.floor(place / 8);
@@ -161,9 +161,9 @@ function checkBitField(args: Args): string | null {
 function bitField(context: ApplyContext, args: Args, reply: ReplySink): void {
   const operations = fieldOperations(args) as Operations;
   const look = operations.bytes > 0 ? peekString : findString;
-  const slot = look(context, args, 1, reply);
-  if (slot === null) return;
-  const fields = new Fields(context, args, slot, operations);
+  const record = look(context, args, 1, reply);
+  if (record === null) return;
+  const fields = new Fields(context, args, record, operations);
   reply.array(operations.count);
   visitOperations(args, (operation) => fields.run(operation, reply));
   if (fields.changed) context.notify('$', 'setbit', args, 1);
@@ -185,19 +185,19 @@ class Fields {
   constructor(
     private readonly context: ApplyContext,
     private readonly args: Args,
-    private slot: number,
+    private record: number,
     { first, bytes }: Operations,
   ) {
     this.first = first;
     this.bytes = bytes;
-    this.grows = this.bytes > (slot === ABSENT ? 0 : context.keyspace.valueLength(slot));
+    this.grows = this.bytes > (record === ABSENT ? 0 : context.keyspace.valueLength(record));
     if (this.grows) this.makeWritable();
   }
 
   run(operation: FieldOperation, reply: ReplySink): void {
     const { name, operand, signed } = operation;
     const { keyspace } = this.context;
-    const before = typed(operation, readBits(keyspace, this.slot, operation));
+    const before = typed(operation, readBits(keyspace, this.record, operation));
     if (name === 'GET') return reply.integer(before);
     const after =
       name === 'INCRBY'
@@ -206,15 +206,15 @@ class Fields {
     if (after === null) return reply.nil();
     if (after !== before) {
       this.makeWritable();
-      writeBits(keyspace, this.slot, operation, after);
+      writeBits(keyspace, this.record, operation, after);
     }
     if (this.grows || after !== before) this.changed = true;
     reply.integer(name === 'INCRBY' ? after : before);
   }
 
   private makeWritable(): void {
-    const { context, args, slot, first, bytes } = this;
-    if (!this.writable) this.slot = extended(context, args, 1, slot, first, bytes);
+    const { context, args, record, first, bytes } = this;
+    if (!this.writable) this.record = extended(context, args, 1, record, first, bytes);
     this.writable = true;
   }
 }
@@ -225,11 +225,11 @@ function bitFieldReadOnly(context: ReadContext, args: Args, reply: ReplySink): v
   if (operations.bytes > 0) {
     return reply.error('ERR BITFIELD_RO only supports the GET subcommand');
   }
-  const slot = findString(context, args, 1, reply);
-  if (slot === null) return;
+  const record = findString(context, args, 1, reply);
+  if (record === null) return;
   reply.array(operations.count);
   visitOperations(args, (operation) => {
-    reply.integer(typed(operation, readBits(context.keyspace, slot, operation)));
+    reply.integer(typed(operation, readBits(context.keyspace, record, operation)));
   });
 }
 

@@ -39,11 +39,11 @@ function integerAt(args: Args, index: number) {
   return parseInt64(args.bytes, args.start(index), args.end(index));
 }
 
-function bitAt(context: ReadContext, slot: number, offset: number): number {
+function bitAt(context: ReadContext, record: number, offset: number): number {
   const { keyspace } = context;
   const byte = offset >>> 3;
-  if (slot === ABSENT || byte >= keyspace.valueLength(slot)) return 0;
-  const held = keyspace.valueBuffer(slot)[keyspace.valueStart(slot) + byte]!;
+  if (record === ABSENT || byte >= keyspace.valueLength(record)) return 0;
+  const held = keyspace.valueBuffer(record)[keyspace.valueStart(record) + byte]!;
   return (held >>> (7 - (offset & 7))) & 1;
 }
 
@@ -64,10 +64,10 @@ function setBit(context: ApplyContext, args: Args, reply: ReplySink): void {
   const byte = offset >>> 3;
   const grows = found === ABSENT || byte >= keyspace.valueLength(found);
   if (grows || bit !== before) {
-    const slot = extended(context, args, 1, found, byte, byte + 1);
-    const at = keyspace.valueStart(slot) + byte;
+    const record = extended(context, args, 1, found, byte, byte + 1);
+    const at = keyspace.valueStart(record) + byte;
     const mask = 0x80 >>> (offset & 7);
-    const bytes = keyspace.valueBuffer(slot);
+    const bytes = keyspace.valueBuffer(record);
     bytes[at] = bit === 1 ? bytes[at]! | mask : bytes[at]! & ~mask;
     context.notify('$', 'setbit', args, 1);
   }
@@ -77,8 +77,8 @@ function setBit(context: ApplyContext, args: Args, reply: ReplySink): void {
 function getBit(context: ReadContext, args: Args, reply: ReplySink): void {
   const offset = bitOffset(args, 2, 0);
   if (offset < 0) return reply.error(badBitOffset);
-  const slot = findString(context, args, 1, reply);
-  if (slot !== null) reply.integer(bitAt(context, slot, offset));
+  const record = findString(context, args, 1, reply);
+  if (record !== null) reply.integer(bitAt(context, record, offset));
 }
 
 const wholeValue: BitRange = { from: 0, to: -1, inBits: false };
@@ -105,18 +105,18 @@ function bitCount(context: ReadContext, args: Args, reply: ReplySink): void {
   const range = countRange(args, levelOfRead(context));
   if (failsAtOnce(context, range)) return reply.error(range as string);
   const { keyspace } = context;
-  const slot = findString(context, args, 1, reply);
-  if (slot === null) return;
-  if (slot === ABSENT) return reply.integer(0);
+  const record = findString(context, args, 1, reply);
+  if (record === null) return;
+  if (record === ABSENT) return reply.integer(0);
   if (typeof range === 'string') return reply.error(range);
-  const bits = range === null ? null : bitsWithin(range, keyspace.valueLength(slot));
+  const bits = range === null ? null : bitsWithin(range, keyspace.valueLength(record));
   if (bits === null) return reply.integer(0);
   let count = 0;
   const look: Look = (part, first, last) => {
     count += countBits(part, first, last);
     return null;
   };
-  replyLookedUp(context, slot, bits, look, () => count, reply);
+  replyLookedUp(context, record, bits, look, () => count, reply);
 }
 
 /** Inspects bits first..last of a part that begins `before` bits into the value. */
@@ -129,7 +129,7 @@ type Look = (part: Uint8Array, first: number, last: number, before: number) => n
  */
 function replyLookedUp(
   context: ReadContext,
-  slot: number,
+  record: number,
   bits: { readonly first: number; readonly last: number },
   look: Look,
   otherwise: () => number,
@@ -145,7 +145,7 @@ function replyLookedUp(
     readBytes += found === null ? part.length : (found - before) / 8;
     return found;
   };
-  const late = new LookedUp(context.keyspace.holdValue(slot), from, end, readPart, otherwise);
+  const late = new LookedUp(context.keyspace.holdValue(record), from, end, readPart, otherwise);
   sendStreamed(late, end - from > agreedLimits.streamedPieceBytes, reply);
   context.keyspace.budget.visitedForReply(readBytes / comparedBytesPerStep);
 }
@@ -170,11 +170,11 @@ function bitPos(context: ReadContext, args: Args, reply: ReplySink): void {
   const range = searchRange(args);
   if (failsAtOnce(context, range)) return reply.error(range as string);
   const { keyspace } = context;
-  const slot = findString(context, args, 1, reply);
-  if (slot === null) return;
-  if (slot === ABSENT) return reply.integer(bit === 1 ? -1 : 0);
+  const record = findString(context, args, 1, reply);
+  if (record === null) return;
+  if (record === ABSENT) return reply.integer(bit === 1 ? -1 : 0);
   if (typeof range === 'string') return reply.error(range);
-  const length = keyspace.valueLength(slot);
+  const length = keyspace.valueLength(record);
   const bits = bitsWithin(range, length);
   if (bits === null) return reply.integer(-1);
   const behind = bit === 0 && args.count < 5 ? length * 8 : -1;
@@ -182,7 +182,7 @@ function bitPos(context: ReadContext, args: Args, reply: ReplySink): void {
     const found = findBit(part, bit, first, last);
     return found < 0 ? null : before + found;
   };
-  replyLookedUp(context, slot, bits, look, () => behind, reply);
+  replyLookedUp(context, record, bits, look, () => behind, reply);
 }
 
 /** These operations combine the first source with the OR of all the others. */
@@ -216,17 +216,17 @@ function longestSource(context: ReadContext, args: Args): number {
 function bitOp(context: ApplyContext, args: Args, reply: ReplySink): void {
   const operation = bitOperations.find((name) => args.is(1, name))!;
   const { keyspace } = context;
-  const slots: number[] = [];
+  const records: number[] = [];
   let length = 0;
   for (let index = 3; index < args.count; index++) {
-    const slot = findString(context, args, index, reply);
-    if (slot === null) return;
-    slots.push(slot);
-    if (slot !== ABSENT) length = Math.max(length, keyspace.valueLength(slot));
+    const record = findString(context, args, index, reply);
+    if (record === null) return;
+    records.push(record);
+    if (record !== ABSENT) length = Math.max(length, keyspace.valueLength(record));
   }
-  if (!keyspace.budget.admits(...costOf(context, operation, slots, length), reply)) return;
+  if (!keyspace.budget.admits(...costOf(context, operation, records, length), reply)) return;
   if (length > 0) {
-    const result = combined(context, operation, slots, length);
+    const result = combined(context, operation, records, length);
     const put = context.put(args, 2, result, 0);
     keyspace.markEdited(put);
     context.notify('$', 'set', args, 2);
@@ -240,17 +240,17 @@ function bitOp(context: ApplyContext, args: Args, reply: ReplySink): void {
 function costOf(
   { keyspace }: ApplyContext,
   operation: BitOperation,
-  slots: readonly number[],
+  records: readonly number[],
   length: number,
 ): readonly [steps: number, bytes: number] {
   if (!keyspace.budget.countsRealCost) {
     return [
-      ((1 + slots.length) * length) / comparedBytesPerStep,
-      Math.min(1 + slots.length, 4) * length,
+      ((1 + records.length) * length) / comparedBytesPerStep,
+      Math.min(1 + records.length, 4) * length,
     ];
   }
-  const read = slots.reduce(
-    (sum, slot) => sum + (slot === ABSENT ? 0 : keyspace.valueLength(slot)),
+  const read = records.reduce(
+    (sum, record) => sum + (record === ABSENT ? 0 : keyspace.valueLength(record)),
     0,
   );
   const bytes = ['AND', 'OR', 'XOR', 'NOT'].includes(operation) ? length : 2 * length;
@@ -261,14 +261,14 @@ function costOf(
 function combined(
   context: ApplyContext,
   operation: BitOperation,
-  slots: readonly number[],
+  records: readonly number[],
   length: number,
 ): Uint8Array {
   const result = new Uint8Array(length);
-  result.set(viewOfValue(context, slots[0]!));
-  if (operation === 'ONE') return inExactlyOne(context, result, slots.slice(1));
+  result.set(viewOfValue(context, records[0]!));
+  if (operation === 'ONE') return inExactlyOne(context, result, records.slice(1));
   if (operation === 'DIFF' || operation === 'DIFF1' || operation === 'ANDOR') {
-    const others = combined(context, 'OR', slots.slice(1), length);
+    const others = combined(context, 'OR', records.slice(1), length);
     const [own, other] = [operation === 'DIFF1' ? 0xff : 0, operation === 'DIFF' ? 0xff : 0];
     for (let at = 0; at < length; at++) result[at] = (result[at]! ^ own) & (others[at]! ^ other);
     return result;
@@ -276,12 +276,12 @@ function combined(
   if (operation === 'NOT') for (let at = 0; at < length; at++) result[at] = ~result[at]!;
   let shortest = length;
   const { keyspace } = context;
-  for (let nth = 1; nth < slots.length; nth++) {
-    const slot = slots[nth]!;
-    const end = slot === ABSENT ? 0 : keyspace.valueLength(slot);
+  for (let nth = 1; nth < records.length; nth++) {
+    const record = records[nth]!;
+    const end = record === ABSENT ? 0 : keyspace.valueLength(record);
     shortest = Math.min(shortest, end);
     if (end > 0)
-      combine(operation, result, keyspace.valueBuffer(slot), keyspace.valueStart(slot), end);
+      combine(operation, result, keyspace.valueBuffer(record), keyspace.valueStart(record), end);
   }
   return operation === 'AND' ? result.fill(0, shortest) : result;
 }
@@ -318,10 +318,10 @@ function merged(one: number, other: number, common: number, differing: number): 
 }
 
 /** Implements BITOP ONE: leaves in `first` the bits that are set in exactly one of the values. */
-function inExactlyOne(context: ApplyContext, first: Uint8Array, slots: readonly number[]) {
+function inExactlyOne(context: ApplyContext, first: Uint8Array, records: readonly number[]) {
   const seen = first.slice();
-  for (const slot of slots) {
-    const other = viewOfValue(context, slot);
+  for (const record of records) {
+    const other = viewOfValue(context, record);
     for (let at = 0; at < other.length; at++) {
       first[at] = (first[at]! & ~other[at]!) | (other[at]! & ~seen[at]!);
       seen[at]! |= other[at]!;
@@ -330,10 +330,10 @@ function inExactlyOne(context: ApplyContext, first: Uint8Array, slots: readonly 
   return first;
 }
 
-function viewOfValue({ keyspace }: ApplyContext, slot: number): Uint8Array {
-  if (slot === ABSENT) return new Uint8Array(0);
-  const start = keyspace.valueStart(slot);
-  return keyspace.valueBuffer(slot).subarray(start, start + keyspace.valueLength(slot));
+function viewOfValue({ keyspace }: ApplyContext, record: number): Uint8Array {
+  if (record === ABSENT) return new Uint8Array(0);
+  const start = keyspace.valueStart(record);
+  return keyspace.valueBuffer(record).subarray(start, start + keyspace.valueLength(record));
 }
 
 export const bitCommands: readonly KeyspaceSpec[] = [

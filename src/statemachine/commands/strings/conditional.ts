@@ -25,11 +25,11 @@ import { conditionAt, digestOfValue, valueConditionHolds, valueIs } from './valu
 const int32Max = 2 ** 31 - 1;
 
 function deleteIfEqual(context: ApplyContext, args: Args, reply: ReplySink): void {
-  const slot = peekString(context, args, 1, reply);
-  if (slot === null) return;
-  if (slot === ABSENT) invalidateAbsent(context, args, 1);
-  const equal = slot !== ABSENT && valueIs(context, slot, args, 2);
-  if (equal) removeKey(context, args, 1, slot);
+  const record = peekString(context, args, 1, reply);
+  if (record === null) return;
+  if (record === ABSENT) invalidateAbsent(context, args, 1);
+  const equal = record !== ABSENT && valueIs(context, record, args, 2);
+  if (equal) removeKey(context, args, 1, record);
   reply.integer(equal ? 1 : 0);
 }
 
@@ -47,22 +47,22 @@ function checkDelEx(args: Args, level: number): string | null {
 
 /** Without a condition, DELEX deletes keys of any type. */
 function delEx(context: ApplyContext, args: Args, reply: ReplySink): void {
-  const slot = context.peek(args, 1);
-  if (slot === ABSENT) {
+  const record = context.peek(args, 1);
+  if (record === ABSENT) {
     if (!isGuarded(args)) invalidateAbsent(context, args, 1);
     return reply.integer(0);
   }
   if (args.count === 4) {
-    if (!isString(context, slot)) {
+    if (!isString(context, record)) {
       return reply.error(context.level < Level.redis8Replies ? wrongType : notString);
     }
     const holds = isGuarded(args)
       ? isUnchangedSince(context, args, 1, 3)
-      : valueConditionHolds(context, args, { word: conditionAt(args, 2)!, value: 3 }, slot);
+      : valueConditionHolds(context, args, { word: conditionAt(args, 2)!, value: 3 }, record);
     if (typeof holds === 'string') return reply.error(holds);
     if (!holds) return reply.integer(0);
   }
-  removeKey(context, args, 1, slot);
+  removeKey(context, args, 1, record);
   reply.integer(1);
 }
 
@@ -103,16 +103,21 @@ function setPair(context: ApplyContext, args: Args, at: number, options: StringO
   if (unit !== null) {
     return setExpiring(context, args, at, at + 1, dueOf(context, args, expireAt, unit));
   }
-  const slot = context.peek(args, at);
-  context.putArgument(args, at, at + 1, keepTtl && slot !== ABSENT ? keyspace.deadline(slot) : 0);
+  const record = context.peek(args, at);
+  context.putArgument(
+    args,
+    at,
+    at + 1,
+    keepTtl && record !== ABSENT ? keyspace.deadline(record) : 0,
+  );
   context.notify('$', 'set', args, at);
 }
 
 function digest(context: ReadContext, args: Args, reply: ReplySink): void {
-  const slot = findString(context, args, 1, reply);
-  if (slot === null) return;
-  if (slot === ABSENT) reply.nil();
-  else reply.text(digestOfValue(context, slot));
+  const record = findString(context, args, 1, reply);
+  if (record === null) return;
+  if (record === ABSENT) reply.nil();
+  else reply.text(digestOfValue(context, record));
 }
 
 export const conditionalCommands: readonly KeyspaceSpec[] = [

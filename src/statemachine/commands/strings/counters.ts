@@ -21,29 +21,34 @@ const notFinite = 'ERR increment would produce NaN or Infinity';
 const zero: LongDouble = { mantissa: 0n, exponent: 0 };
 
 /** Stores a number, and returns the key's record. An existing key keeps its TTL. */
-export function storeNumber(context: ApplyContext, args: Args, slot: number, text: string): number {
+export function storeNumber(
+  context: ApplyContext,
+  args: Args,
+  record: number,
+  text: string,
+): number {
   const bytes = latin1Bytes(text);
-  if (slot === ABSENT) return context.put(args, 1, bytes, 0);
-  context.keyspace.replaceValue(slot, bytes, 0, bytes.length);
-  return slot;
+  if (record === ABSENT) return context.put(args, 1, bytes, 0);
+  context.keyspace.replaceValue(record, bytes, 0, bytes.length);
+  return record;
 }
 
 /** Returns a record's value as an integer, 0 for ABSENT, or null if it isn't an integer. */
-export function storedInteger({ keyspace }: ApplyContext, slot: number): Int64 | null {
-  if (slot === ABSENT) return 0;
-  const start = keyspace.valueStart(slot);
-  const end = start + keyspace.valueLength(slot);
-  return parseInt64(keyspace.valueBuffer(slot), start, end);
+export function storedInteger({ keyspace }: ApplyContext, record: number): Int64 | null {
+  if (record === ABSENT) return 0;
+  const start = keyspace.valueStart(record);
+  const end = start + keyspace.valueLength(record);
+  return parseInt64(keyspace.valueBuffer(record), start, end);
 }
 
 function incrementBy(context: ApplyContext, args: Args, delta: Int64, reply: ReplySink): void {
-  const slot = peekString(context, args, 1, reply);
-  if (slot === null) return;
-  const value = storedInteger(context, slot);
+  const record = peekString(context, args, 1, reply);
+  if (record === null) return;
+  const value = storedInteger(context, record);
   if (value === null) return reply.error(notAnInteger);
   const sum = addInt64(value, delta);
   if (sum === null) return reply.error('ERR increment or decrement would overflow');
-  storeNumber(context, args, slot, String(sum));
+  storeNumber(context, args, record, String(sum));
   context.notify('$', 'incrby', args, 1);
   reply.integer(sum);
 }
@@ -73,16 +78,16 @@ function checkFloat(args: Args): string | null {
 }
 
 function incrementByFloat(context: ApplyContext, args: Args, reply: ReplySink): void {
-  const slot = peekString(context, args, 1, reply);
-  if (slot === null) return;
-  const value = slot === ABSENT ? zero : parseLongDouble(copyValue(context.keyspace, slot));
+  const record = peekString(context, args, 1, reply);
+  if (record === null) return;
+  const value = record === ABSENT ? zero : parseLongDouble(copyValue(context.keyspace, record));
   if (value === null) return reply.error(notAFloat);
   const by = parseLongDouble(args.view(2))!;
   if (value === 'infinite' || by === 'infinite') return reply.error(notFinite);
   const sum = addLongDoubles(value, by);
   if (sum === 'infinite') return reply.error(notFinite);
   const text = formatLongDouble(sum);
-  storeNumber(context, args, slot, text);
+  storeNumber(context, args, record, text);
   context.notify('$', 'incrbyfloat', args, 1);
   reply.text(text);
 }

@@ -55,10 +55,10 @@ function guardHolds(context: ApplyContext, args: Args, at: number): boolean {
   const { keyspace, database } = context;
   const [start, end] = [args.start(at), args.end(at)];
   if (!keyspace.slots.serves(args.bytes, start, end)) return false;
-  const slot = keyspace.find(args.bytes, start, end, database);
-  if (slot === ABSENT || !isString(context, slot)) return false;
-  keyspace.touch(slot);
-  return valueIs(context, slot, args, at + 1);
+  const record = keyspace.find(args.bytes, start, end, database);
+  if (record === ABSENT || !isString(context, record)) return false;
+  keyspace.touch(record);
+  return valueIs(context, record, args, at + 1);
 }
 
 /**

@@ -142,21 +142,21 @@ function check(args: Args): string | null {
 
 function apply(context: ApplyContext, args: Args, reply: ReplySink): void {
   const options = readOptions(args)!;
-  const slot = peekString(context, args, 1, reply);
-  if (slot === null) return;
-  if (options.float > 0) applyFloat(context, args, options, slot, reply);
-  else applyInteger(context, args, options, slot, reply);
+  const record = peekString(context, args, 1, reply);
+  if (record === null) return;
+  if (options.float > 0) applyFloat(context, args, options, record, reply);
+  else applyInteger(context, args, options, record, reply);
 }
 
 function applyInteger(
   context: ApplyContext,
   args: Args,
   options: Options,
-  slot: number,
+  record: number,
   reply: ReplySink,
 ): void {
   const { by, lower, upper } = integerChange(args, options) as IntegerChange;
-  const stored = storedInteger(context, slot);
+  const stored = storedInteger(context, record);
   if (stored === null) return reply.error(notAnInteger);
   const value = BigInt(stored);
   const sum = value + by;
@@ -166,7 +166,7 @@ function applyInteger(
   if (applied > int64Max || applied < int64Min) {
     return reply.error('ERR applied increment would overflow');
   }
-  if (!refused) store(context, args, options, slot, String(within));
+  if (!refused) store(context, args, options, record, String(within));
   reply.array(2);
   reply.integer(refused ? value : within);
   reply.integer(applied);
@@ -176,11 +176,11 @@ function applyFloat(
   context: ApplyContext,
   args: Args,
   options: Options,
-  slot: number,
+  record: number,
   reply: ReplySink,
 ): void {
   const { by, lower, upper } = floatChange(args, options) as FloatChange;
-  const value = slot === ABSENT ? zero : parseLongDouble(copyValue(context.keyspace, slot));
+  const value = record === ABSENT ? zero : parseLongDouble(copyValue(context.keyspace, record));
   if (value === null) return reply.error('ERR value is not a valid float');
   if (value === 'infinite') return reply.error('ERR value cannot be Infinity');
   const sum = addLongDoubles(value, by);
@@ -191,7 +191,7 @@ function applyFloat(
   const applied = refused ? zero : addLongDoubles(within, negateLongDouble(value));
   if (applied === 'infinite') return reply.error('ERR applied increment would overflow');
   const text = formatLongDouble(within);
-  if (!refused) store(context, args, options, slot, text);
+  if (!refused) store(context, args, options, record, text);
   reply.array(2);
   reply.double(Number(text), text);
   const difference = formatLongDouble(applied);
@@ -206,18 +206,18 @@ function store(
   context: ApplyContext,
   args: Args,
   { float, unit, expireAt, persist, onlyWithoutTtl }: Options,
-  slot: number,
+  record: number,
   text: string,
 ): void {
   const { keyspace, nowMs } = context;
-  const hasTtl = slot !== ABSENT && keyspace.dueMs(slot) !== 0;
+  const hasTtl = record !== ABSENT && keyspace.dueMs(record) !== 0;
   const expires = unit !== null && !(onlyWithoutTtl && hasTtl);
   const due = expires ? dueOf(context, args, expireAt, unit) : 0;
   if (expires && due <= nowMs) {
-    removeOrInvalidate(context, args, 1, slot);
+    removeOrInvalidate(context, args, 1, record);
     return;
   }
-  const held = storeNumber(context, args, slot, text);
+  const held = storeNumber(context, args, record, text);
   context.notify('$', float > 0 ? 'incrbyfloat' : 'incrby', args, 1);
   if (expires) setDeadline(context, args, held, due);
   else if (persist && hasTtl) persistKey(context, args, held);

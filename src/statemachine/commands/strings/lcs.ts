@@ -158,22 +158,22 @@ function replyIndexes(table: LcsTable, options: LcsOptions, reply: ReplySink): v
 }
 
 function lcs(context: ReadContext, args: Args, reply: ReplySink): void {
-  const slots = [context.find(args, 1), context.find(args, 2)];
+  const records = [context.find(args, 1), context.find(args, 2)];
   const { keyspace } = context;
-  const areStrings = slots.every((slot) => slot === ABSENT || isString(context, slot));
+  const areStrings = records.every((record) => record === ABSENT || isString(context, record));
   if (!areStrings) return reply.error(notStrings);
   const options = lcsOptions(args);
   if (typeof options === 'string') return reply.error(options);
-  const lengths = slots.map((slot) => (slot === ABSENT ? 0 : keyspace.valueLength(slot)));
+  const lengths = records.map((record) => (record === ABSENT ? 0 : keyspace.valueLength(record)));
   // Match Redis's size limit, which comes from its table using four bytes per cell.
   if ((lengths[0]! + 1) * (lengths[1]! + 1) * 4 > stringBytesMax) return reply.error(tooMuchMemory);
   const [height, width] = [lengths[0]! + 1, lengths[1]! + 1];
   const bytes = Math.ceil((height * width) / 8) + height + columnBytes * width;
   if (!keyspace.budget.admits((height * (width + 8)) / cellsPerStep, bytes, reply)) return;
   keyspace.budget.replied(bytes);
-  const copied = (slot: number) =>
-    slot === ABSENT ? new Uint8Array(0) : copyValue(keyspace, slot);
-  const table = new LcsTable(copied(slots[0]!), copied(slots[1]!));
+  const copied = (record: number) =>
+    record === ABSENT ? new Uint8Array(0) : copyValue(keyspace, record);
+  const table = new LcsTable(copied(records[0]!), copied(records[1]!));
   const isLong = table.a.length * table.b.length > cellsAtOnce;
   sendStreamed(new LcsReply(table, options), isLong, reply);
 }

@@ -72,13 +72,17 @@ export function setExpiring(
   const expired = dueMs <= nowMs;
   if (expired) {
     keyspace.countPast('expired');
-    const slot = context.peek(args, key);
-    if (slot === ABSENT) {
+    const record = context.peek(args, key);
+    if (record === ABSENT) {
       invalidateAbsent(context, args, key);
       context.notify('n', 'new', args, key);
     } else {
-      keyspace.listener?.overwritten?.(args.view(key), context.database, !isString(context, slot));
-      keyspace.remove(slot);
+      keyspace.listener?.overwritten?.(
+        args.view(key),
+        context.database,
+        !isString(context, record),
+      );
+      keyspace.remove(record);
     }
   } else context.putArgument(args, key, value, dueMs);
   context.notify('$', 'set', args, key);
@@ -115,18 +119,18 @@ function applySet(context: ApplyContext, args: Args, reply: ReplySink): void {
   }
   const options = stringOptions(args, 3, 'set')!;
   const looks = options.get || options.condition !== null || options.positionAt !== 0;
-  const slot = looks ? peekString(context, args, 1, reply) : context.peek(args, 1);
-  if (slot === null) return;
-  const allowed = allowsSet(context, args, options, slot);
+  const record = looks ? peekString(context, args, 1, reply) : context.peek(args, 1);
+  if (record === null) return;
+  const allowed = allowsSet(context, args, options, record);
   if (typeof allowed === 'string') return reply.error(allowed);
   if (options.get) {
-    replyString(context.keyspace, slot, reply);
-    if (slot === ABSENT) context.missed(args, 1);
+    replyString(context.keyspace, record, reply);
+    if (record === ABSENT) context.missed(args, 1);
   }
-  if (allowed) storeSet(context, args, options, slot);
+  if (allowed) storeSet(context, args, options, record);
   // A failed SET XX still has newer data than any load in progress, so refuse those fills.
   else if (options.xx) invalidateAbsent(context, args, 1);
-  else if (options.positionAt !== 0 && slot === ABSENT) {
+  else if (options.positionAt !== 0 && record === ABSENT) {
     const { keyspace, database } = context;
     keyspace.misses?.fillRefused(keyspace.hashOf(args, 1, database));
   }
@@ -141,22 +145,22 @@ function allowsSet(
   context: ApplyContext,
   args: Args,
   { nx, xx, condition, positionAt, guardsAt }: StringOptions,
-  slot: number,
+  record: number,
 ): boolean | string {
   if (guardsAt !== null && !guardsHold(context, args, guardsAt)) return false;
   if (positionAt !== 0) return isUnchangedSince(context, args, 1, positionAt);
-  if (nx) return slot === ABSENT;
-  if (xx) return slot !== ABSENT;
-  return condition === null || valueConditionHolds(context, args, condition, slot);
+  if (nx) return record === ABSENT;
+  if (xx) return record !== ABSENT;
+  return condition === null || valueConditionHolds(context, args, condition, record);
 }
 
-function storeSet(context: ApplyContext, args: Args, options: StringOptions, slot: number): void {
+function storeSet(context: ApplyContext, args: Args, options: StringOptions, record: number): void {
   const { keyspace } = context;
   const { unit, expireAt, keepTtl } = options;
   if (unit !== null) {
     setExpiring(context, args, 1, 2, dueOf(context, args, expireAt, unit));
-  } else setPair(context, args, 1, 2, keepTtl && slot !== ABSENT ? keyspace.deadline(slot) : 0);
-  if (options.positionAt !== 0 && slot === ABSENT) keyspace.listener?.filled?.();
+  } else setPair(context, args, 1, 2, keepTtl && record !== ABSENT ? keyspace.deadline(record) : 0);
+  if (options.positionAt !== 0 && record === ABSENT) keyspace.listener?.filled?.();
   const stored = options.noEvict ? context.peek(args, 1) : ABSENT;
   if (stored !== ABSENT) keyspace.protectUntilDue(stored);
 }
@@ -221,10 +225,10 @@ export const setCommands: readonly WriteSpec[] = [
     },
     noCheck,
     (context, args, reply) => {
-      const slot = peekString(context, args, 1, reply);
-      if (slot === null) return;
-      replyString(context.keyspace, slot, reply);
-      if (slot === ABSENT) context.missed(args, 1);
+      const record = peekString(context, args, 1, reply);
+      if (record === null) return;
+      replyString(context.keyspace, record, reply);
+      if (record === ABSENT) context.missed(args, 1);
       setPair(context, args, 1, 2, 0);
     },
   ),

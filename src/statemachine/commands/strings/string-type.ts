@@ -27,21 +27,21 @@ const integerBytesMax = 20;
 /** The first byte of a DUMP payload with a string. */
 const stringKind = 0;
 
-function encodingOf(keyspace: KeyspaceView, slot: number): 'int' | 'embstr' | 'raw' {
-  if (keyspace.isEdited(slot)) return 'raw';
-  const length = keyspace.valueLength(slot);
-  const start = keyspace.valueStart(slot);
+function encodingOf(keyspace: KeyspaceView, record: number): 'int' | 'embstr' | 'raw' {
+  if (keyspace.isEdited(record)) return 'raw';
+  const length = keyspace.valueLength(record);
+  const start = keyspace.valueStart(record);
   if (length <= integerBytesMax) {
-    if (parseInt64(keyspace.valueBuffer(slot), start, start + length) !== null) return 'int';
+    if (parseInt64(keyspace.valueBuffer(record), start, start + length) !== null) return 'int';
   }
   return length <= embeddedBytesMax ? 'embstr' : 'raw';
 }
 
-function dump(keyspace: StreamedView, slot: number, reply: ReplySink): void {
-  if (keyspace.valueLength(slot) > agreedLimits.streamedPieceBytes) {
-    return sendStreamed(new DumpReply(keyspace.holdValue(slot)), true, reply);
+function dump(keyspace: StreamedView, record: number, reply: ReplySink): void {
+  if (keyspace.valueLength(record) > agreedLimits.streamedPieceBytes) {
+    return sendStreamed(new DumpReply(keyspace.holdValue(record)), true, reply);
   }
-  const payload = dumpString(copyValue(keyspace, slot));
+  const payload = dumpString(copyValue(keyspace, record));
   reply.bulk(payload, 0, payload.length);
 }
 

@@ -37,36 +37,36 @@ export function peekString(
   return ofType(stringCode, context, context.peek(args, index), reply);
 }
 
-export function isString({ keyspace }: ReadContext, slot: number): boolean {
-  return slot !== ABSENT && keyspace.typeOf(slot) === stringCode;
+export function isString({ keyspace }: ReadContext, record: number): boolean {
+  return record !== ABSENT && keyspace.typeOf(record) === stringCode;
 }
 
 /** Replies with a record's string, or nil for ABSENT. */
-export function replyString(keyspace: StreamedView, slot: number, reply: ReplySink): void {
-  if (slot === ABSENT) reply.nil();
-  else replyRange(keyspace, slot, 0, keyspace.valueLength(slot), reply);
+export function replyString(keyspace: StreamedView, record: number, reply: ReplySink): void {
+  if (record === ABSENT) reply.nil();
+  else replyRange(keyspace, record, 0, keyspace.valueLength(record), reply);
 }
 
 /** Returns the length of the string, or 0 if the key does not exist. */
 export function stringBytes(context: ReadContext, args: Args, index: number): number {
-  const slot = context.peek(args, index);
-  return isString(context, slot) ? context.keyspace.valueLength(slot) : 0;
+  const record = context.peek(args, index);
+  return isString(context, record) ? context.keyspace.valueLength(record) : 0;
 }
 
 /**
  * Makes bytes `from` to `to` of a string writable, creating or zero-padding it as needed, and
- * returns its record. `slot` is the result of looking up the key in argument `key`.
+ * returns its record. `record` is the result of looking up the key in argument `key`.
  */
 export function extended(
   context: ApplyContext,
   args: Args,
   key: number,
-  slot: number,
+  record: number,
   from: number,
   to: number,
 ): number {
   const { keyspace } = context;
-  const held = slot === ABSENT ? context.put(args, key, noBytes, 0) : slot;
+  const held = record === ABSENT ? context.put(args, key, noBytes, 0) : record;
   keyspace.resizeValue(held, Math.max(to, keyspace.valueLength(held)), from, to);
   return held;
 }

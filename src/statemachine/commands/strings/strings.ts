@@ -33,8 +33,8 @@ import {
 } from './string-values.js';
 
 function get(context: ReadContext, args: Args, reply: ReplySink): void {
-  const slot = findString(context, args, 1, reply);
-  if (slot !== null) replyString(context.keyspace, slot, reply);
+  const record = findString(context, args, 1, reply);
+  if (record !== null) replyString(context.keyspace, record, reply);
 }
 
 function mget(context: ReadContext, args: Args, reply: ReplySink): void {
@@ -57,38 +57,38 @@ export function replyStrings(
     // Reply key by key: a limit may stop a script at any value, and later keys then aren't "used".
     begin(reply);
     for (let at = first; at < args.count; at++) {
-      replyString(keyspace, stringSlot(context, args, at), reply);
+      replyString(keyspace, stringRecord(context, args, at), reply);
     }
     return;
   }
   // Add up the values' lengths first, which shows that most replies fit and needn't be held back.
-  const slots = new Array<number>(args.count - first);
+  const records = new Array<number>(args.count - first);
   let bytes = first * agreedLimits.streamedValueBytesMin;
-  for (let at = 0; at < slots.length; at++) {
-    const slot = stringSlot(context, args, first + at);
-    slots[at] = slot;
-    const length = slot === ABSENT ? 0 : keyspace.valueLength(slot);
+  for (let at = 0; at < records.length; at++) {
+    const record = stringRecord(context, args, first + at);
+    records[at] = record;
+    const length = record === ABSENT ? 0 : keyspace.valueLength(record);
     bytes += Math.min(elementBytes + length, agreedLimits.streamedValueBytesMin);
   }
   // The sink only streams so many values, and would copy the rest even for a client that isn't
   // reading. In that case, assume the worst size, so that a large reply is held instead.
-  if (slots.length > (reply.streamableCount ?? 0))
+  if (records.length > (reply.streamableCount ?? 0))
     bytes = args.count * agreedLimits.streamedValueBytesMin;
   replyLimited(keyspace, bytes, reply, (sink) => {
     begin(sink);
-    for (let at = 0; at < slots.length; at++) replyString(keyspace, slots[at]!, sink);
+    for (let at = 0; at < records.length; at++) replyString(keyspace, records[at]!, sink);
   });
 }
 
-function stringSlot(context: ReadContext, args: Args, index: number): number {
-  const slot = context.find(args, index);
-  return isString(context, slot) ? slot : ABSENT;
+function stringRecord(context: ReadContext, args: Args, index: number): number {
+  const record = context.find(args, index);
+  return isString(context, record) ? record : ABSENT;
 }
 
 function strlen(context: ReadContext, args: Args, reply: ReplySink): void {
-  const slot = findString(context, args, 1, reply);
-  if (slot === null) return;
-  reply.integer(slot === ABSENT ? 0 : context.keyspace.valueLength(slot));
+  const record = findString(context, args, 1, reply);
+  if (record === null) return;
+  reply.integer(record === ABSENT ? 0 : context.keyspace.valueLength(record));
 }
 
 /** GETRANGE: negative positions count from the end, and the range is cut to the value. */
@@ -96,32 +96,32 @@ function getRange(context: ReadContext, args: Args, reply: ReplySink): void {
   const from = parseInt64(args.bytes, args.start(2), args.end(2));
   const to = parseInt64(args.bytes, args.start(3), args.end(3));
   if (from === null || to === null) return reply.error(notAnInteger);
-  const slot = findString(context, args, 1, reply);
-  if (slot === null) return;
-  const length = slot === ABSENT ? 0 : context.keyspace.valueLength(slot);
+  const record = findString(context, args, 1, reply);
+  if (record === null) return;
+  const length = record === ABSENT ? 0 : context.keyspace.valueLength(record);
   let start = Number(from);
   let end = Number(to);
   if (start < 0 && end < 0 && start > end) return reply.text('');
   start = Math.max(0, start < 0 ? length + start : start);
   end = Math.min(length - 1, Math.max(0, end < 0 ? length + end : end));
   if (length === 0 || start > end) return reply.text('');
-  replyRange(context.keyspace, slot, start, end + 1, reply);
+  replyRange(context.keyspace, record, start, end + 1, reply);
 }
 
 function append(context: ApplyContext, args: Args, reply: ReplySink): void {
   const { keyspace } = context;
-  const slot = peekString(context, args, 1, reply);
-  if (slot === null) return;
+  const record = peekString(context, args, 1, reply);
+  if (record === null) return;
   const added = args.length(2);
-  if (slot === ABSENT) {
+  if (record === ABSENT) {
     context.putArgument(args, 1, 2, 0);
     context.notify('$', 'append', args, 1);
     return reply.integer(added);
   }
-  const length = keyspace.valueLength(slot);
+  const length = keyspace.valueLength(record);
   if (length + added > stringBytesMax) return reply.error(tooLong);
-  extended(context, args, 1, slot, length, length + added);
-  keyspace.valueBuffer(slot).set(args.view(2), keyspace.valueStart(slot) + length);
+  extended(context, args, 1, record, length, length + added);
+  keyspace.valueBuffer(record).set(args.view(2), keyspace.valueStart(record) + length);
   context.notify('$', 'append', args, 1);
   reply.integer(length + added);
 }
@@ -145,18 +145,18 @@ function setRange(context: ApplyContext, args: Args, reply: ReplySink): void {
   if (args.length(3) === 0) return reply.integer(length);
   const end = rangeEnd(args);
   if (end > stringBytesMax) return reply.error(tooLong);
-  const slot = extended(context, args, 1, found, end - args.length(3), end);
-  const from = keyspace.valueStart(slot) + end - args.length(3);
-  keyspace.valueBuffer(slot).set(args.view(3), from);
+  const record = extended(context, args, 1, found, end - args.length(3), end);
+  const from = keyspace.valueStart(record) + end - args.length(3);
+  keyspace.valueBuffer(record).set(args.view(3), from);
   context.notify('$', 'setrange', args, 1);
-  reply.integer(keyspace.valueLength(slot));
+  reply.integer(keyspace.valueLength(record));
 }
 
 function getDel(context: ApplyContext, args: Args, reply: ReplySink): void {
-  const slot = peekString(context, args, 1, reply);
-  if (slot === null) return;
-  replyString(context.keyspace, slot, reply);
-  if (slot !== ABSENT) return removeKey(context, args, 1, slot);
+  const record = peekString(context, args, 1, reply);
+  if (record === null) return;
+  replyString(context.keyspace, record, reply);
+  if (record !== ABSENT) return removeKey(context, args, 1, record);
   context.missed(args, 1);
   invalidateAbsent(context, args, 1);
 }
@@ -167,11 +167,11 @@ function checkGetEx(args: Args): string | null {
 
 /** As in Redis, the time is only checked if the key exists. */
 function getEx(context: ApplyContext, args: Args, reply: ReplySink): void {
-  const slot = findString(context, args, 1, reply);
-  if (slot === null) return;
+  const record = findString(context, args, 1, reply);
+  if (record === null) return;
   const { unit, expireAt: timeAt, persist } = stringOptions(args, 2, 'getex')!;
   const error = unit === null ? null : checkExpire(args, timeAt, unit, 'getex', true);
-  if (slot === ABSENT) {
+  if (record === ABSENT) {
     if (unit !== null && error === null && dueOf(context, args, timeAt, unit) <= context.nowMs) {
       invalidateAbsent(context, args, 1);
     }
@@ -179,9 +179,9 @@ function getEx(context: ApplyContext, args: Args, reply: ReplySink): void {
   }
   if (error !== null) return reply.error(error);
   const { keyspace } = context;
-  replyString(keyspace, slot, reply);
-  if (persist && keyspace.dueMs(slot) !== 0) persistKey(context, args, slot);
-  if (unit !== null) expireAt(context, args, slot, dueOf(context, args, timeAt, unit));
+  replyString(keyspace, record, reply);
+  if (persist && keyspace.dueMs(record) !== 0) persistKey(context, args, record);
+  if (unit !== null) expireAt(context, args, record, dueOf(context, args, timeAt, unit));
 }
 
 export const stringCommands: readonly KeyspaceSpec[] = [

@@ -26,35 +26,37 @@ export function valueConditionHolds(
   context: ReadContext,
   args: Args,
   { word, value }: ValueCondition,
-  slot: number,
+  record: number,
 ): boolean | string {
   const wantsEqual = word === 'IFEQ' || word === 'IFDEQ';
-  if (slot === ABSENT) return !wantsEqual;
+  if (record === ABSENT) return !wantsEqual;
   const byDigest = word === 'IFDEQ' || word === 'IFDNE';
-  if (!byDigest) return valueIs(context, slot, args, value) === wantsEqual;
+  if (!byDigest) return valueIs(context, record, args, value) === wantsEqual;
   const digest = args.text(value).toLowerCase();
   if (!/^[0-9a-f]{16}$/.test(digest)) return 'ERR must be exactly 16 hexadecimal characters';
-  return (digestOfValue(context, slot) === digest) === wantsEqual;
+  return (digestOfValue(context, record) === digest) === wantsEqual;
 }
 
 /** Returns true if the record's value equals argument `index`. */
 export function valueIs(
   { keyspace }: ReadContext,
-  slot: number,
+  record: number,
   args: Args,
   index: number,
 ): boolean {
   const length = args.length(index);
-  if (keyspace.valueLength(slot) !== length) return false;
-  const value = keyspace.valueBuffer(slot);
-  return equalBytes(value, keyspace.valueStart(slot), args.bytes, args.start(index), length);
+  if (keyspace.valueLength(record) !== length) return false;
+  const value = keyspace.valueBuffer(record);
+  return equalBytes(value, keyspace.valueStart(record), args.bytes, args.start(index), length);
 }
 
 const hashedBytesPerStep = 16;
 
 /** Returns the digest of a value in the format of DIGEST. */
-export function digestOfValue({ keyspace }: ReadContext, slot: number): string {
-  const start = keyspace.valueStart(slot);
-  keyspace.budget.visited(keyspace.valueLength(slot) / hashedBytesPerStep);
-  return xxh3Hex(keyspace.valueBuffer(slot).subarray(start, start + keyspace.valueLength(slot)));
+export function digestOfValue({ keyspace }: ReadContext, record: number): string {
+  const start = keyspace.valueStart(record);
+  keyspace.budget.visited(keyspace.valueLength(record) / hashedBytesPerStep);
+  return xxh3Hex(
+    keyspace.valueBuffer(record).subarray(start, start + keyspace.valueLength(record)),
+  );
 }

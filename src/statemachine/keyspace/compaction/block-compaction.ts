@@ -37,7 +37,7 @@ export class BlockCompaction {
   }
 
   private get isInPass(): boolean {
-    return this.nums[Num.movingSlot] !== 0 || this.nums[Num.closingPage] !== 0;
+    return this.nums[Num.movingRecord] !== 0 || this.nums[Num.closingPage] !== 0;
   }
 
   private get worthwhileBytes(): number {
@@ -59,7 +59,7 @@ export class BlockCompaction {
   }
 
   step(): void {
-    if (this.nums[Num.movingSlot] !== 0) this.moveBlocks();
+    if (this.nums[Num.movingRecord] !== 0) this.moveBlocks();
     else if (this.nums[Num.closingPage] !== 0) this.closePages();
     else this.beginPass();
   }
@@ -73,36 +73,36 @@ export class BlockCompaction {
     nums[Num.settledUsedBytes] = nums[Num.usedBytes]!;
     if (2 * gainBytes < this.worthwhileBytes) return;
     for (const page of pages) blocks.evacuate(page);
-    nums[Num.movingSlot] = 1;
+    nums[Num.movingRecord] = 1;
     nums[Num.passScore] = 0;
   }
 
   private moveBlocks(): void {
     const { nums, budget } = this;
     const { records, header } = this.state;
-    const end = header.ints[Int.slotLimit]!;
-    let slot = (nums[Num.movingSlot]! - 1) | 0;
-    for (; slot < end && budget.left > 0; slot++) {
+    const end = header.ints[Int.recordLimit]!;
+    let record = (nums[Num.movingRecord]! - 1) | 0;
+    for (; record < end && budget.left > 0; record++) {
       budget.left -= Steps.inspect;
-      if (records.isHeld(slot) && !this.moveBlocksOf(slot)) break;
+      if (records.isHeld(record) && !this.moveBlocksOf(record)) break;
       nums[Num.movingItem] = 0;
     }
-    nums[Num.movingSlot] = slot < end ? slot + 1 : 0;
-    if (slot >= end) nums[Num.closingPage] = 1;
+    nums[Num.movingRecord] = record < end ? record + 1 : 0;
+    if (record >= end) nums[Num.closingPage] = 1;
   }
 
   /** Moves a key's blocks. Returns false if the steps ran out before its tree was finished. */
-  private moveBlocksOf(slot: number): boolean {
+  private moveBlocksOf(record: number): boolean {
     const { records, blocks } = this.state;
     const { mover, nums } = this;
-    const isLarge = records.isLarge(slot);
-    const keyLength = records.keyLength(slot);
-    let address = records.get(slot, Field.address);
+    const isLarge = records.isLarge(record);
+    const keyLength = records.keyLength(record);
+    let address = records.get(record, Field.address);
     if (!isLarge && mover.mustMove(address, 1)) {
-      address = mover.moveBlock(address, keyLength + records.get(slot, Field.valueLength));
-      records.set(slot, Field.address, address);
+      address = mover.moveBlock(address, keyLength + records.get(record, Field.valueLength));
+      records.set(record, Field.address, address);
     }
-    if (!isTree(records.typeOf(slot))) return true;
+    if (!isTree(records.typeOf(record))) return true;
     const handleAt = blocks.start(address, isLarge) + keyLength;
     const before = rootIn(blocks.buffer(address, isLarge), handleAt);
     this.budget.left -= Steps.read;

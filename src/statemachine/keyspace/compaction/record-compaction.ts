@@ -27,7 +27,7 @@ export class RecordCompaction {
 
   /** The number of stored records without a key, including timers. */
   private get keyless(): number {
-    return this.ints[Int.slotLimit]! - this.nums[Num.omittedRecords]! - this.ints[Int.size]!;
+    return this.ints[Int.recordLimit]! - this.nums[Num.omittedRecords]! - this.ints[Int.size]!;
   }
 
   get isOwed(): boolean {
@@ -50,7 +50,7 @@ export class RecordCompaction {
   step(): void {
     const { nums } = this;
     if (nums[Num.packingPage] === 0) {
-      this.ints[Int.freeSlot] = 0;
+      this.ints[Int.freeRecord] = 0;
       nums[Num.settledRecords] = 0;
       nums[Num.packingPage] = 1;
     }
@@ -61,12 +61,12 @@ export class RecordCompaction {
 
   private visit(page: number): void {
     const { records } = this.state;
-    const used = records.usedSlots(page);
+    const used = records.usedRecords(page);
     const count = records.recordCount(page);
     this.budget.left -= Steps.page + count * Steps.record;
     if (used.length < count && used.length <= count * usedShareMax) records.pack(page, used);
-    else if (!records.isPacked(page)) records.listFreeSlots(page);
-    const keys = used.reduce((sum, slot) => (records.isHeld(slot) ? sum + 1 : sum), 0);
+    else if (!records.isPacked(page)) records.listFreeRecords(page);
+    const keys = used.reduce((sum, record) => (records.isHeld(record) ? sum + 1 : sum), 0);
     this.nums[Num.settledRecords]! += records.recordCount(page) - keys;
   }
 }

@@ -84,7 +84,7 @@ export class EvictionPreview {
     let staying = 0;
     for (const key of this.policy.preview()) {
       if (found.length >= count || ++steps > machineLimits.previewStepsMax) break;
-      if (this.state.flushed.has(key.slot)) continue;
+      if (this.state.flushed.has(key.record)) continue;
       staying = key.leaves ? staying : staying + 1;
       if (staying > stayingMax && !key.leaves) continue;
       found.push({ ...key, alsoStay: key.leaves ? Math.max(0, staying - stayingMax) : 0 });
@@ -121,14 +121,14 @@ export class EvictionPreview {
     const { state } = this;
     const { records } = state;
     const seen = [0, 1, 2, 3].map(() => ({ bytes: 0, uses: [0, 0, 0, 0] }));
-    const slots = state.header.ints[Int.slotLimit]!;
-    const isWhole = slots <= machineLimits.previewSampleKeys;
-    for (let at = 0; at < Math.min(slots, machineLimits.previewSampleKeys); at++) {
-      const slot = isWhole ? at : Math.floor(((at * goldenShare) % 1) * slots);
-      if (!records.isHeld(slot)) continue;
-      const queue = seen[records.queue(slot)]!;
-      queue.bytes += state.chargeOf(slot);
-      queue.uses[records.use(slot)]! += 1;
+    const recordLimit = state.header.ints[Int.recordLimit]!;
+    const isWhole = recordLimit <= machineLimits.previewSampleKeys;
+    for (let at = 0; at < Math.min(recordLimit, machineLimits.previewSampleKeys); at++) {
+      const record = isWhole ? at : Math.floor(((at * goldenShare) % 1) * recordLimit);
+      if (!records.isHeld(record)) continue;
+      const queue = seen[records.queue(record)]!;
+      queue.bytes += state.chargeOf(record);
+      queue.uses[records.use(record)]! += 1;
     }
     return seen;
   }

@@ -67,7 +67,7 @@ export type RetentionCause =
 
 /** A key that the policy would consider. */
 export interface Previewed {
-  readonly slot: number;
+  readonly record: number;
   /** Number of uses at that time, or null under a policy that does not count them. */
   readonly uses: number | null;
   /** How many of these uses a key on probation was given at the start because it is small. */
@@ -89,25 +89,25 @@ export interface EvictionPolicy {
   /** Null if misses do not matter to this policy. */
   readonly misses: MissObserver | null;
   /** A new key has its record, value and due time. The policy adds it to a queue. */
-  inserted(slot: number): void;
+  inserted(record: number): void;
   /** The key was used. */
-  touched(slot: number): void;
+  touched(record: number): void;
   /** The due time has changed. `had` tells whether there was one before. */
-  dueChanged(slot: number, had: boolean): void;
+  dueChanged(record: number, had: boolean): void;
   /** Called before a key is removed because it expired or was deleted. */
-  leaving(slot: number): void;
+  leaving(record: number): void;
   /** Moves a key from where the previous policy queued it to where this policy wants it. */
-  adopt(slot: number): void;
+  adopt(record: number): void;
   /**
-   * Returns the key to evict next, never `protectedSlot`, or ABSENT if there is none. May reorder
+   * Returns the key to evict next, never `protectedRecord`, or ABSENT if there is none. May reorder
    * the queues.
    */
-  victim(protectedSlot: number, shortage: Shortage): number;
+  victim(protectedRecord: number, shortage: Shortage): number;
   /**
    * Moves the key that victim() returned behind the others, because it must stay for now
    * (own-keys.ts). `inRow` counts these calls since the last eviction; see postponementsMax().
    */
-  postpone(slot: number, inRow: number): void;
+  postpone(record: number, inRow: number): void;
   /**
    * Lists the keys that victim() would consider, without changing anything. It assumes that nothing
    * is read, and that each evicted key is replaced by a new one of the same size. The list ends
@@ -115,9 +115,9 @@ export interface EvictionPolicy {
    */
   preview(): Iterable<Previewed>;
   /** Called before the record that victim() returned is evicted. */
-  evicting(slot: number): void;
+  evicting(record: number): void;
   /** Returns true if any key could be evicted. */
   canEvict(): boolean;
   /** Returns true if a use would affect the key, so that a node only reports such touches. */
-  wantsTouch(slot: number): boolean;
+  wantsTouch(record: number): boolean;
 }

@@ -15,11 +15,11 @@ export class LruPolicy extends TlruPolicy {
     return null;
   }
 
-  protected override admit(slot: number): void {
+  protected override admit(record: number): void {
     const { state } = this;
     // Here ghosts only tell operators how many evicted keys are set again.
-    state.ghosts.take(state.records.get(slot, Field.hash));
-    state.pushProbation(slot, true);
+    state.ghosts.take(state.records.get(record, Field.hash));
+    state.pushProbation(record, true);
     this.endProbation();
   }
 
@@ -27,9 +27,9 @@ export class LruPolicy extends TlruPolicy {
   private endProbation(): void {
     const { state } = this;
     for (let step = 0; step < agreedLimits.evictionStepsMax && this.hasOldOnProbation; step++) {
-      const slot = state.probation.oldest(ABSENT);
-      state.detach(slot);
-      state.main.pushHead(slot);
+      const record = state.probation.oldest(ABSENT);
+      state.detach(record);
+      state.main.pushHead(record);
     }
   }
 
@@ -45,26 +45,26 @@ export class LruPolicy extends TlruPolicy {
     return !isNew(writtenAfter, evictableCapacity(state, limit));
   }
 
-  override touched(slot: number): void {
+  override touched(record: number): void {
     // LRU ignores use counts, but OBJECT FREQ shows them, and a later policy may need them.
-    super.touched(slot);
+    super.touched(record);
     const { records, main, probation } = this.state;
-    const queue = records.queue(slot);
-    if (queue === Queue.main) main.moveToHead(slot);
+    const queue = records.queue(record);
+    if (queue === Queue.main) main.moveToHead(record);
     // New keys stay in the order of their creation. But TLRU may have left old ones there.
-    else if (queue === Queue.probation && this.hasOldOnProbation) probation.moveToHead(slot);
+    else if (queue === Queue.probation && this.hasOldOnProbation) probation.moveToHead(record);
   }
 
   override leaving(): void {}
 
-  override victim(protectedSlot: number): number {
+  override victim(protectedRecord: number): number {
     const { state } = this;
     for (let step = 0; step < agreedLimits.evictionStepsMax; step++) {
-      const oldest = state.main.oldest(protectedSlot);
-      const slot = oldest === ABSENT ? state.probation.oldest(protectedSlot) : oldest;
-      if (slot === ABSENT || !this.isPersistent(slot)) return slot;
+      const oldest = state.main.oldest(protectedRecord);
+      const record = oldest === ABSENT ? state.probation.oldest(protectedRecord) : oldest;
+      if (record === ABSENT || !this.isPersistent(record)) return record;
       // An earlier allkeys policy queued this key, and the sweep hasn't reached it yet.
-      state.setAside(slot);
+      state.setAside(record);
     }
     return ABSENT;
   }
@@ -73,22 +73,23 @@ export class LruPolicy extends TlruPolicy {
     const { main, probation, records, header } = this.state;
     let skipped = 0;
     for (const queue of [main, probation]) {
-      for (const slot of queue.oldestFirst()) {
-        const hasExpired = records.hasDue(slot) && records.dueMs(slot) <= header.nums[Num.nowMs]!;
-        if (!hasExpired && !this.isPersistent(slot)) {
-          yield { slot, uses: null, usesForSize: 0, leaves: true, why: 'least-recent' };
+      for (const record of queue.oldestFirst()) {
+        const hasExpired =
+          records.hasDue(record) && records.dueMs(record) <= header.nums[Num.nowMs]!;
+        if (!hasExpired && !this.isPersistent(record)) {
+          yield { record, uses: null, usesForSize: 0, leaves: true, why: 'least-recent' };
         } else if (++skipped > agreedLimits.evictionStepsMax) return;
       }
     }
   }
 
-  override evicting(slot: number): void {
+  override evicting(record: number): void {
     const { records, ghosts } = this.state;
     ghosts.countEviction();
-    ghosts.add(records.get(slot, Field.hash), false);
+    ghosts.add(records.get(record, Field.hash), false);
   }
 
-  override wantsTouch(slot: number): boolean {
-    return !this.isPersistent(slot);
+  override wantsTouch(record: number): boolean {
+    return !this.isPersistent(record);
   }
 }

@@ -13,24 +13,24 @@ export class NoEvictionPolicy implements EvictionPolicy {
 
   constructor(private readonly places: TlruPolicy) {}
 
-  inserted(slot: number): void {
-    this.places.inserted(slot);
+  inserted(record: number): void {
+    this.places.inserted(record);
   }
 
-  touched(slot: number): void {
-    this.places.touched(slot);
+  touched(record: number): void {
+    this.places.touched(record);
   }
 
-  dueChanged(slot: number, had: boolean): void {
-    this.places.dueChanged(slot, had);
+  dueChanged(record: number, had: boolean): void {
+    this.places.dueChanged(record, had);
   }
 
-  leaving(slot: number): void {
-    this.places.leaving(slot);
+  leaving(record: number): void {
+    this.places.leaving(record);
   }
 
-  adopt(slot: number): void {
-    this.places.adopt(slot);
+  adopt(record: number): void {
+    this.places.adopt(record);
   }
 
   victim(): number {
@@ -43,13 +43,13 @@ export class NoEvictionPolicy implements EvictionPolicy {
     return [];
   }
 
-  evicting(_slot: number): void {}
+  evicting(_record: number): void {}
 
   canEvict(): boolean {
     return false;
   }
 
-  wantsTouch(_slot: number): boolean {
+  wantsTouch(_record: number): boolean {
     return false;
   }
 }

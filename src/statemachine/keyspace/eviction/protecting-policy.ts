@@ -23,72 +23,72 @@ export class ProtectingPolicy implements EvictionPolicy {
     return this.policy.misses;
   }
 
-  inserted(slot: number): void {
-    const reason = this.reasonFor(slot);
-    if (reason === Protection.none) this.policy.inserted(slot);
-    else this.state.protect(slot, reason);
+  inserted(record: number): void {
+    const reason = this.reasonFor(record);
+    if (reason === Protection.none) this.policy.inserted(record);
+    else this.state.protect(record, reason);
   }
 
-  touched(slot: number): void {
-    this.policy.touched(slot);
+  touched(record: number): void {
+    this.policy.touched(record);
   }
 
-  dueChanged(slot: number, had: boolean): void {
-    const protection = this.state.records.protection(slot);
-    if (protection === Protection.none) this.policy.dueChanged(slot, had);
-    else if (protection === Protection.untilDue) this.adopt(slot);
+  dueChanged(record: number, had: boolean): void {
+    const protection = this.state.records.protection(record);
+    if (protection === Protection.none) this.policy.dueChanged(record, had);
+    else if (protection === Protection.untilDue) this.adopt(record);
   }
 
-  leaving(slot: number): void {
-    if (!this.isProtected(slot)) this.policy.leaving(slot);
+  leaving(record: number): void {
+    if (!this.isProtected(record)) this.policy.leaving(record);
   }
 
   /** Also called when the key's reason for protection may have changed. */
-  adopt(slot: number): void {
+  adopt(record: number): void {
     const { state } = this;
-    let before = state.records.protection(slot);
+    let before = state.records.protection(record);
     if (before === Protection.waitedFor) {
       // A key that clients have blocked on stays protected, unless `evictable-queues` releases it.
-      if (!this.isEvictableQueue(slot)) return;
+      if (!this.isEvictableQueue(record)) return;
       // The record only holds one reason, so a string may also have been written with NOEVICT.
-      if (!isTree(state.records.typeOf(slot))) {
+      if (!isTree(state.records.typeOf(record))) {
         before = Protection.untilDue;
-        state.protect(slot, before);
+        state.protect(record, before);
       }
     }
-    const reason = this.reasonFor(slot);
+    const reason = this.reasonFor(record);
     if (reason === Protection.none) {
       const { records } = state;
-      if (before === Protection.untilDue && records.hasDue(slot) && !records.isDueImposed(slot))
+      if (before === Protection.untilDue && records.hasDue(record) && !records.isDueImposed(record))
         return;
-      if (before !== Protection.none) state.detach(slot);
-      this.policy.adopt(slot);
-    } else if (reason !== before) state.protect(slot, reason);
+      if (before !== Protection.none) state.detach(record);
+      this.policy.adopt(record);
+    } else if (reason !== before) state.protect(record, reason);
   }
 
-  victim(protectedSlot: number, shortage: Shortage): number {
+  victim(protectedRecord: number, shortage: Shortage): number {
     for (let step = 0; step < agreedLimits.evictionStepsMax; step++) {
-      const slot = this.policy.victim(protectedSlot, shortage);
-      if (slot === ABSENT || !this.isSweeping || this.state.flushed.has(slot)) return slot;
-      const reason = this.reasonFor(slot);
-      if (reason === Protection.none) return slot;
-      this.state.protect(slot, reason);
+      const record = this.policy.victim(protectedRecord, shortage);
+      if (record === ABSENT || !this.isSweeping || this.state.flushed.has(record)) return record;
+      const reason = this.reasonFor(record);
+      if (reason === Protection.none) return record;
+      this.state.protect(record, reason);
     }
     return ABSENT;
   }
 
-  postpone(slot: number, inRow: number): void {
-    this.policy.postpone(slot, inRow);
+  postpone(record: number, inRow: number): void {
+    this.policy.postpone(record, inRow);
   }
 
   *preview(): Generator<Previewed> {
     for (const key of this.policy.preview()) {
-      if (!this.isSweeping || this.reasonFor(key.slot) === Protection.none) yield key;
+      if (!this.isSweeping || this.reasonFor(key.record) === Protection.none) yield key;
     }
   }
 
-  evicting(slot: number): void {
-    this.policy.evicting(slot);
+  evicting(record: number): void {
+    this.policy.evicting(record);
   }
 
   canEvict(): boolean {
@@ -98,8 +98,8 @@ export class ProtectingPolicy implements EvictionPolicy {
     return probation.count + main.count + heap.count > 0;
   }
 
-  wantsTouch(slot: number): boolean {
-    return !this.isProtected(slot) && this.policy.wantsTouch(slot);
+  wantsTouch(record: number): boolean {
+    return !this.isProtected(record) && this.policy.wantsTouch(record);
   }
 
   /** True during the sweep after a setting has changed, when keys may be in the wrong queue. */
@@ -107,29 +107,29 @@ export class ProtectingPolicy implements EvictionPolicy {
     return this.state.header.ints[Int.sweepAt]! >= 0;
   }
 
-  private isProtected(slot: number): boolean {
-    return this.state.records.protection(slot) !== Protection.none;
+  private isProtected(record: number): boolean {
+    return this.state.records.protection(record) !== Protection.none;
   }
 
-  private isEvictableQueue(slot: number): boolean {
+  private isEvictableQueue(record: number): boolean {
     if (!this.names.hasPatterns) return false;
-    const { bytes, start } = this.state.valueAt(slot);
-    return this.names.isEvictableQueue(bytes, start - this.state.records.keyLength(slot), start);
+    const { bytes, start } = this.state.valueAt(record);
+    return this.names.isEvictableQueue(bytes, start - this.state.records.keyLength(record), start);
   }
 
-  private reasonFor(slot: number): number {
+  private reasonFor(record: number): number {
     const { names, state } = this;
     const { records } = state;
     if (names.size > 0) {
-      const { bytes, start } = state.valueAt(slot);
-      const from = start - records.keyLength(slot);
-      const seed = state.databases.seed(records.database(slot));
-      const hash = hashOfName(records.get(slot, Field.hash), seed);
+      const { bytes, start } = state.valueAt(record);
+      const from = start - records.keyLength(record);
+      const seed = state.databases.seed(records.database(record));
+      const hash = hashOfName(records.get(record, Field.hash), seed);
       if (names.isWaitedFor(bytes, from, start, hash)) return Protection.waitedFor;
       if (names.hasPrefix(bytes, from, start)) return Protection.byPrefix;
     }
-    if (!isTree(records.typeOf(slot))) return Protection.none;
-    const { bytes, start } = state.valueAt(slot);
+    if (!isTree(records.typeOf(record))) return Protection.none;
+    const { bytes, start } = state.valueAt(record);
     return isProtectedIn(bytes, start) ? Protection.byValue : Protection.none;
   }
 }

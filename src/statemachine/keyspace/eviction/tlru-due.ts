@@ -16,53 +16,53 @@ export class DuePolicy implements EvictionPolicy {
 
   constructor(protected readonly state: KeyspaceState) {}
 
-  inserted(slot: number): void {
+  inserted(record: number): void {
     const { state } = this;
-    if (state.records.hasDue(slot)) state.heap.add(slot);
-    else state.main.pushHead(slot);
+    if (state.records.hasDue(record)) state.heap.add(record);
+    else state.main.pushHead(record);
   }
 
-  touched(slot: number): void {
+  touched(record: number): void {
     const { state } = this;
-    const queue = state.records.queue(slot);
-    if (queue === Queue.heap) state.heap.touch(slot);
-    else if (queue === Queue.main) state.main.moveToHead(slot);
-    else if (queue === Queue.probation && this.hasPostponed) this.requeue(slot);
+    const queue = state.records.queue(record);
+    if (queue === Queue.heap) state.heap.touch(record);
+    else if (queue === Queue.main) state.main.moveToHead(record);
+    else if (queue === Queue.probation && this.hasPostponed) this.requeue(record);
   }
 
-  dueChanged(slot: number, _had: boolean): void {
-    this.requeue(slot);
+  dueChanged(record: number, _had: boolean): void {
+    this.requeue(record);
   }
 
-  private requeue(slot: number): void {
-    this.state.detach(slot);
-    this.inserted(slot);
+  private requeue(record: number): void {
+    this.state.detach(record);
+    this.inserted(record);
   }
 
-  leaving(_slot: number): void {}
+  leaving(_record: number): void {}
 
-  adopt(slot: number): void {
+  adopt(record: number): void {
     const { state } = this;
-    const queue = state.records.queue(slot);
-    const wanted = state.records.hasDue(slot) ? Queue.heap : Queue.main;
+    const queue = state.records.queue(record);
+    const wanted = state.records.hasDue(record) ? Queue.heap : Queue.main;
     if (queue === wanted) return;
-    state.detach(slot);
-    if (wanted === Queue.heap) state.heap.add(slot);
-    else state.main.pushTail(slot);
+    state.detach(record);
+    if (wanted === Queue.heap) state.heap.add(record);
+    else state.main.pushTail(record);
   }
 
-  victim(protectedSlot: number): number {
+  victim(protectedRecord: number): number {
     const { state } = this;
     if (this.hasPostponed) this.requeuePostponed();
-    const first = state.heap.first(protectedSlot);
+    const first = state.heap.first(protectedRecord);
     if (first !== ABSENT) return first;
-    const oldest = state.main.oldest(protectedSlot);
-    return oldest !== ABSENT ? oldest : state.probation.oldest(protectedSlot);
+    const oldest = state.main.oldest(protectedRecord);
+    return oldest !== ABSENT ? oldest : state.probation.oldest(protectedRecord);
   }
 
-  postpone(slot: number): void {
-    this.state.detach(slot);
-    this.state.pushProbation(slot, true);
+  postpone(record: number): void {
+    this.state.detach(record);
+    this.state.pushProbation(record, true);
   }
 
   /** During a sweep, the keys on probation may be those of another policy. */
@@ -77,9 +77,9 @@ export class DuePolicy implements EvictionPolicy {
   private requeuePostponed(): void {
     const { probation, ownKeys } = this.state;
     for (let step = 0; step < agreedLimits.evictionStepsMax; step++) {
-      const slot = probation.oldest(ABSENT);
-      if (slot === ABSENT || ownKeys.has(slot)) return;
-      this.requeue(slot);
+      const record = probation.oldest(ABSENT);
+      if (record === ABSENT || ownKeys.has(record)) return;
+      this.requeue(record);
     }
   }
 
@@ -90,24 +90,24 @@ export class DuePolicy implements EvictionPolicy {
     let other = others.next().value;
     // Postponed keys with a due time were the first ones of the heap.
     while (this.hasPostponed && other !== undefined && records.hasDue(other)) {
-      yield { slot: other, ...evicted, why: 'ends-first' };
+      yield { record: other, ...evicted, why: 'ends-first' };
       other = others.next().value;
     }
-    for (const slot of heap.inOrder()) yield { slot, ...evicted, why: 'ends-first' };
-    for (const slot of main.oldestFirst()) yield { slot, ...evicted, why: 'idle-longest' };
+    for (const record of heap.inOrder()) yield { record, ...evicted, why: 'ends-first' };
+    for (const record of main.oldestFirst()) yield { record, ...evicted, why: 'idle-longest' };
     for (; other !== undefined; other = others.next().value) {
-      yield { slot: other, ...evicted, why: 'idle-longest' };
+      yield { record: other, ...evicted, why: 'idle-longest' };
     }
   }
 
-  evicting(_slot: number): void {}
+  evicting(_record: number): void {}
 
   canEvict(): boolean {
     return this.state.header.ints[Int.size]! > 0;
   }
 
   /** For a key with a due time, a use only breaks ties, which isn't worth logging. */
-  wantsTouch(slot: number): boolean {
-    return !this.state.records.hasDue(slot);
+  wantsTouch(record: number): boolean {
+    return !this.state.records.hasDue(record);
   }
 }

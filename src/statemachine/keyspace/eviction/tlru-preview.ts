@@ -27,7 +27,7 @@ import {
 } from './tlru-rules.js';
 
 interface Waiting {
-  readonly slot: number;
+  readonly record: number;
   readonly uses: number;
 }
 
@@ -39,8 +39,8 @@ export class TlruPreview {
   private readonly probation: Iterator<number, undefined>;
   private readonly main: Iterator<number, undefined>;
   /** The next record of each queue, or undefined if all have been considered. */
-  private mainSlot: number | undefined;
-  private probationSlot: number | undefined;
+  private mainRecord: number | undefined;
+  private probationRecord: number | undefined;
   private spentSteps: number;
   /**
    * Keys that would have moved to the head of the main queue. They are considered after all others.
@@ -59,8 +59,8 @@ export class TlruPreview {
     this.probationCount = ints[Int.probationCount]!;
     this.probation = state.probation.oldestFirst();
     this.main = state.main.oldestFirst();
-    this.mainSlot = this.main.next().value;
-    this.probationSlot = this.probation.next().value;
+    this.mainRecord = this.main.next().value;
+    this.probationRecord = this.probation.next().value;
     this.spentSteps = nums[Num.spentEvictionSteps]!;
   }
 
@@ -90,11 +90,11 @@ export class TlruPreview {
       const fromProbation = this.isProbationNext(shortage, search);
       const next = fromProbation ? this.nextOnProbation() : this.nextInMain();
       if (next === null) return null;
-      const { slot, uses } = next;
-      const charge = state.chargeOf(slot);
+      const { record, uses } = next;
+      const charge = state.chargeOf(record);
       if (fromProbation) this.leaveProbation(charge);
       stepsInMain = stepsInMainAfter(stepsInMain, fromProbation);
-      if (this.isPassedOver(slot, charge)) {
+      if (this.isPassedOver(record, charge)) {
         if (step >= last) return null;
         continue;
       }
@@ -105,40 +105,40 @@ export class TlruPreview {
       const stays = fromProbation ? isProven(uses) : left >= 0;
       if (!stays || step >= last) {
         const why: EvictionCause = stays ? 'rounds-given' : fromProbation ? 'unproven' : 'unpaid';
-        yield { slot, uses, usesForSize, leaves: true, why };
+        yield { record, uses, usesForSize, leaves: true, why };
         this.spentSteps = spentAfter(this.spentSteps, step);
         this.go(charge);
         return charge;
       }
-      this.moved.push({ slot, uses: left });
+      this.moved.push({ record, uses: left });
       const why = fromProbation ? (usesForSize === uses ? 'small' : 'proven') : 'paid';
-      yield { slot, uses, usesForSize, leaves: false, why };
+      yield { record, uses, usesForSize, leaves: false, why };
     }
   }
 
   private isProbationNext(shortage: Shortage, search: Search): boolean {
     if (this.probationCount === 0) return false;
-    if (this.mainSlot === undefined && this.movedAt === this.moved.length) return true;
-    const { state, probationSlot: slot } = this;
+    if (this.mainRecord === undefined && this.movedAt === this.moved.length) return true;
+    const { state, probationRecord: record } = this;
     if (shortage !== 'bytes') {
       return isProbationNext(state, shortage, this.probationCount, 1, search);
     }
-    const oldest = slot === undefined ? 0 : state.chargeOf(slot);
+    const oldest = record === undefined ? 0 : state.chargeOf(record);
     return isProbationNext(state, shortage, this.probationBytes, oldest, search);
   }
 
   /** Returns null if the only other keys on probation do not exist yet. */
   private nextOnProbation(): Waiting | null {
-    const slot = this.probationSlot;
-    this.probationSlot = this.probation.next().value;
-    return slot === undefined ? null : { slot, uses: this.state.records.use(slot) };
+    const record = this.probationRecord;
+    this.probationRecord = this.probation.next().value;
+    return record === undefined ? null : { record, uses: this.state.records.use(record) };
   }
 
   private nextInMain(): Waiting | null {
-    const slot = this.mainSlot;
-    if (slot === undefined) return this.moved[this.movedAt++] ?? null;
-    this.mainSlot = this.main.next().value;
-    return { slot, uses: this.state.records.use(slot) };
+    const record = this.mainRecord;
+    if (record === undefined) return this.moved[this.movedAt++] ?? null;
+    this.mainRecord = this.main.next().value;
+    return { record, uses: this.state.records.use(record) };
   }
 
   private leaveProbation(charge: number): void {
@@ -162,9 +162,9 @@ export class TlruPreview {
    * Returns true for a key that victim() does not consider, because it has expired or because
    * another policy queued it although it has no TTL.
    */
-  private isPassedOver(slot: number, charge: number): boolean {
+  private isPassedOver(record: number, charge: number): boolean {
     const { records, header } = this.state;
-    const dueMs = records.dueMs(slot);
+    const dueMs = records.dueMs(record);
     if (dueMs === 0) return this.volatileOnly;
     const isDue = dueMs <= header.nums[Num.nowMs]!;
     if (isDue) this.go(charge);

@@ -41,23 +41,23 @@ export class TlruPolicy implements EvictionPolicy, MissObserver {
     protected readonly volatileOnly: boolean,
   ) {}
 
-  inserted(slot: number): void {
-    if (this.isPersistent(slot)) this.state.setAside(slot);
-    else if (isAdaptive(this.state)) this.admit(slot);
-    else this.admitAtEarlierLevel(slot);
+  inserted(record: number): void {
+    if (this.isPersistent(record)) this.state.setAside(record);
+    else if (isAdaptive(this.state)) this.admit(record);
+    else this.admitAtEarlierLevel(record);
   }
 
   /** Puts a key at the head of probation. It counts as proven if rule 5 or 6 says so. */
-  protected admit(slot: number): void {
+  protected admit(record: number): void {
     const { state } = this;
     const { records, duel } = state;
-    const hash = records.get(slot, Field.hash);
+    const hash = records.get(record, Field.hash);
     const isInLoop = duel.countInsert(hash);
     const ghost = this.takeGhost(hash);
     const isChosen = ghost !== Ghost.none || (isInLoop && duel.isLucky());
-    const uses = ghost === Ghost.hot ? USE_MAX : isChosen ? PROVEN_USE : this.initialUse(slot);
-    if (uses > records.use(slot)) records.setUse(slot, uses);
-    state.pushProbation(slot, true);
+    const uses = ghost === Ghost.hot ? USE_MAX : isChosen ? PROVEN_USE : this.initialUse(record);
+    if (uses > records.use(record)) records.setUse(record, uses);
+    state.pushProbation(record, true);
     state.share.countInsert();
   }
 
@@ -69,88 +69,88 @@ export class TlruPolicy implements EvictionPolicy, MissObserver {
   }
 
   /** Below Level.adaptiveProbation a new key may skip probation, or be the next to be evicted. */
-  private admitAtEarlierLevel(slot: number): void {
+  private admitAtEarlierLevel(record: number): void {
     const { state } = this;
-    const hash = state.records.get(slot, Field.hash);
+    const hash = state.records.get(record, Field.hash);
     const thrash = state.duel.countInsert(hash);
     const ghost = state.ghosts.take(hash);
-    const use = this.initialUse(slot);
-    state.records.setUse(slot, ghost === Ghost.hot ? Math.max(1, use) : use);
-    if (ghost !== Ghost.none) state.main.pushHead(slot);
-    else if (!thrash) state.pushProbation(slot, true);
-    else if (state.duel.isLucky()) state.main.pushHead(slot);
-    else state.pushProbation(slot, false);
+    const use = this.initialUse(record);
+    state.records.setUse(record, ghost === Ghost.hot ? Math.max(1, use) : use);
+    if (ghost !== Ghost.none) state.main.pushHead(record);
+    else if (!thrash) state.pushProbation(record, true);
+    else if (state.duel.isLucky()) state.main.pushHead(record);
+    else state.pushProbation(record, false);
   }
 
-  touched(slot: number): void {
+  touched(record: number): void {
     const { records } = this.state;
-    const use = records.use(slot);
-    if (use < USE_MAX) records.setUse(slot, use + 1);
+    const use = records.use(record);
+    if (use < USE_MAX) records.setUse(record, use + 1);
   }
 
-  dueChanged(slot: number, _had: boolean): void {
+  dueChanged(record: number, _had: boolean): void {
     if (!this.volatileOnly) return;
     const { state } = this;
-    if (!state.records.hasDue(slot)) return state.setAside(slot);
-    if (state.records.queue(slot) !== Queue.none) return;
-    state.detach(slot);
-    if (isAdaptive(state)) this.admit(slot);
-    else state.pushProbation(slot, true);
+    if (!state.records.hasDue(record)) return state.setAside(record);
+    if (state.records.queue(record) !== Queue.none) return;
+    state.detach(record);
+    if (isAdaptive(state)) this.admit(record);
+    else state.pushProbation(record, true);
   }
 
-  leaving(slot: number): void {
+  leaving(record: number): void {
     const { records, ghosts, header } = this.state;
     // Without a limit nothing is evicted, so ghosts would be a waste of memory.
     if (!isLimited(header)) return;
-    if (records.queue(slot) !== Queue.main && records.use(slot) === 0) return;
-    ghosts.add(records.get(slot, Field.hash), true);
+    if (records.queue(record) !== Queue.main && records.use(record) === 0) return;
+    ghosts.add(records.get(record, Field.hash), true);
   }
 
-  adopt(slot: number): void {
+  adopt(record: number): void {
     const { state } = this;
-    const queue = state.records.queue(slot);
-    if (this.isPersistent(slot)) state.setAside(slot);
+    const queue = state.records.queue(record);
+    if (this.isPersistent(record)) state.setAside(record);
     else if (queue === Queue.none || queue === Queue.heap) {
-      state.detach(slot);
+      state.detach(record);
       // The key may be new, and its reads were not recorded, so it must not be the next to go.
-      if (isAdaptive(state)) state.main.pushHead(slot);
-      else state.main.pushTail(slot);
+      if (isAdaptive(state)) state.main.pushHead(record);
+      else state.main.pushTail(record);
     }
   }
 
-  victim(protectedSlot: number, shortage: Shortage): number {
+  victim(protectedRecord: number, shortage: Shortage): number {
     const { state } = this;
     const { nums } = state.header;
     // The limit prevents one write from going through a whole queue of hot keys.
     const allowed = stepsAllowed(state, nums[Num.spentEvictionSteps]!);
     const last = lastStep(state, allowed);
-    let slot: number;
+    let record: number;
     let step = 0;
     for (let stepsInMain = 0; ; step++) {
       const search = searchPhase(stepsInMain, step >= allowed);
-      const probation = state.probation.oldest(protectedSlot);
-      const main = state.main.oldest(protectedSlot);
+      const probation = state.probation.oldest(protectedRecord);
+      const main = state.main.oldest(protectedRecord);
       const fromProbation =
         probation !== ABSENT &&
         (main === ABSENT || this.isProbationNext(probation, shortage, search));
-      slot = fromProbation ? probation : main;
-      if (slot === ABSENT || step >= last) break;
+      record = fromProbation ? probation : main;
+      if (record === ABSENT || step >= last) break;
       stepsInMain = stepsInMainAfter(stepsInMain, fromProbation);
       // An earlier allkeys policy may have queued this key, if the sweep hasn't reached it yet.
-      if (this.isPersistent(slot)) state.setAside(slot);
-      else if (!(fromProbation ? this.promote(slot) : this.spare(slot))) break;
+      if (this.isPersistent(record)) state.setAside(record);
+      else if (!(fromProbation ? this.promote(record) : this.spare(record))) break;
     }
     nums[Num.spentEvictionSteps] = spentAfter(nums[Num.spentEvictionSteps]!, step);
-    return slot === ABSENT || this.isPersistent(slot) ? ABSENT : slot;
+    return record === ABSENT || this.isPersistent(record) ? ABSENT : record;
   }
 
-  postpone(slot: number, inRow: number): void {
+  postpone(record: number, inRow: number): void {
     const { state } = this;
-    const queue = state.records.queue(slot) === Queue.main ? state.main : state.probation;
-    if (inRow <= POSTPONED_IN_PLACE) return queue.moveToHead(slot);
+    const queue = state.records.queue(record) === Queue.main ? state.main : state.probation;
+    if (inRow <= POSTPONED_IN_PLACE) return queue.moveToHead(record);
     // This queue may have no other keys, so those of the other queue must be considered too.
-    state.detach(slot);
-    state.main.pushHead(slot);
+    state.detach(record);
+    state.main.pushHead(record);
     const other = queue === state.main ? state.probation.oldest(ABSENT) : ABSENT;
     if (other === ABSENT) return;
     state.detach(other);
@@ -161,10 +161,11 @@ export class TlruPolicy implements EvictionPolicy, MissObserver {
     return new TlruPreview(this.state, this.volatileOnly).keys();
   }
 
-  evicting(slot: number): void {
+  evicting(record: number): void {
     const { records, ghosts } = this.state;
     ghosts.countEviction();
-    if (records.queue(slot) === Queue.probation) ghosts.add(records.get(slot, Field.hash), false);
+    if (records.queue(record) === Queue.probation)
+      ghosts.add(records.get(record, Field.hash), false);
   }
 
   canEvict(): boolean {
@@ -172,8 +173,8 @@ export class TlruPolicy implements EvictionPolicy, MissObserver {
     return ints[this.volatileOnly ? Int.keysWithTtl : Int.size]! > 0;
   }
 
-  wantsTouch(slot: number): boolean {
-    return this.state.records.use(slot) < USE_MAX && !this.isPersistent(slot);
+  wantsTouch(record: number): boolean {
+    return this.state.records.use(record) < USE_MAX && !this.isPersistent(record);
   }
 
   get misses(): MissObserver | null {
@@ -194,12 +195,12 @@ export class TlruPolicy implements EvictionPolicy, MissObserver {
   }
 
   /** Returns true if this policy may not evict the key, because it has no TTL. */
-  protected isPersistent(slot: number): boolean {
-    return this.volatileOnly && !this.state.records.hasDue(slot);
+  protected isPersistent(record: number): boolean {
+    return this.volatileOnly && !this.state.records.hasDue(record);
   }
 
-  private initialUse(slot: number): number {
-    return firstUses(this.state.chargeOf(slot), this.state.meanCharge());
+  private initialUse(record: number): number {
+    return firstUses(this.state.chargeOf(record), this.state.meanCharge());
   }
 
   private isProbationNext(oldest: number, shortage: Shortage, search: Search): boolean {
@@ -211,12 +212,15 @@ export class TlruPolicy implements EvictionPolicy, MissObserver {
   }
 
   /** Moves the key to the main queue and returns true, or returns false if it must be evicted. */
-  private promote(slot: number): boolean {
+  private promote(record: number): boolean {
     const { state } = this;
-    if (!isProven(state.records.use(slot))) return false;
-    state.detach(slot);
-    state.records.setUse(slot, usesInMain(state, state.records.use(slot), this.initialUse(slot)));
-    state.main.pushHead(slot);
+    if (!isProven(state.records.use(record))) return false;
+    state.detach(record);
+    state.records.setUse(
+      record,
+      usesInMain(state, state.records.use(record), this.initialUse(record)),
+    );
+    state.main.pushHead(record);
     return true;
   }
 
@@ -224,13 +228,13 @@ export class TlruPolicy implements EvictionPolicy, MissObserver {
    * Charges the key some uses for another round in the main queue. Returns false if it has too few,
    * and must be evicted.
    */
-  private spare(slot: number): boolean {
+  private spare(record: number): boolean {
     const { state } = this;
-    const use = state.records.use(slot);
-    const cost = roundCost(state.chargeOf(slot), state.meanCharge());
+    const use = state.records.use(record);
+    const cost = roundCost(state.chargeOf(record), state.meanCharge());
     if (use < cost) return false;
-    state.records.setUse(slot, use - cost);
-    state.main.moveToHead(slot);
+    state.records.setUse(record, use - cost);
+    state.main.moveToHead(record);
     return true;
   }
 }

@@ -9,33 +9,33 @@ import type { Previewed } from './eviction.js';
 import { DuePolicy } from './tlru-due.js';
 
 export class VolatileTtlPolicy extends DuePolicy {
-  override inserted(slot: number): void {
-    if (this.state.records.hasDue(slot)) super.inserted(slot);
-    else this.state.setAside(slot);
+  override inserted(record: number): void {
+    if (this.state.records.hasDue(record)) super.inserted(record);
+    else this.state.setAside(record);
   }
 
-  override adopt(slot: number): void {
-    if (this.state.records.hasDue(slot)) super.adopt(slot);
-    else this.state.setAside(slot);
+  override adopt(record: number): void {
+    if (this.state.records.hasDue(record)) super.adopt(record);
+    else this.state.setAside(record);
   }
 
-  override victim(protectedSlot: number): number {
+  override victim(protectedRecord: number): number {
     const { state } = this;
     for (let step = 0; step < agreedLimits.evictionStepsMax; step++) {
-      const slot = super.victim(protectedSlot);
-      if (slot === ABSENT) return slot;
+      const record = super.victim(protectedRecord);
+      if (record === ABSENT) return record;
       // After a change of policy, the old queues hold keys that the sweep hasn't reached yet.
       const isSweeping = state.header.ints[Int.sweepAt]! >= 0;
-      if (isSweeping && state.records.queue(slot) !== Queue.heap) return ABSENT;
-      if (state.records.hasDue(slot)) return slot;
-      state.setAside(slot);
+      if (isSweeping && state.records.queue(record) !== Queue.heap) return ABSENT;
+      if (state.records.hasDue(record)) return record;
+      state.setAside(record);
     }
     return ABSENT;
   }
 
   override *preview(): Generator<Previewed> {
     for (const key of super.preview()) {
-      if (key.why !== 'ends-first' || !this.state.records.hasDue(key.slot)) return;
+      if (key.why !== 'ends-first' || !this.state.records.hasDue(key.record)) return;
       yield key;
     }
   }

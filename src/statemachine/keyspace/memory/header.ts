@@ -44,7 +44,7 @@ export const Num = {
   /** Compaction's balance of steps (compaction/). It is negative after an entry overspends. */
   compactionSteps: 20,
   /** Where compaction resumes moving blocks: the record + 1 (or 0), and the item in its tree. */
-  movingSlot: 21,
+  movingRecord: 21,
   movingItem: 22,
   /** Where compaction resumes releasing evacuated pages: the page + 1, or 0 in other phases. */
   closingPage: 23,
@@ -129,9 +129,9 @@ export const Int = {
   keysWithTtl: 2,
   /** Number of modifications, modulo 2^32. */
   changes: 3,
-  slotLimit: 4,
+  recordLimit: 4,
   /** The top of the stack of free records + 1, or 0 if it is empty. */
-  freeSlot: 5,
+  freeRecord: 5,
   bucketCount: 6,
   /** The heads and tails of the eviction queues are record numbers, or -1 for an empty queue. */
   probationHead: 7,
@@ -171,7 +171,7 @@ export const Int = {
  */
 export const WALL_SHIFT_AT = 63;
 export const WHEEL_LEVELS = 9;
-export const WHEEL_SLOTS = 64;
+export const BUCKETS_PER_LEVEL = 64;
 export const SIZE_CLASSES = 104;
 
 /** The key counts of the databases with internal numbers 1 to 15, and their counts of TTLs. */
@@ -182,7 +182,7 @@ export const DATABASE_MAP = 61;
 /** The first record + 1 in each bucket of the timing wheel. */
 export const WHEEL_HEADS = 64;
 /** Two words per level, with a bit for each bucket that has keys. */
-export const WHEEL_MASKS = WHEEL_HEADS + WHEEL_LEVELS * WHEEL_SLOTS;
+export const WHEEL_MASKS = WHEEL_HEADS + WHEEL_LEVELS * BUCKETS_PER_LEVEL;
 /** First page with free blocks for each size class, as page number + 1. */
 export const CLASS_PAGES = WHEEL_MASKS + 2 * WHEEL_LEVELS;
 export const INT_COUNT = CLASS_PAGES + SIZE_CLASSES;

@@ -48,20 +48,20 @@ export class CreationPeriod {
    * Returns true if a write to this key is part of its creation. A write that changes nothing
    * can't prolong the creation, so it may also come in the following period.
    */
-  includes(slot: number, isChange: boolean): boolean {
+  includes(record: number, isChange: boolean): boolean {
     const { records } = this;
     const mark = isChange ? Num.creationAfter : Num.lastCreationAfter;
-    if (!this.hasChangedSince(slot, mark)) return false;
-    if (records.queue(slot) !== Queue.probation) return records.isPersistent(slot);
+    if (!this.hasChangedSince(record, mark)) return false;
+    if (records.queue(record) !== Queue.probation) return records.isPersistent(record);
     // Probation is ordered by creation, so this key is old if the next newer one is.
-    const newer = records.get(slot, Field.queuePrevious);
+    const newer = records.get(record, Field.queuePrevious);
     return newer === ABSENT || this.hasChangedSince(newer, Num.lastCreationAfter);
   }
 
-  private hasChangedSince(slot: number, mark: number): boolean {
+  private hasChangedSince(record: number, mark: number): boolean {
     // Counting back from the present also works after the counter has wrapped at 2^32.
     const changes = this.ints[Int.changes]!;
-    const age = (changes - this.records.get(slot, Field.version)) >>> 0;
+    const age = (changes - this.records.get(record, Field.version)) >>> 0;
     return age < (changes - this.nums[mark]!) >>> 0;
   }
 

@@ -24,11 +24,11 @@ export class DueHeap {
     return this.ints[Int.heapSize]!;
   }
 
-  /** Returns the first record in order that is not `protectedSlot`, or ABSENT. */
-  first(protectedSlot: number): number {
+  /** Returns the first record in order that is not `protectedRecord`, or ABSENT. */
+  first(protectedRecord: number): number {
     if (this.count === 0) return ABSENT;
     const top = this.heap.get(0);
-    if (top !== protectedSlot) return top;
+    if (top !== protectedRecord) return top;
     const child = this.firstChild(0);
     return child === ABSENT ? ABSENT : this.heap.get(child);
   }
@@ -50,20 +50,20 @@ export class DueHeap {
     }
   }
 
-  add(slot: number): void {
+  add(record: number): void {
     const at = this.count;
     this.ints[Int.heapSize] = at + 1;
     this.heap.reserve(at + 1);
-    this.records.setQueue(slot, Queue.heap);
-    this.stampUse(slot);
-    this.rise(at, slot);
+    this.records.setQueue(record, Queue.heap);
+    this.stampUse(record);
+    this.rise(at, record);
   }
 
-  remove(slot: number): void {
-    const at = this.records.get(slot, Field.queuePrevious);
+  remove(record: number): void {
+    const at = this.records.get(record, Field.queuePrevious);
     const last = this.count - 1;
     this.ints[Int.heapSize] = last;
-    this.records.setQueue(slot, Queue.none);
+    this.records.setQueue(record, Queue.none);
     const moved = this.heap.get(last);
     this.heap.set(last, 0);
     this.heap.trim(last);
@@ -73,15 +73,15 @@ export class DueHeap {
   }
 
   /** Registers a use, which moves the key behind all others with the same due time. */
-  touch(slot: number): void {
-    this.stampUse(slot);
-    this.sink(this.records.get(slot, Field.queuePrevious), slot);
+  touch(record: number): void {
+    this.stampUse(record);
+    this.sink(this.records.get(record, Field.queuePrevious), record);
   }
 
-  private stampUse(slot: number): void {
+  private stampUse(record: number): void {
     const uses = (this.ints[Int.useCount]! + 1) | 0;
     this.ints[Int.useCount] = uses;
-    this.records.set(slot, Field.queueNext, uses);
+    this.records.set(record, Field.queueNext, uses);
   }
 
   private before(left: number, right: number): boolean {
@@ -91,32 +91,32 @@ export class DueHeap {
     return ((leftUse - this.records.get(right, Field.queueNext)) | 0) < 0;
   }
 
-  private put(at: number, slot: number): void {
-    this.heap.set(at, slot);
-    this.records.set(slot, Field.queuePrevious, at);
+  private put(at: number, record: number): void {
+    this.heap.set(at, record);
+    this.records.set(record, Field.queuePrevious, at);
   }
 
-  private rise(from: number, slot: number): void {
+  private rise(from: number, record: number): void {
     let at = from;
     while (at > 0) {
       const parent = ((at - 1) / CHILDREN) | 0;
       const above = this.heap.get(parent);
-      if (!this.before(slot, above)) break;
+      if (!this.before(record, above)) break;
       this.put(at, above);
       at = parent;
     }
-    this.put(at, slot);
+    this.put(at, record);
   }
 
-  private sink(from: number, slot: number): void {
+  private sink(from: number, record: number): void {
     let at = from;
     for (;;) {
       const child = this.firstChild(at);
-      if (child === ABSENT || !this.before(this.heap.get(child), slot)) break;
+      if (child === ABSENT || !this.before(this.heap.get(child), record)) break;
       this.put(at, this.heap.get(child));
       at = child;
     }
-    this.put(at, slot);
+    this.put(at, record);
   }
 
   /** Returns the position of the child that is first in order, or ABSENT. */

@@ -7,13 +7,13 @@ import { type Header, Int, Num } from '../memory/header.js';
 import { Field, type RecordTable } from '../records/record-table.js';
 
 /** The keys in the running write's arguments, including those that it hasn't changed yet. */
-export interface NamedSlots {
-  has(slot: number): boolean;
+export interface NamedRecords {
+  has(record: number): boolean;
 }
 
 export class OwnKeys {
   /** Null between writes, so it is not part of the state. */
-  named: NamedSlots | null = null;
+  named: NamedRecords | null = null;
   private readonly nums: Float64Array;
   private readonly ints: Int32Array;
 
@@ -26,7 +26,7 @@ export class OwnKeys {
   }
 
   /** Protects a write's keys. If evictions are still pending, earlier writes stay protected too. */
-  beginWrite(named: NamedSlots, areEvictionsOwed: boolean): void {
+  beginWrite(named: NamedRecords, areEvictionsOwed: boolean): void {
     const { nums } = this;
     const changes = this.ints[Int.changes]! >>> 0;
     this.named = named;
@@ -37,13 +37,13 @@ export class OwnKeys {
     nums[Num.postponedInRow] = 0;
   }
 
-  has(slot: number): boolean {
+  has(record: number): boolean {
     const { nums } = this;
     if (nums[Num.ownReleaseStep] === 0) return false;
     // Counting back from the present also works after the counter has wrapped at 2^32.
     const changes = this.ints[Int.changes]!;
-    const age = (changes - this.records.get(slot, Field.version)) >>> 0;
-    return age < (changes - nums[Num.ownAfter]!) >>> 0 || this.named?.has(slot) === true;
+    const age = (changes - this.records.get(record, Field.version)) >>> 0;
+    return age < (changes - nums[Num.ownAfter]!) >>> 0 || this.named?.has(record) === true;
   }
 
   /**

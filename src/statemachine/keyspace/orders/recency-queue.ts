@@ -26,59 +26,59 @@ export class RecencyQueue {
     return this.ints[this.countAt]!;
   }
 
-  /** Returns the oldest record that is not `protectedSlot`, or ABSENT. */
-  oldest(protectedSlot: number): number {
+  /** Returns the oldest record that is not `protectedRecord`, or ABSENT. */
+  oldest(protectedRecord: number): number {
     const tail = this.ints[this.tailAt]!;
-    if (tail !== protectedSlot || tail === ABSENT) return tail;
+    if (tail !== protectedRecord || tail === ABSENT) return tail;
     return this.records.get(tail, Field.queuePrevious);
   }
 
   /** Returns all records, oldest first. The queue must not change during the iteration. */
   *oldestFirst(): Generator<number, undefined> {
-    let slot = this.ints[this.tailAt]!;
-    for (; slot !== ABSENT; slot = this.records.get(slot, Field.queuePrevious)) yield slot;
+    let record = this.ints[this.tailAt]!;
+    for (; record !== ABSENT; record = this.records.get(record, Field.queuePrevious)) yield record;
   }
 
-  pushHead(slot: number): void {
+  pushHead(record: number): void {
     const head = this.ints[this.headAt]!;
-    this.place(slot, ABSENT, head);
-    if (head === ABSENT) this.ints[this.tailAt] = slot;
-    else this.records.set(head, Field.queuePrevious, slot);
-    this.ints[this.headAt] = slot;
+    this.place(record, ABSENT, head);
+    if (head === ABSENT) this.ints[this.tailAt] = record;
+    else this.records.set(head, Field.queuePrevious, record);
+    this.ints[this.headAt] = record;
   }
 
-  pushTail(slot: number): void {
+  pushTail(record: number): void {
     const tail = this.ints[this.tailAt]!;
-    this.place(slot, tail, ABSENT);
-    if (tail === ABSENT) this.ints[this.headAt] = slot;
-    else this.records.set(tail, Field.queueNext, slot);
-    this.ints[this.tailAt] = slot;
+    this.place(record, tail, ABSENT);
+    if (tail === ABSENT) this.ints[this.headAt] = record;
+    else this.records.set(tail, Field.queueNext, record);
+    this.ints[this.tailAt] = record;
   }
 
-  remove(slot: number): void {
+  remove(record: number): void {
     const { records, ints } = this;
-    const previous = records.get(slot, Field.queuePrevious);
-    const next = records.get(slot, Field.queueNext);
+    const previous = records.get(record, Field.queuePrevious);
+    const next = records.get(record, Field.queueNext);
     if (previous === ABSENT) ints[this.headAt] = next;
     else records.set(previous, Field.queueNext, next);
     if (next === ABSENT) ints[this.tailAt] = previous;
     else records.set(next, Field.queuePrevious, previous);
-    records.setQueue(slot, Queue.none);
+    records.setQueue(record, Queue.none);
     ints[this.countAt] = ints[this.countAt]! - 1;
   }
 
-  moveToHead(slot: number): void {
-    if (this.ints[this.headAt] === slot) return;
-    this.remove(slot);
-    this.pushHead(slot);
+  moveToHead(record: number): void {
+    if (this.ints[this.headAt] === record) return;
+    this.remove(record);
+    this.pushHead(record);
   }
 
-  private place(slot: number, previous: number, next: number): void {
-    const words = this.records.forWrite(slot);
-    const at = this.records.at(slot);
+  private place(record: number, previous: number, next: number): void {
+    const words = this.records.forWrite(record);
+    const at = this.records.at(record);
     words[at + Field.queuePrevious] = previous;
     words[at + Field.queueNext] = next;
-    this.records.setQueue(slot, this.id);
+    this.records.setQueue(record, this.id);
     this.ints[this.countAt] = this.ints[this.countAt]! + 1;
   }
 }

@@ -37,14 +37,14 @@ export class HashIndex {
   find(hash: number, bytes: Uint8Array, start: number, end: number, internal: number): number {
     const { records } = this;
     const key = keyWord(end - start, internal);
-    let slot = this.buckets.get(linearBucket(hash, this.ints[Int.bucketCount]!)) - 1;
-    while (slot !== ABSENT) {
-      const words = records.page(slot);
-      const at = records.at(slot);
+    let record = this.buckets.get(linearBucket(hash, this.ints[Int.bucketCount]!)) - 1;
+    while (record !== ABSENT) {
+      const words = records.page(record);
+      const at = records.at(record);
       if (words[at + Field.hash] === hash && words[at + Field.key] === key) {
-        if (this.holds(words, at, bytes, start, end)) return slot;
+        if (this.holds(words, at, bytes, start, end)) return record;
       }
-      slot = words[at + Field.next]! - 1;
+      record = words[at + Field.next]! - 1;
     }
     return ABSENT;
   }
@@ -58,24 +58,24 @@ export class HashIndex {
   }
 
   /** Adds a key that is not in the index. Its hash must already be in the record. */
-  add(slot: number): void {
-    const hash = this.records.get(slot, Field.hash);
+  add(record: number): void {
+    const hash = this.records.get(record, Field.hash);
     const bucket = linearBucket(hash, this.ints[Int.bucketCount]!);
-    this.records.set(slot, Field.next, this.buckets.get(bucket));
-    this.buckets.set(bucket, slot + 1);
+    this.records.set(record, Field.next, this.buckets.get(bucket));
+    this.buckets.set(bucket, record + 1);
     if (this.ints[Int.size]! > this.ints[Int.bucketCount]!) this.split();
   }
 
-  remove(slot: number): void {
+  remove(record: number): void {
     const { records } = this;
-    const bucket = linearBucket(records.get(slot, Field.hash), this.ints[Int.bucketCount]!);
-    const next = records.get(slot, Field.next);
+    const bucket = linearBucket(records.get(record, Field.hash), this.ints[Int.bucketCount]!);
+    const next = records.get(record, Field.next);
     let at = this.buckets.get(bucket) - 1;
-    if (at === slot) {
+    if (at === record) {
       this.buckets.set(bucket, next);
       return;
     }
-    while (records.get(at, Field.next) - 1 !== slot) at = records.get(at, Field.next) - 1;
+    while (records.get(at, Field.next) - 1 !== record) at = records.get(at, Field.next) - 1;
     records.set(at, Field.next, next);
   }
 
@@ -91,11 +91,11 @@ export class HashIndex {
     const { buckets, records } = this;
     const last = this.ints[Int.bucketCount]! - 1;
     const parent = linearParent(last);
-    for (let slot = buckets.get(last) - 1; slot !== ABSENT; ) {
-      const next = records.get(slot, Field.next) - 1;
-      records.set(slot, Field.next, buckets.get(parent));
-      buckets.set(parent, slot + 1);
-      slot = next;
+    for (let record = buckets.get(last) - 1; record !== ABSENT; ) {
+      const next = records.get(record, Field.next) - 1;
+      records.set(record, Field.next, buckets.get(parent));
+      buckets.set(parent, record + 1);
+      record = next;
     }
     this.ints[Int.bucketCount] = last;
     buckets.trim(last);
@@ -104,22 +104,22 @@ export class HashIndex {
   private split(): void {
     const added = this.ints[Int.bucketCount]!;
     const parent = linearParent(added);
-    let slot = this.buckets.get(parent) - 1;
+    let record = this.buckets.get(parent) - 1;
     let stays = 0;
     let moves = 0;
     this.buckets.reserve(added + 1);
     this.ints[Int.bucketCount] = added + 1;
-    while (slot !== ABSENT) {
-      const next = this.records.get(slot, Field.next) - 1;
-      const hash = this.records.get(slot, Field.hash);
+    while (record !== ABSENT) {
+      const next = this.records.get(record, Field.next) - 1;
+      const hash = this.records.get(record, Field.hash);
       if (linearBucket(hash, added + 1) === added) {
-        this.records.set(slot, Field.next, moves);
-        moves = slot + 1;
+        this.records.set(record, Field.next, moves);
+        moves = record + 1;
       } else {
-        this.records.set(slot, Field.next, stays);
-        stays = slot + 1;
+        this.records.set(record, Field.next, stays);
+        stays = record + 1;
       }
-      slot = next;
+      record = next;
     }
     this.buckets.set(parent, stays);
     this.buckets.set(added, moves);

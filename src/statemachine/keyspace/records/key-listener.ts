@@ -33,7 +33,7 @@ export interface KeyListener {
   /** The key was created, or its value or due time changed. */
   changed?(bytes: Uint8Array, start: number, end: number): void;
   /** The key in this record was created, changed, moved or removed. */
-  slotChanged?(slot: number): void;
+  recordChanged?(record: number): void;
   /** The key was removed. `valueBytes` is the length that its value had. */
   removed?(bytes: Uint8Array, start: number, end: number, why: Removal, valueBytes: number): void;
   /** A keyspace event with its name in Redis. */

@@ -14,9 +14,9 @@ import { onesIn } from '../../bytes/word-scans.js';
 export const RECORD_WORDS = 12;
 export const RECORD_BYTES = RECORD_WORDS * 4;
 export const RECORD_PAGE_SHIFT = 14;
-export const PAGE_SLOTS = 1 << RECORD_PAGE_SHIFT;
+export const PAGE_RECORDS = 1 << RECORD_PAGE_SHIFT;
 
-const BIT_WORDS = PAGE_SLOTS / 32;
+const BIT_WORDS = PAGE_RECORDS / 32;
 /** Positions in a packed page, counted in records. */
 const EMPTY_UNIT = Math.ceil((2 * BIT_WORDS) / RECORD_WORDS);
 const FIRST_UNIT = EMPTY_UNIT + 1;
@@ -39,19 +39,19 @@ export function packedUnit(packed: Int32Array, inPage: number): number {
 }
 
 /** Returns the numbers, relative to the page, of the records that a packed page stores. */
-export function slotsIn(packed: Int32Array): number[] {
-  const slots: number[] = [];
+export function recordsInPackedPage(packed: Int32Array): number[] {
+  const records: number[] = [];
   for (let word = 0; word < BIT_WORDS; word++) {
     for (let bits = packed[word]!; bits !== 0; bits &= bits - 1) {
-      slots.push(word * 32 + 31 - Math.clz32(bits & -bits));
+      records.push(word * 32 + 31 - Math.clz32(bits & -bits));
     }
   }
-  return slots;
+  return records;
 }
 
 /** Writes the bitmap and ranks of a new packed page, which must be filled with zeros. */
-export function writeHead(packed: Int32Array, slots: readonly number[]): void {
-  for (const slot of slots) packed[(slot & (PAGE_SLOTS - 1)) >>> 5]! |= 1 << (slot & 31);
+export function writeHead(packed: Int32Array, records: readonly number[]): void {
+  for (const record of records) packed[(record & (PAGE_RECORDS - 1)) >>> 5]! |= 1 << (record & 31);
   for (let word = 0, before = 0; word < BIT_WORDS; word++) {
     packed[BIT_WORDS + word] = before;
     before += onesIn(packed[word]!);

@@ -14,14 +14,14 @@
 import { type Header, Int, Num } from '../memory/header.js';
 import type { OpenViews, PagedRegion } from '../memory/paged-region.js';
 import {
-  PAGE_SLOTS,
+  PAGE_RECORDS,
   packedBytes,
   packedUnit,
   RECORD_BYTES,
   RECORD_PAGE_SHIFT,
   RECORD_WORDS,
   recordsIn,
-  slotsIn,
+  recordsInPackedPage,
   writeHead,
 } from './record-pages.js';
 
@@ -76,9 +76,9 @@ export const Protection = { none: 0, waitedFor: 1, byPrefix: 2, byValue: 3, unti
 
 const PAGE_SHIFT = RECORD_PAGE_SHIFT;
 const GRANULE_SHIFT = 6;
-const PAGE_MASK = PAGE_SLOTS - 1;
-const PAGE_WORDS = RECORD_WORDS * PAGE_SLOTS;
-export const RECORD_PAGE_BYTES = RECORD_BYTES * PAGE_SLOTS;
+const PAGE_MASK = PAGE_RECORDS - 1;
+const PAGE_WORDS = RECORD_WORDS * PAGE_RECORDS;
+export const RECORD_PAGE_BYTES = RECORD_BYTES * PAGE_RECORDS;
 export const RECORD_GRANULE_BYTES = RECORD_BYTES << GRANULE_SHIFT;
 
 /**
@@ -86,7 +86,7 @@ export const RECORD_GRANULE_BYTES = RECORD_BYTES << GRANULE_SHIFT;
  * once per this many appended records. Most pages may be full, so searching one for every new key
  * would be too slow.
  */
-const SLOTS_PER_SEARCH = 64;
+const RECORDS_PER_SEARCH = 64;
 
 const KEY_LENGTH_BITS = 28;
 /** Maximum length of a key. */
@@ -141,14 +141,14 @@ export function typeIn(flags: number): number {
 const lowBits = (word: number) => (word < IMPOSED_FLAG ? word : word - IMPOSED_FLAG);
 
 /** Returns where the page stores this record, in units of one record. */
-function unitIn(words: Int32Array, slot: number): number {
-  return words.length === PAGE_WORDS ? slot & PAGE_MASK : packedUnit(words, slot & PAGE_MASK);
+function unitIn(words: Int32Array, record: number): number {
+  return words.length === PAGE_WORDS ? record & PAGE_MASK : packedUnit(words, record & PAGE_MASK);
 }
 
-function copyRecords(from: Int32Array, to: Int32Array, slots: readonly number[]): void {
-  for (const slot of slots) {
-    const source = unitIn(from, slot) * RECORD_WORDS;
-    const target = unitIn(to, slot) * RECORD_WORDS;
+function copyRecords(from: Int32Array, to: Int32Array, records: readonly number[]): void {
+  for (const record of records) {
+    const source = unitIn(from, record) * RECORD_WORDS;
+    const target = unitIn(to, record) * RECORD_WORDS;
     for (let word = 0; word < RECORD_WORDS; word++) to[target + word] = from[source + word]!;
   }
 }
@@ -168,53 +168,53 @@ export class RecordTable {
     this.nums = header.nums;
   }
 
-  at(slot: number): number {
-    return unitIn(this.words[slot >>> PAGE_SHIFT]!, slot) * RECORD_WORDS;
+  at(record: number): number {
+    return unitIn(this.words[record >>> PAGE_SHIFT]!, record) * RECORD_WORDS;
   }
 
-  page(slot: number): Int32Array {
-    return this.words[slot >>> PAGE_SHIFT]!;
+  page(record: number): Int32Array {
+    return this.words[record >>> PAGE_SHIFT]!;
   }
 
-  forWrite(slot: number): Int32Array {
-    const page = slot >>> PAGE_SHIFT;
+  forWrite(record: number): Int32Array {
+    const page = record >>> PAGE_SHIFT;
     if (this.views.active) {
-      const unit = unitIn(this.words[page]!, slot);
+      const unit = unitIn(this.words[page]!, record);
       this.region.guardUnit(page, unit, unit >>> GRANULE_SHIFT);
     }
     return this.words[page]!;
   }
 
-  get(slot: number, field: number): number {
-    const words = this.words[slot >>> PAGE_SHIFT]!;
-    return words[unitIn(words, slot) * RECORD_WORDS + field]!;
+  get(record: number, field: number): number {
+    const words = this.words[record >>> PAGE_SHIFT]!;
+    return words[unitIn(words, record) * RECORD_WORDS + field]!;
   }
 
-  set(slot: number, field: number, value: number): void {
-    const words = this.forWrite(slot);
-    words[unitIn(words, slot) * RECORD_WORDS + field] = value;
+  set(record: number, field: number, value: number): void {
+    const words = this.forWrite(record);
+    words[unitIn(words, record) * RECORD_WORDS + field] = value;
   }
 
   /** Allocates a record, which is all zeros except for the flag that marks it as holding a key. */
   allocate(): number {
     const { ints } = this;
-    if (ints[Int.freeSlot] === 0 && this.hasUnlisted) this.listMore();
-    const free = ints[Int.freeSlot]!;
-    let slot: number;
+    if (ints[Int.freeRecord] === 0 && this.hasUnlisted) this.listMore();
+    const free = ints[Int.freeRecord]!;
+    let record: number;
     if (free !== 0) {
-      slot = free - 1;
-      ints[Int.freeSlot] = this.get(slot, Field.next);
+      record = free - 1;
+      ints[Int.freeRecord] = this.get(record, Field.next);
     } else {
-      slot = ints[Int.slotLimit]!;
-      ints[Int.slotLimit] = slot + 1;
-      const page = slot >>> PAGE_SHIFT;
+      record = ints[Int.recordLimit]!;
+      ints[Int.recordLimit] = record + 1;
+      const page = record >>> PAGE_SHIFT;
       if (page === this.region.pageCount) this.region.addPage(page);
     }
-    const words = this.forWrite(slot);
-    const at = this.at(slot);
+    const words = this.forWrite(record);
+    const at = this.at(record);
     words[at + Field.next] = 0;
     words[at + Field.flags] = HELD_FLAG;
-    return slot;
+    return record;
   }
 
   /** Returns a record without a key, for a timer that belongs to a key (member-timers.ts). */
@@ -225,17 +225,17 @@ export class RecordTable {
     return timer;
   }
 
-  isTimer(slot: number): boolean {
-    return !this.hasFlag(slot, HELD_FLAG) && this.hasDue(slot);
+  isTimer(record: number): boolean {
+    return !this.hasFlag(record, HELD_FLAG) && this.hasDue(record);
   }
 
-  release(slot: number): void {
-    const words = this.forWrite(slot);
-    const at = this.at(slot);
+  release(record: number): void {
+    const words = this.forWrite(record);
+    const at = this.at(record);
     for (let word = 0; word < RECORD_WORDS; word++) words[at + word] = 0;
-    if (words.length !== PAGE_WORDS || slot >>> PAGE_SHIFT >= this.listedPages) return;
-    words[at + Field.next] = this.ints[Int.freeSlot]!;
-    this.ints[Int.freeSlot] = slot + 1;
+    if (words.length !== PAGE_WORDS || record >>> PAGE_SHIFT >= this.listedPages) return;
+    words[at + Field.next] = this.ints[Int.freeRecord]!;
+    this.ints[Int.freeRecord] = record + 1;
   }
 
   /**
@@ -261,25 +261,26 @@ export class RecordTable {
   }
 
   /** Returns how many record numbers a page covers. Only the last page can have fewer. */
-  private slotCount(page: number): number {
-    return Math.min(PAGE_SLOTS, this.ints[Int.slotLimit]! - page * PAGE_SLOTS);
+  private recordCountIn(page: number): number {
+    return Math.min(PAGE_RECORDS, this.ints[Int.recordLimit]! - page * PAGE_RECORDS);
   }
 
   /** Returns how many records a page stores, whether or not they are in use. */
   recordCount(page: number): number {
-    return this.isPacked(page) ? recordsIn(this.words[page]!) : this.slotCount(page);
+    return this.isPacked(page) ? recordsIn(this.words[page]!) : this.recordCountIn(page);
   }
 
   /** Returns the records of a page that have a key or a timer, in ascending order. */
-  usedSlots(page: number): number[] {
+  usedRecords(page: number): number[] {
     const used: number[] = [];
-    const end = page * PAGE_SLOTS + this.slotCount(page);
-    for (let slot = page * PAGE_SLOTS; slot < end; slot++) if (this.isUsed(slot)) used.push(slot);
+    const end = page * PAGE_RECORDS + this.recordCountIn(page);
+    for (let record = page * PAGE_RECORDS; record < end; record++)
+      if (this.isUsed(record)) used.push(record);
     return used;
   }
 
-  private isUsed(slot: number): boolean {
-    return this.hasFlag(slot, HELD_FLAG) || this.hasDue(slot);
+  private isUsed(record: number): boolean {
+    return this.hasFlag(record, HELD_FLAG) || this.hasDue(record);
   }
 
   /** Packs a page down to the `used` records. Its free records must not be in the free list. */
@@ -297,96 +298,96 @@ export class RecordTable {
     while (page < listedPages && !this.isPacked(page)) page++;
     const mayAdd = !this.isPacked(words.length - 1);
     if (page === listedPages) {
-      if (mayAdd && this.ints[Int.slotLimit]! % SLOTS_PER_SEARCH !== 0) return;
+      if (mayAdd && this.ints[Int.recordLimit]! % RECORDS_PER_SEARCH !== 0) return;
       this.passPage(page);
     }
     if (this.isPacked(page)) this.unpack(page);
-    this.listFreeSlots(page);
-    if (this.ints[Int.freeSlot] === 0 && !mayAdd) this.unpack(words.length - 1);
+    this.listFreeRecords(page);
+    if (this.ints[Int.freeRecord] === 0 && !mayAdd) this.unpack(words.length - 1);
   }
 
   private unpack(page: number): void {
-    this.nums[Num.omittedRecords]! -= this.slotCount(page) - this.recordCount(page);
+    this.nums[Num.omittedRecords]! -= this.recordCountIn(page) - this.recordCount(page);
     const before = this.region.exchangePage(page, RECORD_PAGE_BYTES);
-    copyRecords(before, this.words[page]!, slotsIn(before));
+    copyRecords(before, this.words[page]!, recordsInPackedPage(before));
   }
 
   /** Adds an unpacked page's free records to the free list, with the lowest number first. */
-  listFreeSlots(page: number): void {
+  listFreeRecords(page: number): void {
     const { ints } = this;
-    const first = page * PAGE_SLOTS;
-    for (let slot = first + this.slotCount(page) - 1; slot >= first; slot--) {
-      if (this.isUsed(slot)) continue;
-      this.set(slot, Field.next, ints[Int.freeSlot]!);
-      ints[Int.freeSlot] = slot + 1;
+    const first = page * PAGE_RECORDS;
+    for (let record = first + this.recordCountIn(page) - 1; record >= first; record--) {
+      if (this.isUsed(record)) continue;
+      this.set(record, Field.next, ints[Int.freeRecord]!);
+      ints[Int.freeRecord] = record + 1;
     }
   }
 
-  isHeld(slot: number): boolean {
-    return slot >= 0 && slot < this.ints[Int.slotLimit]! && this.hasFlag(slot, HELD_FLAG);
+  isHeld(record: number): boolean {
+    return record >= 0 && record < this.ints[Int.recordLimit]! && this.hasFlag(record, HELD_FLAG);
   }
 
-  private hasFlag(slot: number, flag: number): boolean {
-    return (this.get(slot, Field.flags) & flag) !== 0;
+  private hasFlag(record: number, flag: number): boolean {
+    return (this.get(record, Field.flags) & flag) !== 0;
   }
 
-  isLarge(slot: number): boolean {
-    return isLargeIn(this.get(slot, Field.flags));
+  isLarge(record: number): boolean {
+    return isLargeIn(this.get(record, Field.flags));
   }
 
-  setLarge(slot: number, large: boolean): void {
-    const flags = this.get(slot, Field.flags);
-    this.set(slot, Field.flags, large ? flags | LARGE_FLAG : flags & ~LARGE_FLAG);
+  setLarge(record: number, large: boolean): void {
+    const flags = this.get(record, Field.flags);
+    this.set(record, Field.flags, large ? flags | LARGE_FLAG : flags & ~LARGE_FLAG);
   }
 
-  keyLength(slot: number): number {
-    return keyLengthOf(this.get(slot, Field.key));
+  keyLength(record: number): number {
+    return keyLengthOf(this.get(record, Field.key));
   }
 
   /** Returns the internal number of the key's database. */
-  database(slot: number): number {
-    return databaseOfKey(this.get(slot, Field.key));
+  database(record: number): number {
+    return databaseOfKey(this.get(record, Field.key));
   }
 
-  typeOf(slot: number): number {
-    return typeIn(this.get(slot, Field.flags));
+  typeOf(record: number): number {
+    return typeIn(this.get(record, Field.flags));
   }
 
   /** Returns the due time in unix ms, or 0 if there is none. */
-  dueMs(slot: number): number {
-    const words = this.page(slot);
-    const at = this.at(slot);
+  dueMs(record: number): number {
+    const words = this.page(record);
+    const at = this.at(record);
     return (
       (words[at + Field.flags]! & DUE_HIGH_MASK) * DUE_LOW_RANGE +
       lowBits(words[at + Field.dueLow]!)
     );
   }
 
-  hasDue(slot: number): boolean {
-    const words = this.page(slot);
-    const at = this.at(slot);
+  hasDue(record: number): boolean {
+    const words = this.page(record);
+    const at = this.at(record);
     return ((words[at + Field.flags]! & DUE_HIGH_MASK) | words[at + Field.dueLow]!) !== 0;
   }
 
-  dueHigh(slot: number): number {
-    return this.get(slot, Field.flags) & DUE_HIGH_MASK;
+  dueHigh(record: number): number {
+    return this.get(record, Field.flags) & DUE_HIGH_MASK;
   }
 
-  dueLow(slot: number): number {
-    return lowBits(this.get(slot, Field.dueLow));
+  dueLow(record: number): number {
+    return lowBits(this.get(record, Field.dueLow));
   }
 
-  isDueImposed(slot: number): boolean {
-    return this.get(slot, Field.dueLow) >= IMPOSED_FLAG;
+  isDueImposed(record: number): boolean {
+    return this.get(record, Field.dueLow) >= IMPOSED_FLAG;
   }
 
-  isDueByWall(slot: number): boolean {
-    return this.hasFlag(slot, BY_WALL_FLAG);
+  isDueByWall(record: number): boolean {
+    return this.hasFlag(record, BY_WALL_FLAG);
   }
 
-  setDue(slot: number, dueMs: number, byWall: boolean, isImposed = false): void {
-    const words = this.forWrite(slot);
-    const at = this.at(slot);
+  setDue(record: number, dueMs: number, byWall: boolean, isImposed = false): void {
+    const words = this.forWrite(record);
+    const at = this.at(record);
     const high = Math.floor(dueMs / DUE_LOW_RANGE);
     words[at + Field.dueLow] = (dueMs - high * DUE_LOW_RANGE) | (isImposed ? IMPOSED_FLAG : 0);
     const others = words[at + Field.flags]! & ~(DUE_HIGH_MASK | BY_WALL_FLAG);
@@ -397,18 +398,18 @@ export class RecordTable {
    * Returns true if the due time is after DUE_MAX_MS. Such a key isn't in the wheel, and dueMs()
    * only returns a time close to DUE_MAX_MS. Use farDueMs() for the real one.
    */
-  isDueFar(slot: number): boolean {
-    return this.get(slot, Field.dueLow) < 0;
+  isDueFar(record: number): boolean {
+    return this.get(record, Field.dueLow) < 0;
   }
 
-  farDueMs(slot: number): number {
-    const low = this.get(slot, Field.wheelNext) >>> 0;
-    return this.get(slot, Field.wheelPrevious) * WORD_RANGE + low;
+  farDueMs(record: number): number {
+    const low = this.get(record, Field.wheelNext) >>> 0;
+    return this.get(record, Field.wheelPrevious) * WORD_RANGE + low;
   }
 
-  setFarDue(slot: number, dueMs: number): void {
-    const words = this.forWrite(slot);
-    const at = this.at(slot);
+  setFarDue(record: number, dueMs: number): void {
+    const words = this.forWrite(record);
+    const at = this.at(record);
     const high = Math.floor(dueMs / WORD_RANGE);
     words[at + Field.wheelPrevious] = high;
     words[at + Field.wheelNext] = (dueMs - high * WORD_RANGE) | 0;
@@ -416,62 +417,62 @@ export class RecordTable {
     words[at + Field.flags] = (words[at + Field.flags]! | DUE_HIGH_MASK) & ~BY_WALL_FLAG;
   }
 
-  isEdited(slot: number): boolean {
-    return this.hasFlag(slot, EDITED_FLAG);
+  isEdited(record: number): boolean {
+    return this.hasFlag(record, EDITED_FLAG);
   }
 
-  setEdited(slot: number): void {
-    if (!this.isEdited(slot))
-      this.set(slot, Field.flags, this.get(slot, Field.flags) | EDITED_FLAG);
+  setEdited(record: number): void {
+    if (!this.isEdited(record))
+      this.set(record, Field.flags, this.get(record, Field.flags) | EDITED_FLAG);
   }
 
   /** Sets the type of a value that was written as a whole, and clears the edited flag. */
-  setWritten(slot: number, type: number): void {
-    const before = this.get(slot, Field.flags);
+  setWritten(record: number, type: number): void {
+    const before = this.get(record, Field.flags);
     const flags = (before & ~(TYPE_MASK | EDITED_FLAG)) | (type << TYPE_SHIFT);
-    if (flags !== before) this.set(slot, Field.flags, flags);
+    if (flags !== before) this.set(record, Field.flags, flags);
   }
 
   /** Returns the number of uses, 0 to 3. */
-  use(slot: number): number {
-    return (this.get(slot, Field.flags) >>> USE_SHIFT) & 3;
+  use(record: number): number {
+    return (this.get(record, Field.flags) >>> USE_SHIFT) & 3;
   }
 
-  setUse(slot: number, use: number): void {
-    const flags = this.get(slot, Field.flags);
-    this.set(slot, Field.flags, (flags & ~(3 << USE_SHIFT)) | (use << USE_SHIFT));
+  setUse(record: number, use: number): void {
+    const flags = this.get(record, Field.flags);
+    this.set(record, Field.flags, (flags & ~(3 << USE_SHIFT)) | (use << USE_SHIFT));
   }
 
-  queue(slot: number): number {
-    return (this.get(slot, Field.flags) >>> QUEUE_SHIFT) & 3;
+  queue(record: number): number {
+    return (this.get(record, Field.flags) >>> QUEUE_SHIFT) & 3;
   }
 
   /** Returns why the key is never evicted, or Protection.none. */
-  protection(slot: number): number {
+  protection(record: number): number {
     const isProtected =
-      this.get(slot, Field.queuePrevious) === PROTECTED && this.queue(slot) === Queue.none;
-    return isProtected ? this.get(slot, Field.queueNext) : Protection.none;
+      this.get(record, Field.queuePrevious) === PROTECTED && this.queue(record) === Queue.none;
+    return isProtected ? this.get(record, Field.queueNext) : Protection.none;
   }
 
   /** The record must be in no queue. */
-  setProtection(slot: number, reason: number): void {
-    const words = this.forWrite(slot);
-    const at = this.at(slot);
+  setProtection(record: number, reason: number): void {
+    const words = this.forWrite(record);
+    const at = this.at(record);
     words[at + Field.queuePrevious] = reason === Protection.none ? 0 : PROTECTED;
     words[at + Field.queueNext] = reason;
   }
 
-  isPersistent(slot: number): boolean {
-    return this.get(slot, Field.queuePrevious) === PERSISTENT;
+  isPersistent(record: number): boolean {
+    return this.get(record, Field.queuePrevious) === PERSISTENT;
   }
 
   /** The record must be in no queue. */
-  setPersistent(slot: number, isPersistent: boolean): void {
-    this.set(slot, Field.queuePrevious, isPersistent ? PERSISTENT : 0);
+  setPersistent(record: number, isPersistent: boolean): void {
+    this.set(record, Field.queuePrevious, isPersistent ? PERSISTENT : 0);
   }
 
-  setQueue(slot: number, queue: number): void {
-    const flags = this.get(slot, Field.flags);
-    this.set(slot, Field.flags, (flags & ~(3 << QUEUE_SHIFT)) | (queue << QUEUE_SHIFT));
+  setQueue(record: number, queue: number): void {
+    const flags = this.get(record, Field.flags);
+    this.set(record, Field.flags, (flags & ~(3 << QUEUE_SHIFT)) | (queue << QUEUE_SHIFT));
   }
 }

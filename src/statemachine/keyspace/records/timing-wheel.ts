@@ -12,12 +12,12 @@
  * is cascading.
  */
 import {
+  BUCKETS_PER_LEVEL,
   type Header,
   Int,
   WHEEL_HEADS,
   WHEEL_LEVELS,
   WHEEL_MASKS,
-  WHEEL_SLOTS,
 } from '../memory/header.js';
 import { ABSENT, Field, type RecordTable } from './record-table.js';
 
@@ -37,15 +37,15 @@ export class TimingWheel {
   }
 
   /** Adds a record that has a due time and is in no bucket. */
-  add(slot: number): void {
-    const bucket = this.bucketFor(this.records.dueHigh(slot), this.records.dueLow(slot));
-    this.link(slot, bucket);
+  add(record: number): void {
+    const bucket = this.bucketFor(this.records.dueHigh(record), this.records.dueLow(record));
+    this.link(record, bucket);
   }
 
-  remove(slot: number): void {
+  remove(record: number): void {
     const { records, ints } = this;
-    const previous = records.get(slot, Field.wheelPrevious);
-    const next = records.get(slot, Field.wheelNext);
+    const previous = records.get(record, Field.wheelPrevious);
+    const next = records.get(record, Field.wheelNext);
     if (next !== ABSENT) records.set(next, Field.wheelPrevious, previous);
     if (previous >= 0) {
       records.set(previous, Field.wheelNext, next);
@@ -66,10 +66,10 @@ export class TimingWheel {
     for (;;) {
       const bucket = this.firstBucket();
       if (bucket === NO_BUCKET || this.bucketStart(bucket) > nowMs) return ABSENT;
-      const slot = this.ints[WHEEL_HEADS + bucket]! - 1;
-      if (bucket < WHEEL_SLOTS) return slot;
+      const record = this.ints[WHEEL_HEADS + bucket]! - 1;
+      if (bucket < BUCKETS_PER_LEVEL) return record;
       // The first key of a bucket may be due already, and then it need not be moved.
-      if (this.records.dueMs(slot) <= nowMs) return slot;
+      if (this.records.dueMs(record) <= nowMs) return record;
       if (this.stepsTaken >= stepsMax) return ABSENT;
       this.stepsTaken++;
       this.cascade(bucket);
@@ -109,21 +109,21 @@ export class TimingWheel {
     if (high < atHigh || (differsHigh === 0 && low <= atLow)) return atLow & 63;
     if (differsHigh !== 0) {
       const level = ((31 - Math.clz32(differsHigh)) / 6) | 0;
-      return (LOW_LEVELS + level) * WHEEL_SLOTS + ((high >>> (level * 6)) & 63);
+      return (LOW_LEVELS + level) * BUCKETS_PER_LEVEL + ((high >>> (level * 6)) & 63);
     }
     const level = ((31 - Math.clz32(low ^ atLow)) / 6) | 0;
-    return level * WHEEL_SLOTS + ((low >>> (level * 6)) & 63);
+    return level * BUCKETS_PER_LEVEL + ((low >>> (level * 6)) & 63);
   }
 
-  private link(slot: number, bucket: number): void {
+  private link(record: number, bucket: number): void {
     const { records, ints } = this;
     const first = ints[WHEEL_HEADS + bucket]! - 1;
-    const words = records.forWrite(slot);
-    const at = records.at(slot);
+    const words = records.forWrite(record);
+    const at = records.at(record);
     words[at + Field.wheelPrevious] = -1 - bucket;
     words[at + Field.wheelNext] = first;
-    if (first !== ABSENT) records.set(first, Field.wheelPrevious, slot);
-    ints[WHEEL_HEADS + bucket] = slot + 1;
+    if (first !== ABSENT) records.set(first, Field.wheelPrevious, record);
+    ints[WHEEL_HEADS + bucket] = record + 1;
     const mask = WHEEL_MASKS + (bucket >>> 5);
     ints[mask] = ints[mask]! | (1 << (bucket & 31));
   }
@@ -140,16 +140,16 @@ export class TimingWheel {
     if (ints[Int.cascading] !== NO_BUCKET) return ints[Int.cascading]!;
     for (let level = 0; level < WHEEL_LEVELS; level++) {
       const low = ints[WHEEL_MASKS + level * 2]!;
-      if (low !== 0) return level * WHEEL_SLOTS + 31 - Math.clz32(low & -low);
+      if (low !== 0) return level * BUCKETS_PER_LEVEL + 31 - Math.clz32(low & -low);
       const high = ints[WHEEL_MASKS + level * 2 + 1]!;
-      if (high !== 0) return level * WHEEL_SLOTS + 63 - Math.clz32(high & -high);
+      if (high !== 0) return level * BUCKETS_PER_LEVEL + 63 - Math.clz32(high & -high);
     }
     return NO_BUCKET;
   }
 
   /** Returns the start of the time that the bucket covers, in unix ms. */
   private bucketStart(bucket: number): number {
-    const level = (bucket / WHEEL_SLOTS) | 0;
+    const level = (bucket / BUCKETS_PER_LEVEL) | 0;
     const digit = bucket & 63;
     const atHigh = this.ints[Int.wheelHigh]!;
     if (level < LOW_LEVELS) {
@@ -169,8 +169,8 @@ export class TimingWheel {
       ints[Int.wheelHigh] = Math.floor(startMs / LOW_RANGE);
       ints[Int.wheelLow] = startMs % LOW_RANGE;
     }
-    const slot = ints[WHEEL_HEADS + bucket]! - 1;
-    this.remove(slot);
-    this.add(slot);
+    const record = ints[WHEEL_HEADS + bucket]! - 1;
+    this.remove(record);
+    this.add(record);
   }
 }

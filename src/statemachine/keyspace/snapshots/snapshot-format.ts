@@ -23,7 +23,7 @@ import {
 } from '../memory/header.js';
 import { classBytes } from '../memory/size-classes.js';
 import { LARGE_META_WORDS, PAGE_META_WORDS, PageMeta, SLAB_PAGE_BYTES } from '../memory/slab.js';
-import { PAGE_SLOTS, RECORD_BYTES } from '../records/record-pages.js';
+import { PAGE_RECORDS, RECORD_BYTES } from '../records/record-pages.js';
 import { Kind, META_PAGE_BYTES, TABLE_PAGE_BYTES } from '../state/keyspace-state.js';
 
 /** The letters "TGKS". */
@@ -104,8 +104,8 @@ export function* snapshotParts(
   yield* tableParts(Kind.slabMeta, slabPages * PAGE_META_WORDS * 4, META_PAGE_BYTES);
   yield* tableParts(Kind.ownMeta, ownLimit * LARGE_META_WORDS * 4, META_PAGE_BYTES);
   yield* tableParts(Kind.buckets, ints[Int.bucketCount]! * 4, TABLE_PAGE_BYTES);
-  for (let page = 0, left = ints[Int.slotLimit]!; left > 0; page++, left -= PAGE_SLOTS) {
-    yield* pieces(Kind.records, page, packed[page] || Math.min(left, PAGE_SLOTS) * RECORD_BYTES);
+  for (let page = 0, left = ints[Int.recordLimit]!; left > 0; page++, left -= PAGE_RECORDS) {
+    yield* pieces(Kind.records, page, packed[page] || Math.min(left, PAGE_RECORDS) * RECORD_BYTES);
   }
   yield* tableParts(Kind.ghosts, ints[Int.ghostSets]! * 16, TABLE_PAGE_BYTES);
   yield* tableParts(Kind.heap, ints[Int.heapSize]! * 4, TABLE_PAGE_BYTES);

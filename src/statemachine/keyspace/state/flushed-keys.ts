@@ -43,23 +43,23 @@ export class FlushedKeys {
   }
 
   /** Returns true if the record holds a flushed key. */
-  has(slot: number): boolean {
+  has(record: number): boolean {
     if (this.isEmpty) return false;
     const { records, databases } = this.state;
-    const internal = records.database(slot);
-    if (!this.hasAnyIn(internal) || !records.isHeld(slot)) return false;
-    return !this.hasSeed(slot, databases.seed(internal));
+    const internal = records.database(record);
+    if (!this.hasAnyIn(internal) || !records.isHeld(record)) return false;
+    return !this.hasSeed(record, databases.seed(internal));
   }
 
   /** Returns true if the record's key was stored while its database had this seed. */
-  hasSeed(slot: number, seed: number): boolean {
+  hasSeed(record: number, seed: number): boolean {
     const { records, blocks } = this.state;
-    const address = records.get(slot, Field.address);
-    const isLarge = records.isLarge(slot);
+    const address = records.get(record, Field.address);
+    const isLarge = records.isLarge(record);
     const start = blocks.start(address, isLarge);
-    const end = start + records.keyLength(slot);
+    const end = start + records.keyLength(record);
     return (
-      hashKey(blocks.buffer(address, isLarge), start, end, seed) === records.get(slot, Field.hash)
+      hashKey(blocks.buffer(address, isLarge), start, end, seed) === records.get(record, Field.hash)
     );
   }
 
@@ -80,14 +80,14 @@ export class FlushedKeys {
   }
 
   /** Call just before a flushed key is freed. */
-  remove(slot: number, charge: number): void {
+  remove(record: number, charge: number): void {
     const { records, timers } = this.state;
-    const internal = records.database(slot);
+    const internal = records.database(record);
     this.count(Measure.keys, internal, -1);
     this.count(Measure.bytes, internal, -charge);
-    if (records.hasDue(slot)) this.count(Measure.keysWithTtl, internal, -1);
-    if (timers.has(slot)) this.count(Measure.timedValues, internal, -1);
-    if (records.protection(slot) === Protection.none) return;
+    if (records.hasDue(record)) this.count(Measure.keysWithTtl, internal, -1);
+    if (timers.has(record)) this.count(Measure.timedValues, internal, -1);
+    if (records.protection(record) === Protection.none) return;
     this.count(Measure.protectedKeys, internal, -1);
     this.count(Measure.protectedBytes, internal, -charge);
   }

@@ -36,7 +36,7 @@ export class KeyPrefetcher {
   private readonly ints: Int32Array;
   /** The keys that haven't been found yet: their hashes, and the next records in their chains. */
   private readonly hashes = new Int32Array(AHEAD_MAX);
-  private readonly slots = new Int32Array(AHEAD_MAX);
+  private readonly recordIds = new Int32Array(AHEAD_MAX);
   private sought = 0;
   /** The keys that were found: the buffers of their blocks, and the first and last byte to read. */
   private readonly buffers = Array.from({ length: AHEAD_MAX }, (): Uint8Array => noBytes);
@@ -81,42 +81,42 @@ export class KeyPrefetcher {
   }
 
   private readBuckets(keys: Args, count: number, seed: number): void {
-    const { buckets, hashes, slots } = this;
+    const { buckets, hashes, recordIds } = this;
     const bucketCount = this.ints[Int.bucketCount]!;
     for (let at = 0; at < count; at++) {
       hashes[at] = hashKey(keys.bytes, keys.start(at), keys.end(at), seed);
     }
     for (let at = 0; at < count; at++) {
-      slots[at] = buckets.get(linearBucket(hashes[at]!, bucketCount)) - 1;
+      recordIds[at] = buckets.get(linearBucket(hashes[at]!, bucketCount)) - 1;
     }
     this.sought = 0;
-    for (let at = 0; at < count; at++) this.seek(hashes[at]!, slots[at]!);
+    for (let at = 0; at < count; at++) this.seek(hashes[at]!, recordIds[at]!);
   }
 
-  private seek(hash: number, slot: number): void {
-    if (slot === ABSENT) return;
+  private seek(hash: number, record: number): void {
+    if (record === ABSENT) return;
     this.hashes[this.sought] = hash;
-    this.slots[this.sought++] = slot;
+    this.recordIds[this.sought++] = record;
   }
 
   /** Reads both ends of each record, as half of them lie in two cache lines. */
   private readRecords(): void {
-    const { records, slots, sought } = this;
+    const { records, recordIds, sought } = this;
     let read = 0;
     for (let at = 0; at < sought; at++) {
-      const words = records.page(slots[at]!);
-      const record = records.at(slots[at]!);
+      const words = records.page(recordIds[at]!);
+      const record = records.at(recordIds[at]!);
       read ^= words[record + Field.hash]! ^ words[record + Field.version]!;
     }
     this.read ^= read;
   }
 
   private followChains(): void {
-    const { records, hashes, slots, sought } = this;
+    const { records, hashes, recordIds, sought } = this;
     this.sought = 0;
     for (let at = 0; at < sought; at++) {
-      const words = records.page(slots[at]!);
-      const record = records.at(slots[at]!);
+      const words = records.page(recordIds[at]!);
+      const record = records.at(recordIds[at]!);
       if (words[record + Field.hash] === hashes[at]) this.noteBlock(words, record);
       else this.seek(hashes[at]!, words[record + Field.next]! - 1);
     }
@@ -174,8 +174,8 @@ export class KeyPrefetcher {
     const { ints, buckets, records } = this;
     const end = ints[Int.size]! + added;
     for (let bucket = ints[Int.bucketCount]!; bucket < end; bucket++) {
-      const slot = buckets.get(linearParent(bucket)) - 1;
-      if (slot !== ABSENT) this.read ^= records.get(slot, Field.hash);
+      const record = buckets.get(linearParent(bucket)) - 1;
+      if (record !== ABSENT) this.read ^= records.get(record, Field.hash);
     }
   }
 }

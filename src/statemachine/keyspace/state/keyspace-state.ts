@@ -224,27 +224,27 @@ export class KeyspaceState {
     return this.flushed.remaining(measure, this.databases.internal(database));
   }
 
-  chargeOf(slot: number): number {
-    const words = this.records.page(slot);
-    const at = this.records.at(slot);
+  chargeOf(record: number): number {
+    const words = this.records.page(record);
+    const at = this.records.at(record);
     const charge = chargeFor(keyLengthOf(words[at + Field.key]!), words[at + Field.valueLength]!);
-    return charge + this.treeCharge(slot);
+    return charge + this.treeCharge(record);
   }
 
   /**
    * Returns the charge of the value in addition to its own bytes, which is 0 unless it is a tree.
    */
-  treeCharge(slot: number): number {
-    if (!isTree(this.records.typeOf(slot))) return 0;
-    const { bytes, start } = this.valueAt(slot);
-    return chargeIn(bytes, start) + (this.timers.of(slot) === ABSENT ? 0 : TIMER_CHARGE);
+  treeCharge(record: number): number {
+    if (!isTree(this.records.typeOf(record))) return 0;
+    const { bytes, start } = this.valueAt(record);
+    return chargeIn(bytes, start) + (this.timers.of(record) === ABSENT ? 0 : TIMER_CHARGE);
   }
 
   /** Call before a value is removed or replaced. */
-  dropTreeOf(slot: number): void {
-    if (!isTree(this.records.typeOf(slot))) return;
-    const { bytes, start } = this.valueAt(slot);
-    const timer = this.timers.of(slot);
+  dropTreeOf(record: number): void {
+    if (!isTree(this.records.typeOf(record))) return;
+    const { bytes, start } = this.valueAt(record);
+    const timer = this.timers.of(record);
     if (timer !== ABSENT) this.timers.remove(timer);
     this.dropTree(rootIn(bytes, start), chargeIn(bytes, start));
   }
@@ -260,10 +260,10 @@ export class KeyspaceState {
   }
 
   /** Returns the buffer and offset at which the key's value begins. */
-  valueAt(slot: number): { readonly bytes: Uint8Array; readonly start: number } {
+  valueAt(record: number): { readonly bytes: Uint8Array; readonly start: number } {
     const { records, blocks } = this;
-    const words = records.page(slot);
-    const at = records.at(slot);
+    const words = records.page(record);
+    const at = records.at(record);
     const address = words[at + Field.address]!;
     const large = isLargeIn(words[at + Field.flags]!);
     const start = blocks.start(address, large) + keyLengthOf(words[at + Field.key]!);
@@ -274,10 +274,10 @@ export class KeyspaceState {
    * Returns the shift in ms that the last wall clock correction has yet to apply to this record's
    * deadline.
    */
-  owedShiftMs(slot: number): number {
+  owedShiftMs(record: number): number {
     const { nums, ints } = this.header;
     const at = ints[WALL_SHIFT_AT]!;
-    return at === 0 || slot < at - 1 ? 0 : nums[Num.wallShift]!;
+    return at === 0 || record < at - 1 ? 0 : nums[Num.wallShift]!;
   }
 
   /** Mean charge of the keys that may be evicted, rounded down, or 0 without such keys. */
@@ -292,26 +292,26 @@ export class KeyspaceState {
   }
 
   /** Takes the key out of its queue, and protects it from eviction for `reason` (Protection). */
-  protect(slot: number, reason: number): void {
-    this.detach(slot);
-    this.records.setProtection(slot, reason);
-    this.countProtected(slot, 1, this.chargeOf(slot));
+  protect(record: number, reason: number): void {
+    this.detach(record);
+    this.records.setProtection(record, reason);
+    this.countProtected(record, 1, this.chargeOf(record));
   }
 
-  private countProtected(slot: number, keys: number, bytes: number): void {
-    this.databases.countProtected(this.records.database(slot), keys, bytes);
+  private countProtected(record: number, keys: number, bytes: number): void {
+    this.databases.countProtected(this.records.database(record), keys, bytes);
     const { nums } = this.header;
     nums[Num.protectedKeys] = nums[Num.protectedKeys]! + keys;
     nums[Num.protectedBytes] = nums[Num.protectedBytes]! + bytes;
   }
 
   /** Takes a key without a TTL out of its queue, because the policy evicts only keys with one. */
-  setAside(slot: number): void {
-    if (this.records.isPersistent(slot)) return;
-    this.detach(slot);
+  setAside(record: number): void {
+    if (this.records.isPersistent(record)) return;
+    this.detach(record);
     if (this.level < Level.adaptiveProbation) return;
-    this.records.setPersistent(slot, true);
-    this.countPersistent(1, this.chargeOf(slot));
+    this.records.setPersistent(record, true);
+    this.countPersistent(1, this.chargeOf(record));
   }
 
   private countPersistent(keys: number, bytes: number): void {
@@ -320,59 +320,59 @@ export class KeyspaceState {
     nums[Num.persistentBytes]! += bytes;
   }
 
-  pushProbation(slot: number, atHead: boolean): void {
+  pushProbation(record: number, atHead: boolean): void {
     const { nums } = this.header;
-    if (atHead) this.probation.pushHead(slot);
-    else this.probation.pushTail(slot);
-    nums[Num.probationBytes] = nums[Num.probationBytes]! + this.chargeOf(slot);
+    if (atHead) this.probation.pushHead(record);
+    else this.probation.pushTail(record);
+    nums[Num.probationBytes] = nums[Num.probationBytes]! + this.chargeOf(record);
   }
 
   /** Takes the key out of its queue or heap, or clears its protected or persistent mark. */
-  detach(slot: number): void {
-    switch (this.records.queue(slot)) {
+  detach(record: number): void {
+    switch (this.records.queue(record)) {
       case Queue.none:
-        if (this.records.isPersistent(slot)) {
-          this.countPersistent(-1, -this.chargeOf(slot));
-          this.records.setPersistent(slot, false);
+        if (this.records.isPersistent(record)) {
+          this.countPersistent(-1, -this.chargeOf(record));
+          this.records.setPersistent(record, false);
         }
-        if (this.records.protection(slot) === Protection.none) break;
-        this.countProtected(slot, -1, -this.chargeOf(slot));
-        this.records.setProtection(slot, Protection.none);
+        if (this.records.protection(record) === Protection.none) break;
+        this.countProtected(record, -1, -this.chargeOf(record));
+        this.records.setProtection(record, Protection.none);
         break;
       case Queue.probation: {
         const { nums } = this.header;
-        this.probation.remove(slot);
-        nums[Num.probationBytes] = nums[Num.probationBytes]! - this.chargeOf(slot);
+        this.probation.remove(record);
+        nums[Num.probationBytes] = nums[Num.probationBytes]! - this.chargeOf(record);
         break;
       }
       case Queue.main:
-        this.main.remove(slot);
+        this.main.remove(record);
         break;
       case Queue.heap:
-        this.heap.remove(slot);
+        this.heap.remove(record);
         break;
     }
   }
 
   /** Adds the key's charge to its database's counts, or subtracts it. The totals don't change. */
-  countInDatabase(slot: number, sign: 1 | -1): void {
+  countInDatabase(record: number, sign: 1 | -1): void {
     const { records, databases } = this;
-    const internal = records.database(slot);
-    const bytes = sign * this.chargeOf(slot);
+    const internal = records.database(record);
+    const bytes = sign * this.chargeOf(record);
     databases.countBytes(internal, bytes);
-    if (records.protection(slot) !== Protection.none)
+    if (records.protection(record) !== Protection.none)
       databases.countProtected(internal, sign, bytes);
   }
 
   /** Adds `bytes` to the charge of an existing key. */
-  addCharge(slot: number, bytes: number): void {
+  addCharge(record: number, bytes: number): void {
     const { nums } = this.header;
     nums[Num.usedBytes] = nums[Num.usedBytes]! + bytes;
-    this.databases.countBytes(this.records.database(slot), bytes);
-    if (this.records.queue(slot) === Queue.probation) {
+    this.databases.countBytes(this.records.database(record), bytes);
+    if (this.records.queue(record) === Queue.probation) {
       nums[Num.probationBytes] = nums[Num.probationBytes]! + bytes;
-    } else if (this.records.protection(slot) !== Protection.none)
-      this.countProtected(slot, 0, bytes);
-    else if (this.records.isPersistent(slot)) this.countPersistent(0, bytes);
+    } else if (this.records.protection(record) !== Protection.none)
+      this.countProtected(record, 0, bytes);
+    else if (this.records.isPersistent(record)) this.countPersistent(0, bytes);
   }
 }

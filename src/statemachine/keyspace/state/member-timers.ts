@@ -24,24 +24,24 @@ interface TimedState {
   readonly records: RecordTable;
   readonly wheel: TimingWheel;
   /** Returns the buffer and offset at which the key's value begins. */
-  valueAt(slot: number): { readonly bytes: Uint8Array; readonly start: number };
+  valueAt(record: number): { readonly bytes: Uint8Array; readonly start: number };
 }
 
 export class MemberTimers {
   constructor(private readonly state: TimedState) {}
 
   /** Returns the timer of a key whose value is a tree, or ABSENT. */
-  of(slot: number): number {
-    if (this.state.records.get(slot, Field.valueLength) === HANDLE_BYTES) return ABSENT;
-    const { bytes, start } = this.state.valueAt(slot);
+  of(record: number): number {
+    if (this.state.records.get(record, Field.valueLength) === HANDLE_BYTES) return ABSENT;
+    const { bytes, start } = this.state.valueAt(record);
     return wordAt(bytes, start + HANDLE_BYTES);
   }
 
   /** Returns true if the record holds a key with a timer, without reading the key's value. */
-  has(slot: number): boolean {
+  has(record: number): boolean {
     const { records } = this.state;
-    if (!records.isHeld(slot) || !isTree(records.typeOf(slot))) return false;
-    return records.get(slot, Field.valueLength) === TIMED_HANDLE_BYTES;
+    if (!records.isHeld(record) || !isTree(records.typeOf(record))) return false;
+    return records.get(record, Field.valueLength) === TIMED_HANDLE_BYTES;
   }
 
   /** Adjusts the number of timers in the database of this key. */

@@ -50,19 +50,19 @@ export class StreamedReads {
   constructor(private readonly state: ReadState) {}
 
   /** Holds the key's current value for a reader. Call release() on the result. */
-  value(slot: number): HeldValue {
-    let held = this.values.get(slot);
+  value(record: number): HeldValue {
+    let held = this.values.get(record);
     if (held === undefined) {
-      held = new HeldValue(this.state, slot, () => this.forgetValue(slot));
-      this.values.set(slot, held);
+      held = new HeldValue(this.state, record, () => this.forgetValue(record));
+      this.values.set(record, held);
       this.active = true;
     }
     held.uses++;
     return held;
   }
 
-  private forgetValue(slot: number): void {
-    this.values.delete(slot);
+  private forgetValue(record: number): void {
+    this.values.delete(record);
     this.updateActive();
   }
 
@@ -108,16 +108,16 @@ export class StreamedReads {
   }
 
   /** Returns true if the key's value is being read. */
-  holds(slot: number): boolean {
-    return this.values.has(slot);
+  holds(record: number): boolean {
+    return this.values.has(record);
   }
 
   /**
    * Call before the key's value changes. Returns true if the readers keep its buffer, which
    * must then not be written.
    */
-  valueChanges(slot: number): boolean {
-    return this.values.get(slot)?.detach() ?? false;
+  valueChanges(record: number): boolean {
+    return this.values.get(record)?.detach() ?? false;
   }
 
   /** Call when the state is replaced, so that only streamed replies still use it. */
@@ -128,13 +128,13 @@ export class StreamedReads {
   }
 
   /** Call when the record gets a new key. */
-  keyComes(slot: number): void {
-    for (const walk of this.walks) walk.skip(slot);
+  keyComes(record: number): void {
+    for (const walk of this.walks) walk.skip(record);
   }
 
   /** Call before the record's key is removed or moved to another database. */
-  keyGoes(slot: number): void {
-    for (const walk of this.walks) walk.visitNow(slot);
+  keyGoes(record: number): void {
+    for (const walk of this.walks) walk.visitNow(record);
   }
 }
 
@@ -153,20 +153,20 @@ export class HeldValue {
 
   constructor(
     state: ReadState,
-    private readonly slot: number,
+    private readonly record: number,
     forget: () => void,
   ) {
     this.source = { state, forget };
-    this.length = state.records.get(slot, Field.valueLength);
+    this.length = state.records.get(record, Field.valueLength);
   }
 
   /** Returns a part of the value, valid until the next change of the keyspace. */
   view(from: number, to: number): Uint8Array {
     if (this.copy !== null) return this.copy.subarray(from, to);
     const { records, blocks } = this.source!.state;
-    const address = records.get(this.slot, Field.address);
-    const large = records.isLarge(this.slot);
-    const start = blocks.start(address, large) + records.keyLength(this.slot);
+    const address = records.get(this.record, Field.address);
+    const large = records.isLarge(this.record);
+    const start = blocks.start(address, large) + records.keyLength(this.record);
     return blocks.buffer(address, large).subarray(start + from, start + to);
   }
 
@@ -183,7 +183,7 @@ export class HeldValue {
     const { state, forget } = this.source!;
     const { records, blocks } = state;
     const isLent =
-      records.isLarge(this.slot) && blocks.own.mayLend(records.get(this.slot, Field.address));
+      records.isLarge(this.record) && blocks.own.mayLend(records.get(this.record, Field.address));
     const value = this.view(0, this.length);
     this.copy = isLent ? value : new Uint8Array(value);
     this.watcher?.copied(this.length);
@@ -222,48 +222,48 @@ export class KeyWalk {
     readonly isNotified: boolean,
     readonly close: () => void,
   ) {
-    this.end = state.header.ints[Int.slotLimit]!;
+    this.end = state.header.ints[Int.recordLimit]!;
     this.nowMs = state.header.nums[Num.nowMs]!;
     this.seed = state.flushed.hasAnyIn(internal) ? state.databases.seed(internal) : null;
   }
 
   /** Visits the next records. Returns true when all are done. */
-  step(slots: number): boolean {
-    const last = Math.min(this.next + slots, this.end);
+  step(count: number): boolean {
+    const last = Math.min(this.next + count, this.end);
     while (this.next < last) {
-      const slot = this.next++;
-      if (!this.isDone(slot)) this.visitSlot(slot);
+      const record = this.next++;
+      if (!this.isDone(record)) this.visitRecord(record);
     }
     return this.next === this.end;
   }
 
-  visitNow(slot: number): void {
-    if (slot < this.next || slot >= this.end || this.isDone(slot)) return;
-    this.visitSlot(slot);
-    this.skip(slot);
+  visitNow(record: number): void {
+    if (record < this.next || record >= this.end || this.isDone(record)) return;
+    this.visitRecord(record);
+    this.skip(record);
   }
 
-  skip(slot: number): void {
-    if (slot < this.next || slot >= this.end) return;
+  skip(record: number): void {
+    if (record < this.next || record >= this.end) return;
     this.done ??= new Uint8Array(Math.ceil(this.end / 8));
-    this.done[slot >>> 3]! |= 1 << (slot & 7);
+    this.done[record >>> 3]! |= 1 << (record & 7);
   }
 
-  private isDone(slot: number): boolean {
-    return this.done !== null && (this.done[slot >>> 3]! & (1 << (slot & 7))) !== 0;
+  private isDone(record: number): boolean {
+    return this.done !== null && (this.done[record >>> 3]! & (1 << (record & 7))) !== 0;
   }
 
-  private visitSlot(slot: number): void {
+  private visitRecord(record: number): void {
     const { records, blocks } = this.state;
-    if (!records.isHeld(slot) || records.database(slot) !== this.internal) return;
-    if (this.seed !== null && !this.state.flushed.hasSeed(slot, this.seed)) return;
+    if (!records.isHeld(record) || records.database(record) !== this.internal) return;
+    if (this.seed !== null && !this.state.flushed.hasSeed(record, this.seed)) return;
     // No command gives a key a deadline in the past, so a key with one had expired before the walk
     // began.
-    const dueMs = records.dueMs(slot);
+    const dueMs = records.dueMs(record);
     if (dueMs !== 0 && dueMs <= this.nowMs) return;
-    const address = records.get(slot, Field.address);
-    const large = records.isLarge(slot);
+    const address = records.get(record, Field.address);
+    const large = records.isLarge(record);
     const start = blocks.start(address, large);
-    this.visit(blocks.buffer(address, large), start, start + records.keyLength(slot));
+    this.visit(blocks.buffer(address, large), start, start + records.keyLength(record));
   }
 }

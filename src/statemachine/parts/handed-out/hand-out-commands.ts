@@ -111,8 +111,8 @@ function deadlinesOf(context: ApplyContext, spec: WriteSpec, args: Args): Map<st
   const { keyspace } = context;
   const dues = new Map<string, number>();
   for (const key of keyPositions(spec, args)) {
-    const slot = context.peek(args, key);
-    const due = slot === ABSENT ? 0 : keyspace.deadline(slot);
+    const record = context.peek(args, key);
+    const due = record === ABSENT ? 0 : keyspace.deadline(record);
     if (due !== 0) dues.set(args.text(key), due);
   }
   return dues;
@@ -159,8 +159,8 @@ function wakesUp(context: ApplyContext, args: Args, spec: WriteSpec): boolean {
   if (args.is(3, Wait.new) || reads !== undefined || (isOld && args.is(3, Wait.ends))) return true;
   const command = args.from(commandAt);
   return waitedPositions(spec, command).some((key) => {
-    const slot = context.peek(command, key);
-    return slot !== ABSENT && context.keyspace.typeOf(slot) === type;
+    const record = context.peek(command, key);
+    return record !== ABSENT && context.keyspace.typeOf(record) === type;
   });
 }
 
@@ -244,8 +244,8 @@ function putBack(context: ApplyContext, handed: Handed): void {
     recorder.begin(nullSink);
     applyWrite(context, spec, args, recorder);
     if (recorder.answer.startsWith('-WRONGTYPE ')) continue;
-    const slot = context.peek(args, 1);
-    if (isNew && due !== 0 && slot !== ABSENT) context.keyspace.setDue(slot, due);
+    const record = context.peek(args, 1);
+    if (isNew && due !== 0 && record !== ABSENT) context.keyspace.setDue(record, due);
     if (name !== key) context.keyspace.protectWaitedFor(args.view(1));
     listenerOf(context)?.returned?.(name, database, count);
     break;

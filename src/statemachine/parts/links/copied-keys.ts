@@ -69,8 +69,8 @@ export function applyCopied(context: ApplyContext, args: Args, at: number): bool
   else if (form === Form.string) putCopy(context, args, key, args.view(at + 2), 0, due);
   else restoreCopy(context, args, key, due);
   if (marks.includes(Mark.kept)) {
-    const slot = keyspace.find(args.bytes, args.start(key), args.end(key), number);
-    if (slot !== ABSENT) keyspace.protectKey(slot);
+    const record = keyspace.find(args.bytes, args.start(key), args.end(key), number);
+    if (record !== ABSENT) keyspace.protectKey(record);
   }
   return true;
 }
@@ -128,8 +128,8 @@ function putCopy(
 function applyMembers(context: ApplyContext, args: Args, key: number, due: number): boolean {
   const { keyspace, database } = context;
   const [start, end] = [args.start(key), args.end(key)];
-  const slot = keyspace.find(args.bytes, start, end, database);
-  if (slot === ABSENT || !isTree(keyspace.typeOf(slot))) return false;
+  const record = keyspace.find(args.bytes, start, end, database);
+  if (record === ABSENT || !isTree(keyspace.typeOf(record))) return false;
   for (const [name, command] of unpackWords(args, key)) {
     const spec = memberCommands.has(name) ? specByName(name) : null;
     if (spec?.kind !== 'write' || command.count < -spec.arity) return false;

@@ -30,7 +30,7 @@ import {
   unite,
 } from './slot-ranges.js';
 
-export type Order = Pick<Move, 'name' | 'to' | 'slots' | 'bytes' | 'mayEvict'>;
+export type MoveRequest = Pick<Move, 'name' | 'to' | 'slots' | 'bytes' | 'mayEvict'>;
 
 /** Returns the slots for which this shard currently runs commands. */
 export function servedSlots(state: ShardState): SlotRanges {
@@ -45,7 +45,7 @@ export function givenSlots({ giving }: ShardNews): SlotRanges {
 /** Plans the requested migrations. If any of them is invalid, none is added. */
 export function plan(
   state: ShardState,
-  { orders }: { readonly orders: readonly Order[] },
+  { orders }: { readonly orders: readonly MoveRequest[] },
   { unixMs }: RuleFacts,
 ): Ruling {
   if (state.isRestored) return [state, restoredError];
@@ -65,7 +65,7 @@ export function plan(
   return [{ ...state, moves }, Answer.ok];
 }
 
-function orderError(state: ShardState, { to, slots }: Order): string | null {
+function orderError(state: ShardState, { to, slots }: MoveRequest): string | null {
   if (to === state.id) return 'ERR the target is a node of this shard';
   if (!otherShards(state).some(({ id }) => id === to)) return 'ERR the target is no shard';
   const foreign = subtract(slots, ownShard(state).isRemoved ? [] : ownSlots(state));

@@ -126,7 +126,7 @@ function sweep(shards: Shards, state: ShardState): string {
   const { slots, at: from } = state.sweep ?? { slots: state.leftovers, at: 0 };
   if (slots.length === 0) return Answer.ok;
   const isSwept = slotTable(slots);
-  const last = Math.min(keyspace.slotLimit, from + agreedLimits.shardSweepRecordsMax);
+  const last = Math.min(keyspace.recordLimit, from + agreedLimits.shardSweepRecordsMax);
   let at = from;
   for (let removed = 0; at < last && removed < agreedLimits.shardSweepKeysMax; at++) {
     const slot = keyspace.hashSlotOf(at);
@@ -134,7 +134,7 @@ function sweep(shards: Shards, state: ShardState): string {
     keyspace.remove(at);
     removed++;
   }
-  if (at >= keyspace.slotLimit) shards.use(swept(state, slots));
+  if (at >= keyspace.recordLimit) shards.use(swept(state, slots));
   else shards.state = { ...state, sweep: { slots, at } };
   return Answer.ok;
 }

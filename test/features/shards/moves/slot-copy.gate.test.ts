@@ -77,7 +77,7 @@ class Pair {
 function contentOf(machine: CommandMachine): Record<string, string> {
   const { keyspace } = machine.machine;
   const found: Record<string, string> = {};
-  for (let record = 0; record < keyspace.slotLimit; record++) {
+  for (let record = 0; record < keyspace.recordLimit; record++) {
     if (!keyspace.isLive(record)) continue;
     const name = keyspace
       .keyBuffer(record)

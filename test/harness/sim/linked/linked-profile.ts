@@ -87,7 +87,7 @@ export function linkedProfileOf(seed: number, reads = consistencies): LinkedProf
       linkSmallValueBytes: pick(50, 300),
       linkBatchesInFlight: pick(1, 4),
       linkWholeBytesPerMs: pick(1, linkLimits.linkWholeBytesPerMs),
-      keyScanSlotsBetweenChecks: pick(1, limits.keyScanSlotsBetweenChecks),
+      keyScanRecordsBetweenChecks: pick(1, limits.keyScanRecordsBetweenChecks),
       logTailBytes: pick(0, 2000),
       logWindowBytesMax: pick(2000, 200_000),
     },

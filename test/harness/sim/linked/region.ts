@@ -151,7 +151,7 @@ export class Region {
   /** Returns when each key under a prefix expires, in Unix ms; 0 means never. */
   deadlines({ keyspace }: StateMachine, prefix: string): ReadonlyMap<string, number> {
     const found = new Map<string, number>();
-    for (let slot = 0; slot < keyspace.slotLimit; slot++) {
+    for (let slot = 0; slot < keyspace.recordLimit; slot++) {
       if (!keyspace.isLive(slot)) continue;
       const start = keyspace.keyStart(slot);
       const bytes = keyspace.keyBuffer(slot).subarray(start, start + keyspace.keyLength(slot));

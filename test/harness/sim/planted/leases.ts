@@ -16,7 +16,7 @@ export const leaseBugs = {
   'lease never ends': together(trustsPauses, replace(LeaseReads, 'isValid', always)),
   // A state that is old also makes reads wait, because keys may have expired. That goes too.
   'lease serves before apply': together(
-    replace(ReadTime, 'isPresentAt', always),
+    replace(ReadTime, 'isTimeCurrentAt', always),
     replace(LeaseReads, 'hasApplied', always),
   ),
   'new leader does not wait': replace(LeasePromises, 'waitsForEarlier', never),

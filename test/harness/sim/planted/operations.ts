@@ -136,7 +136,7 @@ export const operationBugs = {
   'batch sent again while in doubt': sentAgainInDoubt,
   'unknown outcome reported as refused': uncertainReportedAsRefused,
   'confirmed read before its index is applied': readsBeforeApply,
-  'a follower reads without asking': replace(CurrentReadFacts, 'takesOld', () => () => true),
+  'a follower reads without asking': replace(CurrentReadFacts, 'acceptsStale', () => () => true),
   'no pulse for deadlines': replace(Pulse, 'tick', nothing),
   'older members do not count': replace(ClusterLevel, 'others', () => () => []),
 } satisfies Record<string, Plant>;

@@ -12,7 +12,7 @@ import { clientPort } from '../node-config.js';
 import { isError, QueueClient } from '../queues/queue-client.js';
 import { pick, type Random } from '../queues/queue-kinds.js';
 import { meaningOf } from '../refusals.js';
-import { markerKey, usedSlots } from './full-cache.js';
+import { markerKey, usedRecords } from './full-cache.js';
 import type { World } from './routed-client.js';
 import type { SimShard } from './sim-shard.js';
 
@@ -74,13 +74,13 @@ export class Disaster {
       else next.push(successor);
       if (kind === 'lost' || kind === 'emptied') continue;
       const backup = this.backups.get(shard.name)!;
-      for (const slot of usedSlots)
+      for (const slot of usedRecords)
         if (hasSlot(heldSlots(backup.shards.state!), slot)) this.surviving.add(slot);
       await restoreOn(node, backup, `${node.id}:1`);
     }
     // An intact source keeps the keys of its slots unless they have reached a damaged shard.
     for (const { state } of next) {
-      for (const slot of usedSlots)
+      for (const slot of usedRecords)
         if (state !== null && hasSlot(servedSlots(state), slot)) this.surviving.add(slot);
     }
     return next;
@@ -119,7 +119,7 @@ export class Disaster {
 
   async check(): Promise<void> {
     const client = this.world.newClient();
-    for (const slot of usedSlots) {
+    for (const slot of usedRecords) {
       const isThere = (await client.insist(slot, ['GET', markerKey(slot)])) !== null;
       this.world.count(isThere ? 'repairedSlots' : 'emptySlots');
       if (isThere || !this.surviving.has(slot)) continue;

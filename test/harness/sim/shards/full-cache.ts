@@ -6,7 +6,7 @@ import { SimFailure } from '../failure.js';
 import type { RoutedClient, World } from './routed-client.js';
 import { cachedKey, keptKey, movingSlots } from './shards-profile.js';
 
-export const usedSlots = Array.from({ length: movingSlots + 1 }, (_, slot) => slot);
+export const usedRecords = Array.from({ length: movingSlots + 1 }, (_, slot) => slot);
 export const markerKey = (slot: number) => keptKey(slot, 'marker');
 
 const [keysInSlot, items, itemBytes] = [24, 6, 200];
@@ -43,7 +43,7 @@ export class FullCache {
   }
 
   async fill(): Promise<void> {
-    for (const slot of usedSlots) {
+    for (const slot of usedRecords) {
       await this.client.insist(slot, ['SET', markerKey(slot), 'here']);
       await this.write(slot, keysOf(slot).slice(0, keysInSlot / 2));
     }
@@ -52,7 +52,7 @@ export class FullCache {
   async run(): Promise<void> {
     const { client, world } = this;
     while (!world.isEnding) {
-      const slot = client.random(usedSlots.length);
+      const slot = client.random(usedRecords.length);
       if (client.random(4) === 0) await this.check(slot);
       await this.write(
         slot,
@@ -63,7 +63,7 @@ export class FullCache {
   }
 
   async finish(): Promise<void> {
-    for (const slot of usedSlots) await this.check(slot);
+    for (const slot of usedRecords) await this.check(slot);
   }
 
   private async write(slot: number, keys: readonly string[]): Promise<void> {

@@ -19,7 +19,7 @@ import { stream, useLimits } from '../profile.js';
 import { Scheduler } from '../scheduler.js';
 import { Wires } from '../wires.js';
 import { Disaster } from './disaster.js';
-import { FullCache, usedSlots } from './full-cache.js';
+import { FullCache, usedRecords } from './full-cache.js';
 import { MovingQueue } from './moving-queue.js';
 import { Registers } from './registers.js';
 import { RoutedClient, type World } from './routed-client.js';
@@ -232,7 +232,7 @@ class ShardsSimulation implements World {
     }
     if (state.contested !== undefined)
       throw new SimFailure('one owner', `${shard.name} has heard of a second owner`);
-    for (const slot of usedSlots.filter((each) => hasSlot(servedSlots(state), each))) {
+    for (const slot of usedRecords.filter((each) => hasSlot(servedSlots(state), each))) {
       const [epoch, last] = [tokenEpoch(state, slot), this.tokens.get(slot)];
       if (last !== undefined && epoch < last.epoch + Number(last.shard !== shard)) {
         throw new SimFailure(
@@ -260,7 +260,7 @@ class ShardsSimulation implements World {
     const { owners, id } = shard.state!;
     const { keyspace } = shard.nemesis.leader!.parts!.state.machine;
     shard.checkDigests();
-    for (let record = 0; record < keyspace.slotLimit; record++) {
+    for (let record = 0; record < keyspace.recordLimit; record++) {
       const slot = keyspace.hashSlotOf(record);
       if (slot < 0 || runOf(owners, slot)[3] === id) continue;
       throw new SimFailure('old keys', `${shard.name} still has a key of the slot ${slot}`);

@@ -3,7 +3,7 @@ import { expect } from 'vitest';
 import type { Keyspace } from '../../../../src/statemachine/keyspace/keyspace.js';
 import { Int, Num } from '../../../../src/statemachine/keyspace/memory/header.js';
 import { PAGE_SHIFT, PageMeta } from '../../../../src/statemachine/keyspace/memory/slab.js';
-import { PAGE_SLOTS } from '../../../../src/statemachine/keyspace/records/record-pages.js';
+import { PAGE_RECORDS } from '../../../../src/statemachine/keyspace/records/record-pages.js';
 import { Field } from '../../../../src/statemachine/keyspace/records/record-table.js';
 import type { KeyspaceState } from '../../../../src/statemachine/keyspace/state/keyspace-state.js';
 import { isTree, rootIn } from '../../../../src/statemachine/keyspace/trees/collection.js';
@@ -38,7 +38,7 @@ function findBlocks(state: KeyspaceState): Map<number, { found: number; counted:
         isFirst(address, nodes.longReferences(address));
     }
   };
-  for (let slot = 0; slot < header.ints[Int.slotLimit]!; slot++) {
+  for (let slot = 0; slot < header.ints[Int.recordLimit]!; slot++) {
     if (!records.isHeld(slot)) continue;
     if (!records.isLarge(slot)) isFirst(records.get(slot, Field.address), 1);
     const { bytes, start } = state.valueAt(slot);
@@ -63,17 +63,17 @@ function auditBlocks(state: KeyspaceState): void {
 
 /** Each free slot of a plain page is in the list once, and no other slot is. */
 function auditRecords({ records, header }: KeyspaceState): void {
-  const slotLimit = header.ints[Int.slotLimit]!;
+  const recordLimit = header.ints[Int.recordLimit]!;
   const listed: number[] = [];
-  let slot = header.ints[Int.freeSlot]! - 1;
-  for (; slot >= 0 && listed.length <= slotLimit; slot = records.get(slot, Field.next) - 1) {
+  let slot = header.ints[Int.freeRecord]! - 1;
+  for (; slot >= 0 && listed.length <= recordLimit; slot = records.get(slot, Field.next) - 1) {
     listed.push(slot);
   }
   const free: number[] = [];
-  let omitted = slotLimit;
-  for (slot = 0; slot < slotLimit; slot++) {
-    const page = Math.floor(slot / PAGE_SLOTS);
-    if (slot % PAGE_SLOTS === 0) omitted -= records.recordCount(page);
+  let omitted = recordLimit;
+  for (slot = 0; slot < recordLimit; slot++) {
+    const page = Math.floor(slot / PAGE_RECORDS);
+    if (slot % PAGE_RECORDS === 0) omitted -= records.recordCount(page);
     if (!records.isPacked(page) && !records.isHeld(slot) && !records.isTimer(slot)) free.push(slot);
   }
   expect(listed.sort((a, b) => a - b).join()).toBe(free.join());

@@ -219,12 +219,12 @@ describe('the tables of many short keys', { tags: 'release' }, () => {
       for (let left = count; left > 0; left--) pulse(machine);
       const [replica, applied] = [restored(machine), machine.entries.length];
       const { keyspace } = machine.machine;
-      const [size, slots] = [keyspace.size, keyspace.slotLimit];
+      const [size, slots] = [keyspace.size, keyspace.recordLimit];
       each(machine, ['MSET'], numbers(70_000), (number) => [`new${number}`, 'v']);
       settle(machine);
       audit(keyspace);
       expect(keyspace.size).toBe(size + 70_000);
-      expect(keyspace.slotLimit).toBeLessThan(1.01 * slots);
+      expect(keyspace.recordLimit).toBeLessThan(1.01 * slots);
       for (const entry of machine.entries.slice(applied)) replica.replay(entry);
       expect(replica.state().equals(machine.state())).toBe(true);
     },

@@ -202,7 +202,7 @@ it('under random writes no kept key is evicted, and memory stays bounded', () =>
     expect(most).toBeLessThan(60_000 + 2 * 3200);
     expect(wrong).toEqual([]);
     const counted = { keys: 0, bytes: 0 };
-    for (let slot = 0; slot < keyspace.slotLimit; slot++) {
+    for (let slot = 0; slot < keyspace.recordLimit; slot++) {
       if (keyspace.protection(slot) === 0) continue;
       counted.keys++;
       counted.bytes += keyspace.charge(slot);

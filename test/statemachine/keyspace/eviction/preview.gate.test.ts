@@ -70,7 +70,7 @@ function leaving(keyspace: Keyspace): PreviewedKey[] {
     .next(inspectionLimits.previewKeysMax)
     .filter(({ leaves }) => leaves)
     .map((key) => {
-      const { slot } = key;
+      const { record: slot } = key;
       return { ...key, name: keyText(keyspace, slot), charge: keyspace.charge(slot) };
     });
 }

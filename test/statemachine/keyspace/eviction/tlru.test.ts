@@ -251,7 +251,7 @@ describe('other policies', () => {
     expect(present(keyspace, kept)).toEqual(kept);
     expect(keyspace.size).toBe(20);
     expect(keyspace.canMakeRoom()).toBe(true);
-    for (let slot = 0; slot < keyspace.slotLimit; slot++) {
+    for (let slot = 0; slot < keyspace.recordLimit; slot++) {
       if (keyspace.isLive(slot)) keyspace.setDue(slot, 0);
     }
     expect(keyspace.canMakeRoom()).toBe(false);
@@ -290,14 +290,14 @@ describe('other policies', () => {
       if (next(5) === 0) keyspace.remove(slot);
     }
     const due: number[] = [];
-    for (let slot = 0; slot < keyspace.slotLimit; slot++) {
+    for (let slot = 0; slot < keyspace.recordLimit; slot++) {
       if (keyspace.isLive(slot)) due.push(keyspace.dueMs(slot));
     }
     due.sort((left, right) => left - right);
     keyspace.configure({ maxmemory: 0, maxkeys: due.length - 50, policy: 'tlru-due' });
     keyspace.advance(0);
     const left: number[] = [];
-    for (let slot = 0; slot < keyspace.slotLimit; slot++) {
+    for (let slot = 0; slot < keyspace.recordLimit; slot++) {
       if (keyspace.isLive(slot)) left.push(keyspace.dueMs(slot));
     }
     expect(left.sort((one, other) => one - other)).toEqual(due.slice(50));

@@ -28,7 +28,7 @@ it('evicts in the order of expiry, as previewed, until only keys without a TTL a
   ];
   for (const line of lines) commands.run(...line.split(' '));
   const order = ['a', 'b', 'c'];
-  expect(keyspace.evictionPreview.next(9).map(({ slot }) => slot)).toEqual(
+  expect(keyspace.evictionPreview.next(9).map(({ record }) => record)).toEqual(
     order.map((key) => find(keyspace, key)),
   );
   for (const key of order) {

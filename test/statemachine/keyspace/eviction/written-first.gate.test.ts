@@ -117,7 +117,7 @@ it('an eviction without steps left takes an unused key of the other queue', () =
   const keyspace = limited({ maxkeys: sessions.length + 1000 });
   for (const key of sessions) keyspace.setUses(put(keyspace, key), 3, true);
   write(keyspace, names('page', 1000));
-  expect(keyspace.evictionPreview.nextToLeave?.slot).toBe(find(keyspace, 'page0'));
+  expect(keyspace.evictionPreview.nextToLeave?.record).toBe(find(keyspace, 'page0'));
   write(keyspace, names('more', 20));
   expect(lost(keyspace, [...sessions, ...names('page', 1000)])).toEqual(names('page', 20));
 });

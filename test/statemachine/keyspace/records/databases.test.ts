@@ -175,7 +175,7 @@ function change(keyspace: Keyspace, model: Model, next: (below: number) => numbe
 
 function contents(keyspace: Keyspace, database: number): string[] {
   const found: string[] = [];
-  for (let slot = 0; slot < keyspace.slotLimit; slot++) {
+  for (let slot = 0; slot < keyspace.recordLimit; slot++) {
     if (!keyspace.isLiveIn(slot, database)) continue;
     const start = keyspace.keyStart(slot);
     const middle = keyspace.valueStart(slot);

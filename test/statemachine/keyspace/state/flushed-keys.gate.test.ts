@@ -138,7 +138,7 @@ it.each(seeds)('seed %i: counts stay exact during evictions and changes of setti
     if (below(10) === 0) configure(commands, 'maxkeys', 5 + below(60));
     if (below(50) === 0) keyspace.correctWall(below(20));
     commands.runIn(below(3), ...line().split(' '));
-    const live = [...Array(keyspace.slotLimit).keys()].filter((slot) => keyspace.isLive(slot));
+    const live = [...Array(keyspace.recordLimit).keys()].filter((slot) => keyspace.isLive(slot));
     const kept = live.filter((slot) => keyspace.protection(slot) !== 0);
     const bytesOf = (slots: number[]) =>
       slots.reduce((sum, slot) => sum + keyspace.charge(slot), 0);
@@ -149,7 +149,9 @@ it.each(seeds)('seed %i: counts stay exact during evictions and changes of setti
       kept.length,
       bytesOf(kept),
     ]);
-    expect(keyspace.evictionPreview.next(9).every(({ slot }) => keyspace.isLive(slot))).toBe(true);
+    expect(keyspace.evictionPreview.next(9).every(({ record }) => keyspace.isLive(record))).toBe(
+      true,
+    );
   }
   drain(commands);
 });

@@ -23,7 +23,7 @@ function checkTimers(keyspace: Keyspace): void {
   const { state } = keyspace as unknown as { readonly state: KeyspaceState };
   const { records, timers, expiring } = state;
   let [charge, timerCount, timedCount] = [0, 0, 0];
-  for (let slot = 0; slot < keyspace.slotLimit; slot++) {
+  for (let slot = 0; slot < keyspace.recordLimit; slot++) {
     if (records.isTimer(slot)) timerCount++;
     if (!records.isHeld(slot)) continue;
     charge += keyspace.charge(slot);

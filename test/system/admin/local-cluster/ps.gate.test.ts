@@ -6,7 +6,7 @@ import path from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import {
   type ClusterFile,
-  type NodePlace,
+  type NodeLocation,
   nodePlaces,
 } from '../../../../src/admin/local-cluster/cluster-file.js';
 import {
@@ -29,15 +29,15 @@ const file: ClusterFile = {
 };
 const { platform } = process;
 let dir: string;
-let places: readonly NodePlace[];
-let place: NodePlace;
+let places: readonly NodeLocation[];
+let place: NodeLocation;
 let node: ChildProcess;
 
 const localStartTime = (pid: number) =>
   execFileSync('ps', ['-o', 'lstart=', '-p', String(pid)], { encoding: 'utf8' }).trim();
 
 /** Writes a pid file as 0.11.0 did. */
-function writeOldPidFile(to: NodePlace, pid: number): void {
+function writeOldPidFile(to: NodeLocation, pid: number): void {
   writeFileSync(to.pidFile, JSON.stringify({ pid, startedAt: localStartTime(pid) }));
 }
 

@@ -40,7 +40,7 @@ function change(keyspace: Keyspace, below: (most: number) => number, step: numbe
 
 function chargeOfAll(keyspace: Keyspace): number {
   let charge = 0;
-  for (let slot = 0; slot < keyspace.slotLimit; slot++) {
+  for (let slot = 0; slot < keyspace.recordLimit; slot++) {
     // Expired keys that are not removed yet also count.
     if (keyspace.isLive(slot)) charge += keyspace.charge(slot);
   }
@@ -80,7 +80,7 @@ test('trees are charged and freed when they are evicted, expired, overwritten or
   for (const [at, chunk] of first.entries()) {
     expect(Buffer.compare(chunk, second[at]!)).toBe(0);
   }
-  for (let slot = 0; slot < keyspace.slotLimit; slot++) {
+  for (let slot = 0; slot < keyspace.recordLimit; slot++) {
     if (keyspace.isLive(slot)) keyspace.remove(slot);
   }
   while (keyspace.workOwed) keyspace.advance(40_000);

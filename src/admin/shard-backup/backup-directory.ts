@@ -10,7 +10,7 @@ import type { Operator, Output } from '../operator.js';
 import { checkEntry, type Manifest, manifestName, parseManifest } from './manifest.js';
 import type { OutputDirectory } from './take-shard-backup.js';
 
-export function isFolder(name: string): boolean {
+export function isDirectory(name: string): boolean {
   return name !== '-' && existsSync(name) && statSync(name).isDirectory();
 }
 
@@ -19,13 +19,13 @@ export function isFolder(name: string): boolean {
  * file in it. Otherwise, returns `name`.
  */
 export function backupAt(name: string): string {
-  if (!isFolder(name) || existsSync(path.join(name, 'manifest.json'))) return name;
+  if (!isDirectory(name) || existsSync(path.join(name, 'manifest.json'))) return name;
   const files = ['tgcache.backup', 'tgcache.backup.gz'].map((file) => path.join(name, file));
   return files.find(existsSync) ?? name;
 }
 
 /** Creates the directory, unless it exists and is empty. Returns whether it is new. */
-export async function prepareFolder(dir: string): Promise<boolean> {
+export async function prepareDirectory(dir: string): Promise<boolean> {
   if (!existsSync(dir)) {
     await mkdir(dir, { mode: 0o700 }).catch((error: NodeJS.ErrnoException) => {
       const why = error.code === 'ENOENT' ? 'its parent directory does not exist' : error.message;
@@ -33,7 +33,7 @@ export async function prepareFolder(dir: string): Promise<boolean> {
     });
     return true;
   }
-  if (isFolder(dir) && (await readdir(dir)).length === 0) return false;
+  if (isDirectory(dir) && (await readdir(dir)).length === 0) return false;
   throw new CommandError(
     `${dir} already exists and is not an empty directory: choose another name`,
     2,
@@ -65,7 +65,7 @@ async function whileClaimed<Result>(dir: string, write: () => Promise<Result>) {
 
 /** Reads the manifest, and checks that the file for `shard`, or for every shard, exists. */
 export async function readManifest(dir: string, shard?: string): Promise<Manifest> {
-  if (!isFolder(dir)) throw new CommandError(`${dir} is not a 'shard backup' directory`, 2);
+  if (!isDirectory(dir)) throw new CommandError(`${dir} is not a 'shard backup' directory`, 2);
   const name = path.join(dir, manifestName);
   if (!existsSync(name)) {
     throw new CommandError(`${dir} is not a complete shard backup: ${manifestName} is missing`);

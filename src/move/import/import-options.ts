@@ -4,7 +4,7 @@ import type { NodeFinder } from '../../admin/client/nodes.js';
 import type { Operator } from '../../admin/operator.js';
 import type { ChoiceOptions } from './choice.js';
 
-export interface ImportOrder extends ChoiceOptions {
+export interface ImportOptions extends ChoiceOptions {
   readonly nodes: NodeFinder;
   readonly operator: Operator;
   /** Replaces keys that exist already. */
