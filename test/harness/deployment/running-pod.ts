@@ -10,6 +10,7 @@ import https from 'node:https';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ConfigMap, Container, Pod, Probe, Secret, Volume } from 'kubernetes-types/core/v1.js';
+import { quote } from '../processes/shell.js';
 import { imageVariables } from './image.js';
 import { root, type Variables } from './sandbox.js';
 
@@ -130,7 +131,7 @@ export class RunningPod {
       `mount --bind hosts-${namespace} image/etc/hosts`,
       'mount -o remount,bind,ro image',
       `exec chroot image env -i ${Object.entries(env)
-        .map(([key, value]) => `${key}='${value.replaceAll("'", "'\\''")}'`)
+        .map(([key, value]) => `${key}=${quote(value)}`)
         .join(' ')} "$@"`,
     ];
     mkdirSync('exec', { recursive: true });

@@ -4,25 +4,20 @@
  * or account, and fixed ports are free. All its processes end with the test.
  */
 
-import { type ChildProcess, execFile, spawn } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { program, waitFor } from '../processes/clusters.js';
 import { compiled } from '../processes/shared/compiled.js';
+import { type Invocation, Shell } from '../processes/shell.js';
 import { needs } from '../processes/tools.js';
 
 export const root = path.resolve(compiled('..'));
 export type Variables = Record<string, string>;
 
-export interface Outcome {
-  readonly code: number | string;
-  readonly stdout: string;
-  readonly stderr: string;
-}
-
-export class Sandbox {
+export class Sandbox extends Shell<Variables> {
   readonly dir = mkdtempSync(path.join(tmpdir(), 'tgcache-sandbox-'));
   readonly env: Variables = {
     HOME: this.dir,
@@ -31,6 +26,7 @@ export class Sandbox {
   };
 
   private constructor(private readonly holder: ChildProcess) {
+    super();
     const script = `#!/bin/sh\nexec '${process.execPath}' '${program}' "$@"\n`;
     this.write('bin/tgcache-node', script, 0o755);
     this.link(process.execPath);
@@ -68,8 +64,7 @@ export class Sandbox {
     return readFileSync(path.join(this.dir, name), 'utf8');
   }
 
-  /** Runs a line of bash, which may fail. */
-  attempt(line: string, env: Variables = {}): Promise<Outcome> {
+  protected invocationOf(script: string, env: Variables = {}): Invocation {
     const spaces = `/proc/${this.holder.pid}/ns`;
     const args = [
       `--target=${this.holder.pid}`,
@@ -80,26 +75,13 @@ export class Sandbox {
       `--pid=${spaces}/pid_for_children`,
       'env',
       `--chdir=${this.dir}`,
-      ...['bash', '--norc', '-eo', 'pipefail', '-c', line],
+      ...['bash', '--norc', '-eo', 'pipefail', '-c', script],
     ];
-    const options = { env: { ...this.env, ...env }, maxBuffer: 1 << 26 };
-    return new Promise((resolve) => {
-      execFile('nsenter', args, options, (error, stdout, stderr) =>
-        resolve({ code: error === null ? 0 : (error.code ?? 'signal'), stdout, stderr }),
-      ).stdin!.end();
-    });
+    return { program: 'nsenter', args, env: { ...this.env, ...env } };
   }
 
-  /** Runs a line of bash, and returns its output. Throws if it fails. */
-  async run(line: string, env: Variables = {}): Promise<string> {
-    const { code, stdout, stderr } = await this.attempt(line, env);
-    if (code !== 0) throw new Error(`${line}\nended with ${code}: ${stdout}${stderr}`);
-    return stdout.trim();
-  }
-
-  /** Repeats a line until it succeeds. */
-  until(line: string, env: Variables = {}): Promise<string> {
-    return waitFor(line, () => this.run(line, env));
+  protected poll(what: string, probe: () => Promise<string>): Promise<string> {
+    return waitFor(what, probe);
   }
 
   /** Starts a server, whose output goes to NAME.log. */

@@ -1,13 +1,13 @@
 /** Boots a fresh copy of the guest in QEMU, and runs commands in it over SSH. */
 
-import { type ChildProcess, execFile, execFileSync, spawn } from 'node:child_process';
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
-import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import type { Outcome } from '../deployment/sandbox.js';
+import { probePort } from '../processes/shared/probe-port.js';
 import { waitFor } from '../processes/shared/wait-for.js';
+import { type Invocation, quote, Shell } from '../processes/shell.js';
 import { copyClone, guestAddresses, images } from './images.js';
 import { copyImage, RecordedDisk } from './recorded-disk.js';
 
@@ -55,15 +55,14 @@ const kernelOptions = [
   'tsc=reliable no_timer_check nowatchdog cryptomgr.notests lsm=capability',
 ];
 
-export const quote = (text: string): string => `'${text.replaceAll("'", `'\\''`)}'`;
-
-export class Guest {
+export class Guest extends Shell<string | Buffer> {
   readonly dir = fs.mkdtempSync(path.join(tmpdir(), 'tgcache-vm-'));
   readonly disks: readonly RecordedDisk[];
   /** QEMU, and then the SSH connection that all commands share. */
   private processes: ChildProcess[] = [];
 
   private constructor(diskCount: number) {
+    super();
     this.disks = [...'defg']
       .slice(0, diskCount)
       .map((letter) => new RecordedDisk(`${this.dir}/vd${letter}`, `/dev/vd${letter}`));
@@ -117,10 +116,7 @@ export class Guest {
 
   private async connectSsh(): Promise<void> {
     // sshd can start before the guest has an address, and the SSH client only tries once.
-    await eventually("the guest's network", () => {
-      const socket = connect(22, guestAddresses[0]);
-      return once(socket, 'connect').finally(() => socket.destroy());
-    });
+    await eventually("the guest's network", () => probePort(guestAddresses[0], 22));
     const ssh = this.spawn('ssh', ['-M', '-N', ...this.sshOptions]);
     const isSettled = () => ssh.exitCode !== null || fs.existsSync(`${this.dir}/ssh`);
     await eventually('the SSH connection', () => isSettled() || null);
@@ -142,27 +138,13 @@ export class Guest {
     return [...files, ...options, `root@${guestAddresses[0]}`];
   }
 
-  /** Runs a bash script, which stops at its first error. */
-  attempt(script: string, input: string | Buffer = ''): Promise<Outcome> {
+  protected invocationOf(script: string, input: string | Buffer = ''): Invocation {
     const command = `set -eo pipefail; mkdir -p ${cloneDir}; cd ${cloneDir}\n${script}`;
-    return new Promise((resolve) => {
-      const args = [...this.sshOptions, command];
-      execFile('ssh', args, { maxBuffer: 1 << 26 }, (error, stdout, stderr) =>
-        resolve({ code: error === null ? 0 : (error.code ?? 'signal'), stdout, stderr }),
-      ).stdin!.end(input);
-    });
+    return { program: 'ssh', args: [...this.sshOptions, command], input };
   }
 
-  /** Runs a bash script, and returns its output. Throws if it fails. */
-  async run(script: string, input: string | Buffer = ''): Promise<string> {
-    const { code, stdout, stderr } = await this.attempt(script, input);
-    if (code !== 0) throw new Error(`${script}\nexited with ${code}: ${stdout}${stderr}`);
-    return stdout.trim();
-  }
-
-  /** Repeats a script until it succeeds. */
-  until(script: string): Promise<string> {
-    return eventually(script, () => this.run(script));
+  protected poll(what: string, probe: () => Promise<string>): Promise<string> {
+    return eventually(what, probe);
   }
 
   async write(file: string, text: string): Promise<void> {

@@ -1,8 +1,7 @@
 /** Starts redis-server or valkey-server on 127.0.0.1, in a temporary directory. */
 
-import { once } from 'node:events';
-import net from 'node:net';
 import { freePort } from './free-port.js';
+import { probePort } from './probe-port.js';
 import { Runner } from './runner.js';
 import { waitFor } from './wait-for.js';
 
@@ -30,10 +29,7 @@ export async function startRedisServer(
   const runner = new Runner(() => [program, ...flags, '--port', `${port}`, '--bind', '127.0.0.1']);
   runner.start();
   try {
-    await waitFor(program, () => {
-      const socket = net.connect(port, '127.0.0.1');
-      return once(socket, 'connect').finally(() => socket.destroy());
-    });
+    await waitFor(program, () => probePort('127.0.0.1', port));
   } catch (error) {
     await runner.remove();
     throw error;
