@@ -3,10 +3,8 @@
 import type { Command } from 'commander';
 import { benchFailover } from './failover.js';
 import { benchFullCache } from './full-cache.js';
-import { benchOverload } from './overload.js';
 import { benchRestart } from './restart.js';
 import { benchSickLeaders } from './sick-leader.js';
-import { benchSteady } from './steady.js';
 
 export function addRecoveryCommands(program: Command): void {
   program
@@ -19,12 +17,6 @@ export function addRecoveryCommands(program: Command): void {
       await benchFailover(Number(options.rounds), options.only);
       await benchSickLeaders(options.sickRounds, options.only);
     });
-  program
-    .command('steady')
-    .description('a full load with snapshots: fails if the leader changes')
-    .option('--minutes <n>', 'duration', Number, 10)
-    .option('--disk-ms <n>', 'delay of each synced write at all nodes', Number, 0)
-    .action(benchSteady);
   program
     .command('restart')
     .description('all nodes killed at once: until they serve again')
@@ -39,15 +31,4 @@ export function addRecoveryCommands(program: Command): void {
     .option('--baseline <dist>', 'also an earlier build (its `dist`, with node_modules above)')
     .option('--no-redis', 'leave redis-server out')
     .action(benchFullCache);
-  program
-    .command('overload')
-    .description('a pause of 12 s, with clients that reconnect after 2 s: until all are served')
-    .option('--clients <n>', 'connections', Number, 1000)
-    .option('--pipeline <n>', 'SETs that each sends at once', Number, 1)
-    .option('--nodes <n>', 'size of the cluster', Number, 3)
-    .option('--share <part>', 'limit each server to this part of a core', Number)
-    .option('--tls', 'connect with TLS')
-    .option('--baseline <dist>', 'also an earlier build (its `dist`, with node_modules above)')
-    .option('--no-redis', 'leave redis-server out')
-    .action(benchOverload);
 }

@@ -32,8 +32,8 @@ export async function closedLoop(
   const { connections, pipeline, warmUpMs, measureMs } = options;
   const count = Math.min(connections, loadThreads);
   const threads = Array.from({ length: count }, (_, number) => {
-    const { ports, preamble = null, tlsCa = null } = peer;
-    const target = { ports, preamble, tlsCa };
+    const { ports, preamble = null } = peer;
+    const target = { ports, preamble };
     return new LoadThread({ ...target, name, shape, pipeline, connections, number, count });
   });
   const all = <T>(ask: (thread: LoadThread) => Promise<T>) => Promise.all(threads.map(ask));

@@ -1,9 +1,7 @@
 /**
  * One connection of a load. It sends prepared bytes and reports when their replies have arrived.
  */
-import { readFileSync } from 'node:fs';
 import net from 'node:net';
-import tls from 'node:tls';
 import { writeFirstNow } from '../../../src/net/write-now.js';
 import type { Load } from './loads.js';
 import { ReplyCounter } from './reply-counter.js';
@@ -12,7 +10,6 @@ import { ReplyCounter } from './reply-counter.js';
 export interface Target {
   readonly ports: readonly number[];
   readonly preamble?: string | null;
-  readonly tlsCa?: string | null;
 }
 
 /**
@@ -27,23 +24,22 @@ export class LoadConnection {
   private expected = 0;
   private received: (size: number) => void = () => {};
 
-  private constructor(port: number, tlsCa: string | null) {
+  private constructor(port: number) {
     const callback = (bytes: number) => {
       this.received(bytes);
       return true;
     };
     const onread = { buffer: readBuffer, callback };
     const options = { host: '127.0.0.1', port, noDelay: true, onread };
-    this.socket =
-      tlsCa === null ? net.connect(options) : tls.connect({ ...options, ca: readFileSync(tlsCa) });
+    this.socket = net.connect(options);
   }
 
   /** Connection `number` of a load; resolves when it may send. */
   static async open(target: Target, number: number): Promise<LoadConnection> {
-    const { ports, preamble = null, tlsCa = null } = target;
-    const connection = new LoadConnection(ports[number % ports.length]!, tlsCa);
+    const { ports, preamble = null } = target;
+    const connection = new LoadConnection(ports[number % ports.length]!);
     await new Promise<void>((resolve, reject) => {
-      connection.socket.once(tlsCa === null ? 'connect' : 'secureConnect', resolve);
+      connection.socket.once('connect', resolve);
       connection.socket.once('error', reject);
     });
     if (preamble !== null) await connection.exchange(`${preamble}\r\n`, 1);

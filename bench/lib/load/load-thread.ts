@@ -8,7 +8,6 @@ export interface LoadTask {
   /** Ports of the measured server, as in Peer. */
   readonly ports: readonly number[];
   readonly preamble: string | null;
-  readonly tlsCa: string | null;
   readonly name: string;
   readonly shape: LoadShape;
   readonly pipeline: number;
@@ -34,12 +33,12 @@ const actions: Readonly<Record<LoadRequest, () => unknown>> = {
 port.on('message', async (request: LoadRequest) => port.postMessage(await actions[request]()));
 
 async function run(): Promise<void> {
-  const { ports, preamble, tlsCa, shape, pipeline, connections, number, count } = task;
+  const { ports, preamble, shape, pipeline, connections, number, count } = task;
   const load = makeLoad(task.name, shape);
   const requests = prepare(load, pipeline);
   const mine: LoadConnection[] = [];
   for (let at = number; at < connections; at += count) {
-    mine.push(await LoadConnection.open({ ports, preamble, tlsCa }, at));
+    mine.push(await LoadConnection.open({ ports, preamble }, at));
   }
   mine.forEach((connection, at) => {
     const first = Math.floor((requests.length * at) / mine.length);

@@ -1,6 +1,5 @@
 /** The commands that a load sends, one after the other, over a fixed number of keys. */
 import { longReplies } from './long-replies.js';
-import { slowCommands } from './slow-commands.js';
 
 export interface Load {
   readonly name: string;
@@ -32,19 +31,7 @@ export function encodeWords(args: readonly string[]): Buffer {
   return Buffer.from(`*${args.length}\r\n${parts.join('')}`);
 }
 
-/** As rate limiters send it: count a use, and let the count end with its window. */
-const limiterScript = [
-  "local uses = redis.call('INCRBY', KEYS[1], ARGV[1])",
-  "if uses == tonumber(ARGV[1]) then redis.call('PEXPIRE', KEYS[1], ARGV[2]) end",
-  "return {uses, redis.call('PTTL', KEYS[1])}",
-].join('\n');
-
 type Make = Load['make'];
-
-/** Loads on hashes, sets and similar values have this many of them, each with as many members. */
-const collectionMembers = 300;
-const collection = (random: (below: number) => number) => `all:${random(collectionMembers)}`;
-const member = (random: (below: number) => number) => `member:${random(collectionMembers)}`;
 
 export function makeLoad(name: string, shape: LoadShape): Load {
   const { keys, valueBytes } = shape;
@@ -52,10 +39,6 @@ export function makeLoad(name: string, shape: LoadShape): Load {
   if (long !== undefined) {
     const request = Buffer.concat(long.map(encodeWords));
     return { name, make: () => request, replies: long.length, shape };
-  }
-  const slow = slowCommands[name];
-  if (slow !== undefined) {
-    return { name, make: (random) => encodeWords(slow.make(random)), replies: 1, shape };
   }
   const value = 'x'.repeat(valueBytes);
   const set: Make = (random) => encodeCommand('SET', keyName(random(keys), shape.prefix), value);
@@ -66,33 +49,11 @@ export function makeLoad(name: string, shape: LoadShape): Load {
     PUBLISH: (random) => encodeCommand('PUBLISH', `channel:${random(100)}`, value),
     '90/10': (random) => (random(10) === 0 ? set(random) : get(random)),
     INCR: (random) => encodeCommand('INCR', `counter:${random(keys)}`),
-    LIMITER: (random) =>
-      encodeCommand('EVAL', limiterScript, '1', `limit:${random(keys)}`, '1', '600000'),
     MSET10: (random) =>
       encodeCommand(
         'MSET',
         ...Array.from({ length: 10 }, () => [keyName(random(keys), shape.prefix), value]).flat(),
       ),
-    HSET: (random) => encodeCommand('HSET', collection(random), member(random), value),
-    HGET: (random) => encodeCommand('HGET', collection(random), member(random)),
-    // Both, so that half of the members are there. redis-server writes nothing if nothing changes.
-    'SADD+SREM': (random) => {
-      const set = `set:${collection(random)}`;
-      return Buffer.concat([
-        encodeCommand('SADD', set, member(random)),
-        encodeCommand('SREM', set, member(random)),
-      ]);
-    },
-    ZADD: (random) =>
-      encodeCommand('ZADD', `sorted:${collection(random)}`, `${random(1e6)}`, member(random)),
-    ZRANGE: (random) => {
-      const start = random(collectionMembers - 10);
-      return encodeCommand('ZRANGE', `sorted:${collection(random)}`, `${start}`, `${start + 9}`);
-    },
-    'LPUSH+RPOP': (random) => {
-      const list = `list:${collection(random)}`;
-      return Buffer.concat([encodeCommand('LPUSH', list, value), encodeCommand('RPOP', list)]);
-    },
     'SET+WAIT': (random) => Buffer.concat([set(random), encodeCommand('WAIT', '1', '0')]),
   };
   const make = makers[name];

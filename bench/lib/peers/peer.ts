@@ -9,8 +9,6 @@ export interface Peer {
   readonly ports: readonly number[];
   /** Sent on each connection before the load, e.g. READONLY; answered with +OK. */
   readonly preamble?: string;
-  /** If set, the load uses TLS and trusts the certificates in this file. */
-  readonly tlsCa?: string;
   readonly pids: () => readonly number[];
   stop(): Promise<void>;
 }

@@ -32,11 +32,11 @@ export async function command(
   }
 }
 
-export async function startOwn(count: number, set: readonly string[] = []): Promise<Deployment> {
+export async function startOwn(count: number): Promise<Deployment> {
   const shards: Peer[] = [];
   for (let nth = 0; nth < count; nth++) {
     const name = `shard${nth}`;
-    const shard = await startCluster({ name, set });
+    const shard = await startCluster({ name });
     const invitation = nth > 0 && String(await command(shards[0]!, 'TGCACHE', 'SHARD', 'INVITE'));
     await command(
       shard,

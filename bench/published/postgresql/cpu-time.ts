@@ -8,7 +8,7 @@ import path from 'node:path';
 import type pg from 'pg';
 import { postgres } from '../../../src/client/index.js';
 import { PostgresServer, poolAt } from '../../../test/harness/processes/shared/postgres.js';
-import { medianOf } from '../../features/client/near-reads.js';
+import { median } from '../../lib/load/load-result.js';
 import { pairedRatio, ratioText } from '../../lib/results/ratio.js';
 
 interface Options {
@@ -82,7 +82,7 @@ async function measureWrites(watch: string, pools: readonly pg.Pool[]): Promise<
     }
     const ratio =
       other.length > 0 ? `; to the baseline: ${ratioText(pairedRatio(own, other))}` : '';
-    console.log(`${watch}, ${name}: ${medianOf(own).toFixed(1)} µs per row${ratio}`);
+    console.log(`${watch}, ${name}: ${median(own).toFixed(1)} µs per row${ratio}`);
   }
 }
 
@@ -105,7 +105,7 @@ async function measureProofs(pool: pg.Pool, watches: number): Promise<void> {
   for (const [name, work] of Object.entries({ 'a proof': prove, 'a full inspection': claim })) {
     const times: number[] = [];
     while (times.length < rounds) times.push(await measureMs(relay.rows[0].pid, work));
-    console.log(`${name} with ${watches} watches: ${medianOf(times).toFixed(1)} ms`);
+    console.log(`${name} with ${watches} watches: ${median(times).toFixed(1)} ms`);
   }
   outbox.disconnect();
 }

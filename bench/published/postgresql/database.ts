@@ -6,10 +6,10 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as rest } from 'node:timers/promises';
-import { nearCache } from '../../../src/client/index.js';
+import { type NearCache, nearCache } from '../../../src/client/index.js';
 import { Prng } from '../../../src/statemachine/api/bytes.js';
 import { PostgresServer, poolAt } from '../../../test/harness/processes/shared/postgres.js';
-import { medianOf, readsPerSecond } from '../../features/client/near-reads.js';
+import { median } from '../../lib/load/load-result.js';
 import { startCluster } from '../../lib/peers/cluster.js';
 import { until } from '../../lib/peers/peer.js';
 import { pairedRatio, ratioText } from '../../lib/results/ratio.js';
@@ -67,14 +67,30 @@ async function measureHits({ cache, client, read }: Accounts): Promise<void> {
       do await proof({ cache: each }).then(() => read(keys, each));
       while (keys.some((key) => each.peek(key) === undefined));
       await rest(50);
-      const way = { name: `cache ${at}`, isOurs: true, read: (key: string) => each.get(key) };
-      const rate = await readsPerSecond(way, keys, prng);
+      const rate = await readsPerSecond(each, keys, prng);
       if (round > 0) rates[at]!.push(rate);
     }
   }
   await plain.close();
   const ratio = ratioText(pairedRatio(rates[0]!, rates[1]!));
-  print('near hits a second', `${whole(medianOf(rates[0]!))}; to those without a source: ${ratio}`);
+  print('near hits a second', `${whole(median(rates[0]!))}; to those without a source: ${ratio}`);
+}
+
+/** Reads random keys for 200 ms, and only checks the clock between batches. */
+async function readsPerSecond(
+  cache: NearCache<number>,
+  keys: readonly string[],
+  prng: Prng,
+): Promise<number> {
+  const batch = Array.from({ length: 1000 }, () => keys[prng.next() % keys.length]!);
+  const begunAtMs = performance.now();
+  for (let reads = batch.length; ; reads += batch.length) {
+    for (const key of batch) {
+      if ((await cache.get(key)) === undefined) throw new Error(`the cache doesn't have ${key}`);
+    }
+    const tookMs = performance.now() - begunAtMs;
+    if (tookMs >= 200) return (reads / tookMs) * 1000;
+  }
 }
 
 async function answerOf(child: ChildProcess): Promise<(number | null)[]> {
@@ -136,7 +152,7 @@ async function measureTriggers(accounts: Accounts, server: PostgresServer, secon
   }
   for (const [at, { name, rates }] of ways.entries()) {
     const ratio = at === 0 ? '' : `: ${ratioText(pairedRatio(rates, ways[0]!.rates))}`;
-    print(`pgbench -N -c 4 with ${name}`, `${whole(medianOf(rates))} a second${ratio}`);
+    print(`pgbench -N -c 4 with ${name}`, `${whole(median(rates))} a second${ratio}`);
   }
 }
 
@@ -181,5 +197,5 @@ async function measureUpdate({ pool, cache, read, load }: Accounts, name: string
     await pool.query('SELECT tgcache.read($1, NULL, NULL, 1, false)', [watched.prefix]);
     times.push(machineMs() - sentAtMs);
   }
-  print('  a poll then takes', `${medianOf(times).toFixed(1)} ms`);
+  print('  a poll then takes', `${median(times).toFixed(1)} ms`);
 }

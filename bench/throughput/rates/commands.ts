@@ -2,7 +2,6 @@
 import { resolve } from 'node:path';
 import { type Command, Option } from 'commander';
 import { newReport, writeChart, writeJson } from '../../lib/results/report.js';
-import { benchIdle } from './idle.js';
 import { measureRow, printRow, type RunOptions } from './runner.js';
 import { type Row, selections, titleOf } from './table.js';
 
@@ -54,10 +53,4 @@ export function addRatesCommands(program: Command): void {
       .option('--chart <file>', 'write the ratios as SVG')
       .action((options: Options, command: Command) => run(rows, options, command));
   }
-  program
-    .command('idle')
-    .description('the CPU time of idle nodes')
-    .option('--seconds <n>', 'length of the measurement', Number, 20)
-    .addOption(baseline)
-    .action(benchIdle);
 }

@@ -1,9 +1,7 @@
 /** What a load can be sent to. Deployments with the same `start` share their processes. */
 
-import { freePort } from '../../../test/harness/processes/shared/free-port.js';
 import { startFloor } from '../../floor/floor.js';
 import { startBare } from '../../lib/peers/bare.js';
-import { temporaryCertificates } from '../../lib/peers/certificates.js';
 import { type Cluster, type ClusterOptions, startCluster } from '../../lib/peers/cluster.js';
 import { startEtcd } from '../../lib/peers/etcd.js';
 import type { Peer } from '../../lib/peers/peer.js';
@@ -52,24 +50,6 @@ async function startDistant(dist?: string): Promise<Peer> {
   return cluster;
 }
 
-async function startWithTls(dist?: string): Promise<Peer> {
-  const { ca, cert, key } = await temporaryCertificates();
-  const set = [`tls-cert-file=${cert}`, `tls-key-file=${key}`, 'tls-auth-clients=no'];
-  const cluster = await nodes(set, { withTls: true })(dist);
-  const leader = cluster.nodes.find(({ port }) => port === cluster.ports[0])!;
-  return { ...cluster, ports: [leader.tlsPort], tlsCa: ca };
-}
-
-async function startRedisWithTls(): Promise<Peer> {
-  const { ca, cert, key } = await temporaryCertificates();
-  const port = await freePort();
-  const server = await startRedis('redis', [
-    ...[...noPersistence, '--tls-port', String(port), '--tls-auth-clients', 'no'],
-    ...['--tls-cert-file', cert, '--tls-key-file', key, '--tls-ca-cert-file', ca],
-  ]);
-  return { ...server, ports: [port], tlsCa: ca };
-}
-
 const replicatedRedis = {
   needs: 'redis-server',
   start: () => startReplicated('redis', appendfsyncAlways),
@@ -79,19 +59,14 @@ const leaseAll = 'read-consistency=lease-all';
 
 export const deployments = {
   tgcache: { name: 'tgcache', start: usual },
-  follower: { name: 'tgcache, at a follower', start: usual, view: atFollower },
-  allNodes: { name: 'tgcache, at all nodes', start: usual, view: atAll },
   local: { name: 'tgcache, local reads', start: nodes(['replica-reads=local']), view: readOnly },
   lease: { name: 'tgcache, lease', start: nodes(['read-consistency=lease']) },
   leased: { name: 'tgcache, lease at a follower', start: nodes([leaseAll]), view: atFollower },
   distant: { name: 'tgcache, lease 40 ms away', start: startDistant, view: atFollower },
   files: { name: 'tgcache, storage files', start: nodes(['storage=files']) },
-  single: { name: 'tgcache, one node', start: nodes([], { size: 1 }) },
   small: { name: 'tgcache, one of 512 MiB', start: nodes(['memory-limit=512mb'], { size: 1 }) },
-  tls: { name: 'tgcache, TLS', start: startWithTls },
   redisSynced: { name: 'Redis, fsync', ...redis(...appendfsyncAlways) },
   redisInMemory: { name: 'Redis, no disk', ...redis(...noPersistence) },
-  redisTls: { name: 'Redis, no disk, TLS', needs: 'redis-server', start: startRedisWithTls },
   redisReplicated: { name: 'Redis, fsync, 2 replicas', ...replicatedRedis },
   redisWait: { name: 'Redis, 2 replicas, WAIT 1', protocol: 'wait', ...replicatedRedis },
   etcd: { name: 'etcd', needs: 'etcd', protocol: 'etcd', start: () => startEtcd('etcd') },

@@ -7,7 +7,6 @@ import { type LoadResult, medianResult } from '../../lib/load/load-result.js';
 import { encodeWords, keyName, makeLoad } from '../../lib/load/loads.js';
 import { longReplies } from '../../lib/load/long-replies.js';
 import { openLoop } from '../../lib/load/open-loop.js';
-import { slowCommands } from '../../lib/load/slow-commands.js';
 import { infoField } from '../../lib/peers/cluster.js';
 import { ask, type Peer } from '../../lib/peers/peer.js';
 import { isInstalled } from '../../lib/peers/redis.js';
@@ -49,8 +48,6 @@ const pacedCompileMs = 20_000;
 /** Above this rate there is no time to sleep between two commands. */
 const restingRateMax = 5000;
 const warmUpMs = 200;
-/** The loads that write what others read. */
-const writerOf: Readonly<Record<string, string>> = { HGET: 'HSET', ZRANGE: 'ZADD' };
 
 const shapeOf = ({ valueBytes, count }: Row) => ({
   keys: count ?? Math.min(keysMax, Math.floor(valuesBytesMax / valueBytes)),
@@ -73,15 +70,15 @@ export async function measureRow(row: Row, options: RunOptions): Promise<Turns> 
       if (shared === undefined) await fill(targets.at(-1)!, row);
     }
     const ofNodeJs = targets.filter(({ deployment }) => deployment.needs === undefined);
-    const rate = await compile(ofNodeJs, row, options.warmUp);
-    const run = (target: Target) => turn(target, row, 1000 * options.seconds, rate);
+    await compile(ofNodeJs, row, options.warmUp);
+    const run = (target: Target) => turn(target, row, 1000 * options.seconds);
     for (const target of options.counts ? ofNodeJs : []) {
       await printCounts(target.deployment.name, target.peer, async () => {
         const { answered, otherSets } = await run(target);
         return answered + (otherSets?.answered ?? 0);
       });
     }
-    const measure = options.atOnce && rate !== undefined ? runAtOnce : takeTurns;
+    const measure = options.atOnce && row.pace !== undefined ? runAtOnce : takeTurns;
     const turns = await measure(targets, options.rounds, run);
     return new Map([...turns].map(([{ deployment }, results]) => [deployment, results]));
   } finally {
@@ -89,21 +86,14 @@ export async function measureRow(row: Row, options: RunOptions): Promise<Turns> 
   }
 }
 
-/** Lets the processes compile their code. Returns the rate of the row, if it has a fixed one. */
+/** Lets the processes compile their code. */
 async function compile(
   targets: readonly Target[],
   row: Row,
   seconds = compileMs / 1000,
-): Promise<number | undefined> {
-  const { pace } = row;
-  if (pace !== undefined && pace >= 1) {
-    await Promise.all(targets.map((target) => turn(target, row, pacedCompileMs, pace)));
-    return pace;
-  }
-  const highest: number[] = [];
-  for (const target of targets)
-    highest.push((await turn(target, row, 1000 * seconds)).opsPerSecond);
-  return pace && pace * highest[0]!;
+): Promise<void> {
+  if (row.pace === undefined) for (const target of targets) await turn(target, row, 1000 * seconds);
+  else await Promise.all(targets.map((target) => turn(target, row, pacedCompileMs)));
 }
 
 function deploymentsOf({ at }: Row, baseline: string | undefined): readonly Deployment[] {
@@ -116,21 +106,14 @@ function deploymentsOf({ at }: Row, baseline: string | undefined): readonly Depl
   });
 }
 
-async function fill(target: Target, row: Row): Promise<void> {
-  const { deployment, writable } = target;
+async function fill({ deployment, writable }: Target, row: Row): Promise<void> {
   if (deployment.protocol === 'bare') return;
-  const commands = slowCommands[row.load]?.prepare();
-  if (commands !== undefined) {
-    return inBatches(writable, commands.length, (at) => encodeWords(commands[at]!));
-  }
   await (deployment.protocol === 'etcd' ? fillEtcd : fillKeys)(writable, shapeOf(row));
   const write = longReplies[row.load]?.write;
   if (write !== undefined) {
     const value = 'x'.repeat(row.valueBytes);
     await inBatches(writable, shapeOf(row).keys, (at) => encodeWords(write(keyName(at), value)));
   }
-  const load = writerOf[row.load];
-  if (load !== undefined) await turn({ ...target, peer: writable }, { ...row, load }, compileMs);
   if (!row.isFull) return;
   const port = writable.ports[0]!;
   const used = await infoField(port, 'memory', 'used_memory');
@@ -140,17 +123,12 @@ async function fill(target: Target, row: Row): Promise<void> {
   if (!reply.startsWith('+OK')) throw new Error(`The memory limit was refused: ${reply}`);
 }
 
-async function turn(
-  target: Target,
-  row: Row,
-  measureMs: number,
-  rate?: number,
-): Promise<LoadResult> {
-  const measured = send(target, row, measureMs, rate);
+async function turn(target: Target, row: Row, measureMs: number): Promise<LoadResult> {
+  const measured = send(target, row, measureMs);
   if (row.otherSets === undefined) return measured;
   // The threads of the measured load need some time to start.
   const shape =
-    rate === undefined
+    row.pace === undefined
       ? { connections: 4, warmUpMs: 700 }
       : { connections: row.connections, warmUpMs };
   const others = { ...shape, opsPerSecond: row.otherSets, measureMs };
@@ -166,18 +144,17 @@ function send(
   { deployment: { protocol }, peer }: Target,
   row: Row,
   measureMs: number,
-  rate?: number,
 ): Promise<LoadResult> {
   const options = { connections: row.connections, pipeline: row.pipeline, warmUpMs, measureMs };
   const shape = row.isFull && row.load === 'SET' ? newKeysOf(row) : shapeOf(row);
   if (protocol === 'etcd')
     return etcdLoop(peer, row.load === 'GET' ? 'Range' : 'Put', shape, options);
   const load = makeLoad(protocol === 'wait' ? `${row.load}+WAIT` : row.load, shape);
-  if (rate === undefined) return closedLoop(peer, load, options);
+  if (row.pace === undefined) return closedLoop(peer, load, options);
   return openLoop(peer, load, {
     ...options,
-    opsPerSecond: rate,
-    ...(rate <= restingRateMax && { rests: true }),
+    opsPerSecond: row.pace,
+    ...(row.pace <= restingRateMax && { rests: true }),
   });
 }
 

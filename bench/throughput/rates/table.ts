@@ -1,6 +1,5 @@
 /** All measurements of rates. A row is a load, and the deployments that get it in turns. */
 import { longReplies } from '../../lib/load/long-replies.js';
-import { slowCommands } from '../../lib/load/slow-commands.js';
 import type { DeploymentId } from './deployments.js';
 
 export interface Row {
@@ -13,7 +12,7 @@ export interface Row {
   readonly valueBytes: number;
   /** The number of keys or members in a long reply. */
   readonly count?: number;
-  /** A fixed number of commands per second, or below 1 a share of the highest rate. */
+  /** A fixed number of commands per second. */
   readonly pace?: number;
   /** The servers are at `maxmemory`, and SETs write new keys. */
   readonly isFull?: true;
@@ -37,15 +36,6 @@ const replicated = [...writes, 'redisWait', 'etcd'] as const;
 const small = ['small', 'redisInMemory'] as const;
 const leased = ['leased', 'redisInMemory'] as const;
 const allRedis = [...writes, 'redisInMemory'] as const;
-
-/** With large values, few connections already use all of the processor. */
-const ofSizes = (...sizes: number[]) =>
-  sizes.flatMap((valueBytes) => [
-    row('SET', valueBytes > 100_000 ? 8 : 50, 1, writes, { valueBytes }),
-    row('GET', valueBytes > 100_000 ? 8 : 50, 1, reads, { valueBytes }),
-  ]);
-const singleAndPipelined = (loads: readonly string[], at: Row['at']) =>
-  loads.flatMap((load) => [1, 16].map((pipeline) => row(load, 50, pipeline, at)));
 
 export const headlineRows: readonly Row[] = [
   ...[1, 8, 50].map((clients) => row('GET', clients, 1, [...allRedis, 'leased', 'etcd'])),
@@ -78,35 +68,9 @@ export const selections: Readonly<Record<string, Selection>> = {
       row('GET', 48, 16, ['local', 'redisInMemory']),
     ],
   },
-  mixes: {
-    about: 'other commands, and other numbers of connections',
-    rows: [
-      ...singleAndPipelined(['90/10', 'INCR', 'MSET10'], writes),
-      row('SET', 1, 1, replicated),
-      row('GET', 1, 1, [...reads, 'lease', 'etcd']),
-      row('GET', 256, 1, reads),
-      row('GET', 50, 64, reads),
-    ],
-  },
   pipelines: {
     about: 'pipelines of the cheapest commands, which show any overhead per command',
     rows: ['GET', 'SET', 'PUBLISH'].map((load) => row(load, 50, 64, ['tgcache', 'redisSynced'])),
-  },
-  latencies: {
-    about: 'latencies at half and at four fifths of the highest rate',
-    rows: ['SET', 'GET'].flatMap((load) =>
-      [0.5, 0.8].map((pace) => row(load, 50, 1, ['tgcache'], { pace })),
-    ),
-  },
-  reads: {
-    about: 'linearizable GETs at three nodes and at one',
-    rows: [1, 16].map((pipeline) =>
-      row('GET', 48, pipeline, ['allNodes', ...reads, 'follower', 'local']),
-    ),
-  },
-  rounds: {
-    about: 'GETs beside three processes that do only what a linearizable read needs',
-    rows: [1, 8, 48].map((clients) => row('GET', clients, 1, [...reads, 'bare'])),
   },
   single: {
     about: 'clients that all use one node, with and without leases',
@@ -119,10 +83,6 @@ export const selections: Readonly<Record<string, Selection>> = {
       ...[1, 192].map((clients) => row('SET', clients, 1, writes)),
       row('SET', 48, 16, writes),
     ],
-  },
-  sizes: {
-    about: 'values of 10 bytes to 1 MB',
-    rows: ofSizes(10, 1000, 10_000, 100_000, 300_000, 1_000_000),
   },
   replies: {
     about: 'long replies of each type, from one node of 512 MiB, whose limits are low',
@@ -158,31 +118,9 @@ export const selections: Readonly<Record<string, Selection>> = {
   storage: {
     about: '`storage leveldb` beside `storage files`',
     rows: [
-      ...singleAndPipelined(['SET'], ['tgcache', 'files']),
+      ...[1, 16].map((pipeline) => row('SET', 50, pipeline, ['tgcache', 'files'])),
       row('SET', 50, 1, ['tgcache', 'files'], { valueBytes: 10_000 }),
     ],
-  },
-  tls: {
-    about: 'with and without TLS',
-    rows: singleAndPipelined(['SET', 'GET'], ['tls', ...reads, 'redisTls']),
-  },
-  scripts: {
-    about: "a rate limiter's script, and plain SETs",
-    rows: singleAndPipelined(['SET', 'LIMITER'], writes),
-  },
-  types: {
-    about: 'hashes, sets, sorted sets and lists',
-    rows: ['SET', 'HSET', 'SADD+SREM', 'ZADD', 'LPUSH+RPOP', 'GET', 'HGET', 'ZRANGE'].map((load) =>
-      row(load, 50, 16, writes, { valueBytes: 20 }),
-    ),
-  },
-  slow: {
-    about: 'commands that do much work of their own, on one node',
-    rows: Object.keys(slowCommands).map((load) =>
-      load.includes('million')
-        ? row(load, 2, 1, ['single', 'redisSynced'])
-        : row(load, 20, 10, ['single', 'redisSynced']),
-    ),
   },
 };
 
@@ -191,7 +129,7 @@ export function titleOf({ load, connections, pipeline, valueBytes, ...more }: Ro
   return [
     `${load}, ${connections} x ${pipeline}, ${valueBytes} B`,
     count && `${count} values`,
-    pace && (pace < 1 ? `at ${100 * pace} %` : `${pace}/s`),
+    pace && `${pace}/s`,
     isFull && 'full',
     otherSets && `beside ${otherSets} SETs/s`,
   ]
