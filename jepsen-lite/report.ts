@@ -59,6 +59,7 @@ export function summary(report: RunReport): string[] {
     ...nemesisStatistics(phases).map(nemesisRow),
     ...[...skipped].map(([name, reason]) => `  ${name.padEnd(22)} skipped: ${reason}`),
     ...(notReached.length > 0 ? [`  not reached in time: ${notReached.join(', ')}`] : []),
+    ...(covered.isControlInconclusive ? ['UNDECIDED the stale read control was inconclusive'] : []),
     `${covered.phases} phases, ${covered.operations} operations, ` +
       `${covered.restarts} restarts of nodes, ${covered.partitions} partitions, ` +
       `${covered.elections} terms, ` +

@@ -54,12 +54,13 @@ function lengthOf({ minutes, rounds }: RunOptions): string {
 }
 
 /**
- * Returns 0 if nothing was found, 1 for a violation or an undetected control, and 2 if the result
- * is undecided.
+ * Returns 0 if nothing was found, 1 for a violation or an undetected control, and 2 if a history is
+ * undecided or the stale read control was never conclusive.
  */
-export function exitCodeOf({ phases, deafControls, broken }: RunReport): 0 | 1 | 2 {
+export function exitCodeOf(report: RunReport): 0 | 1 | 2 {
+  const { phases, deafControls, isControlInconclusive, broken } = report;
   if (deafControls + broken > 0 || phases.some(({ isFine }) => !isFine)) return 1;
-  return phases.some(({ undecided }) => undecided) ? 2 : 0;
+  return isControlInconclusive || phases.some(({ undecided }) => undecided) ? 2 : 0;
 }
 
 export class Run {
@@ -73,6 +74,7 @@ export class Run {
   private queue: Nemesis[] = [];
   private controls = 0;
   private deafControls = 0;
+  private staleReadControl: 'not tried' | 'inconclusive' | 'conclusive' = 'not tried';
   private broken = 0;
 
   constructor(private readonly options: RunOptions) {
@@ -112,7 +114,8 @@ export class Run {
     const { phases, skipped, controls, deafControls, broken } = this;
     const names = this.options.nemeses.map(({ name }) => name);
     const notReached = names.filter((name) => !this.reached.has(name) && !skipped.has(name));
-    return { phases, skipped, notReached, controls, deafControls, broken };
+    const isControlInconclusive = this.staleReadControl === 'inconclusive';
+    return { phases, skipped, notReached, controls, deafControls, isControlInconclusive, broken };
   }
 
   private async round(round: number, kind: Kind, nodes: number): Promise<void> {
@@ -277,9 +280,11 @@ export class Run {
       history = await staleReadControl(harm);
     }
     if (history === null) {
-      this.options.say('control: no write or no read came through, so it says nothing');
+      this.options.say('control: inconclusive, because no write or no read succeeded');
+      if (this.staleReadControl === 'not tried') this.staleReadControl = 'inconclusive';
       return true;
     }
+    this.staleReadControl = 'conclusive';
     this.controls++;
     const { verdict, report } = judge(history);
     if (verdict === 'not linearizable') {

@@ -19,6 +19,8 @@ export interface RunReport {
   readonly controls: number;
   /** The number of controls that went undetected. If there are any, the run proves nothing. */
   readonly deafControls: number;
+  /** True if the stale read control was tried, but was inconclusive in every cluster. */
+  readonly isControlInconclusive: boolean;
   /** The number of clusters that did not start, or did not recover for the next phase. */
   readonly broken: number;
 }
@@ -52,6 +54,7 @@ export interface Covered {
   readonly elections: number;
   readonly controls: number;
   readonly controlsJudgedFine: number;
+  readonly isControlInconclusive: boolean;
   readonly violations: number;
   readonly undecided: number;
   readonly brokenClusters: number;
@@ -72,7 +75,8 @@ export function nemesisStatistics(phases: readonly PhaseSummary[]): NemesisStati
   });
 }
 
-export function coveredBy({ phases, controls, deafControls, broken }: RunReport): Covered {
+export function coveredBy(report: RunReport): Covered {
+  const { phases, controls, deafControls, isControlInconclusive, broken } = report;
   const sum = (of: (phase: PhaseSummary) => number) =>
     phases.reduce((total, phase) => total + of(phase), 0);
   return {
@@ -85,6 +89,7 @@ export function coveredBy({ phases, controls, deafControls, broken }: RunReport)
     elections: sum(({ elections }) => elections),
     controls,
     controlsJudgedFine: deafControls,
+    isControlInconclusive,
     violations: phases.filter(({ isFine }) => !isFine).length,
     undecided: phases.filter(({ undecided }) => undecided).length,
     brokenClusters: broken,

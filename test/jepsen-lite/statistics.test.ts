@@ -29,6 +29,7 @@ const report: RunReport = {
   notReached: ['churn'],
   controls: 2,
   deafControls: 0,
+  isControlInconclusive: false,
   broken: 0,
 };
 
@@ -77,4 +78,12 @@ it('the exit code is 1 after any violation, and 2 if there is no verdict', () =>
   expect(exitCodeOf({ ...fine, deafControls: 1 })).toBe(1);
   expect(exitCodeOf({ ...fine, broken: 1 })).toBe(1);
   expect(exitCodeOf({ ...fine, phases: [{ ...phase('none', 1, 1), undecided: true }] })).toBe(2);
+});
+
+it('a control that was never conclusive leaves the run undecided, and hides no violation', () => {
+  const inconclusive = { ...report, isControlInconclusive: true };
+  expect(exitCodeOf({ ...inconclusive, phases: [phase('none', 1, 1)] })).toBe(2);
+  expect(exitCodeOf(inconclusive)).toBe(1);
+  expect(summary(inconclusive)).toContain('UNDECIDED the stale read control was inconclusive');
+  expect(summary(report).join()).not.toContain('inconclusive');
 });
