@@ -1,4 +1,5 @@
 /** Checks one key and, if no order explains the results, finds the shortest prefix that fails. */
+import { Demand } from './demand.js';
 import type { Operation } from './history.js';
 import { type Answer, type Budget, Search } from './search.js';
 import type { StateTable } from './states.js';
@@ -25,8 +26,14 @@ export interface KeyAnswer {
   readonly explained: number;
 }
 
+/** Prepares a search of the history up to the return of its first `count` known operations. */
+function searchOf(states: StateTable, history: KeyHistory, count: number, budget: Budget) {
+  const prefix = prefixOf(states, history, count);
+  return new Search(states, prefix, budget, new Demand(states, prefix));
+}
+
 export function checkKey(states: StateTable, history: KeyHistory, budget: Budget): KeyAnswer {
-  const search = new Search(states, prefixOf(states, history, history.known.length), budget);
+  const search = searchOf(states, history, history.known.length, budget);
   return { history, answer: search.run(), explained: search.deepest };
 }
 
@@ -41,7 +48,7 @@ export function failureOf(states: StateTable, answer: KeyAnswer, budget: Budget)
   let isShortest = true;
   while (explained + 1 < failing && isShortest) {
     const count = Math.min(explained + stride, (explained + failing) >>> 1);
-    const search = new Search(states, prefixOf(states, history, count), budget);
+    const search = searchOf(states, history, count, budget);
     const answer = search.run();
     if (answer === 'yes') [explained, stride] = [count, stride * 2];
     else if (answer === 'no') [explained, failing] = [Math.max(explained, search.deepest), count];
@@ -57,7 +64,7 @@ function describe(
   isShortest: boolean,
   budget: Budget,
 ): Failure {
-  const before = new Search(states, prefixOf(states, history, failing - 1), budget);
+  const before = searchOf(states, history, failing - 1, budget);
   return {
     key: history.key,
     offending: history.known[failing - 1]!,

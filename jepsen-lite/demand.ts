@@ -8,10 +8,11 @@
 import { type Traces, traceLists } from './appended-lists.js';
 import { traceStrings } from './appended-strings.js';
 import { isInteger } from './model.js';
+import type { Lookahead } from './search.js';
 import { absent, none, type StateId, type StateTable } from './states.js';
 import type { Prefix, Step } from './steps.js';
 
-export class Demand {
+export class Demand implements Lookahead<Step> {
   /** False if no operation can have caused one of the results. */
   readonly possible: boolean;
   /**

@@ -15,15 +15,61 @@
  * - The search never leaves a state that is still needed and can't be produced again (demand.ts).
  * - An operation with an unknown outcome is taken only if it makes a change that can be observed. A
  *   configuration is skipped if it was already reached with fewer such operations (visited.ts).
+ *
+ * The search only knows operations through `SearchStep`, so the simulator can supply its own model.
  */
-import { Demand } from './demand.js';
+import type { Transition } from './model.js';
 import type { StateId, StateTable } from './states.js';
 import { none } from './states.js';
-import type { Prefix, Step } from './steps.js';
 import { Visited } from './visited.js';
-import { type Windows, windowsOf } from './windows.js';
+import { type Interval, type Windows, windowsOf } from './windows.js';
 
 export type Answer = 'yes' | 'no' | 'unknown';
+
+/** An operation, as the search sees it. */
+export interface SearchStep extends Transition {
+  readonly operation: Interval;
+  /**
+   * A known step that must be taken first, such as the previous command in a pipeline. It must not
+   * have been called later than this one. If any step has one, known steps need a unique `kind`
+   * and `effect`, and the lookahead must not be `isSimple`, because those rules reorder steps.
+   */
+  readonly after?: SearchStep | undefined;
+  /** Identifies the function and its arguments, so that identical operations can be recognized. */
+  readonly effect: string;
+  /** Like `effect`, but also includes the result if it is known. */
+  readonly kind: string;
+}
+
+export interface SearchInput<Step> {
+  readonly init: StateId;
+  /** The known steps, in order of return. */
+  readonly known: readonly Step[];
+  /** The steps with unknown results or without a return in the prefix, in order of call. */
+  readonly unknown: readonly Step[];
+}
+
+/** What the remaining steps reveal about dead ends. demand.ts describes each member. */
+export interface Lookahead<Step> {
+  readonly possible: boolean;
+  readonly isSimple: boolean;
+  take(step: Step): void;
+  giveBack(step: Step): void;
+  isLost(state: StateId): boolean;
+  isUnseen(step: Step): boolean;
+  wantedTimes(state: StateId): number;
+}
+
+/** Rules nothing out, so it suits any model. */
+export const noLookahead: Lookahead<SearchStep> = {
+  possible: true,
+  isSimple: false,
+  take: () => {},
+  giveBack: () => {},
+  isLost: () => false,
+  isUnseen: () => false,
+  wantedTimes: () => 0,
+};
 
 /** Limits the steps, memory and time of a check. Consecutive searches can share one budget. */
 export interface Budget {
@@ -49,12 +95,13 @@ interface Branch {
 /** A trail entry that records that the search moved past the next known operation's return. */
 const returned = -1;
 
-export class Search {
+export class Search<Step extends SearchStep> {
   /** The known steps in order of return, followed by the unknown steps in order of call. */
   private readonly steps: readonly Step[];
   private readonly knownCount: number;
   private readonly windows: Windows;
-  private readonly demand: Demand;
+  /** The place of each known step. */
+  private readonly places: ReadonlyMap<SearchStep, number>;
   private readonly visited: Visited;
   /** A bit set of the taken steps: first the open known steps, and then the unknown ones. */
   private readonly bits: Int32Array;
@@ -71,13 +118,14 @@ export class Search {
 
   constructor(
     private readonly states: StateTable,
-    prefix: Prefix,
+    prefix: SearchInput<Step>,
     private readonly budget: Budget,
+    private readonly demand: Lookahead<Step>,
   ) {
-    this.demand = new Demand(states, prefix);
     const useful = prefix.unknown.filter((step) => !this.demand.isUnseen(step));
     this.steps = [...prefix.known, ...useful];
     this.knownCount = prefix.known.length;
+    this.places = new Map(prefix.known.map((step, place) => [step, place]));
     this.windows = windowsOf(prefix.known, useful);
     const knownWords = Math.ceil(this.windows.bitCount / 32);
     const unknownWords = Math.ceil(useful.length / 32);
@@ -162,7 +210,13 @@ export class Search {
 
   private isPossible(step: Step): boolean {
     if (step.need !== none && step.need !== this.state) return false;
-    return step.step(this.state) !== none;
+    return this.isNextInOrder(step) && step.step(this.state) !== none;
+  }
+
+  private isNextInOrder({ after }: Step): boolean {
+    if (after === undefined) return true;
+    const place = this.places.get(after)!;
+    return place < this.at || this.isTaken(place);
   }
 
   /** Appends a step to the order. Returns false if that is certain to lead to a dead end. */

@@ -3,7 +3,8 @@
  * carries its effect on the key's state.
  */
 import type { Operation, Text } from './history.js';
-import { type Transition, transitionOf } from './model.js';
+import { transitionOf } from './model.js';
+import type { SearchInput, SearchStep } from './search.js';
 import type { StateId, StateTable } from './states.js';
 
 /** The operations of one key that may have had an effect. */
@@ -16,7 +17,7 @@ export interface KeyHistory {
   readonly unknown: readonly Operation[];
 }
 
-export interface Step extends Omit<Transition, 'need' | 'makes'> {
+export interface Step extends SearchStep {
   readonly operation: Operation;
   /** True if the step happened with a known result. Otherwise it may not have happened. */
   readonly known: boolean;
@@ -27,10 +28,6 @@ export interface Step extends Omit<Transition, 'need' | 'makes'> {
   makes: StateId;
   /** True if the step happened in every history that explains the results. */
   must: boolean;
-  /** Identifies the function and its arguments, so that identical operations can be recognized. */
-  readonly effect: string;
-  /** Like `effect`, but also includes the result if it is known. */
-  readonly kind: string;
 }
 
 function makeStep(states: StateTable, operation: Operation, known: boolean): Step | null {
@@ -43,13 +40,7 @@ function makeStep(states: StateTable, operation: Operation, known: boolean): Ste
   return { ...transition, operation, known, must: known, effect, kind };
 }
 
-export interface Prefix {
-  readonly init: StateId;
-  /** The known steps, in order of return. */
-  readonly known: readonly Step[];
-  /** The steps with unknown results or without a return in the prefix, in order of call. */
-  readonly unknown: readonly Step[];
-}
+export type Prefix = SearchInput<Step>;
 
 /**
  * Returns the history as it stood just after the first `count` operations had returned. Operations

@@ -10,7 +10,16 @@
  * Each operation is also assigned a bit in the search's set of taken operations. The bit is reused
  * once the operation has returned, so the set only needs one bit per concurrent client.
  */
-import type { Step } from './steps.js';
+
+/** When an operation was called, and when it returned. */
+export interface Interval {
+  readonly call: number;
+  readonly ret: number;
+}
+
+interface Step {
+  readonly operation: Interval;
+}
 
 export interface Windows {
   /** `open[i]` lists the known operations that are open when operation i returns, in order. */

@@ -465,7 +465,7 @@ describe('imports', () => {
 
   it('other tests import only checkers and workloads from jepsen-lite and bench', () => {
     const tools = /(^|\/)(bench|jepsen-lite)\//;
-    const checkers = /^jepsen-lite\/(judge|recorder|job-history)$/;
+    const checkers = /^jepsen-lite\/(judge|recorder|job-history|search|states)$/;
     const workloads = /^bench\/(hits\/|memory\/|throughput\/stalls\/long-commands$)/;
     // This test runs whole jepsen-lite phases against near caches.
     const runsPhases = 'test/system/client/promise.test.ts';

@@ -1,7 +1,9 @@
 /** Tests the checker of the simulator with histories whose verdict is known. */
 import { describe, expect, it } from 'vitest';
+import { Prng } from '../../../src/statemachine/api/bytes.js';
+import { byTier } from '../tiers/by-tier.js';
 import { checkKey, type Verdict } from './linearizability.js';
-import type { Kind, Operation, Value } from './operations.js';
+import { type Kind, type Operation, stepOf, type Value } from './operations.js';
 
 type Row = readonly [
   process: number,
@@ -135,6 +137,38 @@ function verdictOf(rows: readonly Row[]): Verdict {
   return checkKey(rows.map(operation));
 }
 
+/** Tries every order. `rest` is sorted by call. */
+function hasValidOrder(rest: readonly Operation[], state: Value): boolean {
+  if (rest.every((each) => each.return === null)) return true;
+  return rest.some((first, at) => {
+    const mustPrecede = ({ process, return: end }: Operation, other: number) =>
+      end !== null && (end < first.call || (process === first.process && other < at));
+    const next = stepOf(state, first);
+    if (next === undefined || rest.some(mustPrecede)) return false;
+    const others = rest.filter((each) => each !== first);
+    return hasValidOrder(others, next);
+  });
+}
+
+const kinds: readonly Kind[] = [
+  ...(['read', 'read', 'write', 'write', 'cas', 'del', 'incr', 'setnx', 'getset'] as const),
+  ...(['getdel', 'sappend', 'expire', 'evict', 'late-read'] as const),
+];
+
+/** Returns overlapping operations with so few values that many of them are identical. */
+function randomHistory(random: Prng): Operation[] {
+  const below = (limit: number) => random.next() % limit;
+  const pick = <T>(from: readonly T[]) => from[below(from.length)]!;
+  const values = ['1', '2'];
+  const history = Array.from({ length: 3 + below(6) }, () => {
+    const call = below(6);
+    const end = below(4) === 0 ? null : call + below(6);
+    const result = pick([null, ...values]);
+    return operation([below(3), pick(kinds), call, end, result, pick(values), pick(values)]);
+  });
+  return history.sort((a, b) => a.call - b.call);
+}
+
 describe('linearizability of one key', () => {
   it.each(good)('yes: %s', (_, rows) => {
     expect(verdictOf(rows)).toBe('linearizable');
@@ -142,5 +176,18 @@ describe('linearizability of one key', () => {
 
   it.each(bad)('no: %s', (_, rows) => {
     expect(verdictOf(rows)).toBe('not linearizable');
+  });
+
+  it('agrees with a brute-force search on random histories with pipelines', () => {
+    const random = new Prng();
+    random.seed(1);
+    const seen = new Set<Verdict>();
+    for (let count = 0; count < byTier({ quick: 500, usual: 3000 }); count++) {
+      const history = randomHistory(random);
+      const expected = hasValidOrder(history, null) ? 'linearizable' : 'not linearizable';
+      expect(checkKey(history), JSON.stringify(history)).toBe(expected);
+      seen.add(expected);
+    }
+    expect(seen.size).toBe(2);
   });
 });

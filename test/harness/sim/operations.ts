@@ -1,6 +1,7 @@
 /**
- * Operations on one key as clients observed them, and the effect of each on a string value. The
- * names follow the format of jepsen-lite, so that another checker can read the same histories.
+ * Operations on one key as clients observed them, and the effect of each on a string value. Unlike
+ * jepsen-lite's model, this one checks APPEND's reply, lets a transaction abort even if the watched
+ * value is unchanged, and allows the reads of evicted values that `lease-all` permits.
  */
 export type Kind =
   | 'read'
