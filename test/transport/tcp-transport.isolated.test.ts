@@ -2,6 +2,7 @@ import { Socket } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { TgError } from '../../src/errors.js';
 import * as directWrites from '../../src/net/write-now.js';
+import { SystemClock } from '../../src/node/time/system-clock.js';
 import { frameType } from '../../src/transport/frame.js';
 import { FrameSocket } from '../../src/transport/frame-socket.js';
 import { PeerState } from '../../src/transport/peer-state.js';
@@ -297,16 +298,21 @@ describe('TcpTransport', () => {
   });
 
   it('waits longer and longer for a peer that hangs up', async () => {
-    const node = await world.start('a', { reconnectMinMs: 5, reconnectMaxMs: 40, random: () => 1 });
-    const times: number[] = [];
+    const clock = new SystemClock();
+    const timers = vi.spyOn(clock, 'after');
+    const options = { clock, reconnectMinMs: 5, reconnectMaxMs: 40, random: () => 1 };
+    const node = await world.start('a', options);
+    let calls = 0;
     const address = await world.listen((peer) => {
-      times.push(performance.now());
+      calls++;
       peer.socket.destroy();
     });
     node.transport.setPeers([{ id: 'b', peerAddress: address }]);
-    await until('several calls', () => times.length >= 8);
-    const waits = times.slice(1).map((time, i) => time - times[i]!);
-    expect(Math.min(...waits.slice(-2))).toBeGreaterThan(30);
+    await until('several calls', () => calls >= 8);
+    // The transport's other timers are timeouts, which are much longer.
+    const delays = timers.mock.calls.map(([ms]) => ms).filter((ms) => ms < 500);
+    expect(delays.slice(0, 7)).toEqual([0, 5, 10, 20, 40, 40, 40]);
+    expect(delays.length).toBeGreaterThanOrEqual(calls - 1);
   });
 
   it('logs a new peer once, and warns once with the reason when it is lost', async () => {

@@ -16,8 +16,6 @@ export class Writers {
   /** Replies that say "not done", and outcomes that are not known. */
   refused = 0;
   unknown = 0;
-  private lastAckMs = 0;
-  private countsFromMs = 0;
   private running = true;
   private readonly loops: Promise<void>[];
 
@@ -31,17 +29,6 @@ export class Writers {
     );
   }
 
-  /**
-   * Returns the time in ms from now to the first acknowledgement of a write that is sent from now
-   * on.
-   */
-  async gap(): Promise<number> {
-    const from = performance.now();
-    this.countsFromMs = from;
-    while (this.lastAckMs <= from) await new Promise((resolve) => setTimeout(resolve, 1));
-    return this.lastAckMs - from;
-  }
-
   async stop(): Promise<void> {
     this.running = false;
     await Promise.all(this.loops);
@@ -51,13 +38,10 @@ export class Writers {
     for (let count = 0; this.running; count++) {
       const key = `w${writer}:${count}`;
       const value = `${count}-${writer}`;
-      const sentAtMs = performance.now();
       try {
         const answer = await client.command('SET', key, value);
-        if (answer === 'OK') {
-          this.acknowledged.set(key, value);
-          if (sentAtMs >= this.countsFromMs) this.lastAckMs = performance.now();
-        } else this.refused++;
+        if (answer === 'OK') this.acknowledged.set(key, value);
+        else this.refused++;
       } catch {
         this.unknown++;
         await new Promise((resolve) => setTimeout(resolve, 2));

@@ -1,6 +1,6 @@
 /**
- * Compares how long writes wait during a backup of all shards and during that of one cluster. It
- * needs an idle machine. Then it restores the last backup beside the running shards.
+ * Backs up three real shards while clients write, and restores the last backup alongside them.
+ * test/features/shard-backups/waiting-writes.gate.test.ts checks how long the writes wait.
  */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -15,7 +15,6 @@ import { RespPipe } from '../../../harness/conformance/resp-pipe.js';
 import { freeBasePort, program } from '../../../harness/processes/clusters.js';
 
 const [keysOfShard, atOnce, rounds] = [100_000, 5000, 10];
-const extraMsMax = 250;
 
 /** A client at one node, with the hash tag of a slot that its shard owns. */
 interface Writer {
@@ -31,21 +30,18 @@ async function fill({ pipe, tag }: Writer): Promise<void> {
   }
 }
 
-/** Returns the longest time that a write took while the command ran. */
-async function longestWaitMs(writers: readonly Writer[], command: Promise<unknown>) {
-  let [longestMs, isOver] = [0, false];
+/** Writes until the command has finished, and expects every write to succeed. */
+async function writeDuring(writers: readonly Writer[], command: Promise<unknown>): Promise<void> {
+  let isOver = false;
   const write = async ({ pipe, tag }: Writer) => {
     for (; !isOver; await sleep(2)) {
-      const fromMs = performance.now();
       expect((await pipe.ask([['SET', `${tag}0`, 'y']]))[0]!.raw).toBe('+OK\r\n');
-      longestMs = Math.max(longestMs, performance.now() - fromMs);
     }
   };
   await Promise.all([...writers.map(write), command.finally(() => (isOver = true))]);
-  return Math.round(longestMs);
 }
 
-it(`writes wait at most ${extraMsMax} ms longer than for the backup of one cluster`, async () => {
+it('no write fails during backups of large shards, and the last backup restores', async () => {
   const cwd = mkdtempSync(path.join(tmpdir(), 'tgcache-shard-backup-'));
   const run = async (line: string) =>
     (await promisify(execFile)(process.execPath, [program, ...line.split(' ')], { cwd })).stdout;
@@ -68,15 +64,10 @@ it(`writes wait at most ${extraMsMax} ms longer than for the backup of one clust
     }
     await fill(writers.at(-2)!);
   }
-  const [one, all]: [number[], number[]] = [[], []];
   for (let round = 0; round < rounds; round++) {
-    one.push(await longestWaitMs(writers, run('backup create one.backup --dir live/s1')));
-    all.push(await longestWaitMs(writers, run(`shard backup all-${round} --dir live`)));
+    await writeDuring(writers, run('backup create one.backup --dir live/s1'));
+    await writeDuring(writers, run(`shard backup all-${round} --dir live`));
   }
-  console.log(
-    `The longest write in ms. One cluster: ${one.join(' ')}. All shards: ${all.join(' ')}`,
-  );
-  expect.soft(Math.max(...all)).toBeLessThanOrEqual(Math.max(...one) + extraMsMax);
 
   await start(`--dir copy --restore all-${rounds - 1}`);
   for (const dir of ['copy', 'live']) {
