@@ -12,8 +12,8 @@ import {
   TrimComparison,
 } from './stream-replies.js';
 
-/** Two servers do not read their clocks at one moment. */
-const skewMs = 2500;
+/** A TTL in seconds is rounded, and tgcache's reads go by the time of the latest log entry. */
+const clockErrorMs = 2500;
 
 /** The unit of each, in ms. */
 const timeReplies: Readonly<Record<string, number>> = {
@@ -29,6 +29,12 @@ export class ReplyComparison {
   /** True once the servers hold different data for a reason that is known. */
   private isOver = false;
   private readonly trims = new TrimComparison();
+
+  /**
+   * `spanMs` is the time from sending the first command to receiving the last reply. Each server
+   * may have run a command at any point in that span, so their times can differ by that much more.
+   */
+  constructor(private readonly spanMs = 0) {}
 
   /** True when `ours` is as good as `theirs`. To be asked for every command, in order. */
   matches(command: Command, theirs: Reply, ours: Reply): boolean {
@@ -52,19 +58,19 @@ export class ReplyComparison {
     const isSort = command[0]!.toLowerCase() === 'sort';
     this.isOver ||= isSort && isStaleError(command, theirs, ours) && ours.raw[0] === ':';
     this.isOver ||= isLaterRefusal(theirs, ours);
-    return (
-      this.isOver || (this.trims.matches(command, theirs, ours) ?? sameReply(command, theirs, ours))
-    );
+    if (this.isOver) return true;
+    const skewMs = clockErrorMs + this.spanMs;
+    return this.trims.matches(command, theirs, ours) ?? sameReply(command, theirs, ours, skewMs);
   }
 }
 
-function sameReply(command: Command, theirs: Reply, ours: Reply): boolean {
+function sameReply(command: Command, theirs: Reply, ours: Reply, skewMs: number): boolean {
   if (theirs.raw === ours.raw) return true;
   const name = command[0]!.toLowerCase();
-  if (timeReplies[name] !== undefined) return sameTime(name, theirs.raw, ours.raw);
+  if (timeReplies[name] !== undefined) return sameTime(name, theirs.raw, ours.raw, skewMs);
   if (unordered.has(name)) return sameSet(theirs, ours);
   if (name === 'dump') return sameDump(theirs.raw, ours.raw);
-  if (name[0] === 'x') return sameStreamReply(command, theirs, ours);
+  if (name[0] === 'x') return sameStreamReply(command, theirs, ours, skewMs);
   if (randomChoices.has(name)) return sameShape(theirs, ours);
   // Redis knows NOVALUES since 7.4.
   if (name === 'hscan' && command.includes('NOVALUES') && theirs.raw === syntaxError) {
@@ -176,7 +182,7 @@ function hasLaterOption(command: Command): boolean {
   return /^z(rev)?rank$/i.test(command[0]!) && command.length === 4;
 }
 
-function sameTime(name: string, theirs: string, ours: string): boolean {
+function sameTime(name: string, theirs: string, ours: string, skewMs: number): boolean {
   const [a, b] = [theirs, ours].map((raw) => (raw[0] === ':' ? Number(raw.slice(1)) : Number.NaN));
   if (!(a! >= 0 && b! >= 0)) return false;
   const unitMs = timeReplies[name]!;

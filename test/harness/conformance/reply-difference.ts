@@ -23,8 +23,9 @@ interface Difference {
 
 export async function firstDifference(pair: Pair, commands: readonly Command[]) {
   const all = [...prelude, ...commands];
+  const sentAtMs = performance.now();
   const [theirs, ours] = await Promise.all([pair.redis.ask(all), pair.tgcache.ask(all)]);
-  const comparison = new ReplyComparison();
+  const comparison = new ReplyComparison(performance.now() - sentAtMs);
   for (let at = prelude.length; at < all.length; at++) {
     if (comparison.matches(all[at]!, theirs[at]!, ours[at]!)) continue;
     return { at: at - prelude.length, theirs: theirs[at]!, ours: ours[at]! };

@@ -9,15 +9,18 @@ import type { Command, Reply } from './resp-pipe.js';
 
 const isError = ({ raw }: Reply) => raw[0] === '-';
 
-/** Two servers do not read their clocks at one moment. */
-const skewMs = 5000;
-
-export function sameStreamReply(command: Command, theirs: Reply, ours: Reply): boolean {
+/** Idle times may differ by up to `skewMs`. */
+export function sameStreamReply(
+  command: Command,
+  theirs: Reply,
+  ours: Reply,
+  skewMs: number,
+): boolean {
   if (theirs.raw === ours.raw) return true;
   // Arguments are checked before the key is looked up.
   if (isError(ours)) return isError(theirs) || /^-ERR (Invalid|syntax|value)/.test(ours.raw);
   const name = command[0]!.toLowerCase();
-  if (name === 'xpending') return sameItems(theirs, ours, samePending);
+  if (name === 'xpending') return sameItems(theirs, ours, (a, b) => samePending(a, b, skewMs));
   if (name === 'xgroup') return theirs.raw === ':1\r\n' && /^createconsumer$/i.test(command[1]!);
   if (name === 'xdelex') return sameItems(theirs, ours, sameDeletion(':-1\r\n'));
   if (name === 'xackdel' && command.includes('ACKED')) {
@@ -25,7 +28,8 @@ export function sameStreamReply(command: Command, theirs: Reply, ours: Reply): b
   }
   if (name !== 'xinfo') return false;
   if (/^full$/i.test(command[3] ?? '')) return comparableFull(theirs) === comparableFull(ours);
-  return /^consumers$/i.test(command[1]!) ? sameConsumers(theirs, ours) : sameInfo(theirs, ours);
+  const same = /^consumers$/i.test(command[1]!) ? sameConsumers : sameInfo;
+  return same(theirs, ours, skewMs);
 }
 
 export function isCoarseTrim(command: Command): boolean {
@@ -58,13 +62,13 @@ export function isLaterRefusal(theirs: Reply, ours: Reply): boolean {
 }
 
 /** Since Redis 7.2, a consumer also exists if it has got nothing yet. */
-function sameConsumers(theirs: Reply, ours: Reply): boolean {
+function sameConsumers(theirs: Reply, ours: Reply, skewMs: number): boolean {
   if (theirs.elements === null || ours.elements === null) return false;
   const idle = '\r\npending\r\n:0\r\n';
   const names = new Set(theirs.elements.map((each) => each.elements![1]!.raw));
   const known = ours.elements.filter((each) => names.has(each.elements![1]!.raw));
   const others = ours.elements.filter((each) => !known.includes(each));
-  const isSame = theirs.elements.every((each, at) => sameInfo(each, known[at]!));
+  const isSame = theirs.elements.every((each, at) => sameInfo(each, known[at]!, skewMs));
   return isSame && others.every(({ raw }) => raw.includes(idle));
 }
 
@@ -87,29 +91,31 @@ function sameDeletion(absent: string): (theirs: Reply, ours: Reply) => boolean {
 }
 
 /** ID, consumer, time since the delivery, and number of deliveries. */
-function samePending(theirs: Reply, ours: Reply): boolean {
+function samePending(theirs: Reply, ours: Reply, skewMs: number): boolean {
   if (theirs.raw === ours.raw) return true;
   const [a, b] = [theirs.elements, ours.elements];
   if (a?.length !== 4 || b?.length !== 4) return false;
-  return a.every(({ raw }, at) => (at === 2 ? isNear(raw, b[at]!.raw) : raw === b[at]!.raw));
+  return a.every(({ raw }, at) =>
+    at === 2 ? isNear(raw, b[at]!.raw, skewMs) : raw === b[at]!.raw,
+  );
 }
 
-const isNear = (theirs: string, ours: string) =>
+const isNear = (theirs: string, ours: string, skewMs: number) =>
   Math.abs(Number(theirs.slice(1)) - Number(ours.slice(1))) <= skewMs;
 
 /** The fields that depend on the release or on how streams are stored. */
 const notCompared =
   /^\$\d+\r\n(radix-tree-\w+|consumers|entries-read|lag|inactive|(idmp|[ip]ids)-\w+)\r\n$/;
 
-function sameInfo(theirs: Reply, ours: Reply): boolean {
+function sameInfo(theirs: Reply, ours: Reply, skewMs: number): boolean {
   if (theirs.elements === null || ours.elements === null) return false;
   const isMap = theirs.elements[0]?.elements === null;
-  if (!isMap) return sameItems(theirs, ours, sameInfo);
+  if (!isMap) return sameItems(theirs, ours, (a, b) => sameInfo(a, b, skewMs));
   const [a, b] = [theirs, ours].map(fieldsOf);
   return a!.every(([name, value], at) => {
     const [ownName, ownValue] = b![at] ?? [];
     if (name !== ownName) return false;
-    return value === ownValue || (name.includes('idle') && isNear(value, ownValue!));
+    return value === ownValue || (name.includes('idle') && isNear(value, ownValue!, skewMs));
   });
 }
 

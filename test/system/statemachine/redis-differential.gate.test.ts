@@ -71,9 +71,7 @@ describe(`the same replies as Redis ${version}`, () => {
         let sent = 0;
         for (let seed = firstSeed + protocol - 2; sent < commandsWanted / 2; seed += 2) {
           const commands = generators[kind]!(seed);
-          // The TTLs differ if one of the servers hangs, but hardly twice.
-          const found =
-            (await firstDifference(pair, commands)) && (await firstDifference(pair, commands));
+          const found = await firstDifference(pair, commands);
           if (found !== null) differences.push(await report(pair, seed, commands, found));
           if (differences.length >= 5) break;
           sent += commands.length;

@@ -56,14 +56,7 @@ async function resultOf(suite: ClientSuite, folder: string): Promise<UnitResult>
   const counts = ({ kind, hasSent }: ClientVerdict) => kind === 'passed' && hasSent;
   const leaves = [...redis].flatMap(([test, verdict]) => (counts(verdict) ? [] : [test]));
   const startOwn = suite.nodes === 3 ? startCluster : startNode;
-  const own = new Map(await runSuite(startOwn, suite, folder, leaves));
-  // Many of these tests wait for a fixed time, which a busy machine exceeds.
-  const failed = (test: string) => !leaves.includes(test) && own.get(test)?.kind !== 'passed';
-  const others = [...redis.keys()].filter((test) => !failed(test));
-  if (others.length < redis.size) {
-    const again = await runSuite(startOwn, suite, folder, others);
-    for (const [test, verdict] of again) own.set(test, verdict);
-  }
+  const own = await runSuite(startOwn, suite, folder, leaves);
   const counted = new Map([...redis].filter(([, verdict]) => counts(verdict)));
   return compare(
     suite.name,

@@ -68,6 +68,12 @@ function isComparable([name = '', ...words]: Command): boolean {
   return !/^scan$/i.test(name) && !(/^sort/i.test(name) && words.includes('BY'));
 }
 
+interface Difference {
+  readonly commands: readonly Command[];
+  readonly them: readonly string[];
+  readonly us: readonly string[];
+}
+
 const prelude: readonly Command[] = [['DISCARD'], ['UNWATCH'], ['FLUSHALL'], ['SELECT', '0']];
 
 describe(`the same notifications as Redis ${version}`, () => {
@@ -89,23 +95,25 @@ describe(`the same notifications as Redis ${version}`, () => {
     await redis?.stop();
   });
 
-  async function same(commands: readonly Command[]): Promise<boolean> {
+  /** Returns null if both servers publish the same events. */
+  async function differenceIn(commands: readonly Command[]): Promise<Difference | null> {
     const all = [...prelude, ...commands];
     const [them, us] = await Promise.all([theirs.run(all), ours.run(all)]);
-    return them.join() === us.join();
+    return them.join() === us.join() ? null : { commands, them, us };
   }
 
   /** Leaves out what the difference does not need. */
-  async function shrink(failing: readonly Command[]): Promise<readonly Command[]> {
-    let commands = failing;
-    for (let size = commands.length >> 1; size > 0; size >>= 1) {
-      for (let from = 0; from + size <= commands.length; ) {
-        const fewer = commands.filter((_, at) => at < from || at >= from + size);
-        if (await same(fewer)) from += size;
-        else commands = fewer;
+  async function shrink(found: Difference): Promise<Difference> {
+    let shortest = found;
+    for (let size = shortest.commands.length >> 1; size > 0; size >>= 1) {
+      for (let from = 0; from + size <= shortest.commands.length; ) {
+        const fewer = shortest.commands.filter((_, at) => at < from || at >= from + size);
+        const shorter = await differenceIn(fewer);
+        if (shorter === null) from += size;
+        else shortest = shorter;
       }
     }
-    return commands;
+    return shortest;
   }
 
   it(
@@ -117,14 +125,11 @@ describe(`the same notifications as Redis ${version}`, () => {
         const commands: Command[] = [];
         while (commands.length < 100) commands.push(...generator.next().filter(isComparable));
         sent += commands.length;
-        if (await same(commands)) continue;
-        const shortest = await shrink(commands);
-        const all = [...prelude, ...shortest];
-        expect({ seed, shortest, events: await ours.run(all) }).toEqual({
-          seed,
-          shortest,
-          events: await theirs.run(all),
-        });
+        const found = await differenceIn(commands);
+        if (found === null) continue;
+        const shortest = await shrink(found);
+        const message = `seed ${seed}: ${JSON.stringify(shortest.commands)}`;
+        expect(shortest.us, message).toEqual(shortest.them);
       }
       console.log(`notifications of ${sent} commands compared with Redis ${version}`);
     },
