@@ -8,18 +8,22 @@ export type Bug = readonly [rule: Rule, name: string, seed: number, Plant];
 
 const seedsMax = 200;
 
-/** A change of the code may change what a seed does, so the following seeds are tried too. */
+/**
+ * A code change can alter what a seed does. If a bug's seed no longer finds it, the test fails, and
+ * its error suggests a later seed that does.
+ */
 export function findsEach(
   bugs: readonly Bug[],
   check: (seed: number) => Promise<World['violations']>,
 ): void {
   it.each(bugs)('rule %i: %s', async (rule, name, known, plant) => {
     onTestFinished(plant());
-    for (let seed = known; seed < known + seedsMax; seed++) {
-      if (!(await check(seed)).some((each) => each.rule === rule)) continue;
-      if (seed > known) console.log(`To save time, give '${name}' the seed ${seed}.`);
-      return;
+    const finds = async (seed: number) => (await check(seed)).some((each) => each.rule === rule);
+    if (await finds(known)) return;
+    const stale = `Seed ${known} no longer finds '${name}'`;
+    for (let seed = known + 1; seed <= known + seedsMax; seed++) {
+      if (await finds(seed)) expect.fail(`${stale}. Replace it with ${seed}, which does.`);
     }
-    expect.fail(`${seedsMax} seeds have not found this bug`);
+    expect.fail(`${stale}, and neither do the next ${seedsMax}. The check may have become weaker.`);
   });
 }
