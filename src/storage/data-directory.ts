@@ -280,9 +280,12 @@ export class DataDirectory {
     try {
       await this.store?.close();
     } finally {
-      this.durable?.close();
-      await this.databases?.snapshots.close();
-      await this.databases?.log.close();
+      try {
+        this.durable?.close();
+      } finally {
+        await this.databases?.snapshots.close();
+        await this.databases?.log.close();
+      }
     }
   }
 }

@@ -6,7 +6,7 @@
  */
 import { chown, mkdir, readdir, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
-import { readFailed, TgError, writeFailed } from '../errors.js';
+import { diskErrorKind, readFailed, TgError, writeFailed } from '../errors.js';
 import type { Member } from '../raft/types.js';
 import { missingSpace } from './disk-space.js';
 import { exists, lengthOf, syncDirectory } from './files.js';
@@ -31,7 +31,12 @@ export const databaseNames: readonly string[] = ['log', 'snapshots'];
 
 /** Returns the rebuild that was begun and not completed, or null. */
 export async function unfinishedRebuild(dir: string): Promise<Rebuild | null> {
-  const found = await stat(markerPath(dir)).catch(() => null);
+  const found = await stat(markerPath(dir)).catch((error: unknown) => {
+    // A failing disk may hide just the marker. Other errors, such as missing permissions, affect
+    // the whole directory, and the caller reports them as soon as it opens a file there.
+    if (diskErrorKind(error) === 'device') throw readFailed(markerPath(dir), error);
+    return null;
+  });
   if (found === null) return null;
   const fields = (await readSealedFile(markerPath(dir))) ?? [];
   const [by, members] = fields as [Rebuild['by'], Rebuild['members']];

@@ -102,7 +102,10 @@ export async function* readSnapshotFile(
     let buffer = buffers[nth % 2]!;
     if (!reusesMemory || buffer.length < length) buffer = Buffer.allocUnsafeSlow(length);
     buffers[nth % 2] = buffer;
-    return readAt(fd, buffer.subarray(0, length), at);
+    const chunk = readAt(fd, buffer.subarray(0, length), at);
+    // Prevent an unhandled rejection if this fails while the caller still uses the previous chunk.
+    chunk.catch(() => {});
+    return chunk;
   };
   try {
     handle = await open(file, 'r');

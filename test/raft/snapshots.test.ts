@@ -163,6 +163,22 @@ describe('a leader', () => {
     bench.core.oldEntriesRead('n3', null);
     expect(bench.pump().snapshots).toEqual(['n3']);
   });
+
+  test('is put off while the follower is silent, and starts at its next answer', () => {
+    const bench = leaderBench(three, { logWindowBytesMax: 200 });
+    bench.core.unreachable('n3');
+    for (let at = 0; at < 20; at++) {
+      bench.core.propose(bytes(`x${at}`));
+      ack(bench.sync(), 'n2', bench.core.lastLogIndex);
+    }
+    alive(bench);
+    for (let at = 0; at < 10; at++) ack(bench.tick(), 'n2', bench.core.lastLogIndex);
+    bench.core.oldEntriesRead('n3', null);
+    expect(bench.pump().snapshots).toEqual([]);
+    expect(alive(bench).old).toHaveLength(2);
+    bench.core.oldEntriesRead('n3', null);
+    expect(bench.pump().snapshots).toEqual(['n3']);
+  });
 });
 
 describe('clusters', () => {

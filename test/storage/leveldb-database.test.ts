@@ -39,6 +39,39 @@ describe('LevelDb', () => {
   });
 });
 
+describe('an I/O error in LevelDB', () => {
+  const [key, value] = [Buffer.from('key'), Buffer.from('value')];
+  const error = Object.assign(new Error('IO error: 000005.ldb: Input/output error'), {
+    code: 'LEVEL_IO_ERROR',
+  });
+  const put = (database: LevelDb) => database.batch([{ type: 'put', key, value }], true);
+  const failure = (verb: string) => ({
+    code: 'STORAGE_FAILED',
+    message: `${dir} cannot be ${verb}: ${error.message}`,
+  });
+
+  it('fails only the read that hits it', async () => {
+    const database = await LevelDb.open(dir, true);
+    await put(database);
+    vi.spyOn(ClassicLevel.prototype, 'get').mockRejectedValueOnce(error);
+    await expect(database.get(key)).rejects.toMatchObject(failure('read'));
+    expect(Buffer.from((await database.get(key))!)).toEqual(value);
+    await database.close();
+  });
+
+  it('during a merge fails all later writes, and loses nothing', async () => {
+    const database = await LevelDb.open(dir, true);
+    await put(database);
+    vi.spyOn(ClassicLevel.prototype, 'compactRange').mockRejectedValueOnce(error);
+    await expect(database.reclaim(key, key)).rejects.toMatchObject(failure('written'));
+    await expect(put(database)).rejects.toMatchObject(failure('written'));
+    await database.close();
+    const reopened = await LevelDb.open(dir);
+    expect(Buffer.from((await reopened.get(key))!)).toEqual(value);
+    await reopened.close();
+  });
+});
+
 describe('a database that is opened again', () => {
   const key = Buffer.from('key');
   const manifest = () => readdirSync(dir).find((name) => name.startsWith('MANIFEST'));

@@ -55,3 +55,15 @@ it('no node starts until the new contents are complete', async () => {
   await endRebuild(dir);
   await (await filled()).close();
 });
+
+it('a starting node gives up if the contents were replaced before it took the lock', async () => {
+  await (await filled()).close();
+  const starting = await DataDirectory.identify(dir, options);
+  const other = await filled();
+  await other.beginCluster('restored');
+  await other.close();
+  await expect(starting.openDatabases()).rejects.toMatchObject({ code: 'DIRECTORY_LOCKED' });
+  const next = await filled();
+  await next.close();
+  expect(next.identity).toEqual(other.identity);
+});
