@@ -1,21 +1,20 @@
 /**
  * The `stale` workload checks the two guarantees for reads after READONLY with `replica-reads
  * local`. A connection never sees a counter go backwards, and no value is staler than
- * `max-staleness-ms` plus the time that a deposed leader needs to notice.
+ * `max-staleness-ms`.
  */
 import type { HostPort } from '../src/net/host-port.js';
 import { Connection } from './connection.js';
 import { Recorder } from './recorder.js';
 import { makeClients, type Workload, type WorkloadContext } from './workload.js';
 
-const setMs = 2000;
-/** The staleness limit is shorter than a fault, so an affected node must stop serving its state. */
-export const staleReadSettings = ['replica-reads=local', `max-staleness-ms=${setMs}`];
 /**
- * The staleness that counts as a violation. It adds one election timeout, during which a follower
- * may still follow a leader that has lost its majority, and two seconds for busy machines.
+ * A busy machine needs no allowance. Age is measured from a write's acknowledgement until the read
+ * is sent, so delays only make it smaller.
  */
-const staleMsMax = setMs + 1000 + 2000;
+const staleMsMax = 2000;
+/** The staleness limit is shorter than a fault, so an affected node must stop serving its state. */
+export const staleReadSettings = ['replica-reads=local', `max-staleness-ms=${staleMsMax}`];
 const readersPerNode = 2;
 
 export function staleReads(context: WorkloadContext): Workload {

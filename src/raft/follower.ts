@@ -132,6 +132,7 @@ export class Follower {
   private heartbeat(message: HeartbeatRequest): void {
     const { state } = this;
     state.leaderStatus = message;
+    state.confirmedAnswers.record(message);
     // The leader received an answer that this node gave after its long work, so it is no longer
     // busy either.
     if (message.answered > state.answeredBeforeBusy) state.timer.endGracePeriod();

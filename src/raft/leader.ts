@@ -19,7 +19,7 @@ import type {
 } from './messages.js';
 import type { Progress } from './progress.js';
 import type { ChangeProposal, Proposal } from './proposal.js';
-import { quorumValue } from './quorum.js';
+import { areMajority, quorumValue } from './quorum.js';
 import { type AskedLease, LeaderReads, QuickVoters } from './read-index.js';
 import { type HeartbeatRound, Replicator } from './replicator.js';
 import { RoundClock } from './round-clock.js';
@@ -455,9 +455,7 @@ export class Leader {
   }
 
   private isMajorityWith(other: NodeId): boolean {
-    const { configurations, id } = this.state;
-    const agrees = (voter: NodeId) => (voter === id || voter === other ? 1 : 0);
-    return quorumValue(configurations.latest, agrees) === 1;
+    return areMajority(this.state.configurations.latest, this.state.id, other);
   }
 
   /**
@@ -467,15 +465,11 @@ export class Leader {
   get contact(): Omit<Contact, 'term'> {
     const { log } = this.state;
     const committed = this.readyToServe ? log.committed : log.lastIndex;
-    return { committed, round: this.reads.round, confirmed: this.confirmedRound };
-  }
-
-  private get confirmedRound(): number {
-    return quorumValue(this.state.configurations.latest, this.roundOf);
+    return { committed, round: this.reads.round, confirmed: this.replicator.confirmedRound };
   }
 
   private confirmReads(): void {
-    const confirmed = this.confirmedRound;
+    const confirmed = this.replicator.confirmedRound;
     // With a single voter, rounds count as confirmed before they are sent.
     const sent = Math.min(confirmed, this.reads.round);
     this.quick.confirmed(sent, this.state.timer.now, this.answeredBy);
@@ -523,9 +517,6 @@ export class Leader {
 
   private readonly matchIndexOf = (id: NodeId): LogIndex =>
     id === this.state.id ? this.state.log.stable : (this.replicator.peers.get(id)?.matchIndex ?? 0);
-
-  private readonly roundOf = (id: NodeId): number =>
-    id === this.state.id ? Number.POSITIVE_INFINITY : (this.replicator.peers.get(id)?.round ?? 0);
 
   private readonly lastContactTickOf = (id: NodeId): number =>
     id === this.state.id

@@ -74,8 +74,9 @@ export interface HeartbeatRequest extends Envelope {
    */
   readonly round: number;
   /**
-   * Newest round that this follower has answered, as known to the leader. It proves that the leader
-   * sent this message after that answer, even if the network delivers it much later.
+   * Newest round that both this follower and a majority have answered, as known to the leader. It
+   * proves that the leader sent this message after the follower's answer, even if the network
+   * delivers it much later. Leaders up to 0.12.0 don't wait for the majority.
    */
   readonly answered: number;
   /** For how long leases that this round confirms may be valid. Absent if there are none. */

@@ -35,6 +35,11 @@ export function quorumValue(configuration: Configuration, reached: (id: NodeId) 
   return Math.min(incoming, majorityValue(configuration.outgoing, reached));
 }
 
+/** Returns true if these two nodes alone are a majority. */
+export function areMajority(configuration: Configuration, one: NodeId, other: NodeId): boolean {
+  return quorumValue(configuration, (voter) => (voter === one || voter === other ? 1 : 0)) === 1;
+}
+
 /** Returns the outcome of the votes so far. A missing answer counts neither as yes nor as no. */
 export function voteOutcome(
   configuration: Configuration,

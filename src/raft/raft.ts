@@ -15,6 +15,7 @@ import { invariant } from './invariant.js';
 import type { Lease } from './leases.js';
 import type { Message } from './messages.js';
 import type { ChangeProposal, Proposal, SnapshotVerdict } from './proposal.js';
+import { areMajority } from './quorum.js';
 import { Roles } from './roles.js';
 import { CoreState } from './state.js';
 import { statusOf } from './status.js';
@@ -176,14 +177,16 @@ export class RaftCore {
    */
   get contact(): Contact | null {
     const { leader } = this.roles;
-    const { term, leaderStatus, answeredRound } = this.state;
+    const { id, term, leaderStatus, answeredRound, confirmedAnswers, configurations } = this.state;
     if (leader !== null) return { term, ...leader.contact };
     if (leaderStatus === null || !this.recentLeaderContact) return null;
+    const { from, committed, answered } = leaderStatus;
+    const isMajority = areMajority(configurations.latest, id, from);
     return {
       term,
-      committed: leaderStatus.committed,
+      committed,
       round: answeredRound,
-      confirmed: leaderStatus.answered,
+      confirmed: isMajority ? answered : Math.min(answered, confirmedAnswers.newest),
     };
   }
 

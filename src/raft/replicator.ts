@@ -12,6 +12,7 @@ import { EagerFollowers } from './eager-followers.js';
 import { entryBytes } from './log.js';
 import type { HeartbeatRequest } from './messages.js';
 import { Progress } from './progress.js';
+import { quorumValue } from './quorum.js';
 import type { CoreState } from './state.js';
 import type { Entry, LogIndex, NodeId, Term } from './types.js';
 
@@ -86,6 +87,14 @@ export class Replicator {
   isLeaving(peer: NodeId): boolean {
     return this.leaving.has(peer);
   }
+
+  /** The newest heartbeat round that a majority has answered. */
+  get confirmedRound(): number {
+    return quorumValue(this.state.configurations.latest, this.roundOf);
+  }
+
+  private readonly roundOf = (id: NodeId): number =>
+    id === this.state.id ? Number.POSITIVE_INFINITY : (this.peers.get(id)?.round ?? 0);
 
   /** Returns true if there are entries to send that waited for this tick. */
   tick(): boolean {
@@ -279,7 +288,7 @@ export class Replicator {
       leaderCommit,
       committed: Math.max(state.log.committed, this.inheritedIndex),
       round,
-      answered: progress.round,
+      answered: Math.min(progress.round, this.confirmedRound),
     };
     state.send(leaseMs === 0 ? heartbeat : { ...heartbeat, leaseMs });
   }

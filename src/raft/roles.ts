@@ -32,6 +32,7 @@ export class Roles implements Transitions {
     state.lastLeader = leader ?? state.lastLeader;
     state.leaderStatus = null;
     state.answeredRound = 0;
+    state.confirmedAnswers.clear();
     state.role = state.restingRole;
     if (!wasLeader) return;
     state.timer.reset();

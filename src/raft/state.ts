@@ -8,6 +8,7 @@
  */
 import type { RaftConfig } from './config.js';
 import { ConfigurationHistory, isEmpty, isMember, isVoter } from './configuration.js';
+import { ConfirmedAnswers } from './confirmed-answers.js';
 import { Durability } from './durability.js';
 import type { LogWrite, OldEntriesRequest, ReadReady } from './effects.js';
 import type { Election } from './election.js';
@@ -44,9 +45,10 @@ export class CoreState {
   /** The newest election in which this node was a candidate. */
   election: Election | null = null;
   /** Commit state from the newest heartbeat of the current leader, or null if none has arrived. */
-  leaderStatus: Pick<HeartbeatRequest, 'committed' | 'answered'> | null = null;
+  leaderStatus: Pick<HeartbeatRequest, 'from' | 'committed' | 'answered'> | null = null;
   /** Newest heartbeat round of the current leader that this node answered, or 0. */
   answeredRound = 0;
+  readonly confirmedAnswers = new ConfirmedAnswers();
   /**
    * The value of `answeredRound` when this node last finished a slow entry. Once the leader
    * confirms a later round, it can't be busy with that entry any more, and the grace period ends.

@@ -108,8 +108,8 @@ export interface Contact {
   /** Newest heartbeat round that this node answered or, on a leader, sent. 0 if there was none. */
   readonly round: number;
   /**
-   * Newest round whose answer the leader had received when it sent `committed`. On a leader, the
-   * newest round that a majority answered.
+   * Newest round whose answer the leader had received when it sent `committed`, and after which a
+   * majority still followed it. On a leader, the newest round that a majority answered.
    */
   readonly confirmed: number;
 }

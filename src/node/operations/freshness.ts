@@ -6,7 +6,8 @@
  * deliver old messages late, and a paused node finds old ones when it resumes. But if the leader's
  * message confirms one of this node's heartbeat responses, it must be newer than that response. So
  * we note the time, wait for the leader to confirm a later response, and then wait until the commit
- * index that it sent has been applied. The state is then fresh as of the noted time.
+ * index that it sent has been applied. The state is then fresh as of the noted time. The core only
+ * reports a confirmation if the leader still had a majority after that response (Contact).
  */
 import type { Clock } from '../../ports.js';
 import type { Contact, LogIndex } from '../../raft/types.js';
@@ -22,16 +23,21 @@ export interface FreshnessOptions {
  * A moment, and the newest heartbeat round that this node had responded to by then. Its responses
  * to later rounds were sent after that moment.
  */
-interface Mark extends Pick<Contact, 'term' | 'round'> {
-  readonly atMs: number;
+interface Mark extends Pick<Contact, 'round'> {
+  atMs: number;
 }
+
+/** No further marks are made while this many are unconfirmed, which only delays freshness. */
+const marksMax = 256;
 
 export class Freshness {
   /** Elapsed time at which the applied state was certainly current. It never goes back. */
   freshAtMs = Number.NEGATIVE_INFINITY;
-  private mark: Mark | null = null;
-  /** Index that must be applied for the state to be as new as the mark. */
-  private target: LogIndex | null = null;
+  private term: Contact['term'] | null = null;
+  /** One mark per round, oldest first, because a confirmation takes several heartbeats. */
+  private readonly marks: Mark[] = [];
+  /** A confirmed moment, and the index that must be applied for the state to be that new. */
+  private target: { readonly atMs: number; readonly index: LogIndex } | null = null;
 
   constructor(private readonly options: FreshnessOptions) {}
 
@@ -45,24 +51,36 @@ export class Freshness {
   tick(): void {
     const contact = this.options.contact();
     // Until this process has responded, a confirmation may be for a response from before a restart.
-    if (contact === null || contact.round === 0) this.mark = null;
-    else if (this.mark?.term !== contact.term) this.begin(contact);
-    else this.check(contact, this.mark);
+    if (contact === null || contact.round === 0) {
+      this.term = null;
+      return;
+    }
+    if (this.term !== contact.term) {
+      this.term = contact.term;
+      this.marks.length = 0;
+      this.target = null;
+    }
+    this.check(contact);
+    this.mark(contact.round);
   }
 
-  private begin({ term, round }: Contact): void {
-    this.mark = { term, round, atMs: this.options.clock.elapsedMs() };
-    this.target = null;
+  private mark(round: number): void {
+    const atMs = this.options.clock.elapsedMs();
+    const last = this.marks.at(-1);
+    if (last?.round === round) last.atMs = atMs;
+    else if (this.marks.length < marksMax) this.marks.push({ round, atMs });
   }
 
-  private check(contact: Contact, mark: Mark): void {
+  private check({ confirmed, committed }: Contact): void {
+    const { marks } = this;
+    while (marks.length > 1 && marks[1]!.round < confirmed) marks.shift();
     // Keep the target fixed, because under load the applied index never catches up with the newest.
     if (this.target === null) {
-      if (contact.confirmed <= mark.round) return;
-      this.target = contact.committed;
+      if (marks.length === 0 || marks[0]!.round >= confirmed) return;
+      this.target = { atMs: marks.shift()!.atMs, index: committed };
     }
-    if (this.options.lastApplied() < this.target) return;
-    this.freshAtMs = mark.atMs;
-    this.begin(contact);
+    if (this.options.lastApplied() < this.target.index) return;
+    this.freshAtMs = this.target.atMs;
+    this.target = null;
   }
 }

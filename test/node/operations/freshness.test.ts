@@ -33,6 +33,14 @@ describe('freshness of a follower', () => {
     expect(tick({ nowMs: 1200 }, { round: 3, confirmed: 2 })).toBe(1000);
   });
 
+  it('advances with every heartbeat even if confirmations take several', () => {
+    const tick = follower();
+    for (let round = 1; round <= 3; round++) tick({ nowMs: 1000 + 100 * round }, { round });
+    expect(tick({ nowMs: 1400 }, { round: 4, confirmed: 2 })).toBe(1100);
+    expect(tick({ nowMs: 1500 }, { round: 5, confirmed: 3 })).toBe(1200);
+    expect(tick({ nowMs: 1600 }, { round: 6, confirmed: 6 })).toBe(1500);
+  });
+
   it('a follower that hears its leader and lags is not fresh', () => {
     const tick = follower();
     tick({}, { committed: 5, round: 1 });
