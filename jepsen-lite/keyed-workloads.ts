@@ -239,7 +239,8 @@ export const field = countsWithin(
 /**
  * The tolerances for a key's expiry. The log's clock may run up to 1% fast or slow (`slew`), and a
  * write gets its timestamp between its call and its return. Beyond that, a key may expire at most
- * `earlyMs` early or `lateMs` late.
+ * `earlyMs` early or `lateMs` late. `earlyMs` is 1 ms for rounding, and the rest is for the
+ * difference between the nodes' clocks when the leader changes.
  */
 const slew = 0.01;
 const earlyMs = 5;

@@ -12,6 +12,8 @@ const renewalsPerTtl = 3;
  * fraction of its TTL has passed without a renewal.
  */
 const certainShare = 0.98;
+/** The cluster also rounds its time down to whole ms, which matters for TTLs below 100 ms. */
+const shortestLifeMs = (ttlMs: number) => 0.99 * ttlMs - 1;
 
 /** What a lock needs of its cluster. */
 interface LockCommands {
@@ -79,7 +81,7 @@ export class Lock implements AsyncDisposable {
   }
 
   private get heldUntilMs(): number {
-    return this.sentAtMs + this.ttlMs * certainShare;
+    return this.sentAtMs + Math.min(this.ttlMs * certainShare, shortestLifeMs(this.ttlMs));
   }
 
   /** Gives the lock up or renews it if that is due, and plans the next check. */

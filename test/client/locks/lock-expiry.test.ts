@@ -61,6 +61,11 @@ it('when the command that took it was answered too late', () => {
   expect(lock.signal.aborted).toBe(true);
 });
 
+it.each([20, 100, shortMs])('before a TTL of %i ms can expire early', (ttlMs) => {
+  const { lock } = hold({ holds: null }, ttlMs, elapsedMs() - (0.99 * ttlMs - 1));
+  expect(lock.signal.aborted).toBe(true);
+});
+
 it('but not after it was released', async () => {
   const { lock, renew } = hold({ holds: null }, shortMs);
   const { signal } = lock;

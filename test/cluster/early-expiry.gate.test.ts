@@ -1,0 +1,81 @@
+/** How early a key can expire, and that the library's locks allow for it. */
+import { connect, locks } from 'tgcache';
+import { expect, it, onTestFinished } from 'vitest';
+import { hostApplications } from '../harness/scenario/applications.js';
+import { type Cluster, now, pass, startCluster } from '../harness/scenario/index.js';
+
+const ttlMs = 10_000;
+/** The earliest expiry that the manual allows while the leader stays the same. */
+const shortestLifeMs = 0.99 * ttlMs - 1;
+
+/** Returns when the first reply without the key arrived. */
+async function untilExpired(cluster: Cluster, key: string): Promise<number> {
+  const client = await (await cluster.ready()).connect();
+  for (let leftMs = 0; leftMs !== -2; leftMs = Number(await client.call('PTTL', key))) {
+    await pass(leftMs / 2);
+  }
+  return now();
+}
+
+/** Sets all wall clocks ahead by less than the cluster would correct in one step. */
+async function speedUpTime(cluster: Cluster): Promise<void> {
+  for (const node of cluster.nodes) node.sim.wallOffsetMs = 1500;
+  // The nodes report their clocks every five seconds.
+  await pass(6000);
+}
+
+it.each(['stays', 'crashes'])(
+  'a key expires at most one percent and 1 ms early while the leader %s',
+  async (fate) => {
+    const cluster = await startCluster();
+    await speedUpTime(cluster);
+    const sentMs = now();
+    await cluster.leader.command('SET', 'k', 'v', 'PX', ttlMs);
+    await pass(1000);
+    if (fate === 'crashes') cluster.leader.crash();
+    const lifeMs = (await untilExpired(cluster, 'k')) - sentMs;
+    expect(lifeMs).toBeGreaterThanOrEqual(shortestLifeMs);
+    expect(lifeMs).toBeLessThan(0.995 * ttlMs);
+  },
+);
+
+it('a failover shortens a TTL by at most the difference between the wall clocks', async () => {
+  const aheadMs = 200;
+  const cluster = await startCluster();
+  const [leader, fast, other] = [cluster.leader, cluster.node('n2'), cluster.node('n3')];
+  // A node that hears no other clocks drifts toward its own.
+  fast.sim.wallOffsetMs = aheadMs;
+  cluster.isolate(fast);
+  await pass(40_000);
+  cluster.heal();
+  await cluster.ready();
+  // It receives the write, but is elected before it learns that the write is committed.
+  cluster.cut(leader, other);
+  const sentMs = now();
+  await leader.command('SET', 'k', 'v', 'PX', ttlMs);
+  leader.crash();
+  expect(await cluster.ready()).toBe(fast);
+  const lifeMs = (await untilExpired(cluster, 'k')) - sentMs;
+  expect(lifeMs).toBeGreaterThanOrEqual(shortestLifeMs - aheadMs);
+  expect(lifeMs).toBeLessThan(shortestLifeMs);
+});
+
+it('a lock is reported as lost before it expires early', async () => {
+  const cluster = await startCluster();
+  hostApplications();
+  await speedUpTime(cluster);
+  const client = await connect({ servers: cluster.urls });
+  const jobs = locks(client, { ttl: ttlMs });
+  onTestFinished(() => jobs.close());
+  const sentMs = now();
+  const { signal } = await jobs.acquire('job');
+  let lostMs = Number.POSITIVE_INFINITY;
+  signal.addEventListener('abort', () => {
+    lostMs = now();
+  });
+  // Without its client, the lock can't be renewed.
+  client.destroy();
+  const expiredMs = await untilExpired(cluster, 'lock:job');
+  expect(expiredMs - sentMs).toBeLessThan(0.995 * ttlMs);
+  expect(lostMs).toBeLessThan(expiredMs);
+});
