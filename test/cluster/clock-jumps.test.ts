@@ -6,9 +6,7 @@ import { Writers } from './writers.js';
 
 const hourMs = 3_600_000;
 
-it('absolute deadlines follow the wall clock, relative TTLs keep their length', {
-  tags: 'release',
-}, async () => {
+it('absolute deadlines follow the wall clock, relative TTLs keep their length', async () => {
   const cluster = await startCluster();
   const { leader, nodes } = cluster;
   const startMs = now();

@@ -64,7 +64,7 @@ async function oldReads(
 }
 
 describe('reads at followers', () => {
-  it('are never stale, also during a failover', { tags: 'release' }, async () => {
+  it('are never stale, also during a failover', async () => {
     cluster = await startCluster();
     hostApplications();
     const [reader, writer] = [connect({ scaleReads: 'all' }), connect()];
@@ -79,9 +79,7 @@ describe('reads at followers', () => {
     expect(await oldReads(writer, reader, 40)).toEqual([]);
   });
 
-  it('wait for the next leader and do not fail during a failover', {
-    tags: 'release',
-  }, async () => {
+  it('wait for the next leader and do not fail during a failover', async () => {
     cluster = await startCluster();
     const [follower] = cluster.followers as [ScenarioNode];
     const leader = cluster.leader;
@@ -99,9 +97,7 @@ describe('reads at followers', () => {
     expect(cluster.leader).not.toBe(leader);
   });
 
-  it('replica-reads local: READONLY reads without a leader, for max-staleness-ms', {
-    tags: 'release',
-  }, async () => {
+  it('replica-reads local: READONLY reads without a leader, for max-staleness-ms', async () => {
     const set = { 'replica-reads': 'local', 'max-staleness-ms': '6000' };
     cluster = await startCluster({ set });
     const [alone] = cluster.followers as [ScenarioNode];

@@ -1,7 +1,7 @@
 /** With `read-consistency lease-all`, every node answers reads from its own memory. */
 import { describe, expect, it } from 'vitest';
 import { agreedLimits } from '../../src/agreed-limits.js';
-import { now, pass, startCluster } from '../harness/scenario/index.js';
+import { now, pass, placeCluster, startCluster } from '../harness/scenario/index.js';
 import type { TestNode } from '../harness/scenario/test-node.js';
 import { byTier } from '../harness/tiers/by-tier.js';
 
@@ -248,6 +248,25 @@ describe.each(['leader', 'follower'] as const)('the lease of a suspended %s ends
     cluster.heal();
     expect(await read).toBe('2');
   });
+});
+
+it('a holder whose clock runs 5% slow gives up its lease before a write completes', async () => {
+  const cluster = placeCluster({ set: leases });
+  const holder = cluster.node('n3');
+  Object.assign(holder.sim, { rate: 0.95 });
+  await Promise.all(cluster.nodes.map((node) => node.start()));
+  const leader = await cluster.changeLeader(cluster.node('n1'));
+  await leader.command('SET', 'a', '1');
+  const reader = await holder.connect();
+  await getLeases(holder);
+  cluster.isolate(holder);
+  const written = leader.command('SET', 'a', '2');
+  expect(await reader.call('GET', 'a')).toBe('1');
+  await written;
+  const read = reader.call('GET', 'a');
+  await pass(100);
+  cluster.heal();
+  expect(await read).toBe('2');
 });
 
 it('a lease that is on its way during a suspend is not used, and the next one is', async () => {

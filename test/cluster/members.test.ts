@@ -52,9 +52,7 @@ function voters(...ids: string[]): Promise<true> {
 }
 
 describe('members', () => {
-  it('requirements 52, 54: grows to 5 nodes and back under load, and loses no write', {
-    tags: 'release',
-  }, async () => {
+  it('requirements 52, 54: grows to 5 nodes and back under load, and loses no write', async () => {
     const writers = new Writers(cluster, 8, 20);
     await writers.more(100);
     await cluster.place().start();

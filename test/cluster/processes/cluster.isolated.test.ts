@@ -150,9 +150,7 @@ describe('no acknowledged write is lost', () => {
     }),
   );
 
-  it('after kill -9 of all nodes, which start again from their disks', {
-    tags: 'release',
-  }, async () => {
+  it('after kill -9 of all nodes, which start again from their disks', async () => {
     const long = 'x'.repeat(100_000);
     await writeThrough(async () => {
       await cluster.command(leader, 'SET', 'long', long);

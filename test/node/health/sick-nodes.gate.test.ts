@@ -49,9 +49,7 @@ describe('a leader', () => {
   });
 
   for (const ailment of ['slow-disk', 'pauses'] as const) {
-    it(`with ${ailment} hands over without an error, and its zone waits for it`, {
-      tags: 'release',
-    }, async () => {
+    it(`with ${ailment} hands over without an error, and its zone waits for it`, async () => {
       const { cluster, n1, n2 } = await three({ 'leader-zone': 'a' });
       await n1.stop();
       n1.given = { ...n1.given, zone: 'a' };

@@ -52,7 +52,9 @@ it.each([
   expect(String(await cluster.command(await cluster.ready(), 'GET', 'k7'))).toBe(value(7));
 });
 
-it('a leader that meets damage in its log and its snapshot still fills a new node', async () => {
+it('a leader that meets damage in its log and its snapshot still fills a new node', {
+  tags: 'release',
+}, async () => {
   const { cluster, leader, dir } = await start(3);
   for (let nth = 0; nth < 20; nth++) await cluster.command(leader, 'SET', 'large', 'x'.repeat(1e6));
   for (const pattern of [/^snapshots.*ldb$/, /^log.*ldb$/])
