@@ -8,7 +8,7 @@
  */
 import type { HeartbeatRequest } from './messages.js';
 
-/** Further heartbeats are skipped while this many wait for a majority, which only delays a proof. */
+/** Heartbeats are skipped while this many wait for a majority, which only delays a proof. */
 const waitingMax = 256;
 
 export class ConfirmedAnswers {
