@@ -36,12 +36,17 @@ function dump(context: ReadContext, args: Args, reply: ReplySink): void {
 
 interface RestoreOptions {
   replace: boolean;
+  /** True with ABSTTL, where the TTL argument is a Unix time. */
   absolute: boolean;
 }
 
-/** IDLETIME and FREQ are validated but ignored, because TLRU ranks keys differently from Redis. */
+/**
+ * IDLETIME and FREQ are validated but ignored, because our eviction policy (TLRU) ranks keys
+ * differently from Redis.
+ */
 function restoreOptions(args: Args): RestoreOptions | string {
   const found = { replace: false, absolute: false };
+  // IDLETIME or FREQ, once one of them was given. They can't be combined.
   let ranked = '';
   for (let at = 4; at < args.count; at++) {
     if (args.is(at, 'REPLACE')) found.replace = true;
@@ -149,7 +154,10 @@ function restoredBytes(context: ReadContext, args: Args, ofTrees: boolean): numb
   return bytes > payload.length * growthMax ? 0 : bytes;
 }
 
-/** Returns WriteSpec.unpackedGrowth. A string takes one block, however long it becomes. */
+/**
+ * Returns an upper bound on the ratio of the stored size to the payload's size. It is 1 for a
+ * string, which takes one allocation however long it becomes.
+ */
 function unpackedGrowth(context: ReadContext, args: Args): number {
   const payload = args.view(3);
   const type = typeOfDump(payload, context.level);

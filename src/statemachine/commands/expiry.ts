@@ -104,7 +104,9 @@ function ttlSpec(
   });
 }
 
+/** Returns the milliseconds that remain until a deadline. */
 const left = (context: ReadContext, due: number) => Math.max(0, due - context.clockMs);
+/** Converts a deadline on the log's clock to Unix milliseconds. */
 const wallOf = ({ keyspace }: ReadContext, due: number) =>
   Math.min(due + keyspace.wallAheadMs, FAR_DUE_MAX_MS);
 /** Redis rounds a TTL in seconds to the nearest integer. */

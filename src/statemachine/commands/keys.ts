@@ -74,6 +74,7 @@ function hasSpaceForName(context: ApplyContext, args: Args, record: number): boo
   if (maxmemory === 0 || usedBytes + growth <= maxmemory) return true;
   // Replacing an existing key frees more memory than the longer name needs.
   if (context.peek(args, 2) !== ABSENT) return true;
+  // The bytes that eviction can't free: the protected keys, and the renamed key itself.
   const staying =
     protectedBytes +
     (keyspace.protection(record) === Protection.none ? keyspace.charge(record) : 0);
@@ -148,6 +149,7 @@ interface Entry {
   readonly type: number;
   readonly value: Uint8Array;
   readonly due: number;
+  /** True if the string was changed in place, which OBJECT ENCODING reports as `raw`. */
   readonly edited: boolean;
   /** True if the key was exempt from `default-ttl` and `max-ttl`. */
   readonly wasExempt: boolean;

@@ -47,6 +47,7 @@ function ofKey(absent: (reply: ReplySink) => void, describe: DescribeKey): ReadS
 
 const nil = (reply: ReplySink) => reply.nil();
 
+/** Creates the spec of a subcommand of `container`, whose key is in argument 2. */
 function sub(
   container: string,
   described: Pick<SpecBase, 'name' | 'arity' | 'summary' | 'since'> & { syntax?: string },

@@ -88,6 +88,7 @@ function textsBetween(args: Args, from: number, end: number): string[] {
   return texts;
 }
 
+/** Runs a script or function. `writes` is the same context, or null if it may only read. */
 type Run = (
   context: ReadContext,
   writes: ApplyContext | null,
@@ -258,6 +259,7 @@ function asUser(spec: KeyspaceSpec): KeyspaceSpec {
   };
 }
 
+/** The opcode of a command's variant for restricted users is higher by this much. */
 const asUserOpcodes = 20;
 
 /** The variants for users with restricted permissions, keyed by the original command's name. */
@@ -271,6 +273,7 @@ function sub(container: 'script' | 'function', described: Described): SpecBase {
   return base({ since: container === 'script' ? '2.6.0' : '7.0.0', ...shared, ...described });
 }
 
+/** Creates the spec of a SCRIPT or FUNCTION subcommand that changes replicated state. */
 function changing(
   opcode: number,
   spec: SpecBase,

@@ -199,10 +199,12 @@ const sortWithoutStore: ReadSpec = {
   read: sortRo.read,
 };
 
+/** Returns the read to run instead of logging this SORT, or null if it has to be logged. */
 const readFor: WriteSpec['readFor'] = (args, keyspace, database) => {
   const options = sortOptions(args, true) as SortOptions;
   if (options.storeAt > 0) return null;
   if (options.patternAt === 0) return sortWithoutStore;
+  // A snapshot has replaced this keyspace, so its keys can no longer be read.
   if (keyspace.isReleased) return null;
   const record = keyspace.find(args.bytes, args.start(1), args.end(1), database);
   if (record === ABSENT) return sortWithoutStore;

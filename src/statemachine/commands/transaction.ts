@@ -103,6 +103,7 @@ function writeParts(parts: readonly Part[], into: Args, start: number, gap: numb
   return at;
 }
 
+/** `code` combines the command's opcode and its database. */
 function commandPart(code: number, args: Args): Part {
   let length = commandHeaderBytes;
   for (let index = 1; index < args.count; index++) length += 4 + args.length(index);
@@ -112,6 +113,7 @@ function commandPart(code: number, args: Args): Part {
 const lengthOf = (parts: readonly Part[]) => parts.reduce((sum, { length }) => sum + length, 0);
 const nameLength = (part: Part) => (part.code === null ? 0 : part.args.length(0));
 
+/** The number of queued parts that are encoded into one block. */
 const encodedTogether = 1024;
 /** Blocks above this size aren't encoded early, because the copy would cost more than it saves. */
 export const encodedBlockBytesMax = 1024 * 1024;
@@ -258,6 +260,7 @@ export class TransactionBuilder {
   build(): Args {
     const watches = this.watchBytes();
     const total = watches.length + this.partsBytes;
+    // From this size on, the log takes over the buffer, and needs free space at its start.
     const isLong = total >= limits.takenBytesMin;
     const gap = isLong ? varintBytesMax : 0;
     let at = isLong ? limits.takenRoomBytes : 0;
@@ -317,6 +320,7 @@ export class TransactionBuilder {
   }
 }
 
+/** Returns true if every watched key still has its version, and is served by this shard. */
 export function watchesHold(context: ReadContext, args: Args): boolean {
   const { bytes } = args;
   for (let at = args.start(1); at < args.end(1); ) {

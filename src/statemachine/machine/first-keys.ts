@@ -17,6 +17,10 @@ export class FirstKeys implements KeyLocator {
     return this.positions[opcode];
   }
 
+  /**
+   * Adds the key in the argument from `start` to `end` to `keys`. For EXEC, that argument is a
+   * queued command, whose own first argument is taken as the key.
+   */
   add(opcode: number, start: number, end: number, keys: Args): void {
     if (opcode === execOpcode) pushFirstArgument(start, end, keys);
     else keys.push(start, end);

@@ -21,6 +21,7 @@ export function isExec(spec: SpecBase): boolean {
 const byOpcode = indexByOpcode([
   ...keyspaceSpecs,
   ...keyspaceSubcommands,
+  // The variants of EVAL and FCALL that carry a restricted user's ACL rules.
   ...scriptsAsUser.values(),
   execSpec,
   ...allParts.flatMap(({ commands }) => commands),
@@ -41,7 +42,10 @@ export function findSpec(opcode: number): KeyspaceSpec | undefined {
   return byOpcode[opcode];
 }
 
-/** Finds a command by its opcode. An unknown opcode in an entry stops the node (requirement 33). */
+/**
+ * Finds a command by its opcode. An unknown opcode stops the node, because skipping the command
+ * would make its state differ from the other nodes'.
+ */
 export function specByOpcode(opcode: number): KeyspaceSpec {
   const spec = findSpec(opcode);
   if (spec === undefined) {

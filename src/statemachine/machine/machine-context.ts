@@ -35,8 +35,10 @@ function isBookkeeping(args: Args, index: number): boolean {
 export class LocalReadContext implements ReadContext {
   readonly isApplied = false;
   database = 0;
+  /** The best estimate of the current time, which may be later than the log's time in `nowMs`. */
   clockMs = 0;
   random: () => number = () => 0;
+  /** Receives the record (the key's number in the keyspace) of each key that a read has used. */
   onTouch: ((record: number) => void) | null = null;
   onMiss: MissListener | null = null;
   /** False if the current read does not count as a use of its keys (CLIENT NO-TOUCH). */
@@ -92,9 +94,13 @@ export class LogApplyContext implements ApplyContext {
   /** Default TTL in milliseconds; 0 means none. */
   defaultTtlMs = 0;
   maxTtlMs = 0;
+  /** True while elements that were popped for a blocked client are being put back. */
   returnsElements = false;
+  /** True while a transaction runs writes whose memory has already been checked together. */
   isAdmitted = false;
+  /** The running write's arguments. Their keys' uses are counted afterwards, not by find(). */
   writeArgs: Args | null = null;
+  /** Limits the total size of the elements that are popped for a client that had to wait. */
   answerBytes = Number.POSITIVE_INFINITY;
   /** The key and the value that are being written. The same two objects serve all writes. */
   private readonly key = new ByteRange();
@@ -191,6 +197,7 @@ export class LogApplyContext implements ApplyContext {
     this.keyspace.setDue(record, this.keyspace.isExempt(record) ? dueMs : this.capped(dueMs));
   }
 
+  /** Returns the deadline after applying `default-ttl` and `max-ttl`. 0 means no deadline. */
   limited(dueMs: number): number {
     if (dueMs !== 0 || this.defaultTtlMs === 0) return this.capped(dueMs);
     return this.capped(this.imposedIn(this.defaultTtlMs));
@@ -203,6 +210,9 @@ export class LogApplyContext implements ApplyContext {
     return dueMs === 0 || isImposed(dueMs) ? this.imposedIn(this.maxTtlMs) : latest;
   }
 
+  /**
+   * Returns a deadline `ms` from now, marked as imposed: set by a setting and not by the client.
+   */
   private imposedIn(ms: number): number {
     return this.level < Level.imposedDeadlines ? this.nowMs + ms : imposed(this.nowMs + ms);
   }

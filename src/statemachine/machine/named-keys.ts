@@ -30,6 +30,7 @@ export class NamedKeys implements NamedRecords {
     return this;
   }
 
+  /** Returns true if the write names the key with this record number, so it must not be evicted. */
   has(record: number): boolean {
     const spec = this.spec!;
     // The keyspace itself protects the key that it is changing.

@@ -23,6 +23,7 @@ export const allParts: readonly Part[] = [
   historyPart,
 ];
 
+/** The names and chunk kinds that identify the parts in a snapshot. */
 const marks = allParts.flatMap(({ stored }) => (stored ? [stored.name, stored.chunkKind] : []));
 assert(new Set(marks).size === marks.length, 'two parts have the same name or kind of chunks');
 
@@ -97,7 +98,10 @@ export class Parts implements KnownParts {
   }
 }
 
-/** Routes a snapshot's summaries and chunks to the parts that they belong to. */
+/**
+ * Routes a snapshot's chunks and summaries to the parts that they belong to. A summary is a part's
+ * line in the snapshot's header.
+ */
 export class PartsRestorer {
   private readonly restorers = new Map(
     allParts.flatMap(({ stored }) => (stored ? [[stored.name, stored.restorer()] as const] : [])),

@@ -61,6 +61,7 @@ export class Preparation {
       this.entry = data;
       this.inspect(data);
     }
+    // `ready` prefaults the buffers for large values, and step() returns true when it is done.
     if (this.pagesWanted === 0) return this.keyspace.ready.step();
     this.pagesWanted--;
     this.keyspace.pages.makeReady();
@@ -132,11 +133,15 @@ export class Preparation {
     this.pagesWanted += Math.floor(shortBytes / SLAB_PAGE_BYTES);
   }
 
+  /** Prepares for the key in argument `key` to get a value of `length` bytes. */
   private expect(args: Args, key: number, database: number, length: number): void {
     if (length <= BLOCK_BYTES_MAX) return;
     this.want(this.contextOf(database).peek(args, key), args, key, database, length);
   }
 
+  /**
+   * Requests the new memory that the key needs for `length` bytes, unless that was done already.
+   */
   private want(record: number, args: Args, key: number, database: number, length: number): void {
     if (length <= BLOCK_BYTES_MAX) return;
     const hash = hashKey(args.bytes, args.start(key), args.end(key), database);

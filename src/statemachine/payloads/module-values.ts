@@ -7,7 +7,7 @@ import { assert } from '../../errors.js';
 import { dumpedDouble, dumpedLength, dumpedWide, dumpOf } from './dump-format.js';
 import { DumpReader } from './dump-reader.js';
 
-/** The kind of the values of all modules (ValueType.dumpKinds). */
+/** The kind byte (Redis's RDB type) that the values of all modules share. */
 export const moduleKind = 7;
 /** The length of the ID of a type. */
 export const moduleIdBytes = 9;
@@ -28,7 +28,7 @@ export function moduleTypeIn(bytes: Uint8Array): string | null {
   return name;
 }
 
-/** Returns the first bytes of a payload: the kind and the ID. `name` is ValueType.name. */
+/** Returns the kind and the ID that start a payload. `name` is the type's, such as ReJSON-RL. */
 export function moduleHead(name: string, version: number): Uint8Array {
   assert(/^[\w-]+$/.test(name) && name.length === nameLength, `${name} names no type of a module`);
   let id = 0n;

@@ -64,6 +64,7 @@ function isHarmlessRename(context: ReadContext, { name }: WriteSpec, args: Args)
   if (record === ABSENT) return false;
   const { policy, maxmemory } = keyspace;
   if (policy === 'noeviction' || (isVolatile(policy) && keyspace.dueMs(record) === 0)) return true;
+  // True if the new name is configured as a queue that may be evicted.
   const isReleased = keyspace.names.isEvictableQueue(args.bytes, args.start(2), args.end(2));
   if (keyspace.protection(record) === Protection.waitedFor && !isReleased) return true;
   if (keyspace.names.hasPrefix(args.bytes, args.start(2), args.end(2))) return true;
@@ -142,6 +143,7 @@ export function applyWrite(
     spec.apply(context, args, reply);
   } else applyWithinCapacity(context, spec, args, reply);
   if (before !== null) endUses(context, spec, args, before);
+  // Expire, evict and free in proportion to what this write has allocated.
   context.keyspace.keepPace();
   context.keyspace.listener?.applied?.(spec, args);
 }

@@ -319,7 +319,10 @@ export interface ReadContext {
 }
 
 export interface ApplyContext extends ReadContext {
-  /** The arguments of the running write if key-uses.ts counts the uses of its keys, or null. */
+  /**
+   * The running write's arguments, or null. find() doesn't count a use of their keys, because
+   * key-uses.ts does that once for the whole write.
+   */
   writeArgs: Args | null;
   readonly keyspace: MutableKeyspace &
     UseCounting &

@@ -70,6 +70,7 @@ export class HeldReply implements ReplySink, StreamedReply {
   private readonly streamed = new Set<StreamedReply>();
   /** The argument of the last call of defers(). */
   private deferredBytes = 0;
+  /** True while streamed parts call copied() whenever a write forces a copy of their value. */
   private isWatching = false;
 
   constructor(private readonly options: HeldReplyOptions = {}) {}

@@ -21,7 +21,7 @@ export function ofType(
   return null;
 }
 
-/** Looks up a key as peek() does, and reports a miss. */
+/** Returns a key's record without counting a use, and reports a miss if it is ABSENT. */
 export function lookUp(context: ReadContext, args: Args, index: number): number {
   const record = context.peek(args, index);
   if (record === ABSENT) context.missed(args, index);

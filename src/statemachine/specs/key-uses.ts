@@ -1,5 +1,5 @@
 /**
- * Implements rule 2 of ../keyspace/eviction/README.md for writes: as in Redis, a write counts as a
+ * Counts the uses of a write's keys, which eviction ranks keys by. As in Redis, a write counts as a
  * use of each of its keys, even if it changes nothing. The keyspace counts the keys that change,
  * and this file counts the rest, so individual commands don't have to.
  */
@@ -9,7 +9,10 @@ import { ABSENT } from '../keyspace/keyspace-view.js';
 import type { ApplyContext, WriteSpec } from './command-spec.js';
 import { hasOneKey, keyPositions } from './key-arguments.js';
 
-/** Call before a write. Returns the argument for endUses(), or null if that is not needed. */
+/**
+ * Call before a write. Returns the keyspace's change counter to pass to endUses(), or null if this
+ * write's uses aren't counted here.
+ */
 export function beginUses(context: ApplyContext, spec: WriteSpec, args: Args): number | null {
   if (context.level < Level.usesOfAllWrites || runsOtherCommands(spec)) return null;
   context.writeArgs = args;

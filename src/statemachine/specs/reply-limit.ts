@@ -26,7 +26,10 @@ export function borrowedBytes({ budget, savepoints }: StreamedView): number {
   );
 }
 
-/** Returns null if the reply certainly fits, or if its script or transaction measures it. */
+/**
+ * Returns a sink that holds back and measures the reply. Returns null if the reply certainly fits,
+ * or if its script or transaction measures it.
+ */
 function holdReply(
   keyspace: StreamedView,
   bytesMax: number,

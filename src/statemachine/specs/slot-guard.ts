@@ -19,6 +19,7 @@ export const MANY_SLOTS = -2;
 const crossSlot = "CROSSSLOT Keys in request don't hash to the same slot";
 const foreignInScript = 'ERR Script attempted to access a non local key in a cluster node';
 
+/** Combines the hash slots of two groups of keys. The result is MANY_SLOTS if they differ. */
 export function commonSlot(one: number, other: number): number {
   if (one === NO_SLOT || one === other) return other;
   return other === NO_SLOT ? one : MANY_SLOTS;
@@ -81,6 +82,7 @@ export function slotRefusalInScript(
   return refusal === null || refusal.startsWith('ERR ') ? refusal : foreignInScript;
 }
 
+/** Refuses SWAPDB on any shard, and flushes while hash slots are migrating. */
 function databasesRefusal({ isMoving }: SlotUses, { name }: SpecBase): string | null {
   if (name === 'swapdb') return 'ERR SWAPDB is not allowed in cluster mode';
   if (!isMoving || (name !== 'flushall' && name !== 'flushdb')) return null;

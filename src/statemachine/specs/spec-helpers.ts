@@ -24,11 +24,12 @@ export const twoKeys: KeySpec = { first: 1, last: 2, step: 1 };
 export const pairKeys: KeySpec = { first: 1, last: -1, step: 2 };
 export const noKeys: KeySpec = { first: 0, last: 0, step: 0 };
 
-/** Returns a copy of `keys` with these uses. */
+/** Returns a copy of `keys` that says how the command uses each key, such as 'RW update'. */
 export function withKeyUses(keys: KeySpec, ...uses: readonly KeyUse[]): KeySpec {
   return { ...keys, uses };
 }
 
+/** The part of a spec that a command's author writes. base() supplies the defaults. */
 interface Described {
   readonly keys?: KeySpec;
   /** Categories in addition to those that follow from kind, group and speed. */
@@ -85,6 +86,7 @@ function base(kind: 'read' | 'write', name: string, arity: number, described: De
   };
 }
 
+/** An object that has every property of `Shape`, each set to undefined. */
 type Blank<Shape> = Record<keyof Shape, undefined>;
 
 const blankSpec: Blank<ReadSpec & Omit<WriteSpec, 'kind'>> = {

@@ -36,6 +36,7 @@ const batchGrowthMax = MEMBER_CHANGE_BYTES / 8;
 /** Spare pages for rounding: one per size class, and one for a string that grows. */
 const roundingPages = SIZE_CLASSES + 1;
 
+/** Returns true if the command belongs to a type whose values are trees. */
 function hasTrees({ group }: WriteSpec): boolean {
   if (group === 'hash' || group === 'list' || group === 'stream') return true;
   if (group === 'json' || group === 'bf') return true;
@@ -70,6 +71,7 @@ function needsMemory(spec: WriteSpec, args: Args): boolean {
   return spec.flags.includes('denyoom') && (spec.needsMemory?.(args) ?? true);
 }
 
+/** Returns true if the write may add keys or items. */
 export const mayAdd = (spec: WriteSpec, args: Args) =>
   needsMemory(spec, args) || alsoAdding.has(spec.name);
 
@@ -141,15 +143,18 @@ function pagesInMemory(context: ApplyContext, spec: WriteSpec, args: Args): numb
 
 function checkAndApply(context: ApplyContext, spec: WriteSpec, args: Args, reply: ReplySink): void {
   const { capacity } = context.keyspace;
+  // `lastRefusal` is set once the key count or the total charge has used up its reserve.
   const refusal = capacity.lastRefusal ?? treeRefusal(context, spec, args);
   if (refusal !== null && mayAdd(spec, args))
     return reply.error(context.keyspace.budget.noteLimit(refusal));
+  // The number of new pages that a write which adds data may still use.
   const { pagesToGrow } = capacity;
   const inMemory = pagesInMemory(context, spec, args);
   const free = (pagesToGrow - roundingPages) * SLAB_PAGE_BYTES;
   if (inMemory === null && certainlyFits(context, spec, args, free)) {
     return spec.apply(context, args, reply);
   }
+  // Writes that are allowed in a full cache, such as removals, may also use a reserve of pages.
   const addressable = needsMemory(spec, args) ? pagesToGrow : capacity.pagesToRemove;
   const pages = Math.min(addressable, inMemory ?? addressable);
   // A script or a transaction is undone as a whole.

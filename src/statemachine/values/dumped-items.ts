@@ -29,8 +29,8 @@ export function replyDumped(
 }
 
 /**
- * Replies with a payload that begins with `head` and ends with `tail`. `charge` is that of the
- * tree.
+ * Replies with a payload that has the held items between `head` and `tail`. `charge` is the tree's
+ * size in bytes, which decides whether the reply is streamed.
  */
 export function replyPayload(
   held: HeldTree,

@@ -75,6 +75,7 @@ export function persistKey(context: ApplyContext, args: Args, record: number): v
   context.notify('g', 'persist', args, 1);
 }
 
+/** Returns the unit that argument `index` names, or null if it is another word. */
 export function unitAt(args: Args, index: number): ExpireUnit | null {
   if (args.is(index, 'EX')) return 'EX';
   if (args.is(index, 'PX')) return 'PX';

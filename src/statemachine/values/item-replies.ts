@@ -14,7 +14,7 @@ import { bulkHeader, lineEnd } from './streamed-replies.js';
 export interface ItemStrings {
   /** Number of strings in each item. */
   readonly count: number;
-  /** True if RESP3 wraps each item's strings in their own array (ReplySink.pairs). */
+  /** True if each item's strings get their own array in RESP3, but stay flat in RESP2. */
   readonly isPaired: boolean;
   /** Position of the string that locate() found. */
   readonly start: number;
@@ -143,6 +143,7 @@ function begin({ isPaired, isNested = false, count }: ItemStrings, reply: ReplyS
 
 class ItemsReply implements StreamedReply {
   readonly length = 0;
+  /** The index of the string being sent, within the current item. */
   private nth = 0;
   /** True if the current item is part of the reply. */
   private isWanted = false;
@@ -187,7 +188,7 @@ class ItemsReply implements StreamedReply {
     return false;
   }
 
-  /** Skips up to `most` items to reach the next one to send. Returns how many it passed. */
+  /** Skips up to `most` items to reach the next one to send. Returns how many it skipped. */
   private seekWanted(most: number): number {
     const { held, strings, choose } = this;
     if (strings.isExpired) {

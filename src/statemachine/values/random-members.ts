@@ -29,6 +29,7 @@ const triesMax = 2000;
 export interface RandomWanted {
   /** Negative if a member may be returned several times. */
   readonly count: number;
+  /** True with WITHVALUES or WITHSCORES. */
   readonly hasValues: boolean;
 }
 
@@ -85,10 +86,10 @@ export function replyRandom(
   }
 }
 
-/** Steps for finding a member by its index, and what a reply adds to its bytes. */
+/** The steps for finding one member by its index, and its overhead in a reply, in bytes. */
 const pickSteps = 10;
 const pickBytes = 16;
-/** The buffer of a reply grows by copying. */
+/** A reply's bytes count this many times, because its buffer grows by copying. */
 const replyCopies = 2;
 
 /** Checks that `picks` average members fit in an unstreamed reply. If not, sends an error. */
@@ -104,6 +105,7 @@ export function admitsPicks(
   return true;
 }
 
+/** Returns true if a logged command must pick as older releases do, by visiting the members. */
 function choosesByVisit({ isApplied, level }: ReadContext): boolean {
   return isApplied && level < Level.directRandomMembers;
 }

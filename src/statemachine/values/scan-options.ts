@@ -26,6 +26,7 @@ export interface ScanOptions {
   count: number;
   pattern: Uint8Array | null;
   type: string | null;
+  /** False with NOVALUES or NOSCORES. */
   hasValues: boolean;
 }
 

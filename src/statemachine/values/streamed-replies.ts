@@ -56,6 +56,7 @@ export function replyRange(
 /** The approximate memory of a pending streamed reply, excluding the data that it holds. */
 const overheadBytes = 300;
 
+/** The base class for streamed replies that read one held string value. */
 export abstract class ReplyOfValue implements StreamedReply {
   private open = true;
 
@@ -163,6 +164,7 @@ function giveKeys(late: OfKeys, keyspace: StreamedView, reply: ReplySink): void 
   sendStreamed(late, keyspace.recordLimit > agreedLimits.streamedPieceKeys, reply);
 }
 
+/** The base class for streamed replies that walk over the keys of a database. */
 abstract class OfKeys implements StreamedReply {
   readonly length = 0;
   heldBytes = overheadBytes;

@@ -57,8 +57,12 @@ export function openTree<Opened extends Collection>(
 export interface TreeKind {
   /** The code of the type. */
   readonly code: number;
+  /** The class of the keyspace notifications, such as `h` for hashes. */
   readonly event: EventClass;
-  /** False for commands that only remove members, which must work when memory is full. */
+  /**
+   * True to refuse the change if the value alone would exceed `maxmemory`. It is false for commands
+   * that must work when memory is full, such as those that remove members.
+   */
   readonly grows: boolean;
   /** Called after each event that changeTree() reports for the change. */
   readonly afterEvent?: (name: string) => void;
@@ -134,7 +138,11 @@ export function storeTree(
   removeOrInvalidate(context, args, key, context.peek(args, key));
 }
 
-/** Returns false if growing by `more` bytes would make this value alone exceed `maxmemory`. */
+/**
+ * Returns false if growing by `more` bytes would make this value alone exceed `maxmemory`. The
+ * check is skipped while popped elements are put back (`returnsElements`), and if the transaction's
+ * memory has already been checked (`isAdmitted`).
+ */
 export function fitsMemory(context: ApplyContext, record: number, more: number): boolean {
   const { keyspace, returnsElements, isAdmitted } = context;
   const { maxmemory } = keyspace;

@@ -24,6 +24,11 @@ const cursorMax = 2 ** 31 - 1;
 
 export interface ScannedTree {
   readonly items: {
+    /**
+     * Visits about `count` members from `cursor` on, and returns the next cursor, or 0 at the end.
+     * `visit` returns true to stop early. Unless `isPaged` is true, a small collection is visited
+     * in one call.
+     */
     scan(cursor: number, count: number, visit: () => boolean, isPaged: boolean): number;
   };
   /** True if Redis returns all members at once, whatever COUNT is. */

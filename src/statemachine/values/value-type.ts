@@ -149,7 +149,7 @@ export interface TreeType extends AnyType {
   readonly openMembers: ((keyspace: StreamedView, record: number) => Members) | null;
   /** The value's form in exports, imports, HTTP responses and the console. */
   readonly json: JsonForm;
-  /** Whether clients wait for its members, so that it is watched as a queue. */
+  /** True if clients can block until it has members, so that it is monitored as a queue. */
   readonly isQueue: boolean;
   /** Missing unless the type has consumer groups. */
   progress?(keyspace: StreamedView, record: number): StreamProgress;

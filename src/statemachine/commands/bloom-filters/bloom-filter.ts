@@ -99,6 +99,7 @@ export class BloomFilter extends Collection implements Shape {
     }
   }
 
+  /** Appends a layer to the in-memory lists, without storing it in the tree. */
   private note(layer: Layer): void {
     this.layers.push(layer);
     this.blocks.push(this.blocks.at(-1)! + blocksOf(layer));
@@ -172,7 +173,7 @@ export class BloomFilter extends Collection implements Shape {
     return false;
   }
 
-  /** Returns true if a command with this many items has exceeded its limit on probed bits. */
+  /** Returns true if a command that tests or adds `items` members has probed too many bits. */
   isExhausted(items: number): boolean {
     const allowed = agreedLimits.bloomProbesBase + items * agreedLimits.bloomProbesPerItem;
     return this.probes > Math.min(allowed, agreedLimits.bloomProbesMax);
@@ -300,6 +301,7 @@ export class BloomFilter extends Collection implements Shape {
   }
 }
 
+/** Returns the number of bits that a layer uses. */
 const rangeOf = ({ bytes, power }: Layer) => (power === 0 ? bytes * 8 : 2 ** power);
 
 /** The last block of a layer may be shorter than the others. */

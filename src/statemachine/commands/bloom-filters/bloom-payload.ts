@@ -15,6 +15,7 @@ import { isSound, type Layer, type Shape, sumOf } from './layers.js';
 export const bloomName = 'MBbloom--';
 /** The RedisBloom encoding version that introduced each field. Version 0 was never released. */
 const Version = { sizes: 1, options: 2, expansion: 4 } as const;
+/** The expansion of filters whose payloads predate that field. */
 const formerExpansion = 2;
 
 const { unsigned, double, stringHead, end } = moduleField;

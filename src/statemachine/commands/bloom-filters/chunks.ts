@@ -29,6 +29,7 @@ const chunkBytesMax = 16 * 2 ** 20;
 const rangeHeadBytes = 8;
 const badData = 'ERR received bad data';
 
+/** Returns the number of bytes from a position to the end of its layer. */
 const bytesFrom = ({ layers }: Shape, { layer, at }: Position) => layers[layer]!.bytes - at;
 
 function scanDump(context: ReadContext, args: Args, reply: ReplySink): void {
@@ -130,6 +131,7 @@ function loadChunk(context: ApplyContext, args: Args, reply: ReplySink): void {
   });
 }
 
+/** Builds the chunk that a link sends. Each of `names` encodes some changed byte ranges. */
 export const changedChunks: MemberCommands = {
   names: ['bf.loadchunk'],
   commandsFor(keyspace, record, names) {

@@ -29,6 +29,10 @@ export const describedWrite = {
     1,
 } as const;
 
+/**
+ * `grows` is false because growthRefusal() checks the memory instead. `d` is the module class of
+ * keyspace notifications.
+ */
 const kind: TreeKind = { code: bloomCode, event: 'd', grows: false };
 
 /** Returns null if there is no such key, or undefined after an error reply. */

@@ -13,6 +13,7 @@ export class MemberBits {
   /** The high and low halves of the first hash, of the second one, and of their present sum. */
   private readonly words = new Uint32Array(6);
 
+  /** Hashes a member. `isWide` selects 64-bit hashes instead of the older 32-bit ones. */
   hash(bytes: Uint8Array, start: number, end: number, isWide: boolean): void {
     const { murmur, words } = this;
     if (!isWide) {

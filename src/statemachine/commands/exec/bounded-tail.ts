@@ -19,6 +19,7 @@ import { type CommandOf, isLiteral, readQueued } from '../transaction.js';
  * the reply, because larger values are streamed.
  */
 const weightMax = 1024;
+/** The weights of a command that returns a range, and of one that may pass over all the data. */
 const rangeWeight = 16;
 const passWeight = 128;
 const unbounded = Number.POSITIVE_INFINITY;
@@ -87,7 +88,9 @@ export class BoundedTail {
   /** The number and total length of the arguments of the tail's writes. */
   private count = 0;
   private bytes = 0;
+  /** True if a write in the tail may add keys or members. */
   private adds = false;
+  /** True if a write in the tail gives one key's value to another key, as RENAME does. */
   private moves = false;
 
   /** The arguments of each command are read into `queued`. */

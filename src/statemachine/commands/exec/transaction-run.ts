@@ -72,6 +72,7 @@ export class TransactionRun {
       const refusal = this.runOnTrial(tail, reply);
       if (refusal !== null) return reply.error(discardedText(refusal));
     }
+    // The tail's memory has been checked as a whole, so its writes skip their own checks.
     if (writes !== null) writes.isAdmitted = true;
     while (this.next < args.count) this.runNext(reply);
     if (writes !== null) writes.isAdmitted = false;
@@ -120,6 +121,7 @@ export class TransactionRun {
     if ((changes?.undoBytes ?? 0) > scriptUndoBytesMax) {
       return `ERR the transaction changes more than ${scriptUndoBytesMax} bytes: split it`;
     }
+    // Held replies may use this much unused data memory without counting towards the budget.
     const borrowed = borrowedBytes(keyspace);
     budget.setHeld(Math.max(0, held.bytes - borrowed), changes?.undoExcessBytes ?? 0);
     held.bytesMax = Math.max(held.bytes, borrowed) + budget.bytesLeft;
@@ -137,6 +139,7 @@ export class TransactionRun {
     }
   }
 
+  /** Returns the error if the command that has just run hit one of our limits, or null. */
   private limitOf(spec: KeyspaceSpec | null, { isTooLarge, lastError }: HeldReply): string | null {
     const { budget } = this.context.keyspace;
     if (isTooLarge) return budget.refuseMemory('transaction');

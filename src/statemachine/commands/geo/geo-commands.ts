@@ -168,6 +168,7 @@ function searchAndStore(form: SearchForm, event: string) {
     const result = context.keyspace.collection(SortedSetItems);
     const found = set === null ? null : new GeoSearch(context.keyspace, set, options);
     const isCollected = found === null || collectAll(found.run(), reply);
+    // Every node runs a search that stores its result, so a transaction can count its steps.
     context.keyspace.budget.visitedByAll(found?.allowance.steps ?? 0);
     if (!isCollected) return;
     result.create();
@@ -190,6 +191,7 @@ const area =
 const details = '[WITHCOORD] [WITHDIST] [WITHHASH]';
 const radius = `radius <M | KM | FT | MI> ${details} [COUNT count [ANY]] [ASC | DESC]`;
 
+/** The GEORADIUS commands, which predate GEOSEARCH. `from` is the syntax of their centre. */
 const older = [
   { name: 'georadius', center: 'position', arity: -6, from: 'longitude latitude' },
   { name: 'georadiusbymember', center: 'member', arity: -5, from: 'member' },

@@ -27,6 +27,7 @@ export interface SearchOptions {
   area: Area | null;
   /** The unit of distances, in metres. */
   unit: number;
+  /** These three are set by WITHDIST, WITHHASH and WITHCOORD. */
   hasDistance: boolean;
   hasHash: boolean;
   hasPosition: boolean;
@@ -48,6 +49,7 @@ class OptionReader {
   private center: Position | null = null;
   private size: Size | null = null;
   private vertices: readonly Position[] | null = null;
+  /** These two are set by FROMMEMBER and FROMLONLAT. */
   private hasMember = false;
   private hasCenter = false;
   private at: number;

@@ -65,6 +65,7 @@ export function withOptionsFirst(args: Args, form: OptionForm, level: number): A
   return ordered;
 }
 
+/** Creates a `levelOf` that requires the newer level if an option follows the fields. */
 export const levelOfOrder = (form: OptionForm) =>
   levelIf((args) => lateOptionIn(args, form) !== null);
 
@@ -112,7 +113,7 @@ export function longestValue(context: ReadContext, args: Args, first: number): n
   const { keyspace } = context;
   const record = context.peek(args, 1);
   if (record === ABSENT || keyspace.typeOf(record) !== hashCode) return 0;
-  // Shorter values need no preparation (preparation.ts).
+  // Memory is only prefaulted for large values, before their entry is applied.
   if (keyspace.valueSize(record) < machineLimits.preparedBytesMin) return 0;
   const hash = keyspace.collection(HashItems);
   keyspace.openTree(record, hash);

@@ -139,6 +139,7 @@ function ttlSpec(
   summary: string,
   value: (context: ReadContext, dueMs: number) => number,
 ): ReadSpec {
+  // These commands all date from Redis 7.4.
   const described74 = {
     ...described,
     summary,
@@ -158,7 +159,9 @@ function ttlSpec(
   });
 }
 
+/** Returns the milliseconds that remain until a deadline. */
 const left = ({ clockMs }: ReadContext, dueMs: number) => Math.max(0, dueMs - clockMs);
+/** Converts a deadline on the log's clock to Unix milliseconds. */
 const wallOf = ({ keyspace }: ReadContext, dueMs: number) => dueMs + keyspace.wallAheadMs;
 /** Redis rounds a field's TTL up, although it rounds a key's TTL to the nearest second. */
 const seconds = (ms: number) => Math.ceil(ms / 1000);

@@ -80,6 +80,7 @@ class TimedStrings implements ItemStrings {
   readonly isExpired: ExpiredTest | null;
   encoded: Uint8Array | undefined;
   private readonly strings: HashStrings;
+  /** The number of bytes in each item before the field. */
   private readonly skipped: number;
 
   constructor(
@@ -133,6 +134,9 @@ function dumpPacked(keyspace: StreamedView, hash: HashItems, reply: ReplySink): 
   reply.bulk(payload, 0, payload.length);
 }
 
+/**
+ * Lists the fields that haven't expired. `skipped` is the number of bytes before an item's field.
+ */
 function fieldsOf(hash: HashItems, now: Moment): Field[] {
   const { tree, count, skipped } = hash;
   const { nodes } = tree;
@@ -140,6 +144,7 @@ function fieldsOf(hash: HashItems, now: Moment): Field[] {
   const fields: Field[] = [];
   tree.seekAt(0);
   for (let left = count; left > 0; left--) {
+    // This call also moves on to the next leaf, if the position is at the end of one.
     tree.exists();
     tree.read();
     const { bytes, start, end } = nodes;

@@ -87,6 +87,7 @@ export const hashType: ValueType = {
   level: Level.hashes,
   commands: [...hashWrites, ...hashReads, ...fieldExpiry, ...valuesWithExpiry],
   isQueue: false,
+  // Adjusts the fields' deadlines when the key moves to a shard with a different log time.
   shiftTimes: shiftFieldDeadline,
   openMembers: (keyspace, record) => {
     const hash = open(keyspace, record);

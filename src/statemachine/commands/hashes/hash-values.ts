@@ -20,7 +20,9 @@ export const Encoding = { listpack: 0, hashtable: 1, listpackex: 2 } as const;
 const listpackFieldsMax = 512;
 const listpackStringMax = 64;
 
-/** Opens the hash in argument 1 for a read, as openTree() does. */
+/**
+ * Opens the hash in argument 1. Returns null if it is missing, or undefined after an error reply.
+ */
 export function openHash(
   context: ReadContext,
   args: Args,
@@ -29,6 +31,7 @@ export function openHash(
   return openTree(context, args, reply, hashCode, context.keyspace.collection(HashItems));
 }
 
+/** Returns true if the hash has the field in argument `field`, and moves to that field. */
 export function finds(hash: HashItems | null, args: Args, field: number): hash is HashItems {
   return hash?.find(args.bytes, args.start(field), args.end(field)) ?? false;
 }
@@ -143,6 +146,7 @@ export class HashStrings implements ItemStrings {
   end = 0;
   readonly count: number;
   readonly isExpired: ExpiredTest | null;
+  /** The number of bytes in each item before the field. */
   private readonly skipped: number;
 
   constructor(
@@ -156,6 +160,7 @@ export class HashStrings implements ItemStrings {
   }
 
   locate(nth: number, bytes: Uint8Array, start: number, end: number): void {
+    // A field with a deadline starts with the marker TIMED, and has the deadline before its value.
     const isTimed = bytes[start + this.skipped] === TIMED;
     const at = start + this.skipped + (isTimed ? 1 : 0);
     const from = at + lengthBytes(bytes[at]!);

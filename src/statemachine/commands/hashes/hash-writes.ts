@@ -25,7 +25,7 @@ function checkPairs(name: string): WriteSpec['check'] {
     args.count % 2 === 0 ? null : `ERR wrong number of arguments for '${name}' command`;
 }
 
-/** Returns the number of new fields. */
+/** Returns the number of new fields, or null after an error reply. */
 function setFields(context: ApplyContext, args: Args, reply: ReplySink): number | null {
   let added: number | null = null;
   changeHash(context, args, reply, (hash, changed) => {
@@ -50,6 +50,7 @@ function hmset(context: ApplyContext, args: Args, reply: ReplySink): void {
 
 function hsetnx(context: ApplyContext, args: Args, reply: ReplySink): void {
   changeHash(context, args, reply, (hash, changed) => {
+    // True if the field already exists.
     const isHeld = hash.find(args.bytes, args.start(2), args.end(2));
     reply.integer(isHeld ? 0 : 1);
     if (isHeld) return null;

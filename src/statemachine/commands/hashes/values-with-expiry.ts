@@ -85,6 +85,7 @@ function setOptions(args: Args, level: number): SetOptions | string {
   return syntaxError;
 }
 
+/** Parses HSETEX's options wherever they are, or returns an error text. */
 const checkedSet = (args: Args, level: number) =>
   setOptions(withOptionsFirst(args, setForm, level), level);
 

@@ -115,7 +115,7 @@ export class Change {
     if (refusal !== null) throw new LimitRefusal(refusal);
   }
 
-  /** Runs `edit`, and stores the document if it returns true. */
+  /** Runs `edit`, and stores the document if that returns true. Returns whether it did. */
   run(event: string, edit: () => boolean): boolean {
     let isChanged: boolean;
     try {

@@ -47,7 +47,10 @@ interface Splice {
 
 /** Receives each change before it is made (json-links.ts). */
 export interface EditListener {
-  /** The change affects `place`, or its child at `step`. json-links.ts explains the signs. */
+  /**
+   * The change affects `place`, or its child at `step`. `=` means that the value is set. `-` means
+   * that the member is removed or, in an array, that this and all later elements change.
+   */
   editing(sign: '=' | '-', place: Place, step?: Step): void;
 }
 
@@ -88,6 +91,7 @@ export class Editor extends Reader {
 
   /** Inserts `count` values, which follow each other in these bytes. */
   insert(array: Place, index: number, values: Uint8Array, count: number): void {
+    // For an array, `-` means that the elements from this index on have changed.
     this.listener?.editing('-', array, index);
     const { page, at, rank } = this.element(array, index);
     const isPacked = array.tag === Tag.array;

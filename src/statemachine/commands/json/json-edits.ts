@@ -45,6 +45,7 @@ interface Edited<Result> {
   readonly all: (Result | null)[];
   /** The result of the last change, which is the reply for a legacy path. */
   last: Result | null;
+  /** True if the command applied to at least one selected value. */
   readonly hasFound: boolean;
 }
 

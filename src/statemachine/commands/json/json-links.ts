@@ -91,6 +91,7 @@ class ChangeCommands {
 
   constructor(
     private readonly reader: Reader,
+    /** Collects further changes that these commands cover, so that they aren't sent again. */
     private readonly sent: Set<string>,
   ) {}
 

@@ -233,6 +233,7 @@ function spec(
   return readSpec(opcode, `json.${name}`, arity, all, limited);
 }
 
+/** The shared options of the reads that return a value's length. */
 const counted = { answerOf: countOf, mayBeMissing: false };
 const [noArray, noObject] = [`${noPath} or not an array`, `${noPath} or not an object`];
 

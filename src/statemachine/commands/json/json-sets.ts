@@ -14,7 +14,7 @@ import { outermost } from './targets.js';
 import { LimitRefusal, Refusal } from './work.js';
 
 const notAtRoot = 'ERR new objects must be created at the root';
-/** The work of merging a longer patch counts towards the limit. */
+/** A patch up to this length counts as a single edit of bounded cost, so it needs no draft. */
 const SIMPLE_PATCH_BYTES = 4096;
 const PATCH_BYTES_PER_STEP = 8;
 
@@ -33,6 +33,7 @@ interface Setting {
 
 const nothing: Setting = { places: [], name: null };
 
+/** Finds where a path sets `value`. `only` is the condition NX or XX, or null. */
 function settingFor(opened: Opened, path: Path, value: Uint8Array, only: string | null): Setting {
   if (only === 'NX' && path.isRoot) return nothing;
   const places = only === 'NX' ? [] : opened.select(path);

@@ -137,6 +137,7 @@ export class PageWriter {
     const wanted = length / Math.ceil(length / PAGE_BYTES);
     const keyAt = (at: number) =>
       height > 0 ? wordAt(bytes, at + 4) : hashOfName(bytes, endOf(bytes, at));
+    // Members whose names have the same hash must stay in one page.
     const isInside = (last: number, at: number) =>
       isObject && height === 0 && keyAt(last) === keyAt(at);
     for (let start = 0, { rank } = level; start < length; ) {

@@ -33,6 +33,7 @@ export function hashOfName(bytes: Uint8Array, at: number): number {
 export class Page {
   /** The parent page in the B+ tree, or null if this is its value's first page. */
   above: Page | null = null;
+  /** The offset of this page's reference in the bytes of `above`. */
   referenceAt = 0;
 
   constructor(
@@ -81,6 +82,7 @@ export class Place {
     return countOf(this.page.bytes, this.at);
   }
 
+  /** The number of pages that the value and its nested values occupy, or 0 if it is packed. */
   get weight(): number {
     return weightOf(this.page.bytes, this.at);
   }

@@ -66,6 +66,7 @@ export class Regex {
   private readonly first: number;
   /** For each instruction, the last round in which it was reached. */
   private readonly reached: Int32Array;
+  /** Counts the character positions that test() has processed, over all its calls. */
   private round = 0;
   private size = 0;
 

@@ -116,12 +116,14 @@ function* send(parts: Uint8Array[], frame: Frame = plain, sink: () => ReplySink)
   sink().raw(lineEnd);
 }
 
+/** Converts each value in `shown`, keeping the array or map around them. */
 function mapped<From, To>(shown: Shown<From>, convert: (value: From) => To): Shown<To> {
   if (Array.isArray(shown)) return shown.map(convert);
   if (!(shown instanceof Map)) return convert(shown as From);
   return new Map([...shown].map(([name, value]) => [name, mapped(value, convert) as To]));
 }
 
+/** Starts a streamed reply. Returns the number of bytes that it had to copy immediately. */
 function streamed(
   { keyspace, document, shown, layout, frame }: Text,
   allowance: Allowance | null,

@@ -11,6 +11,7 @@ import { changeList, listCode, shrinking } from './list-values.js';
 
 const described = { group: 'list', level: Level.blockingCommands, acl: ['blocking'] } as const;
 const moved = withKeyUses(twoKeys, 'RW access delete', 'RW insert');
+/** How BLMOVE and BRPOPLPUSH block. Their element stays in a list, so it is never put back. */
 const moves: Waiting = { type: listCode, timeoutAt: -1, targetAt: 2, undoneBy: () => null };
 
 function pop(atStart: boolean): WriteSpec['apply'] {

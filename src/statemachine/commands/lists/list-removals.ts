@@ -212,6 +212,7 @@ export function move(
     list.insert(toStart ? 0 : list.count, element, 0, element.length);
     return toStart ? 'lpush' : 'rpush';
   };
+  // `shrinking` only skips the memory check, which was done above with the element's real size.
   changeList(context, args, reply, put, shrinking, 2);
   if (source === target) context.notify('l', fromStart ? 'lpop' : 'rpop', args, 1);
   // Growing the destination may have evicted the source list.

@@ -79,6 +79,7 @@ export const listType: ValueType = {
   level: Level.lists,
   commands: [...listWrites, ...listReads, ...blockingListPops],
   isQueue: true,
+  // The items are in list order, and not sorted by their bytes.
   hasOwnOrder: true,
   openMembers: (keyspace, record) => ({
     collection: open(keyspace, record),

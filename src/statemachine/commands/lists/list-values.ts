@@ -20,7 +20,9 @@ const listpackFrameBytes = 7;
 /** The overhead per short element in a listpack, and in our tree's charge. */
 const [packedElementBytes, chargedElementBytes] = [2, 4];
 
-/** Opens the list in argument 1 for a read, as openTree() does. */
+/**
+ * Opens the list in argument 1. Returns null if it is missing, or undefined after an error reply.
+ */
 export function openList(
   context: ReadContext,
   args: Args,

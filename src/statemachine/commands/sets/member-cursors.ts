@@ -64,7 +64,10 @@ export abstract class Cursor extends Member {
   close(): void {}
 }
 
-/** Applies a weight to a score. Never returns -0, which sorted sets treat as 0. */
+/**
+ * Applies a weight to a score, or to 1 if `isCounted` is true (AGGREGATE COUNT). Never returns -0,
+ * which sorted sets treat as 0.
+ */
 export function weighted(score: number, weight: number, isCounted: boolean): number {
   return (isCounted ? 1 : score) * weight + 0;
 }
@@ -138,6 +141,7 @@ class PresentItems implements SortedItems {
   start = 0;
   end = 0;
   readonly heldBytes = 0;
+  /** False once the position is past the last item. */
   private isPresent: boolean;
   private readonly tree: ItemTree;
 

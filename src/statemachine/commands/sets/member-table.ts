@@ -22,7 +22,9 @@ export class MemberTable extends Cursor {
   private buckets = new Int32Array(16);
   /** The empty bucket where the last unsuccessful find() stopped. */
   private bucket = 0;
+  /** The indexes of the members that sort() selected, in hash order. */
   private readonly order: number[] = [];
+  /** The cursor's position in `order`. */
   private place = 0;
 
   get heldBytes(): number {

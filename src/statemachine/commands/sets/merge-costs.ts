@@ -25,7 +25,10 @@ export function admitsKeys(budget: Budget, count: number, reply: ReplySink): boo
   return budget.admits(0, count * openSetBytes, reply);
 }
 
-/** `isCopied` is true if the result starts as a copy of the set that mainPart() picks, if any. */
+/**
+ * Returns false after an error reply. `isCopied` is true if the result starts as a copy of one
+ * dominant set (mainPart()), so that only the other sets cost work.
+ */
 export function admitsOperands(
   budget: Budget,
   operation: Operation,

@@ -24,6 +24,7 @@ const slow = { ...described, flags: [], complexity: 'O(N)' } as const;
 /** The key spec for commands that don't return any members. */
 const keys = withKeyUses(oneKey, 'RO');
 
+/** Locates the member in each item. A set stores its members like a hash's fields. */
 const members = (set: SetItems) => new HashStrings(set, 'fields');
 
 function has(set: SetItems | null, args: Args, index: number): boolean {

@@ -24,7 +24,9 @@ const listpackStringMax = 64;
 /** Maximum length of a 64-bit integer with its sign. */
 const integerBytesMax = 20;
 
-/** Opens the set in argument 1 for a read, as openTree() does. */
+/**
+ * Opens the set in argument 1. Returns null if it is missing, or undefined after an error reply.
+ */
 export function openSet(
   context: ReadContext,
   args: Args,

@@ -72,6 +72,7 @@ function smove(context: ApplyContext, args: Args, reply: ReplySink): void {
     return 'srem';
   });
   const add = () => (addMember(sets, ...member) ? 'sadd' : null);
+  // `shrinking` skips the memory check, which could refuse after the member has been removed.
   changeTree(context, args, reply, shrinking, sets, add, 2);
 }
 
@@ -174,6 +175,7 @@ function createMerged(
   const refusal =
     merge.visitAll(({ bytes, start, end }) => {
       const isLarge = result.isSorted && result.encoding === SetEncoding.hashtable;
+      // Members arrive in hash order, and from byte 1 on, each is already encoded as a set's item.
       if (isLarge) result.addLast(bytes, 1, end);
       else addMember(result, bytes, start, end);
       return result.count <= countMax;

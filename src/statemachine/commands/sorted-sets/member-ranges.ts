@@ -42,6 +42,7 @@ const firstByte = (args: Args, at: number) =>
   args.length(at) === 0 ? 0 : args.bytes[args.start(at)]!;
 
 function scoreLimits(args: Args, min: number, max: number): FindRange | string {
+  // A leading `(` excludes the bound itself.
   const isAfter = firstByte(args, min) === roundBracket;
   const isBefore = firstByte(args, max) === roundBracket;
   const least = parseScoreLimit(args.bytes, args.start(min) + (isAfter ? 1 : 0), args.end(min));

@@ -11,6 +11,7 @@ import type { SetMerge } from '../sets/set-merge.js';
 import { sortByScore } from './score-order.js';
 import { addMember, Encoding } from './sorted-set-values.js';
 
+/** The initial capacity of the array of scores. */
 const firstCount = 64;
 /** Results with more members than this are bulk-loaded, instead of inserted one by one. */
 const manyMembers = 1000;

@@ -117,6 +117,7 @@ function zrandmember(context: ReadContext, args: Args, reply: ReplySink): void {
 /** As in Redis, ZSCAN prints a large set's scores with 17 significant digits. */
 const longText = (score: number) => textOfNumber(score, 17);
 
+/** Selects ZSCAN's options. Only 'scores' accepts NOSCORES, which needs the newer level. */
 const scanned = (level: number) => (level < Level.redis8Options ? 'members' : 'scores');
 
 function zscan(context: ReadContext, args: Args, reply: ReplySink): void {

@@ -20,7 +20,10 @@ export const growing: TreeKind = { code: sortedSetCode, event: 'z', grows: true 
 /** The TreeKind for commands that don't need more memory. */
 export const shrinking: TreeKind = { ...growing, grows: false };
 
-/** Opens the sorted set in argument 1 for a read, as openTree() does. */
+/**
+ * Opens the sorted set in argument 1. Returns null if it is missing, or undefined after an error
+ * reply.
+ */
 export function openSortedSet(
   context: ReadContext,
   args: Args,
@@ -29,7 +32,10 @@ export function openSortedSet(
   return openTree(context, args, reply, sortedSetCode, context.keyspace.collection(SortedSetItems));
 }
 
-/** Changes the sorted set in argument `key`, as changeTree() does. */
+/**
+ * Changes the sorted set in argument `key`, which is created if necessary. `change` returns the
+ * event to report, or null if nothing has changed.
+ */
 export function changeSortedSet(
   context: ApplyContext,
   args: Args,

@@ -108,6 +108,7 @@ function combine(name: string, operation: Operation, use: 'reply' | 'count'): Re
     const { sources, options } = opened;
     const isLong = sources.reduce((sum, source) => sum + (source?.count ?? 0), 0) > fewMembers;
     const { aggregate, isCounted } = options;
+    // `isHeld` reads frozen views of the sets, because other commands run between the steps.
     const merge = new SetMerge(context.keyspace, operation, sources, {
       isHeld: true,
       aggregate,

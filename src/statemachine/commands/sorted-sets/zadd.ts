@@ -16,6 +16,7 @@ export interface AddOptions {
   onlyExisting: boolean;
   onlyGreater: boolean;
   onlyLess: boolean;
+  /** True with CH, where the reply also counts the members whose scores changed. */
   countsChanged: boolean;
   increments: boolean;
   /** Position of the first score. A member follows each score. */

@@ -31,6 +31,7 @@ export class Sorting {
   readonly readsKeys: boolean;
   private readonly held: HeldTree;
   private readonly gets: readonly KeyPattern[];
+  /** The position of the first element that LIMIT selects in `sorted`, and how many it selects. */
   private readonly first: number;
   private readonly chosen: number;
   private readonly element = new ByteRange();
@@ -131,6 +132,7 @@ export class SortReply implements StreamedReply {
     this.steps = sorting.sorted.sort();
   }
 
+  /** False if the reply must be finished before any other command runs. */
   get mayWait(): boolean {
     return !this.sorting.readsKeys;
   }

@@ -99,6 +99,7 @@ export class SortedElements {
     return null;
   }
 
+  /** Adds an element's sort weight. Returns false if that should be a number, but isn't. */
   private weigh(index: number): boolean {
     const { weights, by, elements } = this;
     if (weights === null) return true;

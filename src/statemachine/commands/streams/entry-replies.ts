@@ -89,6 +89,7 @@ function ascending(picked: readonly RepliedEntry[]): (readonly RepliedEntry[])[]
 }
 
 abstract class EntriesReply extends SteppedReply {
+  /** The approximate number of bytes written since the last pause. */
   private written = 0;
 
   /** Writes an entry of the current block. The caller adds `more` elements to its array. */
@@ -165,6 +166,7 @@ class RangeReply extends EntriesReply {
     let found = 0;
     for (let nth = 1; found < most && counted.exists(); nth++) {
       counted.read();
+      // `left` is the number of blocks that remain, including this one.
       const { bytes, start, left } = counted;
       // The range can only begin or end within the first and the last block.
       const isInside = nth > 1 && left > 1;
@@ -209,6 +211,7 @@ class PickedReply extends EntriesReply {
       }
       if (current === null || block > this.at) {
         held.skip(block - this.at);
+        // This call also moves to the item, which read() requires.
         held.exists();
         held.read();
         current = new StreamBlock(held.bytes, held.start);

@@ -206,6 +206,7 @@ class PendingReply extends SteppedReply {
     const { idAt, filter } = this.wanted;
     const isWanted = (bytes: Uint8Array, start: number) => isSelected(bytes, start + idAt, filter);
     for (let work = 0; held.exists(); ) {
+      // `left` is the number of items that remain, so its decrease is how many were skipped.
       const { left } = held;
       const isFound = held.findInLeaf(isWanted);
       work += (left - held.left) / skippedPerWritten + (isFound ? 1 : 0);

@@ -94,6 +94,7 @@ export function changeGroup(
   };
   changeStream(context, args, reply, shrinking, changeFound, key);
   const { listener } = context.keyspace;
+  // Report the group's change separately, because it may not have caused an event.
   listener?.regrouped?.(args.bytes, args.start(key), args.end(key), context.database);
 }
 

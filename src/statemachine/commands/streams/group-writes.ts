@@ -31,6 +31,7 @@ interface GroupOptions {
   /** Null for `$`, the last ID of the stream. */
   readonly id: StreamId | null;
   readonly makesStream: boolean;
+  /** The value of ENTRIESREAD, or null if it is unknown. */
   readonly read: bigint | null;
 }
 

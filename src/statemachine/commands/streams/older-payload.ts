@@ -13,7 +13,10 @@ import { idBytes, joined, Kind, readHead } from './stream-payload.js';
 
 const timeBytes = 8;
 
-/** `payload` must come from dumpStream(). */
+/**
+ * `payload` must come from dumpStream(). `onLost` receives the name of each feature that is
+ * dropped, which `newerParts` lists by the command that uses it.
+ */
 export function olderDump(payload: DumpReader, onLost: (part: string) => void): Uint8Array {
   const parts: Uint8Array[] = [];
   /** Runs `read`, and copies the bytes that it consumes to the output. */

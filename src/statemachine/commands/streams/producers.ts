@@ -27,6 +27,7 @@ import {
 import { idAt, invalidId } from './stream-id-arguments.js';
 import { changeStream, growing, shrinking, wallMs } from './stream-values.js';
 
+/** Identifies a message by its producer and its idempotent ID (`name`), without the entry's ID. */
 type Named = Omit<Message, 'id'>;
 
 /** Returns the ID of a message that the stream remembers, or null. */
@@ -53,6 +54,7 @@ export function remember(context: ApplyContext, stream: StreamItems, message: Me
   const settings = producers.settings ?? usualSettings;
   producers.saveSettings({ ...settings, added: settings.added + 1n });
   producers.add(message, settings.messagesMax);
+  // Forget a few of the messages that are older than the stream's IDMP-DURATION.
   producers.sweep(oldestKept(settings, wallMs(context)));
   stream.reportMessage(message.id);
 }

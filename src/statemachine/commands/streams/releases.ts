@@ -25,6 +25,7 @@ const modes: Readonly<Record<string, (deliveries: bigint) => bigint>> = {
 
 interface ReleaseOptions {
   readonly ids: readonly StreamId[];
+  /** Returns an entry's new delivery count, given its current one. */
   readonly count: (deliveries: bigint) => bigint;
   /** True to also release entries that aren't pending, which adds them to the pending list. */
   readonly isForced: boolean;

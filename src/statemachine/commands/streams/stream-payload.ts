@@ -148,6 +148,7 @@ export function dumpStream(keyspace: StreamedView, stream: StreamItems, reply: R
   replyPayload(held, tree.charge, head, new BlockNodes(), reply, joined(parts));
 }
 
+/** Encodes a consumer group. `isNew` selects the format of Redis 8.8 instead of 7.0. */
 function dumpedGroup(
   { wallAheadMs }: StreamedView,
   { groups }: StreamItems,

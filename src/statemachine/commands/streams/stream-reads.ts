@@ -142,6 +142,7 @@ export function replyNews(
   replyLimited(keyspace, served.length * agreedLimits.streamedPieceBytes, reply, (sink) => {
     sink.nestedMap(served.length);
     for (const { key, id } of served) {
+      // Open this stream again, because the shared object has opened others since.
       isOpen(key);
       sink.nested();
       sink.bulk(args.bytes, args.start(key), args.end(key));

@@ -134,6 +134,7 @@ const memberCommands: MemberCommands = {
   commandsFor(keyspace, record, members, sent) {
     const stream = open(keyspace, record);
     const names = members.map((member) => latin1Text(member));
+    // Each name is a mark for the kind of change (`Reported`), followed by what it affects.
     const idsAfter = (mark: string) =>
       names
         .flatMap((name) => (name.startsWith(mark) ? (parseId(name.slice(1)) ?? []) : []))

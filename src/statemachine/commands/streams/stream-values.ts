@@ -14,7 +14,10 @@ export const growing: TreeKind = { code: streamCode, event: 't', grows: true };
 /** The TreeKind for commands that don't need more memory. */
 export const shrinking: TreeKind = { ...growing, grows: false };
 
-/** Opens the stream in argument `key` for a read, as openTree() does. */
+/**
+ * Opens the stream in argument `key`. Returns null if it is missing, or undefined after an error
+ * reply.
+ */
 export function openStream(
   context: ReadContext,
   args: Args,
@@ -25,7 +28,10 @@ export function openStream(
   return openTree(context, args, reply, streamCode, stream, key);
 }
 
-/** Changes the stream in argument `key`, as changeTree() does. */
+/**
+ * Changes the stream in argument `key`, which is created if necessary. `change` returns the events
+ * to report, or null if nothing has changed.
+ */
 export function changeStream(
   context: ApplyContext,
   args: Args,

@@ -212,6 +212,9 @@ class Fields {
     reply.integer(name === 'INCRBY' ? after : before);
   }
 
+  /**
+   * Creates or pads the string as needed, so that all bytes to be written can be changed in place.
+   */
   private makeWritable(): void {
     const { context, args, record, first, bytes } = this;
     if (!this.writable) this.record = extended(context, args, 1, record, first, bytes);

@@ -64,6 +64,7 @@ function setBit(context: ApplyContext, args: Args, reply: ReplySink): void {
   const byte = offset >>> 3;
   const grows = found === ABSENT || byte >= keyspace.valueLength(found);
   if (grows || bit !== before) {
+    // Create or pad the string as needed, and make this byte writable.
     const record = extended(context, args, 1, found, byte, byte + 1);
     const at = keyspace.valueStart(record) + byte;
     const mask = 0x80 >>> (offset & 7);
@@ -177,6 +178,7 @@ function bitPos(context: ReadContext, args: Args, reply: ReplySink): void {
   const length = keyspace.valueLength(record);
   const bits = bitsWithin(range, length);
   if (bits === null) return reply.integer(-1);
+  // The reply if the bit isn't found: the first bit after the value, or -1.
   const behind = bit === 0 && args.count < 5 ? length * 8 : -1;
   const look: Look = (part, first, last, before) => {
     const found = findBit(part, bit, first, last);

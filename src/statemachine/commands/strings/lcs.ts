@@ -21,6 +21,7 @@ const tooMuchMemory =
   'ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len';
 
 interface LcsOptions {
+  /** These four fields hold LEN, IDX, WITHMATCHLEN and MINMATCHLEN. */
   length: boolean;
   indexes: boolean;
   withLengths: boolean;

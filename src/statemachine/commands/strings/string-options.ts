@@ -9,7 +9,9 @@ export interface StringOptions {
   get: boolean;
   keepTtl: boolean;
   persist: boolean;
+  /** True with NOEVICT, which protects the key from eviction until it expires. */
   noEvict: boolean;
+  /** True with WITHPOSITION, which makes a guarded fill reply with its log position. */
   withPosition: boolean;
   /** The index of IFUNCHANGED's position argument, or 0 without that option. */
   positionAt: number;

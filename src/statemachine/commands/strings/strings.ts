@@ -120,6 +120,7 @@ function append(context: ApplyContext, args: Args, reply: ReplySink): void {
   }
   const length = keyspace.valueLength(record);
   if (length + added > stringBytesMax) return reply.error(tooLong);
+  // Grow the string, and make the new bytes writable.
   extended(context, args, 1, record, length, length + added);
   keyspace.valueBuffer(record).set(args.view(2), keyspace.valueStart(record) + length);
   context.notify('$', 'append', args, 1);
