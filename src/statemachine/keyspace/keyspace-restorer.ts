@@ -71,6 +71,7 @@ export class KeyspaceRestorer {
     if (!this.parts.next().done) throw corrupt('cut short');
     if (this.mode === 'check') return new Keyspace();
     const { regions, header } = this.state;
+    // Free pages at the end of these regions have no chunks, but their numbers must exist.
     fillUp(regions[Kind.slab]!, header.ints[Int.slabPages]!);
     fillUp(regions[Kind.own]!, header.ints[Int.largeLimit]!);
     this.state.blocks.recount();

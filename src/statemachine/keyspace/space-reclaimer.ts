@@ -136,6 +136,7 @@ export class SpaceReclaimer {
     return true;
   }
 
+  /** Resets the counters of recently allocated bytes. */
   private forgetNew(): void {
     this.state.blocks.newBytes = 0;
     this.state.blocks.newLongBytes = 0;
@@ -332,6 +333,7 @@ export class SpaceReclaimer {
     for (let record = from; record < to; record++) {
       if (!this.state.records.isHeld(record) || this.freeIfFlushed(record)) continue;
       this.policy.adopt(record);
+      // If the key is now protected, it loses any deadline that a setting imposed.
       this.entries.exempt(record);
     }
     this.ints[Int.sweepAt] = to === end ? -1 : to;

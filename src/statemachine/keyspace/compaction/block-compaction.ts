@@ -40,10 +40,12 @@ export class BlockCompaction {
     return this.nums[Num.movingRecord] !== 0 || this.nums[Num.closingPage] !== 0;
   }
 
+  /** How much the holes must have grown for another pass to be worth its cost. */
   private get worthwhileBytes(): number {
     return Math.max(agreedLimits.compactionBytesMin, this.state.blocks.liveBytes * holeShare);
   }
 
+  /** True if a pass is running or should begin. */
   get isOwed(): boolean {
     if (this.isInPass) return true;
     const { nums } = this;
@@ -52,7 +54,10 @@ export class BlockCompaction {
     return this.state.blocks.holeBytes - settled > this.worthwhileBytes;
   }
 
-  /** Call for each entry, so that accepted holes that get filled count as new if they reappear. */
+  /**
+   * Call for each entry. It lowers the size of the accepted holes as they get filled, so that they
+   * count as new if they reappear.
+   */
   followShrinking(): void {
     const { nums } = this;
     nums[Num.settledHoleBytes] = Math.min(nums[Num.settledHoleBytes]!, this.state.blocks.holeBytes);

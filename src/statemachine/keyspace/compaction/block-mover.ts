@@ -70,6 +70,7 @@ export class BlockMover {
     const { nodes, budget } = this;
     if (nodes.level(node) === 0) return this.moveLongItems(node, from);
     const count = nodes.count(node);
+    // placeAt() also sets `nodes.passed` to the number of items below the earlier children.
     const first = nodes.placeAt(node, from);
     for (let place = first, passed = nodes.passed; place < count; place++) {
       if (place > first && budget.left <= 0) return passed;

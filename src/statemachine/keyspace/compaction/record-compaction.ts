@@ -30,6 +30,7 @@ export class RecordCompaction {
     return this.ints[Int.recordLimit]! - this.nums[Num.omittedRecords]! - this.ints[Int.size]!;
   }
 
+  /** True if a pass is running or should begin. */
   get isOwed(): boolean {
     const { nums } = this;
     if (nums[Num.packingPage] !== 0) return true;
@@ -56,6 +57,7 @@ export class RecordCompaction {
     }
     const page = (nums[Num.packingPage]! - 1) | 0;
     this.visit(page);
+    // Advance to the next page, or end the pass after the last one.
     this.state.records.passPage(page);
   }
 

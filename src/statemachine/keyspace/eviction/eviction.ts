@@ -72,6 +72,7 @@ export interface Previewed {
   readonly uses: number | null;
   /** How many of these uses a key on probation was given at the start because it is small. */
   readonly usesForSize: number;
+  /** True if the key would be evicted, and false if it would stay. */
   readonly leaves: boolean;
   readonly why: EvictionCause | RetentionCause;
 }

@@ -11,6 +11,7 @@ import type { TlruPolicy } from './tlru.js';
 export class NoEvictionPolicy implements EvictionPolicy {
   readonly misses = null;
 
+  /** `places` is the TLRU policy that keeps each key's place in the queues up to date. */
   constructor(private readonly places: TlruPolicy) {}
 
   inserted(record: number): void {

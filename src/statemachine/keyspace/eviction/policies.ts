@@ -8,6 +8,7 @@ import { TlruPolicy } from './tlru.js';
 import { DuePolicy } from './tlru-due.js';
 import { VolatileTtlPolicy } from './volatile-ttl.js';
 
+/** The boolean that the policies take is true if they may only evict keys with a TTL. */
 export function createPolicy(name: PolicyName, state: KeyspaceState): EvictionPolicy {
   switch (name) {
     case 'allkeys-tlru':

@@ -26,6 +26,7 @@ import {
   usesInMain,
 } from './tlru-rules.js';
 
+/** A key in a queue, with the use count that it would have by then. */
 interface Waiting {
   readonly record: number;
   readonly uses: number;
@@ -41,6 +42,7 @@ export class TlruPreview {
   /** The next record of each queue, or undefined if all have been considered. */
   private mainRecord: number | undefined;
   private probationRecord: number | undefined;
+  /** How much of the reserve for sparing keys (rule 4) would be used up. */
   private spentSteps: number;
   /**
    * Keys that would have moved to the head of the main queue. They are considered after all others.
@@ -146,11 +148,13 @@ export class TlruPreview {
     this.probationCount--;
   }
 
+  /** Accounts for a key with this charge being removed. */
   private go(charge: number): void {
     this.usedBytes -= charge;
     this.size--;
   }
 
+  /** Accounts for a new key with this charge entering probation. */
   private come(charge: number): void {
     this.usedBytes += charge;
     this.size++;

@@ -29,6 +29,7 @@ export function roundCost(charge: number, meanCharge: number): number {
   return charge > 4 * meanCharge ? 2 : 1;
 }
 
+/** Returns true if the cluster's level lets probation's share adapt (rule 8). */
 export function isAdaptive({ level }: KeyspaceState): boolean {
   return level >= Level.adaptiveProbation;
 }

@@ -54,6 +54,7 @@ export class TlruPolicy implements EvictionPolicy, MissObserver {
     const hash = records.get(record, Field.hash);
     const isInLoop = duel.countInsert(hash);
     const ghost = this.takeGhost(hash);
+    // During a loop, isLucky() picks one new key in 32 (rule 6).
     const isChosen = ghost !== Ghost.none || (isInLoop && duel.isLucky());
     const uses = ghost === Ghost.hot ? USE_MAX : isChosen ? PROVEN_USE : this.initialUse(record);
     if (uses > records.use(record)) records.setUse(record, uses);
@@ -61,6 +62,10 @@ export class TlruPolicy implements EvictionPolicy, MissObserver {
     state.share.countInsert();
   }
 
+  /**
+   * Removes the key's ghost entry, and returns its kind. `cold` means that the key was evicted,
+   * `missed` that a read has looked for it since, and `hot` that it was useful.
+   */
   private takeGhost(hash: number): number {
     const { ghosts, share } = this.state;
     const ghost = ghosts.takeAny(hash);

@@ -141,17 +141,27 @@ export const Int = {
   mainTail: 11,
   mainCount: 12,
   heapSize: 13,
+  /** The sequence number of the latest use of a key in the due heap (orders/due-heap.ts). */
   useCount: 14,
+  /**
+   * The ghost table's size, its clock, the evictions until that clock's next tick, and the next set
+   * to clear of outdated ghosts (orders/ghosts.ts).
+   */
   ghostSets: 15,
   ghostTick: 16,
   ghostTickLeft: 17,
   ghostScrub: 18,
+  /**
+   * Loop detection (orders/thrash-duel.ts): the weighted inserts of its two samples, the inserts
+   * since both were last halved, and a counter that picks one new key in 32 during a loop.
+   */
   duelA: 19,
   duelB: 20,
   duelInserts: 21,
   thrashInserts: 22,
   /** The next record to requeue after a policy change (the "sweep"), or -1 if none is left. */
   sweepAt: 23,
+  /** The timing wheel's position in ms, as its low 30 bits and the rest. */
   wheelLow: 24,
   wheelHigh: 25,
   /** The timing wheel bucket whose keys are being moved to lower levels, or -1. */
@@ -159,6 +169,7 @@ export const Int = {
   slabPages: 27,
   /** The first free slab page + 1, or 0 if there is none. */
   freeSlabPage: 28,
+  /** All numbers of separate buffers are below this. */
   largeLimit: 29,
   /** The first unused number for a separate buffer + 1, or 0 if there is none. */
   freeLarge: 30,

@@ -19,6 +19,7 @@ export class LongMemory {
   /** Total size of the separate buffers that are in use. */
   aloneBytes = 0;
 
+  /** `aloneBytesMax` returns the total size of separate buffers above which pages are pooled. */
   constructor(private readonly aloneBytesMax: () => number) {}
 
   /** Returns memory filled with zeros. */
@@ -41,6 +42,7 @@ export class LongMemory {
     return pool;
   }
 
+  /** Records which pool a page came from, and returns its first `length` bytes. */
   private own(pool: PageMemory, page: Uint8Array, length: number): Uint8Array {
     this.owners.set(page.buffer, pool);
     return page.subarray(0, length);
@@ -58,7 +60,9 @@ export class LongMemory {
     else pool.give(bytes);
   }
 
-  /** The same as PageMemory.move(), for pooled memory. */
+  /**
+   * Copies a pooled page to other memory in its pool, releases the original and returns the copy.
+   */
   move(bytes: Uint8Array): Uint8Array {
     const pool = this.owners.get(bytes.buffer)!;
     return this.own(pool, pool.move(bytes), bytes.length);

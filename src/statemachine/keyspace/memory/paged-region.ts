@@ -401,6 +401,10 @@ export class PagedRegion {
     return this.isOfOwnLength(page) && 2 * bytes > this.bytes[page]!.length;
   }
 
+  /**
+   * Saves a whole page for the views and the undo log. If they keep its memory, the page gets new
+   * memory, into which the bytes from `unusedFrom` to `unusedEnd` aren't copied.
+   */
   private renew(page: number, unusedFrom: number, unusedEnd: number): void {
     const epochs = this.epochs[page]!;
     const { epoch } = this.views;
@@ -413,6 +417,7 @@ export class PagedRegion {
     else if (isLent) this.replace(page, unusedFrom, unusedEnd);
   }
 
+  /** Returns true for a variable-length page, whose size isn't the region's usual one. */
   private isOfOwnLength(page: number): boolean {
     return this.bytes[page]!.length !== this.pageBytes;
   }

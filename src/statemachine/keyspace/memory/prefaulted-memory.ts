@@ -23,6 +23,7 @@ interface MemorySource {
 
 interface Ready {
   readonly bytes: Uint8Array;
+  /** How many bytes at the start have been prefaulted. */
   touched: number;
 }
 

@@ -45,6 +45,7 @@ export const PAGE_META_WORDS = 8;
  * next free buffer + 1.
  */
 export const LARGE_META_WORDS = 2;
+/** The most spare capacity that a growing value's separate buffer gets. */
 const OWN_GROWTH_BYTES_MAX = 1024 * 1024;
 
 export class BlockStore {
@@ -147,7 +148,10 @@ export class BlockStore {
     return classBytes(this.meta(address >>> PAGE_SHIFT, PageMeta.sizeClass) - 1);
   }
 
-  /** Call before changing bytes from..to of the block. For `writesAll`, see PagedRegion.guard(). */
+  /**
+   * Call before changing bytes from..to of the block. Pass `writesAll` if you will overwrite that
+   * entire range, so that its old contents needn't be carried over to new memory.
+   */
   guard(address: number, large: boolean, from: number, to: number, writesAll = false): void {
     if (large) {
       this.own.guard(address, from, to, writesAll);

@@ -32,6 +32,7 @@ const NONE: ReadonlyMap<number, PageState> = new Map();
 /** The memory of a page. */
 export interface PageState {
   readonly bytes: Uint8Array;
+  /** For each granule, the number of the newest snapshot view when it was last saved. */
   readonly epochs: Int32Array;
 }
 
@@ -297,6 +298,7 @@ class SavedRegion {
     return true;
   }
 
+  /** Clears the marks of the run that starts at this unit, so that they can be used again. */
   forget(page: number, unit: number): void {
     const marks = this.marks[page];
     if (marks === undefined || marks === NEW) return;

@@ -30,6 +30,9 @@ export class OwnKeys {
     const { nums } = this;
     const changes = this.ints[Int.changes]! >>> 0;
     this.named = named;
+    // Keys with versions after `ownAfter` are protected, and those after `lastWriteAfter` belong to
+    // this write. `ownReleaseStep` is how many versions releaseOldest() releases next, or 0 if no
+    // key is protected.
     nums[Num.lastWriteAfter] = changes;
     if (areEvictionsOwed && nums[Num.ownReleaseStep] !== 0) return;
     nums[Num.ownAfter] = changes;
@@ -37,6 +40,9 @@ export class OwnKeys {
     nums[Num.postponedInRow] = 0;
   }
 
+  /**
+   * Returns true if the key must not be evicted yet, because a recent write changed or named it.
+   */
   has(record: number): boolean {
     const { nums } = this;
     if (nums[Num.ownReleaseStep] === 0) return false;

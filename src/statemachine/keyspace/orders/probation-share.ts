@@ -11,7 +11,12 @@ import { type Header, Int, Num } from '../memory/header.js';
 export const WHOLE = 1_000_000;
 export const SHARE_MIN = 100_000;
 const GROWTH_MAX = 600_000;
+/**
+ * The number of periods per turnover, how many keys each lost key adds to the share, and how many
+ * loads are assumed to succeed for each one that fails.
+ */
 const { probationPeriods, probationKeysPerLoss, probationLoadsPerFailure } = agreedLimits;
+/** How much the share shrinks in each period, in millionths. */
 const SHRINKING = agreedLimits.probationShrinking / probationPeriods;
 /** This many misses per period are ignored, because a fingerprint can match by chance. */
 const CHANCE_MISSES_MAX = 2;

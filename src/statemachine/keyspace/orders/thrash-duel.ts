@@ -9,7 +9,9 @@ import { type Header, Int } from '../memory/header.js';
 
 const GROUP_A = 0;
 const GROUP_B = 1;
+/** Each sampled insert adds this to its group's counter. */
 const WEIGHT = 16;
+/** Both counters are halved after this many sampled inserts, so that old ones fade. */
 const HALVE_EVERY = 1024;
 /** In thrash mode, one in this many new keys reaches the main queue without being used. */
 const LUCKY_EVERY = 32;

@@ -14,6 +14,7 @@ import {
 } from '../memory/header.js';
 
 export const DATABASES_MAX = 16;
+/** The size of one database's entry in the map. */
 const PLACE_BITS = 4;
 const PLACE_MASK = 15;
 const PLACES_PER_WORD = 8;
@@ -25,6 +26,7 @@ const GENERATIONS = 2 ** 28;
 export const Measure = {
   keys: 0,
   keysWithTtl: 1,
+  /** Values that have members with their own TTLs. */
   timedValues: 2,
   bytes: 3,
   protectedKeys: 4,

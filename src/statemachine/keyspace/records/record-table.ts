@@ -71,7 +71,11 @@ const PROTECTED = -2;
 /** The value of Field.queuePrevious for a key that a volatile policy skips for lack of a TTL. */
 const PERSISTENT = -3;
 
-/** Why a key is never evicted (keyspace/eviction/protecting-policy.ts). */
+/**
+ * Why a key is never evicted: a client has blocked on it (`waitedFor`), it is under `keep-prefixes`
+ * (`byPrefix`), its value requires it, as a stream with consumer groups does (`byValue`), or it is
+ * protected for as long as it has a TTL from a client (`untilDue`).
+ */
 export const Protection = { none: 0, waitedFor: 1, byPrefix: 2, byValue: 3, untilDue: 4 } as const;
 
 const PAGE_SHIFT = RECORD_PAGE_SHIFT;
@@ -103,6 +107,7 @@ export const DUE_MAX_MS = 2 ** 50 - 1;
 const USE_SHIFT = 20;
 const QUEUE_SHIFT = 22;
 const LARGE_FLAG = 1 << 24;
+/** Set if the record holds a key, rather than being free or a timer. */
 const HELD_FLAG = 1 << 25;
 /** Position of the four bits with the code of the value's type. */
 const TYPE_SHIFT = 26;
@@ -247,6 +252,7 @@ export class RecordTable {
     return next === 0 ? this.words.length : next - 1;
   }
 
+  /** True if some free records may be missing from the free list. */
   private get hasUnlisted(): boolean {
     return this.nums[Num.omittedRecords] !== 0 || this.nums[Num.packingPage] !== 0;
   }

@@ -81,7 +81,10 @@ export class SnapshotView implements GranuleKeeper {
     for (const pages of this.kept) pages.clear();
   }
 
-  /** Frees memory of closed views, as OpenViews.giveBack. Call it after close(). */
+  /**
+   * Frees some of the memory that closed views used for their copies. Call it after close(), until
+   * it returns false to say that none is left.
+   */
   giveBack(): boolean {
     return this.views.giveBack();
   }
@@ -168,6 +171,7 @@ export class SnapshotView implements GranuleKeeper {
     this.bytes = new Uint8Array(this.words.buffer);
   }
 
+  /** Drops the copies for the previous page, if the next part is in another one. */
   private letPassedGo(next: Part): void {
     const { kind, page } = this.passed;
     // The page metadata is needed until the end.
@@ -176,6 +180,7 @@ export class SnapshotView implements GranuleKeeper {
     }
   }
 
+  /** Writes the chunk's header, with its checksum, and returns the finished chunk. */
   private seal(part: Part): Uint8Array {
     const end = CHUNK_HEADER_BYTES + part.end - part.start;
     this.words[0] = part.kind;

@@ -32,6 +32,7 @@ import type { SharedPrefixes } from './shared-prefixes.js';
 /** Blocks up to this size are kept even if the entry becomes much shorter. */
 const KEPT_BLOCK_BYTES = 64;
 
+/** Returns true if a block of this capacity is large enough, and not too wasteful to keep. */
 function staysIn(capacity: number, needed: number): boolean {
   const wasteful = capacity > KEPT_BLOCK_BYTES && needed * 4 < capacity * 3;
   return needed <= capacity && !wasteful;
@@ -125,6 +126,7 @@ export class Entries {
    */
   resize(record: number, length: number, kept: number): boolean {
     const { records, blocks, state } = this;
+    // True if streamed replies take over the value's buffer, so that it must not be written.
     const isLent = state.late.active && state.late.valueChanges(record);
     const words = records.page(record);
     const at = records.at(record);

@@ -37,6 +37,7 @@ export class KeyPrefetcher {
   /** The keys that haven't been found yet: their hashes, and the next records in their chains. */
   private readonly hashes = new Int32Array(AHEAD_MAX);
   private readonly recordIds = new Int32Array(AHEAD_MAX);
+  /** How many elements of those two arrays are in use. */
   private sought = 0;
   /** The keys that were found: the buffers of their blocks, and the first and last byte to read. */
   private readonly buffers = Array.from({ length: AHEAD_MAX }, (): Uint8Array => noBytes);

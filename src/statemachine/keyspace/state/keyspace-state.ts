@@ -51,7 +51,10 @@ import { MemberTimers, TIMER_CHARGE } from './member-timers.js';
 import { policyNumbers } from './policy-numbers.js';
 import { StreamedReads } from './streamed-reads.js';
 
-/** The regions in the order in which a snapshot holds them. */
+/**
+ * The regions in the order in which a snapshot holds them. `own` holds the separate buffers of
+ * large values, and `slabMeta` and `ownMeta` describe the pages of `slab` and `own`.
+ */
 export const Kind = {
   header: 0,
   slabMeta: 1,
@@ -113,9 +116,11 @@ export class KeyspaceState {
   readonly main: RecencyQueue;
   readonly heap: DueHeap;
   readonly ghosts: GhostTable;
+  /** Detects clients that loop over more keys than fit. */
   readonly duel: ThrashDuel;
   readonly share: ProbationShare;
   readonly creation: CreationPeriod;
+  /** The keys of recent writes, which those writes must not evict. */
   readonly ownKeys: OwnKeys;
   readonly databases: Databases;
   readonly flushed: FlushedKeys;

@@ -37,6 +37,7 @@ export class StreamedReads {
   private readonly values = new Map<number, HeldValue>();
   private readonly walks = new Set<KeyWalk>();
   private readonly trees = new Set<HeldTree>();
+  /** The readers that are notified before a tree's block changes, so that they can copy it. */
   private readonly keepers = new Set<NodeKeeper>();
   /** All readers share the copies for one change, as a transaction may read a value many times. */
   private readonly copies = new Map<number, Uint8Array>();

@@ -175,6 +175,7 @@ export class MemberItems extends Collection {
     return fields.sort((one, other) => compare(one, 0, one.length, other, 0, other.length));
   }
 
+  /** Removes a field. Returns false if it didn't exist. */
   delete(bytes: Uint8Array, from: number, to: number): boolean {
     if (!this.find(bytes, from, to)) return false;
     this.remove();
@@ -184,6 +185,7 @@ export class MemberItems extends Collection {
   /** Moves to the member at this index in the tree. The order of members is arbitrary. */
   at(index: number): void {
     this.tree.seekAt(index);
+    // If the position is at the end of a leaf, this moves it to the next leaf's first item.
     this.tree.exists();
   }
 

@@ -20,6 +20,7 @@ export class SetItems extends MemberItems {
    */
   add(bytes: Uint8Array, from: number, to: number): boolean {
     if (this.find(bytes, from, to)) return false;
+    // Insert it as a new field with an empty value.
     this.put(false, bytes, from, to, bytes, 0, 0);
     return true;
   }
@@ -35,6 +36,7 @@ export class SetItems extends MemberItems {
     this.count++;
   }
 
+  /** Moves to where a new member of a small set belongs, so that integers stay sorted. */
   protected override choosePlace(): void {
     if (!this.hasInts) return;
     const { tree, nodes } = this;

@@ -7,12 +7,17 @@ import { lengthBytes, readLength } from './lengths.js';
 interface SmallCollection {
   /** Returns an item for each member: its hash, its length, and the member itself. */
   sortedFields(): Uint8Array[];
-  /** Moves to the member. */
+  /** Moves to the member. Returns false if there is none. */
   find(bytes: Uint8Array, from: number, to: number): boolean;
   readonly tree: { read(): void };
 }
 
-/** Works like MemberItems.scan(). `hashAt` is the hash code's offset in sortedFields() items. */
+/**
+ * Calls visit() for about `count` members whose hash codes are at least `cursor`, with the tree
+ * positioned at each. visit() returns true to end the page early, but a page never ends between
+ * equal hash codes. Returns the next cursor, or 0 at the end. `hashAt` is the hash code's offset in
+ * the items from sortedFields().
+ */
 export function scanSmall(
   items: SmallCollection,
   hashAt: number,

@@ -47,6 +47,7 @@ const NO_SEQUENCE = 2;
 const TIME_SHIFT = 2;
 const LONG_DIFFERENCE = 0x3f;
 
+/** The mark is the first byte of each item in a stream's tree, and says what kind of item it is. */
 const MARK_BYTES = 1;
 const LENGTH_BYTES_MAX = 5;
 const HEAD_BYTES_MAX = 1 + 2 * NUMBER_BYTES_MAX + LENGTH_BYTES_MAX;
@@ -74,7 +75,7 @@ export class StreamEntry {
     return this.knownId;
   }
 
-  /** The same as textOfId(id). */
+  /** The ID as clients know it, such as 1700000000000-0. Typical IDs need no BigInt arithmetic. */
   get idText(): string {
     const time = Number(this.firstTime) + Number(this.difference);
     return textOfHalves(time, Number(this.sequence)) ?? textOfId(this.id);

@@ -108,6 +108,7 @@ export interface Consumer {
   pending: number;
 }
 
+/** The consumer to which a pending entry is assigned. */
 type Owner = Pick<Consumer, 'number' | 'pending'>;
 
 export interface Delivery {
@@ -471,6 +472,7 @@ export class StreamGroups {
     const from = this.beginPart(group, Part.pending);
     this.item[from - 1]!++;
     this.tree.seek(this.item, 0, from);
+    // We are just past the last pending entry. Move onto the next item, if any, and then step back.
     this.tree.exists();
     this.tree.previous();
     this.tree.read();
@@ -661,7 +663,7 @@ export class StreamGroups {
     return at;
   }
 
-  /** Moves to the item that begins with the key in the buffer. */
+  /** Moves to the item that begins with the key in the buffer. Returns false if there is none. */
   private seek(end: number): boolean {
     const { tree, item } = this;
     tree.seek(item, 0, end);

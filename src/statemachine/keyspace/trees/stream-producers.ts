@@ -238,7 +238,7 @@ export class StreamProducers {
     return this.tree.rank();
   }
 
-  /** Moves to the item that begins with the key. */
+  /** Moves to the item that begins with the key. Returns false if there is none. */
   private seek(key: Uint8Array): boolean {
     const { tree } = this;
     tree.seek(key, 0, key.length);

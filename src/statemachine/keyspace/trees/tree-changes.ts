@@ -57,6 +57,7 @@ export function leavesOf(nodes: Nodes, node: number, leaves: number[] = []): num
   return leaves;
 }
 
+/** Returns a number that identifies a block, whether it is in the slab or a separate buffer. */
 const nameOf = (address: number, large: boolean) => (large ? address + 0.5 : address | 0);
 
 export class TreeChanges implements NodeKeeper {
@@ -72,6 +73,7 @@ export class TreeChanges implements NodeKeeper {
     this.nodes = new Nodes(blocks, bytesMax);
   }
 
+  /** Called before a block changes. Saves its items if it is a leaf that the copy was made from. */
   keep(address: number, large: boolean): void {
     const name = nameOf(address, large);
     this.longItems.delete(name);
