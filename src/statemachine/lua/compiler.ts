@@ -60,6 +60,7 @@ export interface Site {
 
 /** Maximum depth of nested statements and expressions. */
 const levelsMax = 200;
+/** Maximum nesting depth of the JavaScript that is generated for one expression. */
 const depthMax = 150;
 /** The most stack that V8 may need to parse a function, and how much it always has free. */
 const parserBytesMax = 470_000;
@@ -85,6 +86,7 @@ const libraries: ReadonlySet<string> = new Set(
     .map((name) => `global '${name}'`),
 );
 
+/** A binary operator's precedence on each side, and the operation in machine.ts that it calls. */
 interface Operator {
   readonly left: number;
   readonly right: number;
@@ -111,12 +113,15 @@ const operators: ReadonlyMap<string, Operator> = new Map([
 const unaryPriority = 8;
 /** Additional steps for calling a function that can pause. */
 const pausingSteps = 20;
+/** Additional stack space for calling a function that can pause. */
 const pausingBytes = 300;
 /** Stack space for each argument of any call. */
 const argumentBytes = 16;
+/** The code that runs before a function returns, to release its stack space and its frame. */
 const leave = 'V.stackLeft+=R;V.frame=F[0];';
 const blockEnds: ReadonlySet<string> = new Set(['else', 'elseif', 'end', 'until']);
 
+/** Returns code for an expression with exactly one value. */
 function plain(js: string, test: string | null = null, depth = 0, name = ''): Code {
   return { js, bare: js, name, isMany: false, test, depth, target: null };
 }
@@ -142,9 +147,9 @@ export interface CompilerOptions {
   readonly firstSite: number;
   /** True if coroutine.yield() can pause the functions of this chunk. */
   readonly canPause: boolean;
-  /** True if functions with `...` have the local variable `arg` (see Machine). */
+  /** True if functions with `...` also get those values as a table in the local variable `arg`. */
   readonly hasArg: boolean;
-  /** True if wide and deep statements are bounded and counted (see Machine). */
+  /** True if very wide or deep statements are limited and charged for, as at newer levels. */
   readonly isBounded: boolean;
   /** True for a function library, whose code must report changes to LibraryMemory. */
   readonly isLibrary: boolean;
@@ -301,10 +306,12 @@ class Compiler {
     return cleared + (registers > callRegisters ? wiping(registers) : '0');
   }
 
+  /** Returns the statement followed by the code from clearing(). */
   private cleared(js: string, from: number): string {
     return `${js}${this.clearing(js, from)};`;
   }
 
+  /** Records a Site, and returns its number. */
   private site(line: number, names: readonly string[] = []): number {
     // Most operations of a script have the same few operands.
     const key = names.length === 1 ? names[0]! : names.join('\0');
@@ -316,6 +323,7 @@ class Compiler {
 
   // Functions
 
+  /** True if V8 may need more stack to parse the current function than it always has free. */
   private get isDeep(): boolean {
     return this.options.isBounded && this.scope.parserBytes > freeParserBytesMax;
   }

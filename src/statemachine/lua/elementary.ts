@@ -143,6 +143,7 @@ interface Circle {
   readonly bits: bigint;
 }
 
+/** Returns an angle's sine and cosine as fixed-point numbers. */
 function circle(value: number): Circle {
   const bits = usual + BigInt(Math.ceil(Math.abs(Math.log2(Math.abs(value) || 1))));
   const scale = 1n << bits;
@@ -170,6 +171,7 @@ function circle(value: number): Circle {
   }
 }
 
+/** Below this, sin(x) and tan(x) round to x itself. */
 const tiny = 2 ** -300;
 
 export function sin(value: number): number {
@@ -192,6 +194,7 @@ export function tan(value: number): number {
   return rounded((sine << bits) / cosine, -Number(bits));
 }
 
+/** Returns the integer square root. */
 function root(value: bigint): bigint {
   if (value < 2n) return value;
   let guess = 1n << BigInt(Math.ceil(value.toString(2).length / 2));
@@ -217,6 +220,7 @@ function angleOf(y: bigint, x: bigint): bigint {
   return oddSeries(slope, usual, -1n) << halved;
 }
 
+/** Below this, functions such as asin(x) and sinh(x) round to x itself. */
 const least = 2 ** -60;
 
 export function atan2(y: number, x: number): number {
@@ -237,6 +241,7 @@ export function atan2(y: number, x: number): number {
   return y < 0 ? -size : size;
 }
 
+/** Returns atan2() for arguments of which at least one is zero, infinite or NaN. */
 function eighths(y: number, x: number): number {
   if (Number.isNaN(x) || Number.isNaN(y)) return Number.NaN;
   const isLeft = x < 0 || Object.is(x, -0);
@@ -279,6 +284,7 @@ function both(value: number): readonly [bigint, bigint] {
   return [up, (one * one) / up];
 }
 
+/** From this magnitude on, e^-|x| is too small to affect a hyperbolic function's result. */
 const flat = 60;
 
 export function sinh(value: number): number {

@@ -12,6 +12,7 @@ import type { Held, Holder, Value } from './value.js';
 interface Storing {
   readonly budget: Budget;
   readonly library: { created(table: Table): void } | null;
+  /** Charges the script for a list of values, and returns the list. */
   listed(values: readonly Value[]): readonly Value[];
   putRaw(table: Table, key: Value, value: Value, site: number): void;
 }
@@ -21,6 +22,7 @@ const listedAtOnce = 50;
 
 export class Filling implements Holder {
   private readonly table = new Table();
+  /** The positional elements that haven't been stored yet. */
   private listed: Value[] = [];
   private length = 0;
 
@@ -33,6 +35,7 @@ export class Filling implements Holder {
     return [this.table];
   }
 
+  /** Stores the waiting positional elements in the table. */
   private list(): void {
     for (const value of this.machine.listed(this.listed)) {
       this.machine.budget.allocate(this.table.setListed(++this.length, value));
@@ -55,6 +58,7 @@ export class Filling implements Holder {
     this.machine.putRaw(this.table, key, value, site);
   }
 
+  /** Stores the remaining elements, and returns the finished table. */
   filled(): Table {
     this.list();
     return this.table;

@@ -9,6 +9,7 @@ export interface Token {
   readonly text: string;
   /** The text if the token is a keyword or symbol, and otherwise empty. */
   readonly mark: string;
+  /** The value of a number token, and otherwise 0. */
   readonly value: number;
   readonly line: number;
   /** The text in the source, for error messages. */
@@ -121,7 +122,7 @@ export class Lexer {
     return { kind, text, mark, value, line: this.line, near };
   }
 
-  /** Moves past the pattern if it matches here. */
+  /** Moves past the pattern and returns true if it matches here. */
   private skip(pattern: RegExp): boolean {
     pattern.lastIndex = this.at;
     if (!pattern.test(this.source)) return false;

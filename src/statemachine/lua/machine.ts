@@ -42,6 +42,7 @@ export interface Bounds {
   readonly bytes: number;
 }
 
+/** A position in a script's source, for error messages. */
 interface Place extends Omit<Site, 'isStatement'> {
   readonly chunk: string;
 }
@@ -55,6 +56,7 @@ const stringBytesMax = 512 * 1024 * 1024 - 1024;
 const bytesPerStep = 64;
 /** Steps of a concatenation, relative to the time of other operations. */
 const concatenationSteps = 20;
+/** Steps for a logarithm, power or trigonometric function (elementary.ts). */
 export const elementarySteps = 500;
 /** Steps for creating a table, allowing for long-lived tables costing more than temporary ones. */
 const tableSteps = 3;
@@ -76,6 +78,7 @@ const fieldsMax = 2 ** 24 - 1;
 type Operations = Readonly<Record<string, unknown>>;
 
 export class Machine {
+  /** The steps that the script has left. It must end once this is negative. */
   steps = 0;
   /** Stack space that is left. */
   stackLeft = stackBytes;
@@ -285,6 +288,7 @@ export class Machine {
     if (this.stackLeft < 0) this.end();
   }
 
+  /** Charges these steps, and ends the script if it has none left. */
   took(steps: number): void {
     this.steps -= steps;
     if (this.steps < 0) this.end();
@@ -472,7 +476,10 @@ export class Machine {
     throw this.fault('loop in settable', site);
   }
 
-  /** Called before a change of a table that is marked as fixed. */
+  /**
+   * Call before changing a fixed table. If it belongs to the running function library, it becomes
+   * writable until the call ends. Otherwise, this throws.
+   */
   release(table: Table, site = this.site): void {
     if (this.library?.releases(table) === true) return;
     throw this.fault('Attempt to modify a readonly table', site);

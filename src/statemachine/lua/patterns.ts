@@ -54,7 +54,10 @@ export class Matcher {
     private readonly pattern: string,
   ) {}
 
-  /** Returns the end of the match that begins at `at`, or -1 if there is none. */
+  /**
+   * Matches the text at `at` against the pattern from position `from` on. Returns the end of the
+   * match, or -1 if there is none.
+   */
   match(at: number, from: number): number {
     this.captures = [];
     this.depth = 0;
@@ -169,6 +172,7 @@ export class Matcher {
     return at + 1;
   }
 
+  /** Returns true if the char at `at` matches the pattern's item from `item` to `end`. */
   private fits(at: number, item: number, end: number): boolean {
     const { text, pattern } = this;
     if (at >= text.length) return false;
@@ -198,6 +202,7 @@ export class Matcher {
     return isOther;
   }
 
+  /** Matches an item as often as possible, but at least `least` times, for `*` and `+`. */
   private most(start: number, item: number, end: number, least: number): number {
     let count = 0;
     while (this.fits(start + count, item, end)) {
@@ -211,6 +216,7 @@ export class Matcher {
     return -1;
   }
 
+  /** Matches an item as few times as possible, for `-`. */
   private least(start: number, item: number, end: number): number {
     for (let at = start; ; at++) {
       const found = this.try(at, end + 1);

@@ -35,6 +35,7 @@ export class FunctionScope {
   calls = false;
   /** True if the function itself, not counting nested ones, contains the expression `...`. */
   usesVarargs = false;
+  /** The number of local variables that are in scope, and the most that there have been. */
   private active = 0;
   private mostActive = 0;
   /** The variables that the function captures, as the enclosing function refers to them. */

@@ -27,6 +27,7 @@ export const sizes = {
   sourceByte: 16,
 } as const;
 
+/** Strings up to this length cost nothing beyond the place that stores them. */
 const shortStringMax = 12;
 
 export function sizeOfString(length: number): number {

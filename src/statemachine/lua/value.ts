@@ -26,6 +26,7 @@ export interface LuaFunction {
 
 /** A variable that closures share, and that is assigned after its declaration. */
 export class Cell {
+  /** The number of the last memory count that visited this cell (reachable.ts). */
   mark = 0;
 
   /** `isFixed` is true if the next assignment must be reported to LibraryMemory. */
@@ -46,6 +47,7 @@ export type Held = Value | Cell | Holder | readonly Held[];
 /** The frame of the caller, followed by the variables and intermediate values of a call. */
 export type Frame = Held[];
 
+/** Marks a function as part of a standard library. `held` lists the values that it keeps alive. */
 export function native(run: LuaFunction, held?: readonly Held[]): LuaFunction {
   run.isNative = true;
   if (held !== undefined) run.held = held;
@@ -66,6 +68,7 @@ export class Opaque implements LuaObject {
   }
 }
 
+/** The results of a function that returns no values. */
 export const none: readonly Value[] = [];
 
 export function first(results: Results): Value {

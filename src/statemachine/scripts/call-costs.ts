@@ -17,7 +17,9 @@ const readSteps = 20;
 const writeSteps = 70;
 /** Steps of a command whose work may grow with the data that it finds. */
 const slowSteps = 240;
+/** Steps for each value in a reply. */
 const valueSteps = 4;
+/** How many bytes of a command's arguments count as one step. */
 const givenBytesPerStep = 64;
 /**
  * Each call, and each value that it returns, earns the script's Lua code this many more steps. For
@@ -51,6 +53,7 @@ export class CallCosts {
     this.took(steps + valueSteps * values, more);
   }
 
+  /** Charges `steps` for a command, and grants the script's Lua code `more` further steps. */
   private took(steps: number, more: number): void {
     this.stepsLeft -= steps;
     this.machine.tookBeside(steps, more);

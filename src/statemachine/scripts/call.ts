@@ -69,6 +69,7 @@ const knownMax = 1000;
 /** Approximate memory of a published message in addition to its texts. */
 const messageBytes = 200;
 
+/** Runs a command that needs no keyspace. Returns an error text if it didn't run, or null. */
 type Simple = (run: ScriptRun, words: readonly string[], reply: ReplySink) => string | null;
 
 /** Commands that do not need the keyspace, with the replies of Redis. */

@@ -40,6 +40,7 @@ export interface Failure {
 /** What a script used of its limits. */
 export interface Cost {
   readonly steps: number;
+  /** The total length of the strings that it created. */
   readonly bytes: number;
   readonly memoryBytes: number;
 }
@@ -64,6 +65,7 @@ export class Engine {
   keptBytes = 0;
   /** The memory that the last run has counted. */
   private memoryBytes = 0;
+  /** Returns how much of the node's spare memory a reply may use beyond the script's budget. */
   private readonly borrowedBytes = () => borrowedBytes(this.running!.context.keyspace);
   private readonly countMemory = () =>
     this.machine.countMemory([this.globals.get('KEYS'), this.globals.get('ARGV')]);
@@ -245,6 +247,7 @@ export class Engine {
     running.writes!.parts.undoChanges();
   }
 
+  /** Returns the suffix for an error text that says where in the script the error occurred. */
   private placeIn(name: string): string {
     const place = /^(.*):(\d+): $/.exec(this.machine.placeOf());
     return place === null ? '' : ` script: ${name}, on @${place[1]}:${place[2]}.`;

@@ -69,6 +69,7 @@ const constantNames = [
 ];
 
 export class Functions {
+  /** The index of all functions, or null if it must be rebuilt from the stored libraries. */
   private known: FunctionIndex | null = null;
   private readonly compiled = new Map<string, Compiled>();
   /** The globals of libraries in each engine. */
@@ -89,6 +90,7 @@ export class Functions {
     const forLoading = new Table();
     define(machine, forLoading, { register_function: (given) => this.register(engine, given) });
     for (const name of ['log', ...constantNames]) forLoading.set(name, redis.table.get(name));
+    // Make these tables read-only, and make reading a missing name an error.
     engine.guard(forLoading);
     const loading = new Table();
     engine.nameApi(loading, forLoading);

@@ -40,7 +40,8 @@ export interface ScriptHost {
   /** True if commands are observed, as by MONITOR, so that called() must be called. */
   readonly isWatched: boolean;
   /**
-   * Reports a command that a script sends. `name` and `isApplied` are as in Rights and rightsOf().
+   * Reports a command that a script sends. `name` is the command's full name, including any
+   * subcommand. `isApplied` is true if all nodes execute the script.
    */
   called(name: string, args: Args, database: number, isApplied: boolean, by: ScriptCall): void;
   /** Reports that a command of a script has read keys. */

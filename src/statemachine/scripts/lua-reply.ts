@@ -29,6 +29,7 @@ class Open {
     private readonly elements: Table,
     /** The value that the script gets. A map or a set is wrapped in another table. */
     readonly whole: Table,
+    /** The number of values that are still missing. A map's keys count too. */
     public left: number,
     readonly outer: Open | null,
   ) {}
@@ -127,10 +128,12 @@ export class LuaSink implements ReplySink {
     this.open = new Open(kind, elements, whole, left, this.open);
   }
 
+  /** Asks commands to stream their reply once it is too long, so that late() can drop it. */
   defers(): boolean {
     return this.isTooLong;
   }
 
+  /** Reads a streamed reply to its end, or until it exceeds a limit. */
   late(reply: StreamedReply): void {
     while (!this.isTooLong && !reply.next(this));
     reply.close();
@@ -140,6 +143,7 @@ export class LuaSink implements ReplySink {
     write(this, this.protocol);
   }
 
+  /** Called by a command to report work that the script must be charged for. */
   worked(steps: number): void {
     this.workSteps += steps;
   }

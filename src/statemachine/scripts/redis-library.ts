@@ -177,6 +177,7 @@ export class RedisLibrary {
     return isShort ? textOfFraction(value) : textOfNumber(value, argumentDigits);
   }
 
+  /** Implements redis.call(), which raises errors, and redis.pcall(), which returns them. */
   private call(given: Arguments, raises: boolean): Results {
     const { machine, commands, run } = this.parts;
     const running = run();

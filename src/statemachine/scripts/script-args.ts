@@ -4,6 +4,7 @@ import { Args } from '../../resp/args.js';
 /** The arguments of a script. */
 export interface Given {
   readonly keys: readonly string[];
+  /** The arguments after the keys, which the script sees as ARGV. */
   readonly values: readonly string[];
   /** What they count towards the memory of the script. */
   readonly bytes: number;

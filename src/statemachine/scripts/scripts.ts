@@ -77,6 +77,7 @@ export class Scripts implements KnownScripts {
   private readonly byDigits = new Map<number, Script>();
   private readonly libraryLevels = new WeakMap<Library, number>();
   private clusterLevel = firstLevel;
+  /** The memory that compiled scripts may take on this node, as computed by fitInto(). */
   private plannedBytes = Number.POSITIVE_INFINITY;
 
   constructor(
@@ -96,7 +97,10 @@ export class Scripts implements KnownScripts {
     this.functions.forgetAll();
   }
 
-  /** Keeps fewer compiled scripts on small nodes. `commandBytes` is 0 if it is not known. */
+  /**
+   * Keeps fewer compiled scripts on small nodes. `commandBytes` is the memory that is planned for
+   * one command, or 0 if that is not known.
+   */
   fitInto(commandBytes: number): void {
     const spareBytes = Math.min(commandBytes, 2 * (commandBytes - tightCommandBytes));
     this.plannedBytes = Math.max(commandBytes / 4, spareBytes) || Number.POSITIVE_INFINITY;
@@ -171,6 +175,7 @@ export class Scripts implements KnownScripts {
     return script;
   }
 
+  /** Returns the last script of the same length if its source equals this argument, or null. */
   private sentBefore(args: Args, at: number): Script | null {
     const length = args.length(at);
     const script = this.byLength.get(length);

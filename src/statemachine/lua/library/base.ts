@@ -53,6 +53,7 @@ const loadBytes = 200_000;
 const parserBytesMin = loadBytes + 150_000;
 /** Steps for throwing and catching an error. */
 const caughtSteps = 200;
+/** The most values that unpack() may return. */
 const unpackedMax = 8000;
 /** Maximum length of a chunk's name in error texts. */
 const nameBytes = { running: 60, compiling: 80 } as const;
@@ -99,6 +100,7 @@ function setMeta(given: Arguments): Results {
   if (given.count < 2 || (meta !== undefined && !(meta instanceof Table))) {
     throw given.fault(2, 'nil or table expected');
   }
+  // This throws for a read-only table, and saves a function library's table for later undo.
   if (table.isFixed) given.machine.release(table);
   if (table.meta?.get('__metatable') !== undefined) {
     throw given.machine.fault('cannot change a protected metatable');
@@ -193,7 +195,10 @@ function rawFunctions(machine: Machine): Functions {
   };
 }
 
-/** Loops recognize next() and iterate over the table without calling it. */
+/**
+ * Defines next(), and returns pairs() and ipairs(). Loops recognize next(), and iterate over the
+ * table without calling it.
+ */
 function walkFunctions(machine: Machine, globals: Table): Functions {
   const next = native((...values) => {
     const table = new Arguments(machine, values).table(1);

@@ -21,7 +21,10 @@ export interface Environment {
   begin(seed: number): void;
 }
 
-/** Creates the globals. For `hasArrayMarks`, see jsonLibrary(). */
+/**
+ * Creates the globals. `hasArrayMarks` is true if a metatable can make cjson encode its table as an
+ * array, as in Redis 8.
+ */
 export function environmentOf(machine: Machine, hasArrayMarks = true): Environment {
   const globals = new Table();
   const generator = new RandomGenerator();

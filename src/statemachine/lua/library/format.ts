@@ -7,10 +7,14 @@ import { wholeOf, wholeUnsignedOf } from './binary.js';
 import { GrowingText } from './growing-text.js';
 
 const item = /%([-+ #0]*)(\d*)(?:\.(\d*))?([\s\S])?/g;
+/**
+ * The flag characters. As in Lua, a conversion may have at most as many flags as there are here.
+ */
 const repeatable = '-+ #0';
 /** Without a precision, Lua inserts strings of at least this length unchanged. */
 const wholeTextMin = 100;
 
+/** The flags, width and precision of one conversion, such as `%-8.3f`. */
 interface Shape {
   readonly flags: string;
   readonly width: number;
@@ -32,6 +36,7 @@ function signOf(isNegative: boolean, flags: string): string {
   return flags.includes(' ') ? ' ' : '';
 }
 
+/** The range of a 64-bit word, which is added to print a negative number as unsigned. */
 const words = 2n ** 64n;
 /** Returns the byte for %c. A number that doesn't fit in a C int counts as 0. */
 function charCode(value: number): number {

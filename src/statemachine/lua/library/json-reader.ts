@@ -11,7 +11,9 @@ export const arrayMark = '__is_cjson_array';
 
 export interface ReaderSettings {
   readonly decodeDepth: number;
+  /** True if numbers that JSON forbids are accepted, such as hexadecimal ones, `inf` and `nan`. */
   readonly decodesInvalid: boolean;
+  /** True if decoded arrays get a metatable with `arrayMark`. */
   readonly marksArrays: boolean;
 }
 
@@ -140,6 +142,7 @@ export class JsonReader {
     else this.wrong('invalid token');
   }
 
+  /** Reads a number. `isTaken` is false if it has a form that the settings forbid. */
   private number(isTaken: boolean): void {
     const plain = this.match(plainNumber);
     if (plain !== null) {

@@ -39,8 +39,13 @@ export class JsonSettings {
   precision = 14;
   /** Whether lists with gaps are converted to objects instead of raising an error. */
   convertsSparse = false;
+  /**
+   * A list is too sparse if its highest index exceeds both `sparseRatio` times its number of
+   * elements and `sparseSafe`.
+   */
   sparseRatio = 2;
   sparseSafe = 10;
+  /** Whether NaN and infinities are encoded as they are, encoded as null, or refused. */
   encodesInvalid: boolean | 'null' = false;
   decodesInvalid = true;
   /** Whether decoded arrays get a metatable, so that empty ones are encoded as arrays again. */

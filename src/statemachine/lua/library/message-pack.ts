@@ -14,7 +14,10 @@ const readDepthMax = 200;
 
 const byte = (code: number) => String.fromCharCode(code);
 
-/** Uses the shortest encoding for the length. */
+/**
+ * Returns the header for a string, array or map of this length, in its shortest form. Each form
+ * gives its maximum length, its type byte, and how many bytes the length takes.
+ */
 function headed(
   length: number,
   forms: readonly (readonly [most: number, head: number, bytes: number])[],
@@ -97,6 +100,7 @@ class Unpacker {
     public at: number,
   ) {}
 
+  /** Consumes this many bytes and returns where they start. Throws if the input is too short. */
   private need(bytes: number): number {
     const { at } = this;
     if (at + bytes > this.text.length) throw this.machine.fault('Missing bytes in input.');

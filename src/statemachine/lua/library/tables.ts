@@ -115,6 +115,7 @@ function forEach(machine: Machine, table: Table, run: Value, onlyList: boolean):
   return none;
 }
 
+/** Implements table.maxn(), which returns the highest positive numeric key, or 0. */
 function greatest(machine: Machine, table: Table): number {
   machine.budget.work(table.placeCount);
   let most = 0;
