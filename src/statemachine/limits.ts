@@ -30,7 +30,10 @@ export const machineLimits = {
   compiledBytesMax: 192 * MiB,
   /** A library that takes more memory than this once loaded is reloaded for each call. */
   loadedLibraryBytesMax: 16 * MiB,
-  /** Copying this much data for a snapshot counts as one command's worth of work. */
+  /**
+   * A node limits how many commands it applies per event loop iteration. Copying this much data for
+   * a snapshot counts as one command toward that limit.
+   */
   applyCopiedPieceBytes: 1 * KiB,
   /** An entry that frees flushed keys takes about as long as this many commands. */
   applyCommandsPerFreeingEntry: 2048,
@@ -54,14 +57,16 @@ export const machineLimits = {
   previewStepsMax: 20_000,
   previewSampleKeys: 2048,
   /**
-   * How many of the slab's first pages, and of each other region's, get their own buffers. The
+   * The keyspace keeps its data in pages of memory: keys and values in the slab, and the rest in
+   * tables. This many of the slab's first pages, and of each table's, get their own buffers. The
    * allocator rarely returns such buffers to the system, so they are kept for reuse.
    */
   slabPagesAloneMax: 8,
   tablePagesAloneMax: 2,
   /**
-   * The total size of the large values that get their own buffers. Further ones go into arenas,
-   * unless they exceed `pooledValueBytesMax`, where moving one would stall the node.
+   * The total size of the large values that get their own buffers. Further ones are pooled in
+   * arenas, which are large shared buffers, unless they exceed `pooledValueBytesMax`, where moving
+   * one would stall the node.
    */
   longValuesAloneBytes: 16 * MiB,
   pooledValueBytesMax: 8 * MiB,
@@ -71,12 +76,13 @@ export const machineLimits = {
    */
   unsharedPageBytesMin: 1 * MiB,
   /**
-   * A region returns unused arena memory once it exceeds both this and 1/64 of the memory in use.
+   * The slab or a table returns unused arena memory to the system once it exceeds both this and
+   * 1/64 of the memory in use.
    */
   sparePagesBytes: 2 * MiB,
   /**
-   * Further pages share arenas of this size, which is large enough for glibc to map each
-   * separately.
+   * Pages without their own buffers share arenas of this size, which is large enough for glibc to
+   * map each separately.
    */
   pageArenaBytes: 32 * MiB,
   /**

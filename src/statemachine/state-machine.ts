@@ -91,9 +91,11 @@ export class StateMachine {
   readonly links: LinkState;
   readonly shards: Shards;
   readonly indexes: IndexDefinitions;
+  /** Counts the entries that have changed the settings or the level, for `settingsVersion`. */
   private settingsEntries = 0;
   private readonly reader = new PayloadReader();
   private readonly args = new Args();
+  /** The first key of each upcoming command, for prefetching. */
   private readonly ahead = new Args();
   private readonly firstKeys = new FirstKeys();
   private readonly prng = new Prng();
@@ -101,11 +103,18 @@ export class StateMachine {
   private readonly localContext: LocalReadContext;
   private readonly silentReadContext: LocalReadContext;
   private readonly preparation: Preparation;
+  /** The keys in the running write's arguments, which that write must not evict. */
   private readonly namedKeys: NamedKeys;
+  /** Records the reply to a write of TGCACHE ONCE, so that a retry can get the same one. */
   private readonly recorder = new AnswerRecorder();
+  /**
+   * Records replies that may be the only copy of a job. Those are held until the client confirms
+   * them, and have their own size limit.
+   */
   private readonly heldRecorder = new AnswerRecorder(agreedLimits.onceHeldAnswerBytesMax);
   /** The last command of the current entry that was applied, or is being applied. */
   command: KeyspaceSpec | null = null;
+  /** The number of the current entry's commands that haven't been read yet. */
   private remaining = 0;
   /** Number of the next commands whose keys the keyspace has already prefetched. */
   private announced = 0;
@@ -253,6 +262,7 @@ export class StateMachine {
       this.remaining = 0;
       this.applyOther(reader.kind, reader.rest());
     } else this.remaining = reader.count;
+    // Tell the keyspace's listener that this group of changes is complete.
     this.keyspace.settled();
     return this.remaining;
   }
@@ -322,6 +332,7 @@ export class StateMachine {
     if (holds) sessions.hold(recorder.answer, nowMs);
   }
 
+  /** Executes a write and sends its reply. */
   private carryOut(spec: WriteSpec, reply: ReplySink, watcher: TransactionWatcher | null): void {
     if (watcher !== null && spec.opcode === execOpcode) watcher.beforeTransaction(this.args);
     const { changes, size } = this.keyspace;

@@ -44,6 +44,7 @@ export class Budget {
   private reachedBytes = 0;
   /** Recounts the script's memory. Null if garbage counts too, or the script is at its limit. */
   private countMemory: CountMemory | null = null;
+  /** The memory of the copies that are kept to roll back the running script or transaction. */
   private undoBytes = 0;
   private isInScript = false;
   /** The error of a command that was refused, with which its script must end. */
@@ -175,7 +176,8 @@ export class Budget {
   }
 
   /**
-   * Declares that every node did these steps of visitedForReply(), so any transaction counts them.
+   * Call it with the same steps as visitedForReply() if every node has done that work. Transactions
+   * that aren't atomic then count them too.
    */
   visitedByAll(steps: number): void {
     if (!this.isAtomic) this.addToTransaction(steps);

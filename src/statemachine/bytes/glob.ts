@@ -94,6 +94,7 @@ const patternBytesPerStep = 12;
 
 /** A command's pattern, which stops matching once the command's work budget is used up. */
 export class LimitedGlob {
+  /** The work that remains, in pattern bytes. `given` is how much there was at the start. */
   left: number;
   private readonly given: number;
 
@@ -110,7 +111,10 @@ export class LimitedGlob {
     return this.left >= 0 && globMatchesRange(this.pattern, text, start, end, this);
   }
 
-  /** Call after the last text. Returns the error if the work was too much, or null. */
+  /**
+   * Call after the last text. Returns the error if the work was too much, or null. `isStreamed` is
+   * true if the reply is streamed, in which case other nodes may not do this work.
+   */
   finish(isStreamed = false): string | null {
     const steps = (this.given - this.left) / patternBytesPerStep;
     if (!isStreamed) this.budget.visitedByAll(steps);

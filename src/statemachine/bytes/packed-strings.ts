@@ -19,6 +19,7 @@ const headerBytes = 8;
 
 const endBytes = Float64Array.BYTES_PER_ELEMENT;
 
+/** Returns the memory to charge for an array of this size, including the copy made to grow it. */
 const counted = (size: number): number => (size > inPlaceBytesMax ? 2 * size : size);
 
 export class PackedStrings {
@@ -27,6 +28,7 @@ export class PackedStrings {
   /** The end of each string. The next one begins there. */
   private ends = new Float64Array(firstCount);
 
+  /** `allowance` is the command's budget for its result, to which each added string is charged. */
   constructor(private readonly allowance: Allowance | null = null) {}
 
   get byteLength(): number {

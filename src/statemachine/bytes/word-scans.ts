@@ -8,6 +8,7 @@ const blockWords = 16;
 const blockBytes = 4 * blockWords;
 const noWords = new Int32Array(0);
 
+/** Counts the set bits in a 32-bit word. */
 export function onesIn(word: number): number {
   const pairs = (word - ((word >>> 1) & 0x55555555)) | 0;
   const nibbles = (pairs & 0x33333333) + ((pairs >>> 2) & 0x33333333);

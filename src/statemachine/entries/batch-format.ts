@@ -27,7 +27,9 @@ export const stampOffset = 2;
 const countOffset = 14;
 
 /**
- * A node stops if it reaches an entry of an unknown kind, so new kinds need a level (levels.ts).
+ * A node stops if it reaches an entry of an unknown kind, so new kinds need a level (levels.ts). A
+ * `pulse` only advances the log's time, `touches` reports which keys were read, and `check` makes
+ * each node compute a digest of its state.
  */
 export const PayloadKind = {
   batch: 1,
@@ -110,7 +112,9 @@ export interface KeyLocator {
   add(opcode: number, start: number, end: number, keys: Args): void;
 }
 
+/** Provides memory for payloads, so that the writer needn't allocate it. */
 export interface PayloadMemory {
+  /** Returns a buffer for this many bytes, or null if the caller must allocate one itself. */
   take(bytes: number): Uint8Array | null;
   /**
    * Returns a view of the same memory, extended by `before` and `after` bytes, or null if it can't.
@@ -250,6 +254,7 @@ export class BatchWriter {
       varintBytes(args.length(1));
     const from = args.start(1) - head - payloadHeaderBytes;
     if (from < batchRoomBytes || !hasGaps(args)) return false;
+    // Tell the buffer's owner to stop using it, because it now belongs to the batch.
     args.owner.letGo();
     args.owner = null;
     this.buffer = args.bytes;
@@ -270,6 +275,7 @@ export class BatchWriter {
     }
   }
 
+  /** Appends an argument that is already in the buffer, by moving it toward the front. */
   private moveUp(args: Args, index: number): void {
     const length = args.length(index);
     this.varint(length);
@@ -358,6 +364,7 @@ function writeHeader(
   copyBytes(target, 0, header, 0, payloadHeaderBytes);
 }
 
+/** PayloadReader.peek() skips keys that are longer than this. */
 const peekedBytesMax = 256;
 /** The reusable Args that PayloadReader.countCommands() passes to its callback. */
 const counted = new Args();

@@ -15,7 +15,9 @@ import { TgError } from '../../errors.js';
 
 /** The part of the keyspace that the collector needs. */
 export interface TouchedKeyspace {
+  /** A record is the number that identifies a key in the keyspace. All are below this limit. */
   readonly recordLimit: number;
+  /** Returns true if a use of this key could affect eviction, and so is worth logging. */
   wantsTouch(record: number): boolean;
   version(record: number): number;
 }
@@ -76,6 +78,7 @@ export class TouchCollector {
 
 /** The part of the keyspace that the collector of misses needs. */
 export interface MissedKeyspace {
+  /** Tells whether a miss could affect eviction. Null if misses currently don't matter. */
   readonly misses: { wantsMiss(hash: number): boolean } | null;
 }
 

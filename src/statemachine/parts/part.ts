@@ -26,7 +26,9 @@ export interface Part<State extends object = object> {
   create(host: PartHost): State;
   /** Absent if all of its state is in the shared settings. */
   readonly stored?: StoredPart<State>;
+  /** Returns the check by which the part can refuse writes. */
   writeGuard?(state: State): WriteGuard;
+  /** Returns the object to notify when databases are flushed or swapped. */
   databaseWatcher?(state: State): DatabaseWatcher;
   /** Called when the state from a backup or a surviving node becomes the start of a new cluster. */
   beginLog?(state: State): void;

@@ -65,6 +65,7 @@ const commandAt = 6;
 export const noAttempt = ['', '0'] as const;
 /** The stored reply of a command that found nothing. */
 export const nilAnswer = '*-1\r\n';
+/** The parts of the command description that HAND-OUT and SETTLE share. */
 const described = {
   keys: noKeys,
   group: 'server',
@@ -130,6 +131,7 @@ function answerOnce(context: ApplyContext, args: Args, spec: WriteSpec): string 
   const sessions = context.parts.get(Sessions);
   const known = sessions.find(args.from(attemptAt));
   if (known !== null) return known;
+  // A reply that may be the only copy of a job is held until the client confirms it.
   const holds = isHeld(spec, context.level);
   if (holds && !sessions.makeRoomToHold(context.nowMs)) return `-${noSpaceToWait}\r\n`;
   const found = answerOf(context, args, spec);
@@ -174,10 +176,12 @@ function answerOf(context: ApplyContext, args: Args, spec: WriteSpec): string | 
   listenerOf(context)?.handingOut?.(args.text(1), Number(args.text(2)), spec.name);
   const recorder = new WholeAnswer(agreedLimits.handedAnswerBytesMax);
   recorder.begin(nullSink);
+  // Limit the total size of the elements that the command takes for this client.
   context.answerBytes = agreedLimits.handedAnswerBytes;
   applyWrite(context, spec, command, recorder);
   context.answerBytes = Number.POSITIVE_INFINITY;
   const keys = keyPositions(withKeysOfLevel(spec, context.level), command);
+  // Keys that clients block on are likely to be job queues, so they are never evicted.
   for (const key of keys) keyspace.protectWaitedFor(command.view(key));
   return isNil(recorder.answer) ? null : recorder.answer;
 }
@@ -237,6 +241,7 @@ function putBack(context: ApplyContext, handed: Handed): void {
   const isElsewhere = context.parts.refusal(spec, argsWith(key!), context.level) !== null;
   const recorder = new AnswerRecorder();
   context.database = database;
+  // This lets the elements go back even if memory is full.
   context.returnsElements = true;
   for (let name = isElsewhere ? renamed(key!) : key!; ; name = renamed(name)) {
     const args = argsWith(name);

@@ -16,12 +16,20 @@ import { ChunkedText, tableView } from '../text-chunks.js';
 
 const chunkKind = 104;
 
+/**
+ * `index` is the last applied log entry. A fence invalidates all keys under a prefix, and is stored
+ * with the index of the entry that set it.
+ */
 interface Head {
   readonly index: number;
   readonly lengths: readonly number[];
   readonly fences: readonly (readonly [index: number, prefix: string])[];
 }
 
+/**
+ * The history's ring buffers: for each recent entry, the newest key version and the number of
+ * removals so far, and then the hashes of the removed keys.
+ */
 const ringsOf = ({ versions, removalCounts, removals }: RemovalHistory) => [
   versions,
   removalCounts,

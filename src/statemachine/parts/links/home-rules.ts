@@ -12,6 +12,7 @@ import type { Homes, LinkedPrefix } from './homes.js';
 /** Commands that change whole databases, and so count as writing to every prefix. */
 const wholeDatabases: ReadonlySet<string> = new Set(['flushall', 'flushdb', 'swapdb']);
 
+/** `homes.elsewhere` lists the prefixes whose home is another cluster. */
 export class HomeGuard implements WriteGuard {
   constructor(private readonly homes: Homes) {}
 

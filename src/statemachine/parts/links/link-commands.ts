@@ -40,6 +40,7 @@ export const otherBatchError = 'OTHERBATCH another batch was applied';
 const notStorable = 'ERR a setting of links contains characters that cannot be stored';
 const noPosition = 'ERR the position of a link cannot be read';
 
+/** The position of the first key's arguments in LINK-APPLY. */
 const firstKey = 5;
 const argumentsOfKey = 3;
 /** A larger entry may be slow to apply. */
@@ -98,6 +99,7 @@ function apply(context: ApplyContext, args: Args, reply: ReplySink): void {
   if (String(before?.batch ?? 0) !== args.text(2)) return reply.error(otherBatchError);
   const next = jsonIn(args.text(3)) as NextPosition | null;
   if (next === null || !isStorable(setting, '')) return reply.error(noPosition);
+  // True if homes have lineages, in which case the batch must match the settings' version.
   const hasLines = context.level >= Level.homeLineages && next.version !== undefined;
   if (hasLines && next.version !== links.get(versionSetting)) return reply.error(changedError);
   // A full copy doesn't report the source's deletions of keys that we don't have. So fence the
@@ -149,7 +151,8 @@ function copyAfter(
 
 /**
  * Stores the batch's homes after its keys, so that this cluster only becomes a home with all of
- * them.
+ * them. `hasAll` is false if some keys are still missing, and `hasLines` is true if homes have
+ * lineages.
  */
 function applyHomes(
   context: ApplyContext,

@@ -37,6 +37,7 @@ export class LinkState {
     this.version++;
     const copied = this.homes.elsewhere.length;
     this.readHomes();
+    // Some copies may now be our own keys, so protected ones lose the TTLs that settings imposed.
     if (this.homes.elsewhere.length < copied) this.keyspace.exemptProtectedKeys();
   }
 

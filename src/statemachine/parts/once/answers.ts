@@ -28,6 +28,7 @@ export function isNil(answer: string): boolean {
 export class AnswerRecorder implements ReplySink {
   private reply!: ReplySink;
   private kept = '';
+  /** False once the reply has exceeded `bytesMax`, so that it can't be stored. */
   private isWhole = true;
 
   /** @param bytesMax Maximum length of an answer that is stored. */
@@ -68,6 +69,7 @@ export class AnswerRecorder implements ReplySink {
     return !this.hasRoom(bytes) && this.reply.defers(bytes);
   }
 
+  /** Passes on a reply that is streamed, which is too long to record. */
   late(reply: StreamedReply): void {
     this.reply.late(reply);
   }
@@ -178,6 +180,7 @@ export class AnswerRecorder implements ReplySink {
       const recorder = new AnswerRecorder(this.bytesMax);
       recorder.begin(nullSink);
       write(recorder, protocol);
+      // If either form is too long, this marks the whole reply as too long.
       if (!recorder.isWhole) this.hasRoom(Number.POSITIVE_INFINITY);
       return recorder.kept;
     }) as [string, string];

@@ -25,6 +25,7 @@ export interface Session {
   readonly id: number;
   /** The random part of the session's name, which is `id-secret`. */
   readonly secret: string;
+  /** The highest number that has been answered. */
   newest: number;
   /** The replies to numbers up to this one were discarded to free memory. */
   forgotten: number;
@@ -211,6 +212,7 @@ export class Sessions {
     for (const watcher of this.watchers) watcher.changing(session);
   }
 
+  /** Returns the session that an attempt names, or null if it is unknown or the secret is wrong. */
   private named(attempt: Args): Linked | null {
     const { bytes } = attempt;
     const start = attempt.start(0);
@@ -263,6 +265,7 @@ export class Sessions {
     }
   }
 
+  /** Discards a session's replies up to and including number `through`. */
   private forget(session: Linked, through: number): void {
     if (through === session.forgotten) return;
     this.notifyWatchers(session);

@@ -49,6 +49,7 @@ export function missingShards(all: readonly ShardNews[]): readonly Shard[] {
     .filter(({ id, isRemoved }) => !isRemoved || all.some(({ giving }) => giving?.to === id));
 }
 
+/** Returns the news from the shards that haven't been removed. */
 export function membersIn({ all }: Census): readonly ShardNews[] {
   const known = knownShards(all);
   return all.filter((news) => known.some(({ id, isRemoved }) => id === news.id && !isRemoved));
@@ -94,6 +95,7 @@ function best(runs: readonly Run[]): Run | undefined {
   return runs.find((run) => !runs.some((other) => outranks(other, run)));
 }
 
+/** Returns the highest-ranking run for this slot in any shard's slot map. */
 export function newestRun({ all }: Census, slot: number): Run {
   return best(all.map(({ owners }) => runOf(owners, slot)))!;
 }

@@ -24,6 +24,7 @@ import { withoutOpenStep } from './taking.js';
 /** A new shard's initial state. The first shard starts with all slots, and later ones with none. */
 export interface Beginning {
   readonly id: string;
+  /** The secret key with which the shards authenticate each other. */
   readonly key: string;
   readonly shards: readonly Shard[];
   readonly owners: Owners;
@@ -32,6 +33,7 @@ export interface Beginning {
    * The cluster then starts out as a restored shard.
    */
   readonly held?: SlotRanges;
+  /** Set if all shards have the same users, tokens and settings. */
   readonly isShared?: true | undefined;
 }
 
@@ -82,6 +84,7 @@ export function newestShards(
   return [...shards.values()];
 }
 
+/** A rule's details that consist of another shard's news. */
 interface Told {
   readonly news: ShardNews;
 }

@@ -45,7 +45,8 @@ export const RecordKind = {
 } as const;
 /**
  * The bits of a key's marks, which say that it has a deadline (`due`), is protected from eviction
- * (`kept`), and so on. If `counted` is set, the marks also say whether it has left probation
+ * (`kept`), was changed in place as by APPEND (`edited`), or may be evicted (`evictable`). If
+ * `counted` is set, the marks also say whether it has left the eviction policy's probation queue
  * (`proven`), and have its use count in the bits from USES_SHIFT up.
  */
 export const KeyMark = {
@@ -57,7 +58,8 @@ export const KeyMark = {
   proven: 32,
 } as const;
 /**
- * Encodes Protection.untilDue. No bit is free, so it uses two that are otherwise never both set.
+ * Marks a key that is protected for as long as it has a TTL from a client. No bit is free, so this
+ * uses two that are otherwise never both set.
  */
 export const untilDueMarks = KeyMark.kept | KeyMark.evictable;
 export const USES_SHIFT = 6;
@@ -167,6 +169,7 @@ export class MovedKeys {
     this.text(piece, 0, piece.length);
   }
 
+  /** Returns an object that adds removals and insertions for this key's tree to the batch. */
   splicesOf(record: number): Splices {
     const shape = this.shapeOf(record);
     const begin = (at: number, removed: number) => {

@@ -141,6 +141,7 @@ function sweep(shards: Shards, state: ShardState): string {
 
 type Run = (shards: Shards, args: Args, context: ApplyContext) => string;
 
+/** Wraps a command that only a shard can run, so that other clusters answer with an error. */
 function ofShard(run: (...all: Parameters<typeof applyRule>) => string): Run {
   return (shards, ...rest) =>
     shards.state === null ? noShardError : run(shards, shards.state, ...rest);

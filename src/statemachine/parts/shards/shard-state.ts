@@ -91,6 +91,7 @@ export interface Step {
 }
 
 export interface Giving extends Step {
+  /** The name of the migration that the step belongs to. `to` is the target's ID. */
   readonly move: string;
   readonly to: string;
   /**
@@ -225,7 +226,10 @@ export function openTakings({ taking }: ShardNews): readonly Taking[] {
   return Object.values(taking).filter(isOpen);
 }
 
-/** What the rules need to know about the keyspace. */
+/**
+ * What the rules need to know about the keyspace. `evicted` is the number of keys evicted so far,
+ * and `wallAheadMs` is how far the wall clock is ahead of the log's time.
+ */
 export interface RuleFacts {
   readonly level: number;
   /** The settings that decide which keys may be evicted, joined into one string. */

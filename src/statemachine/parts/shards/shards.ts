@@ -55,6 +55,7 @@ export class Shards {
     };
   }
 
+  /** Makes this the current state, and updates the slots that the keyspace serves. */
   use(state: ShardState | null): void {
     if (state === this.state) return;
     const { keyspace, served: before } = this;

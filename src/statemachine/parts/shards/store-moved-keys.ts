@@ -44,6 +44,7 @@ class BatchReader {
   private readonly value = new ByteRange();
   private readonly handle = new Uint8Array(HANDLE_BYTES);
   private database = 0;
+  /** The current key's KeyMark bits. */
   private marks = 0;
   private readonly sorted: BareItems;
   private readonly unsorted: BareItems;
@@ -58,6 +59,7 @@ class BatchReader {
     this.unsorted = new BareItems(keyspace.nodes, false);
   }
 
+  /** Stores the next entry. Returns false if the batch must be refused, as its keys don't fit. */
   storeNext(): boolean {
     const kind = this.byte();
     this.database = this.byte();
@@ -216,6 +218,7 @@ class BatchReader {
     return deadline !== 0 && Math.ceil(deadline) <= this.keyspace.nowMs;
   }
 
+  /** Gives the key the protection, edited flag and use count that its marks describe. */
   private mark(record: number): void {
     if ((this.marks & untilDueMarks) === untilDueMarks) this.keyspace.protectUntilDue(record);
     else if (this.marks & KeyMark.kept) this.keyspace.protectKey(record);
