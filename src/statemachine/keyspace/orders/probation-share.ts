@@ -13,7 +13,7 @@ export const SHARE_MIN = 100_000;
 const GROWTH_MAX = 600_000;
 /**
  * The number of periods per turnover, how many keys each lost key adds to the share, and how many
- * loads are assumed to succeed for each one that fails.
+ * loads there are for each failure that is tolerated.
  */
 const { probationPeriods, probationKeysPerLoss, probationLoadsPerFailure } = agreedLimits;
 /** How much the share shrinks in each period, in millionths. */
