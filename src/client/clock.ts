@@ -7,7 +7,9 @@
 /** Smaller changes between the two clocks come from rounding. */
 const jumpMsMin = 10;
 
+/** How far the wall clock is ahead of the monotonic clock. Null before the first reading. */
 let wallAheadMs: number | null = null;
+/** The total size of the wall clock's jumps so far, in either direction. */
 let jumpedMs = 0;
 
 /** Even the monotonic clock goes back when a test installs or removes fake timers. */

@@ -72,6 +72,7 @@ export class CommandSender {
     const kind = { name: String(command[0]).toLowerCase(), repeat, mayBlock: false };
     const deadlineMs = monotonicMs() + timeoutMsOf(driver);
     const reply = router.spread(command, (words, to) => {
+      // For a write, `attempt` is the `TGCACHE ONCE` prefix with its session and number.
       const send: Operation['send'] = (connection, attempt) =>
         connection.send([...attempt, ...words]);
       return new Promise((resolve, reject) => {
@@ -105,6 +106,7 @@ function routerOver(
   });
   // All nodes are equally good, so there is no reason to leave one that answers.
   router.pipelines.stayAtNodes(true);
+  // The application's own client decides whether the process stays alive.
   router.pipelines.keepProcess(false);
   void router.pipelines.home.route.connect();
   return router;

@@ -40,6 +40,7 @@ const keptShareMax = 7 / 8;
 /** Thrown for a value that is too large. That depends on the data, so it isn't a program bug. */
 export class TooLargeError extends RangeError {
   // A private field does not show when the error is logged.
+  // It holds the value's uncompressed bytes, if they are known.
   readonly #plain: Uint8Array | null;
 
   constructor(message: string, plain: Uint8Array | null) {

@@ -27,6 +27,7 @@ import { noRequest } from './no-request.js';
 import { clearTimeout, setImmediate, setTimeout } from './timers.js';
 import { bounded, pause, timedOut } from './waiting.js';
 
+/** The consumer of a feed, such as a near cache or a replica. */
 export interface FeedUser {
   /**
    * Receives entries in the order of the log. `sentAtMs` is the time at which their request was
@@ -122,7 +123,9 @@ export class FeedReader {
   /** Incremented when the log is replaced, so that replies to earlier requests are ignored. */
   private generation = 0;
   private statsSentAtMs = Number.NEGATIVE_INFINITY;
+  /** Counts all failed connections, so that each retry goes to the next address. */
   private attempt = 0;
+  /** The number of failures since the last accepted reply. */
   private failures = 0;
   /** True if the last connection was closed because it was silent. */
   private wasSilent = false;

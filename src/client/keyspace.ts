@@ -15,6 +15,7 @@ import type { ShardDirectory } from './shards/shard-directory.js';
 export class Keyspace {
   readonly directory: ShardDirectory;
   readonly identity: CommandSender['identity'];
+  /** Reports whether the cluster and the user can use guarded fills. */
   readonly fills: FillSupport;
   /** The timeout for one command. */
   readonly timeoutMs: number;
@@ -34,6 +35,7 @@ export class Keyspace {
 
   readonly fullKey = (key: string): string => {
     checkName(key, 'key');
+    // A load's lease or miss note must be in the same slot as the key that is being loaded.
     const loaded = this.directory.isSharded ? loadedKeyOf(key) : null;
     return loaded === null ? this.prefix + key : this.beside(loaded, key);
   };

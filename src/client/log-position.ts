@@ -18,7 +18,10 @@ export const logStart: LogPosition = { index: 0, nth: 0 };
  * the initial state is being read, the digits before them track the progress through it.
  */
 const nthDigits = 10;
-/** In a feed's positions, `nth % logs` (the last three digits) identifies the cluster's log. */
+/**
+ * The number of possible log IDs. In a feed's positions, the last three digits of `nth` (`nth %
+ * logs`) identify the cluster's log.
+ */
 export const logs = 1000;
 
 /**

@@ -25,8 +25,8 @@ export function refuseUnknown(options: object, known: ReadonlySet<string>, calle
 }
 
 /**
- * Throws if an unknown option is similar to a known one. Others are accepted, because `known` may
- * be incomplete.
+ * Throws if an unknown option looks like a misspelling of a known one. Other unknown options are
+ * accepted, because `known` may be incomplete.
  */
 export function refuseMisspelt(options: object, known: readonly string[], caller: string): void {
   for (const name of Object.keys(options)) {

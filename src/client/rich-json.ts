@@ -28,7 +28,7 @@ function marked(kind: string, ...content: unknown[]): Marked {
   return { [mark]: [kind, ...content] as unknown as Marked[typeof mark] };
 }
 
-/** Converts a value to plain JSON. `around` has the objects that contain it, to detect cycles. */
+/** Converts a value to plain JSON. `parents` has the objects that contain it, to detect cycles. */
 function fold(value: unknown, parents: readonly object[]): unknown {
   switch (typeof value) {
     case 'undefined':

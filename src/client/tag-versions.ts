@@ -60,7 +60,10 @@ export class TagVersions {
     return { versions: new Map(await Promise.all(versions)), isSure };
   }
 
-  /** Checks cached versions against the cluster. Those that differ are removed from the cache. */
+  /**
+   * Returns true if the cluster still has all these versions. Those that differ are removed from
+   * the cache.
+   */
   async areCurrent(versions: Versions): Promise<boolean> {
     const { keyspace } = this;
     const groups = await keyspace.bySlot([...versions.keys()].map(tagKey), async (full, keys) => {

@@ -27,11 +27,13 @@ const clearedBy = {
   setInterval: 'clearInterval',
   setImmediate: 'clearImmediate',
 } as const;
+/** How often to check whether a fake clock has been removed. */
 const watchEveryMs = 100;
 
 type Kind = keyof typeof real;
 /** The fake timers of some test environments return numbers. */
 type Handle = Partial<Pick<NodeJS.Timeout, 'ref' | 'unref'>> | undefined;
+/** A function that starts a timer, such as a real or fake `setTimeout`. */
 type Start = (run: () => void, ms?: number) => Handle;
 
 /** The pending timers that are on a fake clock. */

@@ -8,6 +8,7 @@ import { monotonicMs } from './clock.js';
 import { isOutage } from './connect/outcome.js';
 import { TgcacheError } from './errors.js';
 
+/** The keys and tags that a write affects. */
 export interface Written {
   readonly keys: readonly string[];
   readonly tags: readonly string[];
@@ -25,9 +26,11 @@ export interface Turn {
   readonly offer: () => void;
   /** The result of the later write that has accepted the offer or will accept it, or null. */
   readonly overwrittenBy: Promise<unknown> | null;
+  /** True if this write had to wait for an earlier one before it could begin. */
   readonly hasWaited: boolean;
 }
 
+/** One write's position in the queues of its keys and tags. */
 class Place implements Turn {
   overwrittenBy: Promise<unknown> | null = null;
   hasWaited = false;

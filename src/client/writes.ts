@@ -69,6 +69,7 @@ export class Writes<T> {
         this.forgetMiss(key),
         keyspace.write(['SET', fullKey, withTags(bytes, versions), ...expiryArguments(ttlMs)]),
       ]);
+    // `order` runs a key's writes one after another. Calling `pass` lets the next one begin.
     const written = { keys: [key], tags, overwrites: true };
     if (tags.length > 0) return this.order.run(written, this.taggedWrite(tags, ttlMs, send));
     return this.order.run(written, async ({ pass }) => {
@@ -90,11 +91,13 @@ export class Writes<T> {
     // Avoid an unhandled rejection. If the write never gets its turn, it fails with its own error.
     first.catch(() => {});
     return async (turn) => {
+      // `isSure` is true if the versions were just read from the cluster, so they need no check.
       let { versions, isSure } = await first;
       isSure &&= !turn.hasWaited;
       for (;;) {
         // Cached versions are checked in parallel with the write.
         const sent = Promise.all([send(versions), isSure || this.tags.areCurrent(versions)]);
+        // A later write that overwrites the key may begin now. If one does, this one isn't retried.
         turn.offer();
         if ((await sent)[1]) return;
         if (turn.overwrittenBy === null) ({ versions, isSure } = await this.tags.of(tags, ttlMs));
@@ -144,8 +147,8 @@ export class Writes<T> {
   }
 
   /**
-   * Deletes all keys that begin with this text, and stops the loads of such keys. `deleted` is
-   * called with the keys of each step.
+   * Deletes all keys that begin with `start`, and stops the loads of such keys. `deleted` is called
+   * with each batch of deleted keys.
    */
   async clear(start: string, deleted: (keys: readonly string[]) => void): Promise<void> {
     await this.order.runAfterKeys(start, () => this.clearShards(start, deleted));

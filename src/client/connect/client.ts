@@ -51,7 +51,9 @@ interface Work extends Pick<Operation, 'kind' | 'send' | 'commands'> {
   readonly database: number;
   readonly to: CommandPipeline | null;
   readonly blockTime?: BlockTime | null;
+  /** Called if the operation times out after it may have been executed. */
   readonly onAbandoned?: Operation['onAbandoned'];
+  /** Returns true if `send` starts with a preliminary command, so later operations must wait. */
   readonly asksFirst?: Operation['asksFirst'];
 }
 
@@ -239,6 +241,7 @@ class SafeClient {
     notifySafely(() => this.facade.emit('end'));
   }
 
+  /** Sets whether the client's connections keep the process alive, for `ref()` and `unref()`. */
   private keepProcess(isKept: boolean): void {
     this.opened().router.pipelines.keepProcess(isKept);
     this.subscriptions?.route.keepProcess(isKept);
@@ -292,6 +295,7 @@ class SafeClient {
         if (router.directory.isSharded) this.watchedOn?.unwatch();
         this.setWatchedOn(null);
     }
+    // Cluster-wide commands such as DBSIZE are submitted to every shard, and others only once.
     return router.spread(args, (words, to) => this.submit(router, workFor(words, to), options));
   }
 
@@ -342,6 +346,7 @@ class SafeClient {
   private setWatchedOn(on: Connection | null): void {
     this.watchedOn = on;
     if (on === null) this.watches = [];
+    // Watches belong to a connection, so don't move to a better node while there are any.
     this.pipelines?.router.pipelines.stayAtNodes(on !== null);
   }
 

@@ -87,6 +87,7 @@ export class ClusterMap {
     } else this.nodes = listOf(reply).flatMap((shard) => nodesOf(shard, this.usesTls));
   }
 
+  /** Limits the map to one shard's nodes. */
   bind({ id, nodes }: KnownShard): void {
     this.shard = id;
     this.nodes = nodes;

@@ -1,5 +1,5 @@
 /**
- * Classifies commands by whether they can be resent after their reply was lost (see `Repeat`). It
+ * Classifies commands by whether they can be resent after their reply was lost (`RetryPolicy`). It
  * uses the flags that the nodes report in COMMAND, with built-in lists as a fallback.
  */
 import { blockOptionIn } from './block-time.js';

@@ -32,8 +32,8 @@ import { SilenceDetector } from './silence.js';
  */
 const inFlightMax = 1024;
 /**
- * Waiting operations are only sent once there is space for this many, because removing them from a
- * long queue one at a time is slow.
+ * Waiting operations are only sent once this many more can be in flight, because removing them from
+ * a long queue one at a time is slow.
  */
 const freeMin = 256;
 /**
@@ -97,6 +97,7 @@ export class CommandPipeline implements Traffic {
   /** While it is true, only the commands of ask() are sent. */
   isStarting = false;
   private readonly silence: SilenceDetector;
+  /** The number of operations submitted so far. Each stores its position in that order as `at`. */
   private count = 0;
   /** The operation that must be answered before others are sent. Null if there is none. */
   private alone: Operation | null = null;
@@ -106,7 +107,9 @@ export class CommandPipeline implements Traffic {
    */
   private again: Operation[] = [];
   private waiting: Operation[] = [];
+  /** The number of hold() calls that haven't been released. Nothing is sent until it is 0. */
   private holdCount = 0;
+  /** True while flow() is running. */
   private isFlowing = false;
   private session: Promise<string> | string | null = null;
   private newestNumber = 0;
@@ -212,6 +215,7 @@ export class CommandPipeline implements Traffic {
 
   // Sending
 
+  /** Sends as many waiting operations as possible, in order. */
   flow(): void {
     // Sending a write may request a session, which calls this method again.
     if (this.isFlowing || this.holdCount > 0 || this.route.connection === null) return;
@@ -349,6 +353,7 @@ export class CommandPipeline implements Traffic {
       case 'answered':
         return this.failWithReply(operation, error);
       case 'open':
+        // The command may have been executed. Sending pauses for `retryMs` before any retry.
         this.answerLost(operation, error);
         setTimeout(this.hold(), retryMs);
         return;
@@ -492,6 +497,7 @@ export class CommandPipeline implements Traffic {
 
   // Traffic methods, which the route calls
 
+  /** Stops sending until the returned function is called. */
   hold(): () => void {
     this.holdCount++;
     return () => {
@@ -500,6 +506,7 @@ export class CommandPipeline implements Traffic {
     };
   }
 
+  /** Resolves with true once nothing is in flight, or with false after `msMax`. */
   async drained(msMax: number): Promise<boolean> {
     const deadline = monotonicMs() + msMax;
     while (this.inFlight.size > 0) {
@@ -517,6 +524,7 @@ export class CommandPipeline implements Traffic {
     if (typeof this.session === 'string') this.session = null;
   }
 
+  /** True if the route must not move to a better node now. */
   get mustStay(): boolean {
     return this.staysAtNode || this.isBlocked;
   }

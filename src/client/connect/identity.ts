@@ -63,6 +63,7 @@ export class ClusterIdentity {
   private asking: Promise<void> | null = null;
 
   constructor(
+    /** Returns the addresses that the application has configured. */
     private readonly given: () => readonly Address[],
     /** Asks the server at an address on a new connection, within a time limit. */
     private readonly ask: (address: Address) => Promise<NodeIdentity>,

@@ -11,7 +11,10 @@ export class InFlight {
     return this.all.length;
   }
 
-  /** The operation that was submitted first. The library's own commands count as the newest. */
+  /**
+   * The operation that was submitted first, which has the lowest sequence number `at`. The
+   * library's own commands have an `at` of 0, and count as the newest.
+   */
   get oldest(): Operation | null {
     let oldest: Operation | null = null;
     for (const each of this.all) {

@@ -22,10 +22,12 @@ import {
 /** Maximum number of replies that wait for a call. Beyond it, the oldest is reported as lost. */
 const undeliveredMax = 1024;
 
+/** A command with which a worker takes a job from a queue, such as BLPOP or XREADGROUP. */
 export interface Pop {
   readonly name: string;
   readonly args: CommandArguments;
   readonly database: number;
+  /** How the caller wants the reply to be decoded. */
   readonly reading: DecodeOptions;
   readonly blockTime: BlockTime | null;
 }
@@ -97,6 +99,7 @@ export class JobRecovery {
       const send: Send = (connection, attempt) => connection.send([...attempt, ...undo]);
       const failed = (error: unknown) => (isDefinite(error) ? keep() : warnOfLoss(pop, error));
       const step = newStep(pop, undo, send, () => {}, failed);
+      // Lower ranks are sent first.
       step.rank = -nth;
       submit(step);
     };
@@ -128,6 +131,7 @@ export class JobRecovery {
     );
   }
 
+  /** Drops kept XREADGROUP replies whose pending entries this command will read again anyway. */
   private forgetRereadBy({ args, database }: Pop): void {
     if (this.undelivered.length === 0) return;
     this.undelivered = this.undelivered.filter(

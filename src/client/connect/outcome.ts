@@ -71,7 +71,8 @@ export function isRejectedBeforeLookup(error: Error): boolean {
 }
 
 /**
- * Returns true if the nodes, or the level of their cluster, are too old for a command or option.
+ * Returns true if a command or option is too new for the nodes' release, or for the feature level
+ * that their cluster has enabled.
  */
 export function isTooNew(error: unknown): boolean {
   const texts = /^ERR (syntax error|guarded fills need level|'[^']+' is for clusters whose nodes)/;

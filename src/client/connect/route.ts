@@ -45,6 +45,7 @@ export interface Traffic {
   replaced?(): void;
 }
 
+/** A route's dependencies. `traffic` is whatever sends commands over its connection. */
 export interface RouteParts extends ConnectionSettings {
   readonly map: ClusterMap;
   readonly identity: ClusterIdentity;
@@ -60,6 +61,7 @@ export class Route {
   isClosed = false;
   readonly prober: Prober;
   private isMoving = false;
+  /** True if the connection keeps the Node.js process alive. */
   private isProcessKept = true;
   private readonly refresher: Timer;
   private readonly responseTimes: ResponseTimes;
@@ -163,7 +165,10 @@ export class Route {
     return this.map.inOrder(address)[0]!;
   }
 
-  /** Moves to the best node after all operations in flight are answered. */
+  /**
+   * Moves to the best node after all operations in flight are answered. With `mustLeave`, the
+   * current node can't serve, so it is left even if some of them stay unanswered.
+   */
   private async move(mustLeave: boolean): Promise<void> {
     const { connection: old } = this;
     const { traffic } = this.parts;

@@ -32,6 +32,7 @@ export class SharedProbe {
 
   private constructor(
     private readonly key: unknown,
+    /** True if the probe serves a single connection, instead of all clients of the node. */
     readonly isExclusive: boolean,
   ) {}
 
@@ -71,7 +72,10 @@ export class SharedProbe {
     return this.reading;
   }
 
-  /** Asks the node about an upload, and resolves with true if it has stalled and should restart. */
+  /**
+   * Asks the node whether a large command is still arriving on the connection with the ID `handle`.
+   * Resolves with true if it has stalled and should be sent again.
+   */
   confirmsStall({ handle }: Connection, upload: Upload): Promise<boolean> {
     return shouldRestart(upload, async (...options) => {
       if (this.connection === null || handle === null) return null;
@@ -81,6 +85,7 @@ export class SharedProbe {
     });
   }
 
+  /** Pings the node, reconnecting if necessary. Returns false if the ping goes unanswered. */
   private async reach(open: () => Promise<Connection>, isDoubted: boolean): Promise<boolean> {
     // A ping that is queued behind a hanging read would make a live node look dead.
     await this.reading;

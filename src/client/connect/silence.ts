@@ -60,6 +60,10 @@ export class SilenceDetector {
     return monotonicMs() - this.inputAtMs < probeAfterMs;
   }
 
+  /**
+   * Records a reply. `silences` is the number of silent connections that were replaced while its
+   * operation was in flight.
+   */
   answered(connection: Connection, { silences, kind }: Operation): void {
     const sinceMs = connection.lastReplyMs;
     this.begin(connection);
@@ -79,6 +83,8 @@ export class SilenceDetector {
     const nowMs = monotonicMs();
     connection.lastReplyMs = Math.min(connection.lastReplyMs + lostMs, nowMs);
     const silentMs = nowMs - Math.max(connection.lastReplyMs, this.inputAtMs);
+    // `servesAtMs` is when the node first served a read on the spare connection during this
+    // silence, and `aliveAtMs` is when it last answered a probe there.
     if (silentMs < probeAfterMs || lostMs > 0) connection.servesAtMs = null;
     if (nowMs - connection.lastReplyMs < probeAfterMs) return;
     const open = [...inFlight].filter(({ isSettled }) => !isSettled);
@@ -118,6 +124,8 @@ export class SilenceDetector {
     if (silentMs < Math.max(probeAfterMs * backOff ** silences, 2 * slowMs)) return 'none';
     const { bytes, deadlineMs } = operation;
     if (silentMs >= bytes / uploadBytesPerMs) return 'dead';
+    // `handle` is the ID with which a probe can ask the node about this connection, and `reopenMs`
+    // is how long opening a new one would take.
     const { handle, reopenMs } = this.route.connection!;
     if (handle === null) return 'none';
     return { bytes, elapsedMs: silentMs, leftMs: deadlineMs - monotonicMs() - reopenMs };

@@ -20,6 +20,7 @@ const notExactlyOnce =
 
 /** Resolves when a node has answered. */
 export async function start(router: Router, exactlyOnce: boolean): Promise<CommandKinds> {
+  // `home` is the default pipeline, which is the only one until shards are found.
   const pipeline = router.pipelines.home;
   const warning = warnLater(pipeline);
   try {
@@ -28,6 +29,7 @@ export async function start(router: Router, exactlyOnce: boolean): Promise<Comma
     const kinds = new CommandKinds(await listCommands(pipeline));
     if (exactlyOnce && !kinds.canNumberWrites)
       throw new TgcacheError('UNSUPPORTED', notExactlyOnce);
+    // Wait until the cluster has reported whether it has shards.
     await shardsKnown;
     void pipeline.route.refresh();
     return kinds;

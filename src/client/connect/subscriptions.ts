@@ -39,7 +39,9 @@ export class Subscriptions implements Traffic {
   readonly mustStay = true;
   readonly route: Route;
   private readonly pinger: Timer;
+  /** The connection whose PING is still unanswered, or null. */
   private pingedBy: Connection | null = null;
+  /** The number of bytes that the connection had received at the last check. */
   private bytesAtPing: number | null = null;
   /** The last connection on which all subscriptions were made. */
   private subscribed: Connection | null = null;
@@ -140,6 +142,9 @@ export class Subscriptions implements Traffic {
     );
   }
 
+  /**
+   * The route calls this and drained() before it changes nodes. Here there is no queue to pause.
+   */
   hold(): () => void {
     return () => {};
   }

@@ -8,6 +8,7 @@ import { isRejectedBeforeLookup, movedIn, outcomeOf, UncertainError } from './ou
 
 export interface TransactionParts {
   readonly commands: readonly CommandArguments[];
+  /** How the caller wants the replies to be decoded. */
   readonly reading: DecodeOptions;
   /** False if the transaction has commands that nodes cannot number, such as PUBLISH. */
   readonly mayRepeat: boolean;
@@ -16,6 +17,10 @@ export interface TransactionParts {
   readonly watchError: (text?: string) => Error;
 }
 
+/**
+ * Returns the function that sends the transaction, which is called again for each retry. Its
+ * `attempt` is the `TGCACHE ONCE` prefix with the session and number, or empty if there is none.
+ */
 export function transaction(parts: TransactionParts): Send {
   const { mayRepeat, watchedOn, watchError } = parts;
   /** True after the first attempt. EXEC ends all watches, even if it is refused. */
@@ -25,6 +30,7 @@ export function transaction(parts: TransactionParts): Send {
     if (connection.refusesMulti !== null) await connection.tryMulti();
     if (connection !== watchedOn && !wasSent) watchedOn?.unwatch();
     const isWatched = connection === watchedOn && connection.isWatching && !wasSent;
+    // True if the transaction may be sent on this connection.
     const isFree = watchedOn === null ? mayRepeat || !mayHaveExecuted : isWatched;
     if (!isFree) {
       const answer = wasSent ? await earlierAnswer(connection, attempt, parts) : null;
@@ -33,6 +39,7 @@ export function transaction(parts: TransactionParts): Send {
       const reason = 'the reply was lost, and some of the commands cannot be resent';
       throw new UncertainError('EXEC', reason, null);
     }
+    // True if the outcome of an earlier attempt is unknown.
     const wasOpen = mayHaveExecuted;
     wasSent = true;
     mayHaveExecuted = true;

@@ -14,7 +14,10 @@ export interface Address {
   readonly port: number;
 }
 
-/** Stands for the node that the client itself uses, which may be behind a Unix socket. */
+/**
+ * A placeholder address for the node that the application's client is connected to, which may be
+ * behind a Unix socket.
+ */
 export const ownNode: Address = { host: 'the address of the client', port: 0 };
 
 export interface Sender {
@@ -22,6 +25,7 @@ export interface Sender {
   send(command: Command): Promise<Reply>;
 }
 
+/** A connection that the library has opened for itself, separate from the application's. */
 export interface OwnConnection extends Sender {
   /** Closes the connection at once. Commands without an answer are rejected. */
   close(): void;

@@ -34,6 +34,7 @@ interface Cluster extends Commander {
 export function ioredisClient(redis: Redis): Driver {
   return {
     ...sender(redis),
+    // ioredis may resend a write after it reconnects, and so execute it twice.
     isSafe: false,
     get isOpen() {
       return redis.status !== 'end';
@@ -45,6 +46,7 @@ export function ioredisClient(redis: Redis): Driver {
 }
 
 export function ioredisCluster(cluster: Cluster): Driver {
+  // The node client whose settings new connections copy.
   let pattern: Redis | undefined;
   return {
     ...sender(cluster),

@@ -23,12 +23,14 @@ const sendOptions = { typeMapping: { 36: Buffer, 61: Buffer, 37: Array } };
 interface HasCommandOptions {
   readonly _commandOptions?: { readonly timeout?: number };
   readonly _keyPrefix?: Driver['ignoredKeyPrefix'];
+  /** On a `connect()` client, the object that decides which nodes belong to its cluster. */
   readonly [identityOfClient]?: Driver['identity'];
 }
 
 interface Client extends HasCommandOptions {
   readonly options: { readonly socket?: object } | undefined;
   readonly isOpen: boolean;
+  /** Set on `connect()` clients, which fail over by themselves and never execute a write twice. */
   readonly [isSafe]?: true;
   sendCommand(args: Command, options: object): Promise<Reply>;
   duplicate(overrides: object): Client;
@@ -124,6 +126,7 @@ function driver(
   addresses: Driver['addresses'] = () => [],
   database: () => Promise<number | undefined> = async () => undefined,
 ): Driver {
+  // The client whose settings new connections copy.
   let pattern: Client | null = null;
   let selected: Promise<number | undefined> | null = null;
   return {

@@ -18,6 +18,7 @@ export interface Access {
 const missedMax = 10_000;
 
 export class PlainAccess implements Access {
+  /** The near cache's internal parts, which aren't in its public API. */
   readonly inner: CacheInternals<string>;
   /** The keys whose next `set` is probably a fill. */
   private readonly missed = new Set<string>();
@@ -63,6 +64,7 @@ export class PlainAccess implements Access {
   async read(key: string): Promise<string | undefined> {
     if (!this.isFailFast) return this.cache.get(key);
     const { store, counts, staleWhileDisconnected } = this.inner;
+    // Use the entry in memory if it is within `maxStaleness`, or if `whenDisconnected` allows it.
     const fresh = store.fresh(key);
     if (fresh !== undefined) counts.hits++;
     const entry = fresh ?? staleWhileDisconnected(key);

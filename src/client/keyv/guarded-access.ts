@@ -16,8 +16,10 @@ import { Misses, missMsMax } from './misses.js';
 
 /** Limits on tickets, and on keys with open misses. At a limit, the oldest tenth is dropped. */
 export const openMax = { tickets: 10_000, keys: 100_000 };
+/** How long a ticket is kept if no `set` uses it. */
 const ticketMsMax = 60_000;
 
+/** A ticket that is waiting for a `set`, with the lookup that issued it and its expiry timer. */
 interface Held {
   readonly lookup: Lookup<string>;
   readonly ticket: Ticket<string>;
@@ -47,6 +49,8 @@ export class GuardedAccess implements Access {
     // ticket is still valid.
     if (misses?.areOld) await this.tickets.get(key)?.ticket.confirm();
     if (misses !== undefined && this.tickets.get(key)?.ticket.checkRevoked() !== false) {
+      // The ticket is gone or revoked, and a new one needs all earlier misses to be closed. So give
+      // up on old misses, or briefly wait for their `set` calls.
       await misses.expireOrDrain();
       if (misses.count === 0 && this.misses.get(key) === misses) this.forget(key);
     }
@@ -62,6 +66,7 @@ export class GuardedAccess implements Access {
     }
     if (hasOverflow) this.dropTicket(key);
     const held = this.takeTicket(key);
+    // Count this `set` against one of the key's open misses.
     misses.answer();
     if (misses.count === 0) this.forget(key);
     if (held !== undefined) {

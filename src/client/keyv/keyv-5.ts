@@ -23,6 +23,7 @@ type HasMany = (keys: readonly string[]) => Promise<boolean[]>;
 
 export class HasHider {
   private readonly sites: KeyvSite[] = [];
+  /** The class name of the Keyv instance that is attaching the store, once it is known. */
   private nextType: KeyvSite['type'];
   private readonly prototype: object;
   /** True once Keyv's `hasMany` has passed a key without the namespace. */

@@ -79,6 +79,7 @@ export class KeyvStore extends EventEmitter {
   private name: string | null = null;
   private namesFor = namesForKeyv5;
   private names = namesForKeyv5('');
+  /** True once the store has been used, after which its namespace can't change. */
   private isUsed = false;
   /**
    * The number of error listeners when the namespace was last set. Each Keyv instance adds a
@@ -92,9 +93,11 @@ export class KeyvStore extends EventEmitter {
    * being created.
    */
   private listenersBeforeNext: number | null = null;
+  /** True once a second Keyv 6 instance has attached this store. */
   private isShared = false;
   /** Null if Keyv decides whether `has` throws. */
   private readonly throwsInHas: boolean | null;
+  /** Hides `has` and `hasMany` from Keyv 5, so that it applies its own `throwOnErrors`. */
   private readonly hider: HasHider | null;
   /** True if the options allow deleting a key whose `set` has failed. */
   private readonly canDropValues: boolean;

@@ -8,7 +8,7 @@ import { pause } from '../waiting.js';
 
 /** After this long, we can stop expecting a `set` for a miss. Its loader has probably failed. */
 export const missMsMax = 10_000;
-/** `reduce` holds back new loads until no `set` has arrived for this long. */
+/** `drain` holds back new loads until no `set` has arrived for this long. */
 const quietMs = 500;
 const checkMs = 10;
 
@@ -38,6 +38,7 @@ export class Misses {
     this.missedAtMs = monotonicMs();
   }
 
+  /** Records a `set`, which closes one of the open misses. */
   answer(): void {
     this.count--;
     this.answeredAtMs = monotonicMs();

@@ -48,6 +48,10 @@ export class Waiter {
   }
 }
 
+/**
+ * The feed's timing. The server replies at least every `idleMs`, a connection is closed after a
+ * further `silenceMs` without a reply, and `restMs` is the pause between requests.
+ */
 const times = { idleMs: 1000, silenceMs: 2000, restMs: 0 };
 /** The polling interval without a feed. It is random, so that processes don't poll in step. */
 const retryMs = { min: 20, range: 60 };
@@ -60,6 +64,7 @@ export class LockChanges {
   private reader: ShardFeeds | null = null;
   /** The shards whose feeds are working. */
   private readonly following = new Set<ShardId>();
+  /** The timer that closes the feed after `unusedMsMax` without waiters. */
   private unused: Timer | undefined;
 
   constructor(

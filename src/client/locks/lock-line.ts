@@ -92,6 +92,7 @@ export class LockLine {
   private readonly key: string;
   private readonly ttl: string;
   private readonly placeMs: number;
+  /** When this caller last asked to join the line or to keep its place. */
   private stayedAtMs = Number.NEGATIVE_INFINITY;
   /** True if the cluster may have a place in line or the lock for this process. */
   private isKnown = false;

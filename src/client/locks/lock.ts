@@ -48,6 +48,7 @@ export class Lock implements AsyncDisposable {
     if (this.lost.signal.aborted) return;
     commands.watch?.({
       replaced: () => this.lose('was lost, because its cluster was replaced'),
+      // This is called for each new connection to a node of the cluster.
       admitted: ({ startedAtMs }) => {
         // All nodes may have started from older disks, without the lock.
         if (startedAtMs > this.sentAtMs && !this.isReleased) void this.renew(elapsedMs());

@@ -60,6 +60,7 @@ const acquireOptions: ReadonlySet<string> = new Set([
 /** How long `close` waits for waiters to leave the line. */
 const closeMsMax = 1000;
 
+/** How often a held lock is read, to notice if its cluster has been replaced. */
 const contactEveryMs = 2000;
 
 /** How long after `wait` has elapsed the reply to the last attempt is still accepted. */

@@ -10,6 +10,7 @@ import { Ghosts, hashOf } from './ghosts.js';
 
 /** Maximum number of keys that are examined to find one to evict, as on the server. */
 const stepsMax = 256;
+/** An entry's count of recent uses stops at this number. */
 const usesMax = 3;
 /** Evicted keys are only remembered once the cache has reached this fraction of a limit. */
 const fullShare = 0.75;
@@ -28,6 +29,7 @@ export class Entries {
    * memory.
    */
   private ghosts: Ghosts | null = null;
+  /** Detects keys being read in a loop that is too large for the cache. */
   private readonly duel = new LoopDetector();
 
   constructor(
@@ -56,7 +58,10 @@ export class Entries {
     return this.byKey.values();
   }
 
-  /** Adds or replaces an entry. Returns false if it is larger than the limit for all entries. */
+  /**
+   * Adds or replaces an entry. Returns false if its `charge`, which is its estimated size in bytes,
+   * exceeds the limit for all entries.
+   */
   put(entry: Entry): boolean {
     const before = this.byKey.get(entry.key);
     if (before !== undefined) this.replace(before, entry);
@@ -97,6 +102,8 @@ export class Entries {
     }
     const hash = this.ghosts === null ? 0 : hashOf(entry.key);
     const isLooping = this.ghosts !== null && this.duel.countInsert(hash);
+    // A ghost is `hot` if its key was useful until it was invalidated, and `cold` if it was
+    // evicted.
     const ghost = this.ghosts?.take(hash) ?? null;
     entry.uses = Math.max(this.firstUses(entry), ghost === 'hot' ? 1 : 0);
     entry.isMain = ghost !== null || (isLooping && this.duel.shouldAdmitToMain());
@@ -158,7 +165,8 @@ export class Entries {
   }
 
   /**
-   * Returns the initial number of uses (rule 3). Small keys need less proof that they are useful.
+   * Returns the initial number of uses (rule 3). Small entries start with more, because they are
+   * cheap to keep.
    */
   private firstUses({ charge }: Entry): number {
     if (charge * 8 < this.meanCharge) return 2;

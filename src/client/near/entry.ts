@@ -35,10 +35,14 @@ export class Entry {
    * value (`missTtl`).
    */
   isMissing = false;
-  /** The last round in which touches.ts saw this entry being used. */
+  /**
+   * The last reporting period in which this entry was used. Hits are reported to the cluster with
+   * TOUCH at most once per period (touches.ts).
+   */
   touchRound = 0;
   /** True once a call with options has hit this entry. Later hits skip validating their options. */
   hasCheckedCaller = false;
+  /** True if the entry is in the main eviction queue, and false while it is on probation. */
   isMain = false;
   /** The next newer and the next older entry of the queue. */
   newer: Entry | null = null;

@@ -10,7 +10,10 @@ const waysPerSet = 4;
  */
 const setsPerKey = 0.4;
 
-/** `cold` is a key that was evicted from probation. `hot` is a useful key that was invalidated. */
+/**
+ * `cold` is a key that was evicted from the probation queue, where new keys start. `hot` is a
+ * useful key that was invalidated. Null means that the key isn't remembered.
+ */
 export type Ghost = 'cold' | 'hot' | null;
 
 export class Ghosts {

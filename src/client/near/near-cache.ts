@@ -123,6 +123,7 @@ export interface CacheInternals<T> {
   readonly settings: CacheSettings<T>;
   readonly counts: { hits: number; misses: number };
   readonly writes: Pick<Writes<T>, 'encode' | 'mayClear'>;
+  /** Returns a stale entry if there is an outage and `whenDisconnected` allows it, or null. */
   readonly staleWhileDisconnected: (key: string) => Entry | null;
 }
 
@@ -349,6 +350,7 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     try {
       await write();
     } finally {
+      // Drop the local copy, so that later reads see the write.
       this.store.written([key]);
     }
   }
@@ -368,6 +370,7 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     const given = parseEntryOptions(options, 'update', defaults);
     const ttl = options.ttl === undefined ? null : given.ttl;
     const tags = options.tags === undefined ? null : given.tags;
+    // Send the key's queued `backgroundStore` fill first, if it has one.
     this.loads.storeNow(key);
     try {
       return await this.updates.update(key, change, { ttl, jitter: given.jitter, tags, defaults });

@@ -64,6 +64,7 @@ export interface ReadValue<T> {
   readonly isMissing: boolean;
   /** The codec's error if it couldn't decode the value. In that case, `value` is `undefined`. */
   readonly unreadable: Error | null;
+  /** The cluster's reply, with the bytes and log position of every key that was read. */
   readonly answer: Answer;
 }
 
@@ -142,14 +143,17 @@ export class NearStore<T> implements FeedsUser {
   readonly reads: Pick<Reads, 'read'>;
   /** Tracks whether the cache is proven to match its database. Null if the cache has no source. */
   readonly agreement: Agreement | null = null;
+  /** Keeps a full cluster from evicting the tags and leases of running loads. */
   readonly shield: EvictionShield;
   private readonly sizes = new HeapSizes();
+  /** Reports hits to the cluster, so that it doesn't evict keys that are only read from memory. */
   private readonly touches: Touches;
   /** The start time of the latest successful `caughtUp` call. */
   caughtUpAtMs = Number.NEGATIVE_INFINITY;
   private isClosed = false;
   private readonly sender: CommandSender;
   private readonly tagged = new TagIndex();
+  /** This process's writes whose log positions the feed hasn't reported yet. */
   private readonly own = new OwnWrites();
   private readonly entries: Entries;
   private readonly feeds: ShardFeeds;
@@ -315,6 +319,7 @@ export class NearStore<T> implements FeedsUser {
     const asked = new Set([...wanted.tags, ...(this.entries.get(key)?.tags ?? [])]);
     const notes = wanted.withMiss ? [loadKey(key), missKey(key)] : [];
     const { pending } = this.parts;
+    // The stored bytes whose tags didn't match at the previous read.
     let doubted: Buffer | null = null;
     for (;;) {
       const keys = [key, ...Array.from(asked, tagKey), ...notes, ...(wanted.libraryKeys ?? [])];
@@ -532,6 +537,7 @@ export class NearStore<T> implements FeedsUser {
 
   restart(shard: ShardId, mayBeOtherLog: boolean): void {
     this.feedStarts.delete(shard);
+    // Tell the source's proofs that this feed may have missed changes.
     this.agreement?.broke(shard);
     if (mayBeOtherLog) this.watches.cleared('');
     else if (this.feeds.shards.includes(shard)) return;

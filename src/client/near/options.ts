@@ -105,13 +105,17 @@ export interface NearCacheOptions<T> extends Omit<LoadOptions<T>, 'signal'>, Key
 
 /** The parsed options for loading, with durations in milliseconds. */
 export interface LoadSettings extends Expiry {
+  /** The `missTtl` option, or null if it isn't set. */
   readonly missMs: number | null;
+  /** The `staleFor` option, or 0 if it isn't set. */
   readonly staleMs: number;
   readonly timeoutMs: number;
   /** Null if loaders may take any time. */
   readonly hardTimeoutMs: number | null;
+  /** True for `singleFlight: 'cluster'`. */
   readonly isClusterWide: boolean;
   readonly storesInBackground: boolean;
+  /** The `leases` option: every load takes a lease, even where guarded fills are available. */
   readonly keepsLeases: boolean;
   readonly signal: AbortSignal | null;
 }

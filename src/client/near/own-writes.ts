@@ -33,7 +33,10 @@ const writesMax = 10_000;
 export class OwnWrites {
   private readonly waiting = new Map<string, OwnWrite>();
 
-  /** Registers a write before it is sent. Returns null if its value will not be cached. */
+  /**
+   * Registers a write before it is sent. `seen` is the log position of the key's cached value, or
+   * the start of the log if it has none. Returns null if the new value will not be cached.
+   */
   begin(key: string, seen: LogPosition): OwnWrite | null {
     const before = this.waiting.get(key);
     const isAlone = before === undefined || before.doneAtMs < Number.POSITIVE_INFINITY;
@@ -80,6 +83,7 @@ export class OwnWrites {
   changed(key: string, position: LogPosition, entry: Entry | undefined): boolean {
     const write = this.waiting.get(key);
     if (write === undefined) return false;
+    // A filled value only knows its log entry, so the report of that fill isn't a new change.
     if (isFillAt(write.seen, position)) write.seen = position;
     if (isAfter(position, write.seen)) {
       write.changes++;

@@ -13,7 +13,9 @@ const waitMs = 500;
 export class Reachability {
   /** The number of consecutive checks in which the feed has made no progress. */
   private silentChecks = 0;
+  /** The feed's `provenAtMs` at the last check. */
   private checkedProofMs = Number.NEGATIVE_INFINITY;
+  /** True once a call has stopped waiting in an outage. Later calls then return immediately. */
   private hasGivenUp = false;
   /** Counts the cluster's replies. As long as they keep coming, it is slow but not unreachable. */
   private answers = 0;

@@ -10,7 +10,10 @@ import { clearInterval, setInterval } from '../timers.js';
 import type { Entry } from './entry.js';
 
 const roundMs = 2000;
-/** Maximum number of keys in a round. With shards, most need a command of their own. */
+/**
+ * Maximum number of keys in a round, without shards (`alone`) and with them. With shards, most keys
+ * need a command of their own.
+ */
 const keysMax = { alone: 1000, sharded: 200 };
 
 export class Touches {
@@ -36,6 +39,7 @@ export class Touches {
     const { keys } = this;
     entry.touchRound = this.round;
     if (keys.size >= (this.keyspace.directory.isSharded ? keysMax.sharded : keysMax.alone)) return;
+    // A cached miss is stored in two library keys: the note that there is no value, and its tags.
     if (entry.isMissing) keys.add(loadKey(entry.key)).add(missKey(entry.key));
     else if (entry.value !== undefined) keys.add(entry.key);
     for (const tag of entry.tags) keys.add(tagKey(tag));

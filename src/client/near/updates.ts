@@ -53,6 +53,7 @@ export class Updates<T> {
     key: string,
     change: Change<T>,
     settings: UpdateSettings,
+    // Lets the next write to this key begin before this update has finished.
     pass: () => void,
   ): Promise<T | undefined> {
     // New tags must last as long as the TTL that the value keeps.
@@ -68,6 +69,7 @@ export class Updates<T> {
       } finally {
         clearTimeout(timer);
       }
+      // False if another client has changed the key since it was read.
       const isDone =
         value === undefined
           ? await this.deleteFound(key, found)

@@ -81,7 +81,10 @@ export class Watches {
     for (const watch of this.byKey.get(key) ?? []) watch.isWritten = true;
   }
 
-  /** Like written(), but also unregisters the key's watches, because there may be very many. */
+  /**
+   * Marks the key's watches as written and unregisters them, because a tag's key may have very
+   * many.
+   */
   writtenForAll(key: string): void {
     this.written(key);
     this.byKey.delete(key);

@@ -17,6 +17,7 @@ import { originColumns } from './origin-sql.js';
 import { literal, type SqlValue } from './sql-text.js';
 
 export class PostgresOutbox implements Outbox {
+  /** Identifies the database and the state of its watches, as of the last claim or proof. */
   origin: Origin | null = null;
   /**
    * True if the next proof must look for triggers whose row in `tgcache.watches` is missing (see

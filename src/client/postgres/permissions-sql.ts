@@ -61,6 +61,7 @@ export const shouldReplaceAllow = `EXISTS (SELECT FROM ${oldAllow}
     AND has_schema_privilege(pronamespace, 'CREATE') AND has_schema_privilege(pronamespace, 'USAGE')
     AND NOT current_setting('transaction_read_only')::boolean)`;
 
+/** True if the function owner's default privileges don't let PUBLIC execute new functions. */
 const isWithheldByDefault = `EXISTS (SELECT FROM pg_default_acl
     WHERE defaclrole = proowner AND defaclnamespace IN (0, pronamespace) AND defaclobjtype = 'f'
     HAVING bool_or(defaclnamespace = 0)

@@ -38,6 +38,8 @@ export class CatchUp {
   private async requestChanges(): Promise<void> {
     const { state, stream, keyspace, take } = this.parts;
     for (let isProven = false; !isProven; ) {
+      // Wait until the replica has loaded all keys. `generation` increases each time the feed
+      // starts over, and `id` is the feed ID that the replica has reached.
       await state.whole();
       const { generation, id } = state;
       const sentAtMs = elapsedMs();

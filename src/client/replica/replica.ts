@@ -104,6 +104,7 @@ export class Replica<T>
       unreadable: (error) => this.errors.report(error),
       changed: (change) => notifySafely(() => this.emit('change', change)),
     });
+    // `whole()` resolves once all keys have been loaded.
     this.ready = this.state.whole();
     // Avoids an unhandled rejection. Callers that do not await it get the error when they read.
     this.ready.catch(() => {});

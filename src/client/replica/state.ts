@@ -168,6 +168,7 @@ export class ReplicaState<T> {
     this.put(key, value.toString('latin1'));
   }
 
+  /** Handles a change to one of the library's own keys. Only tag versions matter here. */
   private takeOwn(key: string, value: Buffer | null): void {
     const tag = tagOf(key);
     if (tag === null) return;

@@ -22,6 +22,7 @@ import { SlotLanes } from './slot-lanes.js';
 const checkEveryMs = 250;
 /** The shard list is refreshed after this many checks, or at every check while a shard is down. */
 const checksPerRefresh = 20;
+/** How long a node has to reply with the list of shards. */
 const answerMs = 1000;
 /** The delay between retries while two shards redirect to each other. */
 const retryMs = 20;
@@ -40,6 +41,7 @@ export class Router {
   /** The number of commands that wait for the list of shards. */
   private lookups = 0;
   private endedBy: Error | null = null;
+  /** The pipelines that are finding out where a redirect to an unknown node leads. */
   private readonly identifying = new Set<CommandPipeline>();
   private checker: Timer | undefined;
 
@@ -134,6 +136,7 @@ export class Router {
   private readonly pipelineFor = (slot: number): CommandPipeline =>
     this.pipelines.of(this.moved.get(slot) ?? this.directory.ownerOf(slot));
 
+  /** Applies a new shard list, and reroutes unsent operations whose slots have moved. */
   private follow(): void {
     this.lanes ??= this.beginLanes();
     if (this.version === this.directory.version) return;
@@ -147,6 +150,7 @@ export class Router {
     }
   }
 
+  /** Creates the lanes, which keep each slot's operations in order while the slot migrates. */
   private beginLanes(): SlotLanes {
     const lanes = new SlotLanes(this.pipelineFor);
     const { home } = this.pipelines;
@@ -170,6 +174,10 @@ export class Router {
     if (isDue && this.directory.isSharded) void this.directory.refresh();
   }
 
+  /**
+   * Handles MOVED. Returns `taken` if the operation has been passed to another shard, `leader` to
+   * resend it to this shard's leader, or `again` to resend it to the same node.
+   */
   private redirect(redirect: Redirect): 'taken' | 'leader' | 'again' {
     const { operation, pipeline, slot, address } = redirect;
     const { map } = pipeline.route;

@@ -22,6 +22,7 @@ export class ShardDirectory {
   wasAnswered = false;
   private owners: string[] = [];
   private asking: Promise<void> | null = null;
+  /** The error from the last failed refresh. */
   private problem: unknown = null;
 
   /** `ask` resolves with null if the node knows no slots yet, as while it is loading. */

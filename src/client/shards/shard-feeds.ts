@@ -13,9 +13,12 @@ import type { ShardDirectory } from './shard-directory.js';
 export type ShardId = LogPosition['shard'];
 
 export interface FeedsUser extends Pick<FeedUser, 'stats'> {
-  /** Like FeedUser.take(). Each entry's position includes its shard. */
+  /** Receives one shard's entries in log order. `sentAtMs` is when their request was sent. */
   take(received: readonly FeedEntry[], sentAtMs: number, shard: ShardId): void;
-  /** Called when changes may be missed, until the next mark. See `FeedUser`. */
+  /**
+   * Called when a shard's feed starts over or is removed, so changes may be missed until the next
+   * mark. If `mayBeOtherLog` is true, new positions can't be compared with earlier ones.
+   */
   restart(shard: ShardId, mayBeOtherLog: boolean): void;
   onError(error: Error, shard: ShardId): void;
 }

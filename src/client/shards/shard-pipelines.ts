@@ -12,6 +12,7 @@ export interface ShardPipelinesParts extends Omit<PipelineParts, 'map'> {
 }
 
 export const listShards = ['CLUSTER', 'SHARDS'];
+/** How long a node has to accept a connection, or to reply with the list of shards. */
 const answerMs = 1000;
 
 export class ShardPipelines {
@@ -43,11 +44,13 @@ export class ShardPipelines {
     return [...this.byShard.values()].find(({ route }) => route.connection !== null) ?? this.home;
   }
 
+  /** Sets whether the connections keep the Node.js process alive. */
   keepProcess(isKept: boolean): void {
     this.isProcessKept = isKept;
     for (const { route } of this.all) route.keepProcess(isKept);
   }
 
+  /** Sets whether the pipelines stay on their current nodes even if better ones are available. */
   stayAtNodes(stays: boolean): void {
     this.stays = stays;
     for (const pipeline of this.all) pipeline.staysAtNode = stays;
@@ -80,6 +83,7 @@ export class ShardPipelines {
     return pipeline;
   }
 
+  /** Creates and retires pipelines to match the latest list of shards. */
   private follow(): void {
     const { byShard, directory, home } = this;
     if (this.isClosed) return;
@@ -103,6 +107,8 @@ export class ShardPipelines {
   }
 
   private async retire(pipeline: CommandPipeline): Promise<void> {
+    // Put a time limit on recovering the jobs of timed-out pops, which could otherwise take
+    // forever.
     pipeline.limitRecovery();
     do await pipeline.settled();
     while (pipeline.operations.length > 0);
@@ -130,6 +136,7 @@ export class ShardPipelines {
     }
     const owners = directory.shards.filter(({ slots }) => slots.length > 0);
     const asked = [...new Set([...owners, ...directory.shards])];
+    // The pipeline of a slot owner that has replied that it is no longer a shard.
     let plain: CommandPipeline | null = null;
     for (const shard of asked) {
       const pipeline = this.of(shard.id);

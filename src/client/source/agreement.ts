@@ -37,6 +37,7 @@ export interface AgreementParts extends Pick<RelayParts, 'keyspace' | 'writes' |
   readonly onError: (error: Error) => void;
 }
 
+/** The longest time between two of the relay's passes. */
 const renewMsMax = 1000;
 const leaseMsMin = 1000;
 const tickMsMax = 250;
@@ -44,6 +45,7 @@ const tickMsMax = 250;
 const graceMs = 1000;
 /** After an error, other processes get this number of ticks to take over. */
 const ticksAfterError = 3;
+/** The most causes that are remembered, to avoid reporting the same one twice. */
 const causesMax = 100;
 const errorEveryMs = 60_000;
 
@@ -63,6 +65,7 @@ export class Agreement {
   private neededAtMs = Number.NEGATIVE_INFINITY;
   private lastMessage = { kind: '', atMs: elapsedMs() };
   private begunAtMs = elapsedMs();
+  /** After an error, this process doesn't try to become the relay until this time. */
   private restUntilMs = 0;
   /** When the cache was created, or when a feed broke while there was a proof. */
   private startedAtMs = elapsedMs();
@@ -178,6 +181,7 @@ export class Agreement {
     if (this.relay !== null || this.isAsking) await this.records.leave('').catch(this.fail);
   }
 
+  /** True if the feeds that carry the relay's messages have replied recently. */
   private get isFollowing(): boolean {
     return elapsedMs() - this.proofs.followedAtMs < echoMsMax;
   }

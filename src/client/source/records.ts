@@ -157,8 +157,8 @@ export class Records {
   }
 
   /**
-   * Revokes the proofs about any other database. Otherwise that database's processes could keep
-   * reading and storing values until their proofs lapse.
+   * Records which database the proofs are about, and revokes the proofs about any other. Otherwise
+   * that database's processes could keep reading and storing values until their proofs lapse.
    */
   async adopt(places: readonly Place[], pass: string, database: string): Promise<void> {
     await Promise.all(places.map((place) => this.run(adoptScript, place, pass, database)));

@@ -45,6 +45,7 @@ export class Relay {
    * How far the outbox has been applied. Only valid while `proofs.breaks` still equals `breaks`.
    */
   private applied: Progress | null = null;
+  /** The number of feed interruptions that had occurred when the last pass began. */
   private breaks = -1;
   /** What this relay has stored in the database last. */
   private settled: Progress | null = null;
@@ -146,6 +147,7 @@ export class Relay {
     return { receipt, cursor };
   }
 
+  /** Stores the progress in the database if it still has the receipt `before`, and deletes rows. */
   private async settle(before: string, progress: Progress): Promise<void> {
     const outcome = await this.outbox.settle(before, progress);
     this.hasRowsToDelete = outcome === 'more';

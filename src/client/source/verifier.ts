@@ -30,6 +30,7 @@ const missingTemplates = (watch: string) =>
 export class Verifier {
   /** Why the last proof was refused, or null. */
   failure: Error | null = null;
+  /** What the last successful check found in this process's database. */
   private finding: Finding | null = null;
   /** The proofs that the last check applies to, and the revision of the requests at that time. */
   private checked = { subjects: [] as string[], revision: -1, atMs: 0 };
@@ -83,6 +84,7 @@ export class Verifier {
   /** Accepts the proof, rejects with the reason for refusing it, or leaves it for the next one. */
   private async judge(candidate: Candidate, canDelay: boolean): Promise<void> {
     const { pass, atMs, origin, accept } = candidate;
+    // True if this process has called `watch()`.
     const hasRequests = this.check.revision > 0;
     if (origin === null && !hasRequests) return accept();
     const subject = origin === null ? await this.findSeries(pass) : this.subjectOf(origin);
@@ -128,6 +130,10 @@ export class Verifier {
     return pause(Math.random() * Math.min(delayMax.share * this.maxLagMs, delayMax.ms), false);
   }
 
+  /**
+   * Returns the part of an origin that this process has to check, called its subject. The watches
+   * only matter if this process has asked for some.
+   */
   private subjectOf({ database, watches }: Origin): string {
     return this.check.revision > 0 ? `${database} ${watches}` : database;
   }

@@ -42,7 +42,10 @@ export class EvictionShield {
     this.computedMs = Math.max(ttlMs ?? 0, Math.floor(this.computedMs * decay));
   }
 
-  /** Returns the guard's TTL. The guard can't be evicted, so it always needs one. */
+  /**
+   * Returns the guard's TTL. The guard can't be evicted, so it always needs one. `staleMs` is the
+   * `staleFor` option.
+   */
   guardMsFor({ ttl, staleMs }: LoadSettings): number {
     return Math.max(versionMsMin, typeof ttl === 'number' ? ttl + staleMs : 0);
   }

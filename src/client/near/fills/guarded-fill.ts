@@ -30,6 +30,7 @@ export class GuardedFill<T> implements Fill<T> {
   async confirm(): Promise<boolean> {
     const { key } = this.read.target;
     const [isSame, position, notePosition] = await Promise.all([
+      // This checks that the guard and the tags still have the values that were read.
       this.read.isSame(),
       this.renew(key, this.position),
       this.notePosition === null ? null : this.renew(loadKey(key), this.notePosition),
@@ -77,6 +78,7 @@ export class GuardedFill<T> implements Fill<T> {
     const { read } = this;
     const { fullKey, directory } = read.target.store.keyspace;
     const ownerOf = (key: string) => directory.ownerOf(slotOf(fullKey(key)));
+    // `tokenOf` returns the value that the guard or tag had when the key was read.
     const guard = (key: string) => ['GUARD', fullKey(key), read.tokenOf(key)];
     const args = ['IFUNCHANGED', position, ...guard(read.guardKey)];
     for (const key of read.tagKeys) {
@@ -86,6 +88,7 @@ export class GuardedFill<T> implements Fill<T> {
     return args;
   }
 
+  /** Returns a newer log position if the key is unchanged since `position`, or null otherwise. */
   private async renew(key: string, position: string): Promise<string | null> {
     const { keyspace } = this.read.target.store;
     const reply = await keyspace.read(['TGCACHE', 'UNCHANGED', keyspace.fullKey(key), position]);

@@ -26,6 +26,7 @@ return 1`);
 export class LeasedFill<T> implements Fill<T> {
   constructor(private readonly read: KeyRead<T>) {}
 
+  /** Returns true if the key, its lease and its tags still have the values that were read. */
   confirm(): Promise<boolean> {
     return this.read.isSame([this.read.target.key]);
   }
@@ -51,6 +52,7 @@ export class LeasedFill<T> implements Fill<T> {
     return writeMissNote(this.read, ttlMs, { ofNote: ['IFEQ', this.holder], ofTags: [] });
   }
 
+  /** The random token that the lease contained when the key was read. */
   private get holder(): string {
     return this.read.tokenOf(loadKey(this.read.target.key));
   }

@@ -104,6 +104,7 @@ export class Lookup<T> {
     const { store, key, settings } = target;
     const { keyspace } = store;
     if (!keyspace.directory.wasAnswered) await keyspace.directory.known();
+    // The guard that all loads without a lease share.
     const common = keyspace.guardKeyOf(key);
     const isGuarded = await keyspace.fills.isAvailableFor(keyspace.fullKey(common));
     if (!isGuarded || settings.keepsLeases) this.lease ??= new Lease(keyspace, key);

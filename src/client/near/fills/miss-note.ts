@@ -7,7 +7,10 @@ import { withTags } from '../../tagged.js';
 import { expiryArguments } from '../../writes.js';
 import type { KeyRead } from './key-read.js';
 
-/** The conditions are extra arguments for SET. Returns false if the note's condition fails. */
+/**
+ * `conditions` has extra SET arguments for the note's key and for its tags' key. Returns false if
+ * the note's condition fails.
+ */
 export async function writeMissNote<T>(
   { target, versions }: KeyRead<T>,
   ttlMs: number,

@@ -20,6 +20,7 @@ export type Flight = <T>(
   onWait: () => void,
 ) => Promise<LookupResult<T>>;
 
+/** The default, which doesn't wait for other processes' loaders. */
 export const processFlight: Flight = (lookup) => lookup.run();
 
 export const clusterFlight: Flight = (lookup, stop, onWait) => {

@@ -102,6 +102,7 @@ export class Load<T> {
   constructor(
     private readonly parts: LoadParts<T>,
     { key, source, settings }: Call<T>,
+    // Runs the lookup, and with `singleFlight: 'cluster'` waits for other processes' loaders.
     flight: Flight,
   ) {
     this.key = key;
@@ -336,6 +337,7 @@ export class Load<T> {
     return missMs === null && this.loaded?.value === undefined;
   }
 
+  /** Records that a loader is running, here or in another process, and starts `hardTimeout`. */
   private begin(): void {
     const { hardTimeoutMs } = this.settings;
     if (!this.begun.isReached && hardTimeoutMs !== null) {
@@ -348,6 +350,7 @@ export class Load<T> {
   }
 }
 
+/** A one-time event that can be awaited. */
 class Milestone {
   isReached = false;
   private resolve!: () => void;

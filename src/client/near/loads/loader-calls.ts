@@ -18,6 +18,7 @@ export interface LoaderCounts {
 
 /** Where the loads of a call get their values. */
 export interface LoaderSource<T> {
+  /** Represents the loader in the wait-for graph that prevents deadlocks (wait-graph.ts). */
   readonly node: LoaderNode;
   /** Called for each new load. */
   preparing?(load: object): void;

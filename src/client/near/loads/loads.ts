@@ -67,6 +67,8 @@ export class Loads<T> {
     checkName(key, 'key');
     const nowMs = elapsedMs();
     const { maxStalenessMs, caughtUpAtMs, agreement } = this.parts.store;
+    // The result must reflect all invalidations that were acknowledged by `sinceMs`. A load that
+    // couldn't read from the cluster has to meet `directSinceMs` instead.
     const sinceMs = Math.max(nowMs - maxStalenessMs, caughtUpAtMs);
     const sharedSinceMs = Math.max(agreement?.sharedSinceMs ?? sinceMs, caughtUpAtMs);
     const directSinceMs = Math.min(sinceMs, sharedSinceMs);
@@ -110,6 +112,7 @@ export class Loads<T> {
     if (shared !== undefined) return shared;
     this.storeNow(key);
     // A second load of the key must not wait for the first one's lease, which could deadlock.
+    // `clusterFlight` waits for another process's loader, and `processFlight` doesn't.
     const flight = settings.isClusterWide && running.length === 0 ? clusterFlight : processFlight;
     const load = new Load(this.loadParts, call, flight);
     this.ticker ??= setInterval(() => this.tick(), tickMs).unref();

@@ -18,6 +18,7 @@ let period = 0;
 
 /** The loader of one call of `getOrLoad` or `getManyOrLoad`. */
 export class LoaderNode {
+  /** The number of this loader's calls that are running now. */
   private runs = 0;
   private period = 0;
   /** The loaders that this one waits for, each with the number of keys. */
