@@ -42,6 +42,7 @@ const STRING_PIECE_BYTES_MAX = 4096;
 export type Piece = string | Uint8Array;
 /** A text of any length, split into pieces that are small enough to copy in one step. */
 export type Pieces = readonly Piece[];
+/** A key's fields as pairs of name and value, in the form that replies use. */
 export type Content = (readonly [name: Pieces, value: Pieces | null])[];
 
 export interface CopiedField {
@@ -223,6 +224,7 @@ class HashReader extends BoundedReader implements KeyReader {
     return hash.tree.nodes;
   }
 
+  /** Returns the name (`half` 0) or value (1) of the field at index `place`, or null if expired. */
   private itemAt(place: number, strings: HashStrings, half: 0 | 1): Uint8Array | null {
     const { tree } = this.open();
     tree.seekAt(place);
@@ -234,6 +236,7 @@ class HashReader extends BoundedReader implements KeyReader {
   }
 }
 
+/** The path that selects a whole JSON document. */
 const root = new Locator('$');
 const kindsByType = {
   texts: ['string'],
@@ -253,6 +256,9 @@ class JsonReader extends BoundedReader implements KeyReader {
     return this.eachSelected(at, () => {}) > 0;
   }
 
+  /**
+   * Returns one of the pages in which the document is stored. `rank` is its position among them.
+   */
   page(rank: number): Page {
     const document = this.keyspace.collection(Document);
     this.keyspace.openTree(this.record, document);

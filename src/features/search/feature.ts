@@ -57,6 +57,7 @@ function create({ server, logger }: FeatureHost): Search {
       indexes.all.map(({ name, index }) => ({
         slot: slotOfIndex(name),
         bytes: index.meter.bytes,
+        // An index is "walking" while it scans all keys to build itself.
         isComplete: !index.isWalking,
       })),
     indexesAcrossSlots: () =>

@@ -77,6 +77,7 @@ async function waitForEntries(
     if (!(await caughtUp({ group, clock }, client, wait))) return;
     const ids = startOfRead(group.keyspace(), recordOf, args, options);
     if (typeof ids === 'string') return client.reply.error(ids);
+    // Returns true if it has written a reply: an error, new entries, or nil once the wait `isOver`.
     const replied = (isOver: boolean): boolean => {
       const { reply } = client;
       const keyspace = group.keyspace();
@@ -131,6 +132,7 @@ async function caughtUp(
 ): Promise<boolean> {
   let untilMs = Number.POSITIVE_INFINITY;
   wait.onEnd(() => {
+    // A wait is "cut short" if it ends early because the client should leave this node.
     untilMs = clock.monotonicMs() + (wait.isCutShort ? 0 : waitingLimits.endedWaitMsMax);
   });
   while (!(await group.catchUp())) {

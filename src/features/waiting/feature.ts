@@ -44,6 +44,7 @@ function create({ server }: FeatureHost): Waiting {
     usage,
     waitedKeys,
   });
+  // This warns if lists that no client is waiting for take up much of the memory.
   const unreadLists = new UnreadLists(server, waitingClients.queue);
   const blockingKeys = () =>
     [

@@ -39,6 +39,7 @@ const replacing: ReadonlySet<string> = new Set(['restore', 'rename_to', 'copy_to
 export class KeyWaits implements KeyListener {
   /** By database and key. */
   private readonly streams = new Map<string, WaitedStream>();
+  /** The streams that have changed, and will be checked at the end of this event loop iteration. */
   private readonly written = new Set<WaitedStream>();
 
   constructor(private readonly parts: KeyWaitsParts) {}
@@ -89,6 +90,7 @@ export class KeyWaits implements KeyListener {
     end: number,
     database: number,
   ): void {
+    // `t` is the class of stream events in keyspace notifications.
     if (kind !== 't' && !replacing.has(name)) return;
     const stream = this.streams.get(nameOf(database, bytes, start, end));
     if (stream !== undefined) this.checkSoon([stream]);
@@ -99,6 +101,7 @@ export class KeyWaits implements KeyListener {
     this.checkSoon(this.streams.values());
   }
 
+  /** Called when the whole keyspace has been replaced, as by a snapshot. */
   replaced(): void {
     this.checkSoon(this.streams.values());
   }
@@ -107,6 +110,9 @@ export class KeyWaits implements KeyListener {
     this.checkSoon(this.streams.values());
   }
 
+  /**
+   * The keyspace calls this after a command's changes. Readers are woken by checkSoon() instead.
+   */
   settled(): void {}
 
   private checkSoon(streams: Iterable<WaitedStream>): void {

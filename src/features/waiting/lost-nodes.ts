@@ -20,8 +20,8 @@ export interface LostNodesParts {
 }
 
 /**
- * Number of election timeouts after which the leader takes back the elements of a lost node. That
- * node stops answering after half of one (Group.isCurrent).
+ * Number of election timeouts after which the leader takes back a lost node's elements. That is
+ * safe, because a node that loses contact stops replying with elements after half a timeout.
  */
 const lostElections = 1.5;
 
@@ -47,6 +47,7 @@ export class LostNodes {
   /** Resolves to `isReady`. The callers continue in the order of their calls. */
   ready(): Promise<boolean> {
     const { group } = this.parts;
+    // `isSure` is false if the leader couldn't confirm that it is up to date.
     this.readying ??= group.catchUp().then((isSure) => {
       if (isSure) this.givenUpIndex = Math.max(this.givenUpIndex, group.appliedIndex);
       else this.readying = null;

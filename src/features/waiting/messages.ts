@@ -10,9 +10,7 @@ export interface BegunWait {
   readonly attempt: readonly [string, string];
   /** The time that the client has waited until now. */
   readonly waitedMs: number;
-  /**
-   * The version of the users that the client's permissions were checked against (Group.usersMark).
-   */
+  /** The version of the ACL users that the client's permissions were checked against. */
   readonly usersMark: number;
   /**
    * False if a leader has already seen this wait. A key of the wrong type then doesn't cause an
@@ -22,6 +20,7 @@ export interface BegunWait {
 }
 
 export interface WaitChanges {
+  /** The name of the node's process that sends this message. */
   readonly owner: string;
   readonly begun: readonly BegunWait[];
   /** Waits whose time is over, or that are withdrawn. */

@@ -229,6 +229,7 @@ export class Settlement implements KeyListener {
     this.moved.push(moved);
   }
 
+  /** Called when a savepoint begins. undone() is called if it is rolled back. */
   undoable(depth: number): void {
     this.undoableFrom[depth] = this.moved.length;
   }
@@ -237,6 +238,7 @@ export class Settlement implements KeyListener {
     this.moved.length = this.undoableFrom[depth]!;
   }
 
+  /** Called once a command's changes can no longer be rolled back. */
   settled(): void {
     for (const moved of this.moved.splice(0)) this.follow(...moved);
   }

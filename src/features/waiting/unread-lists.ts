@@ -27,6 +27,7 @@ const newTally = (): Tally => ({ lists: 0, bytes: 0, examples: [] });
 export class UnreadLists {
   /** The result of the last complete scan. */
   private found = newTally();
+  /** The totals of the scan in progress. `record` is the position of the next key to examine. */
   private counting = newTally();
   private record = 0;
 
@@ -58,6 +59,7 @@ export class UnreadLists {
     this.record = 0;
   }
 
+  /** Counts a list if it is protected from eviction because clients have blocked on it before. */
   private count(keyspace: StreamedView, record: number): void {
     if (keyspace.protection(record) !== Protection.waitedFor || !keyspace.isLive(record)) return;
     if (typeOfValue(keyspace, record).name !== 'list') return;
@@ -65,6 +67,7 @@ export class UnreadLists {
     const name = Buffer.from(
       keyspace.keyBuffer(record).subarray(start, start + keyspace.keyLength(record)),
     );
+    // Skip keys that are protected by a configured prefix.
     if (keyspace.names.hasPrefix(name, 0, name.length)) return;
     if (this.queue.hasWaiters(name.toString('latin1'))) return;
     const { counting } = this;

@@ -92,6 +92,7 @@ interface QueuedWait {
   hasFoundNothing: boolean;
   /** True if the wait must be removed as soon as its HAND-OUT is no longer in flight. */
   isWithdrawn: boolean;
+  /** True once the wait has been removed from the queue. */
   hasLeft: boolean;
 }
 
@@ -146,7 +147,7 @@ export class WaitQueue implements HandOutListener, WriteTrigger {
   private readonly waits = new Map<string, QueuedWait>();
   /** The same waits by the process of their node. */
   private readonly processes = new Map<string, Set<QueuedWait>>();
-  /** By name and variant. */
+  /** The keys that clients wait for, by name and then by `KindOfWait.variant`. */
   private readonly keys = new Map<string, Map<string, WaitedKey>>();
   /** The names of the keys that have changed since clients were last served. */
   private readonly changedNames = new Set<string>();
@@ -162,6 +163,7 @@ export class WaitQueue implements HandOutListener, WriteTrigger {
   private willServe = false;
   private willRetry = false;
   private willReplicate = false;
+  /** The total number of keys in all waits, for `waitedKeysMax`. */
   private keyCount = 0;
   /** Counts the messages with timeouts. The state can't change while one of them is handled. */
   private round = 0;
@@ -539,6 +541,7 @@ export class WaitQueue implements HandOutListener, WriteTrigger {
   private serve(queued: QueuedWait, claim: Claim): boolean {
     const { group } = this.parts;
     const { owner, wait, spec, words, attempt, keys } = queued;
+    // At lower cluster levels, a command with several keys can only be logged as a new command.
     const mayWait = keys.length === 1 || group.level >= Level.wholeBlockedCommands;
     const isNew = this.due.has(queued) || claim.key.group !== null || !mayWait;
     const head = [owner, String(wait), isNew ? Wait.new : Wait.waits, ...attempt, spec.name];
@@ -588,6 +591,7 @@ export class WaitQueue implements HandOutListener, WriteTrigger {
     if (this.keys.has(name) && event !== 'xgroup-createconsumer') this.changedNames.add(name);
   }
 
+  /** Rechecks every key. Called when databases are flushed or swapped, or a lost node returns. */
   databases(): void {
     for (const name of this.keys.keys()) this.changedNames.add(name);
   }
@@ -596,6 +600,7 @@ export class WaitQueue implements HandOutListener, WriteTrigger {
     this.databases();
   }
 
+  /** Called after changes have been applied. Serves clients if any may have become servable. */
   settled(): void {
     if (this.changedNames.size + this.ready.size + this.due.size > 0) this.serveSoon();
   }

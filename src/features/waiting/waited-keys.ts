@@ -168,6 +168,9 @@ export class WaitedKeys {
     return { keys, total };
   }
 
+  /**
+   * Logs the names of the command's keys that aren't recorded yet, to protect them from eviction.
+   */
   private remember(spec: Pick<SpecBase, 'keys'>, args: Args, words: readonly string[]): void {
     const { names } = this.parts.group.keyspace();
     const { unsent } = this;

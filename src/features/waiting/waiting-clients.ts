@@ -70,6 +70,7 @@ interface WaitingClient {
   readonly sinceMs: number;
   /** False until a leader has confirmed that the client is in its queue. */
   isQueued: boolean;
+  /** True until a leader has answered a report of this wait. */
   isNew: boolean;
   /** Number of messages about the wait that were sent to a leader. */
   messages: number;
@@ -138,6 +139,7 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
   private readonly attempts = new Map<string, Set<WaitingClient>>();
   /** The waits whose changes haven't been reported to the leader yet. */
   private readonly unsent = new Set<WaitingClient>();
+  /** The number of the newest wait. */
   private last = 0;
   private willSend = false;
   /** Monotonic time at which changes that are not urgent are sent together. */
@@ -419,6 +421,9 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
     return !this.isKnown || this.abandoned.size > 0;
   }
 
+  /**
+   * Contacts the leader if it doesn't know this process yet, or may still queue abandoned waits.
+   */
   private introduce(): void {
     if (this.hasNews && this.parts.group.level >= Level.blockingCommands) this.sendSoon();
   }
@@ -608,7 +613,10 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
     }
   }
 
-  /** The elements of this process may have changed without a call of handedOut(). */
+  /**
+   * Called when the state has been replaced, as by a snapshot. This process's elements may then
+   * have changed without a call to handedOut().
+   */
   replaced(): void {
     const { handedOut } = this.parts.group.state;
     for (const waiting of this.waits.values()) {

@@ -105,9 +105,13 @@ export class Call {
  * DBSIZE. Once that read completes, this node's state is fresh enough for the reply.
  */
 class ReadBarrier implements Origin {
+  /** The number of unanswered reads, which the server updates. */
   pending = 0;
+  /** The batch with the client's newest write. The read waits for it, and for `seenIndex`. */
   lastWrite: number;
+  /** The newest log index whose effects the client has seen on another node, or 0. */
   seenIndex: number;
+  /** True if the client accepts stale reads. */
   readonly stale: boolean;
   readonly protocol = 2;
   readonly tracker = null;
@@ -125,7 +129,10 @@ class ReadBarrier implements Origin {
     this.stale = client.stale;
   }
 
-  /** A provisional login may have been revoked while the read was waiting. */
+  /**
+   * Returns an error if the client's login has been revoked while the read was waiting. That can
+   * happen to a provisional login, which a node accepts before it has confirmed the password.
+   */
   denied(): string | null {
     return this.client.isAuthenticated ? null : noAuth;
   }
@@ -160,6 +167,7 @@ export function specOf(parts: CommandParts, command: SearchCommand): LocalSpec {
     const barrier = new ReadBarrier(client);
     const refusal = parts.group.read(barrier, read, noArguments);
     if (refusal === null) {
+      // The read was accepted, so clear the deadline from any earlier wait to retry it.
       client.parkedUntilMs = 0;
       return answer(command, call, barrier);
     }

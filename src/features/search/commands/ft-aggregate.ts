@@ -187,6 +187,7 @@ class Pipeline implements Prepared<Table> {
     this.arranged = null;
   }
 
+  /** Returns the settings of the final SORTBY and LIMIT stage, and adds that stage if necessary. */
   private arrange() {
     if (this.arranged !== null) return this.arranged;
     const arranged = { keys: [] as SortKey[], offset: 0, limit: null as number | null };

@@ -28,6 +28,7 @@ export function openCursor(
   table: Table,
   options: CursorOptions,
 ): Answer {
+  // `at` is the next row to return, and `count` is the number of rows per reply.
   const cursor = { index, table, user: call.client.user, at: 0, ...options };
   const id = table.rows.length > cursor.count ? call.parts.indexes.cursors.add(cursor) : 0;
   return nextRows(call, cursor, id);

@@ -49,6 +49,7 @@ export function resultsOf(table: Table, from = 0, to = table.rows.length): Resul
 
 export function replyResults(results: Results, reply: ReplySink, protocol: 2 | 3): void {
   const streamed = new ResultsReply(results, protocol);
+  // A large reply is streamed to the client in pieces, and a small one is written immediately.
   if (reply.defers(results.bytes)) reply.late(streamed);
   else while (!streamed.next(reply));
 }
@@ -66,6 +67,7 @@ class ResultsReply implements StreamedReply {
     this.steps = results.cursor === undefined ? entries : this.withCursor(entries, results.cursor);
   }
 
+  /** Writes the next piece. Returns true once the reply is complete. */
   next(reply: ReplySink): boolean {
     this.reply = reply;
     this.leftBytes = pieceBytesOf(reply, agreedLimits.streamedPieceBytes);

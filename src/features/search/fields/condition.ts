@@ -6,6 +6,7 @@ import type { RowSet } from '../store/row-set.js';
 
 /** The parts of an index that conditions can read. */
 export interface IndexView {
+  /** The number of rows, the total number of words in them, and the inverted index. */
   readonly rows: { readonly count: number; readonly words: number; readonly postings: Postings };
   /** Returns null if the key has changed. A later round then reevaluates its row. */
   open(row: number): KeyReader | null;

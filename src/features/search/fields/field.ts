@@ -34,6 +34,7 @@ export type Flag =
   | 'INDEXEMPTY'
   | 'INDEXMISSING';
 
+/** The settings that every field has, whatever its type. */
 export interface FieldPlace {
   readonly name: string;
   /** The field of a hash, or a path in a document. */
@@ -57,6 +58,7 @@ export interface SharedTerms {
 export abstract class Field<Values = unknown> {
   abstract readonly type: string;
   readonly name: string;
+  /** Where the field's value is found in a key. */
   readonly at: Locator;
   /**
    * The prefix of this field's terms. As a term by itself, it flags rows that have an empty text,

@@ -45,6 +45,7 @@ export class GeoField extends Field<readonly Position[]> {
   add(row: number, positions: readonly Position[], { postings }: SharedTerms): undefined {
     this.latitudes.set(row, positions[0]?.latitude ?? Number.NaN);
     this.longitudes.set(row, positions[0]?.longitude ?? Number.NaN);
+    // The columns only hold the first position, so flag rows that have more.
     if (positions.length > 1) postings.add(row, this.mark);
   }
 

@@ -24,6 +24,7 @@ export class NumericField extends Field<readonly number[]> {
 
   add(row: number, numbers: readonly number[], { postings }: SharedTerms): undefined {
     this.numbers.set(row, numbers[0] ?? Number.NaN);
+    // The column only holds the first number, so flag rows that have more.
     if (numbers.length > 1) postings.add(row, this.mark);
   }
 

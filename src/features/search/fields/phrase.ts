@@ -23,6 +23,7 @@ export class Phrase implements Condition {
 
   /** The `skipped` stop words are ignored when they appear between the words of the phrase. */
   constructor(
+    /** Where the text fields to search are found in each key. */
     private readonly places: readonly Locator[],
     private readonly words: readonly string[],
     private readonly skipped: StopWords,

@@ -14,7 +14,9 @@ export interface RangeTest {
   /** A prefilter: a row's first value can only match if its column value is in [low, high]. */
   readonly low: number;
   readonly high: number;
+  /** Returns true if the row's first value is in the range. */
   fitsFirst(row: number): boolean;
+  /** Returns true if any of the key's values is in the range. */
   fitsAny(key: KeyReader): boolean;
 }
 

@@ -67,6 +67,7 @@ export class TagField extends Field<readonly string[]> {
     const texts: string[] = [];
     const affixes: Condition[] = [];
     do {
+      // Reject syntax that we don't support, such as fuzzy matches and wildcards.
       scanner.refuseLacking();
       scanner.countTerms(1);
       const quoted = scanner.take(quotation);
@@ -80,6 +81,7 @@ export class TagField extends Field<readonly string[]> {
       else affixes.push(affix);
     } while (scanner.take(/\|/y));
     scanner.expect(/\}/y);
+    // A tag only counts toward the score if the query later gives it a weight or makes it optional.
     for (const text of texts) scanner.scored.push({ text, weight: 1, counts: false });
     return affixes.length === 0 ? new Terms(texts) : new AnyOf([new Terms(texts), ...affixes]);
   }

@@ -50,6 +50,7 @@ export class Indexes implements KeyListener {
   workedMs = 0;
   private readonly reserved: ReservedMemory;
   private isScheduled = false;
+  /** False while there is too little memory for index builds to add rows. */
   private hasMemory = true;
   private isStopped = false;
   private readonly meter = new Meter();
@@ -62,6 +63,7 @@ export class Indexes implements KeyListener {
    * builds can't starve them.
    */
   private readonly searched = new Set<NamedIndex>();
+  /** The two sets of indexes that each time slice serves. Their order alternates. */
   private readonly lanes = [this.busy, this.searched];
 
   constructor(private readonly parts: IndexesParts) {
@@ -171,11 +173,13 @@ export class Indexes implements KeyListener {
     }
   }
 
+  /** The keyspace calls this after a command's changes. Indexing doesn't need it. */
   settled(): void {}
 
   /** The node-wide memory limits. Searches and cursors together stay within the sum of the two. */
   private get bytesMax() {
     const { searchWaitingBytesMax: waiting, searchCopiedBytesMax: copied } = searchLimits;
+    // A factor of at most 1, which scales the limits down to fit this node's memory budget.
     const share = this.parts.live.searchesShare;
     return { waiting: waiting * share, copied: copied * share };
   }

@@ -24,6 +24,7 @@ export class Rows {
   /** Accounts for the memory of the four columns that every index has. */
   readonly tableMeter: Meter;
   readonly records: Integers;
+  /** The version that each row's key had when it was indexed. */
   readonly versions: Integers;
   readonly wordCounts: Integers;
   readonly deadlines: Deadlines;

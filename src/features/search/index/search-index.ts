@@ -46,6 +46,7 @@ export class SearchIndex {
   lacksMemory = false;
   /** The update in progress. It always runs to completion, even if its search is aborted. */
   private change: Steps | null = null;
+  /** The keyspace's offset from log time to wall-clock time, as of the last check. */
   private wallAheadMs: number;
   private readonly prefixes: readonly Uint8Array[];
 
@@ -186,6 +187,7 @@ export class SearchIndex {
     return null;
   }
 
+  /** Returns true if the record holds a live key that belongs in this index. */
   private covers(keyspace: StreamedView, record: number): boolean {
     return (
       record < keyspace.recordLimit &&

@@ -13,12 +13,14 @@ import type { SearchIndex } from './search-index.js';
 export interface Work<Result> {
   readonly steps: Steps<Result>;
   /**
-   * Estimates the cost, in the unit of fields/condition.ts. If omitted, the work counts as cheap.
+   * Estimates the cost, in units of the time that it takes to read one posting. If omitted, the
+   * work counts as cheap.
    */
   readonly estimate?: Steps<number> | undefined;
 }
 
 export interface Task extends Work<unknown> {
+  /** The monotonic time at which the task was queued. */
   readonly sinceMs: number;
   /** The result of the estimate, or null before that is known. */
   work: number | null;
@@ -26,6 +28,7 @@ export interface Task extends Work<unknown> {
   readonly untilMs: number;
   /** Approximate memory of its command. */
   readonly bytes: number;
+  /** `hasLeft` is true once the client has closed its side of the connection. */
   readonly client: { readonly closed: boolean; readonly hasLeft: boolean };
   resolve(result: unknown): void;
   reject(error: unknown): void;
@@ -59,6 +62,7 @@ export class TaskQueue {
     return (this.tasks.length > 0 || this.index.isBehind) && !this.index.isStalled;
   }
 
+  /** True if a connected client is waiting for one of the tasks. */
   get isAwaited(): boolean {
     return this.tasks.some(({ client }) => !client.closed);
   }

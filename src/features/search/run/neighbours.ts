@@ -18,6 +18,7 @@ export class Neighbours implements BoundsReceiver {
   /** Rows further away than this are excluded. For KNN, it shrinks during the first scan. */
   radius: number;
   private readonly vectors: Vectors;
+  /** The query vector, quantized for the scan. */
   private readonly probe: Probe;
   /** A max-heap of the `count` smallest upper bounds, or null if the radius is fixed. */
   private heap: Float64Array | null;
@@ -64,6 +65,7 @@ export class Neighbours implements BoundsReceiver {
     return exact <= this.radius ? exact : null;
   }
 
+  /** Receives a candidate from the scan, with the lower and upper bounds of its distance. */
   take(row: number, least: number, most: number): void {
     const { heap } = this;
     this.found.add(row);

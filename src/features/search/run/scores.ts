@@ -19,6 +19,7 @@ const GRAIN = 2 ** -32;
 
 export class Scores {
   private readonly weights = new Map<string, number>();
+  /** The average number of words per row. */
   private readonly usualWords: number;
   /** Scores are stored in this map if there are few rows, and in `pages` otherwise. */
   private few: Map<number, number> | null = null;
@@ -26,6 +27,7 @@ export class Scores {
 
   constructor(
     private readonly index: SearchIndex,
+    /** The query's terms that affect the score, with their weights. */
     private readonly scored: ReadonlyMap<string, number>,
   ) {
     this.usualWords = index.rows.words / index.rows.count || 1;

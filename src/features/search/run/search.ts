@@ -66,7 +66,7 @@ export function* search<Loaded>(index: SearchIndex, plan: Plan<Loaded>): Steps<R
   }
 }
 
-/** Predicts the work of search(), in the unit of fields/condition.ts. */
+/** Predicts the cost of search(), in units of the time that it takes to read one posting. */
 export function* estimateWork(index: SearchIndex, plan: Plan<unknown>): Steps<number> {
   const { query, limit } = plan;
   yield* index.catchUp();
@@ -101,6 +101,7 @@ class Attempt<Loaded> {
   constructor(
     private readonly index: SearchIndex,
     private readonly plan: Plan<Loaded>,
+    // How many extra matches to keep, in case some of the best ones change.
     spare: number,
   ) {
     const { query, offset, limit, isDescending, needsScores } = plan;
@@ -126,9 +127,11 @@ class Attempt<Loaded> {
   *run(): Steps<Result<Loaded> | null> {
     const { index, ranking, nearest, needed } = this;
     const { offset, limit } = this.plan;
+    // `walks` counts the index's full scans. If another one starts, the search has to restart.
     const { walks } = index;
     for (let rows = RowSet.all(index.rows.count); index.walks === walks; ) {
       yield* this.judge(rows);
+      // True if a KNN scan has narrowed its radius, so that `matched` may omit more distant rows.
       const isCut = nearest !== null && this.neighbours[0]!.radius < Number.POSITIVE_INFINITY;
       // If too many of the top matches have changed, discarded ones may now belong in the result,
       // so the search has to restart.
@@ -178,6 +181,7 @@ class Attempt<Loaded> {
     return changed;
   }
 
+  /** Evaluates the query on these rows, and adds the matches to the ranking. */
   private *judge(among: RowSet): Steps {
     const { neighbours, ranking, scores } = this;
     let rows = yield* this.plan.query.condition.match(this.index, among);
@@ -205,6 +209,8 @@ class Attempt<Loaded> {
     const score = this.scores?.of(row) ?? 0;
     let sortValue: Value = typeof sortBy === 'number' ? (distances[sortBy] ?? 0) : score;
     if (typeof sortBy === 'object') sortValue = sortBy.sortValue(this.index, row);
+    // `bar` is the best match that has been discarded. Anything that ranks after it is discarded
+    // too.
     const { bar } = this.ranking;
     // In a large search, most matches are rejected here, before an object is allocated for them.
     const isSorted = bar !== null && this.nearest === null;

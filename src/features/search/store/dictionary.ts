@@ -115,6 +115,7 @@ export class Dictionary {
     return this.facts.get(WIDTH * term + which);
   }
 
+  /** Returns true if the term's text equals the text from the last read(). */
   private isRead(term: number, length: number): boolean {
     if (this.fact(term, LENGTH) !== length) return false;
     for (let nth = 0; 4 * nth < length; nth++) {

@@ -26,6 +26,11 @@ export const VECTORS_AT = 65_536;
 
 /** All searches share the kernel's memory, so its contents don't survive a yield. */
 export interface Kernel {
+  /**
+   * Computes the dot product of `query` with each vector from byte offset `first` to `last`, which
+   * are `stride` bytes apart and have `width` components. Each result overwrites its vector's
+   * start.
+   */
   readonly multiply: (first: number, last: number, width: number, stride: number) => void;
   /** Why WebAssembly couldn't be loaded, or null if it was. */
   readonly failure: string | null;

@@ -21,6 +21,7 @@ export class PageStack {
     this.pages.push(this.meter.add(this.nextPage()));
   }
 
+  /** Frees the pages beyond `neededPages`, except for a little slack. */
   shorten(neededPages: number): void {
     while (hasSurplus(this.pages, neededPages)) {
       const page = this.pages.pop()!;

@@ -97,6 +97,7 @@ abstract class Column<Page extends NumberPage> {
     this.shorten(last);
   }
 
+  /** Grows the column so that it includes position `at`. */
   protected reach(at: number, Kind: new (length: number) => Page): void {
     this.capacity = this.meter.grow(this.pages, Kind);
     assert(at < this.capacity, 'a column of an index has a gap');

@@ -8,7 +8,7 @@
 import { assert } from '../../../errors.js';
 import { Integers, type Meter } from './pages.js';
 
-/** Number of pairs in the largest block and in a page of a long list. */
+/** A run is the 2 ** RUN_SHIFT pairs that fit in the largest block, or in a long list's page. */
 const RUN_SHIFT = 9;
 export const RUN_PAIRS = 1 << RUN_SHIFT;
 const POOL_PAGE_INTEGERS = 2048;

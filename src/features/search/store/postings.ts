@@ -10,6 +10,7 @@ import { type Meter, PAGE_LENGTH } from './pages.js';
 import { PairLists, RUN_PAIRS } from './pair-lists.js';
 import type { RowSet } from './row-set.js';
 
+/** The bits that count a term's occurrences in a row. The count stops at TIMES_MAX. */
 const TIMES_BITS = 10;
 const TIMES_MAX = (1 << TIMES_BITS) - 1;
 

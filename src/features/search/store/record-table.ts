@@ -9,6 +9,7 @@ import { PairLists } from './pair-lists.js';
 export const NO_ROW = -1;
 /** Stored instead of a row if the index covers the key, but one of its values is invalid. */
 export const FAILED = -2;
+/** The most entries that a page can have while it is stored as a sorted list. */
 const LISTED_MAX = 64;
 const POINTER_BYTES = 8;
 

@@ -78,6 +78,7 @@ export interface Probe {
 export interface BoundsReceiver {
   /** The scan skips rows whose lower bound is greater than this. */
   readonly radius: number;
+  /** Receives a row with the lower and upper bounds of its distance. */
   take(row: number, least: number, most: number): void;
 }
 
@@ -86,6 +87,7 @@ export class Vectors {
   private readonly stack: PageStack;
   /** A scratch row, because writing single bytes to a resizable buffer is slow. */
   private readonly rounded: Int8Array;
+  /** The bytes in a quantized vector, padded to a multiple of 32. `stride` adds the facts. */
   readonly width: number;
   private readonly stride: number;
 

@@ -34,7 +34,7 @@ export class Arguments {
     return this.at < this.all.length;
   }
 
-  /** Skips the next argument if it is this keyword. */
+  /** Consumes the next argument and returns true if it is this keyword. */
   takes(keyword: string): boolean {
     const next = this.all[this.at];
     const isNext = next?.length === keyword.length && next.toUpperCase() === keyword;
@@ -72,7 +72,7 @@ export class Arguments {
     return new Arguments(items);
   }
 
-  /** Returns the error for the next argument. */
+  /** Returns the error for an unsupported next argument. `place` is the command's name. */
   unknown(place: string): SearchError {
     return unsupported(`the argument \`${this.text(place)}\` of ${place}`);
   }

@@ -42,6 +42,9 @@ export interface Wanted {
 
 export const withoutAt = (name: string) => (name.startsWith('@') ? name.slice(1) : name);
 
+/**
+ * Reads a list of `source [AS name]` items. `plain` normalizes each source, as `withoutAt` does.
+ */
 export function readWanted(args: Arguments, plain = (name: string) => name): Wanted[] {
   const wanted: Wanted[] = [];
   while (args.hasMore) {

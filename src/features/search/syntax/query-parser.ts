@@ -45,6 +45,7 @@ function joined(Kind: typeof AllOf | typeof AnyOf, all: readonly Parsed[]): Pars
 }
 
 class QueryParser {
+  /** The vector clauses (KNN and VECTOR_RANGE) that have been parsed so far. */
   private readonly nears: Nearness[] = [];
 
   constructor(
@@ -123,6 +124,7 @@ class QueryParser {
       return inner;
     }
     if (scanner.take(/ismissing\(/iy)) return this.missing();
+    // Reject syntax that we don't support, such as fuzzy matches and wildcards.
     scanner.refuseLacking();
     const quoted = scanner.take(quotation);
     if (quoted !== null) return scope.quoted(quoted);
@@ -150,6 +152,7 @@ class QueryParser {
     const field = this.field();
     this.scanner.expect(/\)/y);
     this.scanner.countTerms(1);
+    // Rows without a value for the field are indexed under its `secondMark`.
     if (field.has('INDEXMISSING')) return new Terms([field.secondMark]);
     throw new SearchError(
       `'ismissing' requires field '${shown(field.name)}' to be defined with 'INDEXMISSING'`,

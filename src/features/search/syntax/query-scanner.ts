@@ -21,6 +21,7 @@ interface ScoredTerm {
   counts: boolean;
 }
 
+/** Redis query syntax that we don't support, each with its description for the error. */
 const lacking = [
   [/%/y, 'fuzzy words (%)'],
   [/w'/y, "wildcards (w'...')"],
