@@ -23,6 +23,7 @@ export interface Feature<Parts extends Extension = Extension> {
 /** What features use of the machine. Simulated nodes have their own. */
 export interface Machine {
   readonly network: Network;
+  /** The files in which links record the names of changed keys (links/key-log.ts). */
   readonly changeFiles: ChangeFiles;
   /** Returns the certificates of this node, also if none of its ports uses TLS. */
   readonly loadCredentials: () => Promise<Credentials>;

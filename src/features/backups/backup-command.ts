@@ -25,6 +25,7 @@ export const needsAllKeys =
   'NOPERM a backup contains all data: the user needs the permission to read all keys (~*)';
 export const tooManyBackups =
   'ERR other clients read backups from this node: try again later, or use another node';
+/** The error for NEXT or DONE without a backup in progress. */
 export const notBegun =
   'ERR no backup was begun on this connection, or its client was silent for too long';
 

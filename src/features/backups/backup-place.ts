@@ -17,6 +17,7 @@ export async function openBackupPlace(
   root = path.parse(dir).root,
 ): Promise<void> {
   const file = path.join(dataDir, 'backup-place');
+  // The file holds the directory's path, and whether it was on the system disk.
   const known = await readSealedFile(file);
   const isKnown = known?.[0] === dir;
   if (!isKnown) await mkdir(dir, { recursive: true, mode: 0o700 });

@@ -141,6 +141,7 @@ export class BackupSchedule {
   private async waitForOthers(): Promise<void> {
     const { group, report, clock, nodeId } = this.options;
     const before = group.nodes().filter(({ id }) => id < nodeId).length;
+    // `snapshotTurnBytesPerMs` is the assumed speed at which another node writes its snapshot.
     const ms = (before * report.keyspaceInfo().usedBytes) / limits.snapshotTurnBytesPerMs;
     if (ms >= 1) await new Promise<void>((resolve) => clock.after(ms, resolve));
   }

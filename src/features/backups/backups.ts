@@ -14,7 +14,9 @@ interface Transfer {
   readonly opened: Promise<OpenBackup | null>;
   /** The next piece, if it was requested and not returned yet. */
   next: Promise<Uint8Array | null> | null;
+  /** True once the client has read the last piece. */
   isRead: boolean;
+  /** The monotonic time of the client's last request. */
   usedAtMs: number;
 }
 

@@ -65,8 +65,11 @@ const noArgs = new Args();
 export class ChangeFeed implements KeyListener {
   /** The recorded changes; null while the stream is not read. */
   private ring: ChangeRing | null = null;
+  /** The monotonic time at which recording stops, unless hold() extends it. */
   private heldUntilMs = 0;
+  /** The monotonic time until which the ring also stores values. */
   private valuesUntilMs = Number.NEGATIVE_INFINITY;
+  /** The monotonic time until which we assume that another node has readers. */
   private othersReadUntilMs = Number.NEGATIVE_INFINITY;
   /** Whether `othersReadUntilMs` is in the future. Updated periodically. */
   private othersRead = false;
@@ -95,7 +98,9 @@ export class ChangeFeed implements KeyListener {
   /** Cancels the timer of a delayed run; null if no run is delayed. */
   private cancelPause: (() => void) | null = null;
   private readonly runNow = () => this.run();
+  /** The version of the ACL against which the readers were last checked. */
   private usersVersion = 0;
+  /** The change that is being recorded. One object is reused for all of them. */
   private readonly noted: RecordedChange = {
     event: '',
     timeMs: 0,
@@ -212,6 +217,7 @@ export class ChangeFeed implements KeyListener {
     const { group, table } = this.parts;
     if (this.readerCount >= changeLimits.changeReadersMax) return 'full';
     this.hold();
+    // False if no leader could confirm that this node has applied all acknowledged writes.
     let isSure = true;
     if (after === null || after.index > group.appliedIndex) {
       // Asking first ensures that the other nodes record every change after the position that this
@@ -219,6 +225,7 @@ export class ChangeFeed implements KeyListener {
       await this.askOthersToHold();
       isSure = await group.catchUp();
     }
+    // `status.feeds` is the reason why this node currently refuses new readers, if there is one.
     if (group.status.feeds !== null) return 'not-now';
     const ring = this.ring!;
     if (after !== null && after.index > group.appliedIndex) {
@@ -253,6 +260,7 @@ export class ChangeFeed implements KeyListener {
       wallMs: () => clock.wallMs(),
       // A cache must learn of changes to all keys that it can have read.
       readable: new ReadableKeys(user, wanted.hasValues ? table.named('get') : null),
+      // `due: 0` means that there are no existing keys to scan.
       from: from ?? { ...this.now, place: 0, due: 0 },
       log: this.log,
       shard: this.shard,
@@ -455,21 +463,28 @@ export class ChangeFeed implements KeyListener {
     noted.valueStart = isHeld ? keyspace.valueStart(record) : 0;
   }
 
+  /** Adds `noted` to the ring. `bytes` is null for a change to whole databases. */
   private note(bytes: Uint8Array | null, start = 0, end = 0): void {
     this.isNoting = true;
     this.removedBytes = null;
     this.ring!.add(this.parts.group.appliedIndex + 1, this.noted, bytes, start, end);
   }
 
+  /** Called when the newest change was a guarded fill. */
   filled(): void {
     this.ring!.markAsFill();
   }
 
+  /**
+   * Called when a command would have removed a key, had it existed. A reader may still cache that
+   * key, so any delayed changes under its prefix are sent now.
+   */
   invalidated(bytes: Uint8Array, start: number, end: number, database: number): void {
     this.followers!.releaseFor(bytes, start, end, database);
     this.deliverSoon();
   }
 
+  /** Called when TGCACHE FENCE has invalidated the absent keys under a prefix. */
   fenced(prefix: Uint8Array): void {
     this.followers!.releaseUnder(prefix);
     this.deliverSoon();
@@ -552,6 +567,7 @@ export class ChangeFeed implements KeyListener {
     this.runSoon();
   }
 
+  /** Called when a node was found to have wrong data, so that all readers must start over. */
   distrusted(): void {
     this.replaced();
   }

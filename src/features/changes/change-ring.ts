@@ -26,9 +26,15 @@ export type RecordedChange = {
 
 /** Positions of the 8-byte numbers at the start of a record. */
 const At = { index: 0, timeMs: 1, ttlMs: 2, valueBytes: 3 } as const;
-/** Positions of the 4-byte numbers that follow. */
+/**
+ * Positions of the 4-byte numbers that follow. `place` is the change's number within its log entry,
+ * and `heldBytes` is the length of the stored value.
+ */
 const Word = { place: 8, keyBytes: 9, version: 10, heldBytes: 11 } as const;
-/** Positions of the single bytes that follow. */
+/**
+ * Positions of the single bytes that follow. The getters of `Cursor` explain `isWhole` and
+ * `mayWait`.
+ */
 const Byte = {
   event: 48,
   database: 49,
@@ -41,6 +47,7 @@ const headBytes = 56;
 
 /** The type code for a deleted key. No value type uses this code. */
 const gone = 255;
+/** Stored instead of a TTL or a length that is null. */
 const none = -1;
 /** Stored instead of the length if the value is not recorded. */
 const notHeld = 2 ** 32 - 1;
@@ -210,7 +217,10 @@ export class ChangeRing {
     return length === end - start && equalBytes(newest.bytes, at + headBytes, key, start, length);
   }
 
-  /** Updates the newest change, because the same command has changed the key further. */
+  /**
+   * Updates the newest change, because the same command has changed the key further. With
+   * `keepsEvent`, it keeps its original event name.
+   */
   amend(noted: RecordedChange, keepsEvent: boolean): void {
     const { newest, newestAt: at } = this;
     const event = newest.bytes[at + Byte.event]!;
@@ -365,6 +375,7 @@ export class Cursor {
     return this.piece.words[this.at / 4 + Word.version]!;
   }
 
+  /** True if the change affects whole databases, as FLUSHDB does, and so has no key. */
   get isWhole(): boolean {
     return this.piece.bytes[this.at + Byte.isWhole] === 1;
   }

@@ -54,7 +54,9 @@ export interface FeedReadParts {
  */
 const workOfEntry = 10;
 const bytesPerWork = 1024;
+/** The number of newest changes that are kept for the near cache statistics. */
 const newestMax = 5;
+/** Keys of this length or more are left out of those statistics. */
 const longKey = limits.invalidatedKeyBytesMax;
 
 export class FeedRead implements Reader {
@@ -71,9 +73,13 @@ export class FeedRead implements Reader {
   private last: FeedPlace;
   /** The next record in the scan of existing keys, or null once they have all been sent. */
   private record: number | null;
+  /** The units of work spent since the read last caught up. A limit on it ends the reply. */
   private checked = 0;
   /** Number of keys and changes that were skipped since the last entry. */
   private skipped = 0;
+  /**
+   * The log index from which the read continues. If its user has changed since, it must start over.
+   */
   private readonly begunIndex: number;
   /** True if the answer ends with a mark, which means that it is complete. */
   hasAll = false;
@@ -236,6 +242,7 @@ export class FeedRead implements Reader {
   private giveChange(cursor: Cursor): number {
     const { entries, wanted } = this;
     const { isWhole, isGone, bytes, keyStart, keyBytes, heldBytes } = cursor;
+    // `heldBytes` is the length of the value in the ring, or null if the ring didn't store it.
     const hasValue = wanted.hasValues && !isWhole && !isGone;
     const keyspace = this.parts.group.keyspace();
     const isRead = hasValue && heldBytes === null && !isTree(cursor.type);
@@ -286,6 +293,9 @@ export class FeedRead implements Reader {
     return position;
   }
 
+  /**
+   * The scan's progress as an ID encodes it: the next record plus 1, or 0 if no scan is running.
+   */
   private get due(): number {
     return this.record === null ? 0 : this.record + 1;
   }
@@ -337,6 +347,7 @@ export class FeedRead implements Reader {
     const { group } = this.parts;
     const { due } = this;
     const cursor = this.cursor!;
+    // `behindAll` is the place after all changes of a log entry.
     if (!cursor.isAtChange) return { index: group.appliedIndex, place: behindAll, due };
     const { index, place } = cursor.position;
     return { index, place: place - 1, due };

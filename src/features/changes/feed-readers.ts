@@ -58,7 +58,9 @@ export class FeedReader {
   /** The report to compare the next one with, and the rates calculated so far. */
   private counted: Counted | null = null;
   private measured: ReadRates | null = null;
+  /** The monotonic time at which the client's latest XREAD arrived. */
   private askedAtMs: number;
+  /** True until that XREAD is answered. */
   private isAsking = false;
   /** Whether the last answer contained everything that was available. */
   private hadAll = false;
@@ -178,6 +180,7 @@ export class FeedReaders {
     for (const each of this.byClient) if (each[1].isAtWork) yield each;
   }
 
+  /** True if there is a record for at least one client. */
   get any(): boolean {
     return this.byClient.size > 0;
   }

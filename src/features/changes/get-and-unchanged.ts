@@ -86,6 +86,7 @@ export function unchangedCommand(parts: PositionParts): SessionReadSpec {
  */
 function lowLevelError({ group, sharedSettings }: PositionParts): string {
   const needed = Level.guardedFills;
+  // `formedSetting` holds the level at which a new cluster was formed.
   const isAboutToRise =
     Number(sharedSettings.clusterSetting(formedSetting)) >= needed &&
     group

@@ -26,7 +26,9 @@ export function nearCommand({ feedReaders }: NearCommandParts): LocalSpec {
     {
       group: 'stream',
       acl: ['read', 'stream', 'fast'],
+      // Users who may run XREAD may run this too.
       ruledAs: 'xread',
+      // The reply doesn't depend on the client's pending commands, so it needn't wait for them.
       anytime: true,
       allowsProvisional: () => true,
       since: '7.2.4',

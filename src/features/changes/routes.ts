@@ -52,7 +52,9 @@ function shown({ position, key, type, ...change }: Change): ShownChange {
  */
 class EventStream implements ChangeConsumer {
   private reader: ChangeReader | null = null;
+  /** With `newest`: the changes for the next batch. */
   private kept: readonly Change[] = [];
+  /** With `newest`: the number of matching changes that were left out since the last batch. */
   private skipped = 0;
   private hasEnded = false;
   private readonly cancels: (() => void)[] = [];
@@ -177,6 +179,7 @@ async function giveChanges(exchange: Exchange<Parts>): Promise<void> {
   const { caller, request, response, server } = exchange;
   const changes = exchange.parts.feed;
   const [wanted, id] = [wantedIn(exchange), lastIdIn(exchange)];
+  // An ID from another shard is forwarded to that shard, or refused with status 410.
   if (await atIssuer(exchange, id, 410)) return;
   const after = id === null ? null : positionIn(withoutLabel(id));
   // A HEAD request would wait forever, because it gets no events.
@@ -192,6 +195,7 @@ async function giveChanges(exchange: Exchange<Parts>): Promise<void> {
   const reader = await changes.follow(wanted, caller.client.session.user, after, stream);
   if (typeof reader === 'string') throw refusalOf(reader, server.group.status);
   request.resume();
+  // Mark the client as one that receives changes without asking for each.
   caller.client.session.follows = true;
   try {
     // A reader of `newest` may hold changes that are older than this first id.

@@ -6,6 +6,7 @@ import type { Args } from '../../resp/args.js';
 import { isAlone, slotOf, tokenEpoch } from '../../statemachine/api/shards.js';
 
 export class ShardLabel {
+  /** A cache of this shard's internal ID (`own`), and the form that clients see (`shown`). */
   private known = { own: '', shown: '' };
 
   constructor(private readonly group: Pick<Group, 'state'>) {}
@@ -28,6 +29,8 @@ export class ShardLabel {
    * accept without an extra permission.
    */
   suffixFor(args: Args, at: number): string {
+    // `isAlone` means that no second shard has ever been known. A slot's epoch grows when the slot
+    // changes owner, and fencing tokens include it.
     const { state, formerEpoch, keyspace } = this.group.state.shards;
     if (isAlone(state) && (args.count !== at + 2 || args.text(at) !== args.text(at + 1))) return '';
     const slot = slotOf(args.bytes, args.start(at), args.end(at));

@@ -122,6 +122,7 @@ async function readFeed(parts: XreadParts, client: Client, asked: Asked): Promis
   // a near cache.
   const follows = blockMs !== null || (from !== null && isLoading(from));
   const reader = follows ? parts.feedReaders.of(client) : parts.feedReaders.find(client);
+  // Record the request for the near cache statistics.
   reader?.asks(wanted, from === fromBegin);
   const read = await feed.read(wanted, client.session.user, from);
   if (typeof read === 'string') {

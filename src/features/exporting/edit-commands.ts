@@ -42,6 +42,7 @@ export function editCommands(
 ): readonly Words[] | null {
   const commands = valueCommands(keyspace, record, edit, write);
   if (commands === null) return null;
+  // `dueMs` is the expiry time by the log's clock, or 0. Adding `wallAheadMs` makes it a Unix time.
   const dueMs = keyspace.dueMs(record);
   if (dueMs === 0)
     return edit.events.has('persist') ? [...commands, ['persist', edit.key]] : commands;

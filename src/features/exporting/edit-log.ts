@@ -44,11 +44,13 @@ const ofAnyKey: ReadonlySet<string> = new Set([
   'persist',
   'hexpired',
 ]);
+/** Events that create or remove a key, after which its whole state is sent. */
 const replacing: ReadonlySet<string> = new Set(['new', 'del', 'expired', 'evicted']);
 
 export class EditLog implements KeyListener {
   /** Null while nothing is recorded. */
   private ring: ChangeRing | null = null;
+  /** The monotonic time at which recording stops, unless hold() extends it. */
   private heldUntilMs = 0;
   private askedOthersAtMs = Number.NEGATIVE_INFINITY;
   /** The large values that the current command has changed, and the index of its entry. */
@@ -56,6 +58,7 @@ export class EditLog implements KeyListener {
   private index = 0;
   /** The members reported as changed since the last event, or null if there are too many. */
   private named: Uint8Array[] | null = [];
+  /** The end of the ring at each savepoint, so that a rollback can drop the later changes. */
   private readonly undoableFrom: Mark[] = [];
   private readonly record: RecordedChange = {
     event: '',
@@ -136,6 +139,7 @@ export class EditLog implements KeyListener {
     if (kind !== 'm') this.note(name, bytes, start, end, database);
   }
 
+  /** Called when a command has changed a consumer group, possibly without an event. */
   regrouped(bytes: Uint8Array, start: number, end: number, database: number): void {
     if (this.named?.length !== 0) this.note(null, bytes, start, end, database);
   }
@@ -222,6 +226,7 @@ export class EditLog implements KeyListener {
     this.ring!.restart(this.now);
   }
 
+  /** Called when a node was found to have wrong data, so that readers must start over. */
   distrusted(): void {
     this.replaced();
   }

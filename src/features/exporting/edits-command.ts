@@ -40,6 +40,7 @@ export function editsCommand(parts: EditsParts): LocalSpec {
       group: 'server',
       acl: ['keyspace', 'read', 'slow'],
       flags: ['readonly', 'noscript', 'no_multi', 'skip_slowlog'],
+      // The ACL rules for DUMP apply to this subcommand.
       ruledAs: 'dump',
       since: '7.2.4',
       summary:
@@ -103,6 +104,7 @@ async function read(
 class EditBatch {
   readonly encoded = new ReplyBuffer(() => {}, true);
   count = 0;
+  /** The number of changes from the ring that this batch has processed. */
   private checked = 0;
   private bytes = 0;
   /** The keys whose present state is in the batch, after the last flush. */
@@ -132,6 +134,7 @@ class EditBatch {
     }
   }
 
+  /** Adds a key's current state, unless the batch already has it. */
   addWhole(database: number, key: Buffer): void {
     const { encoded, keyspace, now, whole } = this;
     const name = `${database} ${key.toString('latin1')}`;

@@ -21,7 +21,9 @@ export class KeyCopy implements KeyListener {
   private changedSinceStep = 0;
   private round = 1;
   private nextRecord = 0;
+  /** True once the final round has begun, which reads all remaining keys in one step. */
   private isLast = false;
+  /** True if the current command has flushed keys, which it may still roll back. */
   private hasFlushed = false;
   /** DUMP replies that haven't been spooled yet. Large ones are generated on demand. */
   private readonly dumps = new ReplyBuffer(() => {}, true);
@@ -32,6 +34,7 @@ export class KeyCopy implements KeyListener {
     /** Called at the moment that the copy shows. From then on it needs no more changes. */
     private readonly onMoment: () => void,
   ) {
+    // Start as after a flush, with every record marked as changed.
     this.flushed();
   }
 
@@ -42,6 +45,7 @@ export class KeyCopy implements KeyListener {
     const piece = new ReplyBuffer();
     for (let pieces = 0; pieces < exportLimits.syncKeysAtOnce; pieces++) {
       for (const part of dumps.takeParts()) spool.take(part);
+      // A "late" reply is the DUMP of a large value. Its next() returns true after the last piece.
       const late = dumps.nextLate;
       if (late === null || spool.unwrittenBytes >= exportLimits.syncStepBytesMax) break;
       if (late.next(piece)) {

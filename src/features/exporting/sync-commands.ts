@@ -39,6 +39,7 @@ const checksumBytes = 8;
 /** How often we send an empty line as a keep-alive. Clients ignore those before the file starts. */
 const aliveEveryMs = 1000;
 const emptyLine = Buffer.from('\n');
+/** How often we check whether a slow client has read enough for us to send more. */
 const unreadCheckMs = 2;
 
 const described = {
@@ -47,9 +48,12 @@ const described = {
 } as const;
 
 export class SyncCommands {
+  /** The clients that have sent REPLCONF LISTENING-PORT, and so want to replicate. */
   private readonly replicas = new WeakSet<Client>();
+  /** The clients that have asked for only the functions. */
   private readonly withoutKeys = new WeakSet<Client>();
   private isBusy = false;
+  /** The monotonic time of the last keep-alive. */
   private aliveAtMs = 0;
 
   readonly commands: readonly LocalSpec[] = [
@@ -150,6 +154,10 @@ export class SyncCommands {
     return { length, pieces: withChecksum(parts()) };
   }
 
+  /**
+   * Writes the keys to the spool, and returns the round in which each record was last copied.
+   * `onMoment` is called at the point in time that the copy reflects.
+   */
   private async copyKeys(client: Client, spool: KeySpool, onMoment: () => void) {
     const { clock, dataDir, group, listeners } = this.parts;
     const free = await freeBytes(dataDir);

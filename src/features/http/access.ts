@@ -48,10 +48,12 @@ function onlyLocal(): HttpError {
 /** How often a login is retried while this node may not know the user yet. */
 const retryMs = 100;
 
-/** What a route requires of a login; the fields are described at Route. */
+/** What a route requires of a login. */
 export interface LoginNeeds {
   readonly access: 'anyone' | 'user';
+  /** Requires a token even when there is no password, so that other sites can't forge requests. */
   readonly wantsToken?: true;
+  /** The route only runs commands, which confirm the login themselves. */
   readonly onlyCommands?: true;
 }
 
@@ -72,6 +74,7 @@ export class Access {
   async untilLoaded(): Promise<void> {
     const { acl, clock } = this.server;
     const untilMs = clock.monotonicMs() + limits.waitMsMax;
+    // `loginGap` is the reason why this node may not know all users yet, or null.
     while (acl.loginGap === 'loading') {
       if (clock.monotonicMs() >= untilMs) throw errorOfReply(new Error(loadingError));
       await new Promise<void>((resolve) => clock.after(retryMs, resolve));
@@ -90,6 +93,7 @@ export class Access {
     }
     this.checkAddress(request);
     // The connection may have served a request of another user before.
+    // So reset it to the state of a new connection.
     acl.letInNobody(caller.client);
     const member = memberOriginOf(this.server, request);
     if (scheme?.toLowerCase() === 'basic') {
@@ -123,6 +127,7 @@ export class Access {
       if (!caller.client.isAuthenticated) throw unknown('the user of the certificate is disabled');
       return refuseForeign();
     }
+    // `defaultIsOpen` means that the default user needs no password.
     if (!acl.defaultIsOpen) throw unknown('a user and a password are needed');
     const mayBeOther = !live.protectedMode || isCertified(request.socket);
     if (!mayBeOther && !isFromHere(request)) throw onlyLocal();
@@ -152,6 +157,7 @@ export class Access {
     for (;;) {
       let [login, isConfirmed] = [find(), false];
       if (login === null || needs.onlyCommands !== true) {
+        // Wait for confirmation that this node's users are up to date.
         isConfirmed = await acl.confirmations.ask();
         login = find();
       }

@@ -30,6 +30,7 @@ interface Asked {
   readonly pieces: PieceTaker | null;
 }
 
+/** The errors for commands that a closed client didn't run, or whose outcome is unknown. */
 const notTaken = 'TRYAGAIN the node takes no more commands of this client; nothing was done';
 const loggedOut = 'NOAUTH the login has ended; nothing was done';
 const notKnown = 'UNCERTAIN the node has closed the client: it may or may not take effect';
@@ -52,13 +53,17 @@ export class Caller implements ClientLink {
   /** Receives push messages, which do not answer a command. */
   onPush: (push: Reply) => void = () => {};
   onClose: () => void = () => {};
+  /** This link accepts "late" replies, which are generated piece by piece as they are sent. */
   readonly takesLate = true;
+  /** HTTP clients can't follow redirects, so operations that need the leader are forwarded. */
   readonly goesToLeader = true;
+  /** The client is closed as soon as its login is no longer valid. */
   readonly endsWithLogin = true;
   private readonly certificateUsers: CertificateUsers;
   /** Null unless another shard has forwarded the request. */
   private readonly forwarded: ForwardedSocket | null;
   isConsole = false;
+  /** Commands arrive through ask(), so there is no input buffer to read ahead into. */
   readonly hasInputRoom = false;
   readonly inputBytes = 0;
   private readonly commands: Args[] = [];
@@ -78,6 +83,8 @@ export class Caller implements ClientLink {
   ) {
     this.certificateUsers = certificateUsers(ends);
     this.forwarded = ends instanceof ForwardedSocket ? ends : null;
+    // Forwarded requests use separate memory pools: `passingOn` if they may be forwarded again, and
+    // otherwise `ofShards`. With a single pool, shards could deadlock.
     const { input, ofShards, passingOn } = server.budget;
     const pool =
       this.forwarded === null ? input : this.forwarded.sender.isRouted ? ofShards : passingOn;
@@ -170,7 +177,10 @@ export class Caller implements ClientLink {
       );
   }
 
-  /** Writes the next piece of a streamed reply. Called by StreamedReplies. */
+  /**
+   * Writes the next piece of a streamed reply. Called by StreamedReplies. Returns true if more can
+   * be written right away.
+   */
   writePiece(): boolean {
     const { client, piece } = this;
     const { output } = client;
@@ -204,6 +214,7 @@ export class Caller implements ClientLink {
     return this.reserve();
   }
 
+  /** Returns whether there is memory for the replies. If not, `resume` is called later. */
   private reserve(): boolean {
     const { collectedMax, replyBytes } = this;
     return this.memory.reserveReplies(Math.max(collectedMax, replyBytes), replyBytes, this.resume);

@@ -105,6 +105,7 @@ export class Bodies {
     const args = new Args();
     const [first, last] = [before.map(bytesOf), after.map(bytesOf)];
     const around = [...first, ...last].reduce((sum, part) => sum + part.length + gapBytes, 0);
+    // `takenRoomBytes` is free space before the command, so that it can be logged without a copy.
     const front = limits.takenRoomBytes + around;
     let bytes = Buffer.allocUnsafeSlow(front + Math.min(announced || firstBytes, firstBytes));
     args.reset(bytes);

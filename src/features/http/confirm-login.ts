@@ -2,6 +2,8 @@
  * Asks another node to confirm a provisional login before a request changes something there. A
  * login is provisional when this node can't be sure that its users are up to date. Nodes up to
  * 0.8.0 don't know this request, so they never confirm one.
+ *
+ * A *proof* stands in for the user's credentials, as a password hash or a token ID, for example.
  */
 import { unconfirmedLogin } from '../../group/refusals.js';
 import { limits } from '../../limits.js';

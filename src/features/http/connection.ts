@@ -13,6 +13,7 @@ interface Request {
 }
 
 export class Connection {
+  /** The client that runs this connection's requests, or null until one needs it. */
   private known: Caller | null = null;
   /** Whether it has answered a request. */
   hasServed = false;
@@ -20,6 +21,7 @@ export class Connection {
   private readonly requests: Request[] = [];
   /** The next answer tells the client that the connection will be closed. */
   private isLeaving = false;
+  /** True if the connection closes once the requests that have arrived are answered. */
   private isLast = false;
 
   constructor(

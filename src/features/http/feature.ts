@@ -86,6 +86,8 @@ function listenersOf(host: FeatureHost): readonly HttpListener[] {
     ...httpListen,
     ...commonOptions(host),
     names: advertised.flatMap((address) => (address === null ? [] : [address.host.toLowerCase()])),
+    // If the operator has configured the address (`httpIsAsked`), the node must not start without
+    // it.
     ...(httpIsAsked ? {} : { onTaken }),
     tls: settings.get('http-tls') === 'yes' ? machine.tlsFor(tlsPort) : null,
     refusals: new RefusalLog(logger, tlsPort.name),

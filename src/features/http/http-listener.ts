@@ -149,6 +149,7 @@ export class HttpListener implements ClientListener {
     return this.connections.size;
   }
 
+  /** The periodic check of `ClientListener`. There is nothing to do for HTTP. */
   check(): void {}
 
   /**
@@ -193,6 +194,7 @@ export class HttpListener implements ClientListener {
       if (this.connections.size === 0) this.onAllClosed();
     });
     this.http.emit('connection', socket);
+    // `surplus` is the number of connections above `maxclients`, across all listeners.
     if (this.server.connections.surplus > 0) this.makeRoom();
     return null;
   }

@@ -43,12 +43,14 @@ function sealOf(key: string, text: string, rights: string): string {
 const pageSealOf = (seal: string) => createHmac('sha256', 'page').update(seal).digest('base64url');
 
 interface Cookie {
+  /** True for the `tgcache-page` cookie. */
   readonly isForPage: boolean;
   /** The user and the expiry time: the signed part of the cookie. */
   readonly text: string;
   /** The user name as latin1, with one character for each byte. */
   readonly userName: string;
   readonly untilMs: number;
+  /** The HMAC signature. */
   readonly seal: string;
 }
 
@@ -94,6 +96,7 @@ function loginOfCookie(server: LoginParts, cookie: Cookie): Login | null {
   );
   if (given!.length !== made!.length || !timingSafeEqual(given!, made!)) return null;
   const id = logoutId(seal);
+  // The server calls this later to check whether the login is still valid.
   const holds = () =>
     user.enabled &&
     !user.deleted &&
@@ -102,6 +105,7 @@ function loginOfCookie(server: LoginParts, cookie: Cookie): Login | null {
     !acl.logouts.has(id) &&
     rightsOf(server, user) === rights;
   const ends = { untilMs: cookie.untilMs, ids: [id, logoutId(key)] };
+  // `isOpen` would mean a client that hasn't logged in, because no password is needed.
   return holds() ? { user, isOpen: false, holds, cookie: ends } : null;
 }
 
@@ -154,6 +158,7 @@ export async function endLogin(server: LoginParts, request: IncomingMessage) {
   return { deleted, isStored: given === null || (await forget(server, given)) };
 }
 
+/** Stores a logout for all nodes and shards. Returns false if it couldn't be stored. */
 async function forget(server: LoginParts, cookie: Cookie): Promise<boolean> {
   const { acl, clock } = server;
   if (loginOfCookie(server, cookie) === null) return true;

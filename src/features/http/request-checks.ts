@@ -36,6 +36,10 @@ export async function checkRequest(exchange: Exchange, route: Route): Promise<vo
   for (const name of route.rights ?? []) await checkRight(exchange, name);
 }
 
+/**
+ * Returns true if the route refuses a provisional login. When `status.logins` is `local`, such
+ * logins may still read this node's data.
+ */
 function needsConfirmation({ server }: Exchange, route: Route): boolean {
   if (route.access === 'anyone' || route.onlyCommands || route.allowsProvisional) return false;
   return route.method !== 'GET' || server.group.status.logins !== 'local';

@@ -22,6 +22,7 @@ export class RequestMemory implements AccountOwner {
   private bodyBytes = 0;
   /** Ends the request while the node waits for the next part of its body; otherwise null. */
   giveUpBody: (() => void) | null = null;
+  /** The callbacks to run when memory is granted. */
   private readonly waiting = new Set<() => void>();
 
   constructor(
@@ -30,6 +31,7 @@ export class RequestMemory implements AccountOwner {
     private readonly group: Pick<Group, 'keyspace'>,
   ) {}
 
+  /** Lets the budget end this request if its body stalls. Null unless a body is being awaited. */
   get uploader(): Uploader | null {
     const { id, address, session } = this.caller.client;
     return this.giveUpBody && { id, address, session, close: this.giveUpBody };
@@ -54,6 +56,7 @@ export class RequestMemory implements AccountOwner {
    */
   async reserveBody(bytes: number, filled: number): Promise<void> {
     this.bodyBytes = filled;
+    // Every client may use `allowanceBytes` without a reservation.
     if (bytes <= budgetLimits.allowanceBytes) return;
     const refusal = uploadRefusal(this.group.keyspace(), bytes);
     if (refusal !== null) throw errorOfReply(new Error(refusal));

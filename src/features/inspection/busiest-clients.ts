@@ -15,6 +15,7 @@ import type { Client } from '../../server/clients/client.js';
 import type { ClientsBudget } from '../../server/clients/memory/budget.js';
 import { inspectionLimits } from './limits.js';
 
+/** One node's report. `total` counts all its clients, and `clients` lists the busiest matches. */
 export interface BusiestClients {
   readonly total: number;
   /** Number of clients that match the search. */
@@ -150,9 +151,11 @@ function rowOf({ client, perSecond }: Rated, parts: Parts): OwnClient {
     name: session.name,
     user: session.user.name,
     library: libraryOf(client),
+    // Whether the client has a near cache, through CLIENT TRACKING or the change stream.
     tracks: tracking.modeOf(client) !== null || feedReaders.has(client),
     database: session.database,
     subscriptions: channels.size + patterns.size + shards.size,
+    // What a blocked client is waiting for, or null.
     waits: waitedKeys.waitOf(client),
   };
 }

@@ -92,6 +92,7 @@ export class KeyUses implements CommandSampler {
     for (let nth = Math.floor(this.random() * step); nth < positions.length; nth += step) {
       // Skip arguments that aren't real keys, such as the change feed that near caches read.
       if (spec.keys.isFree?.(args, positions[nth]!)) continue;
+      // Skip the keys that tgcache's client library uses internally.
       if (isLibraryKey(args, positions[nth]!)) continue;
       const isRead = useOfKey(spec, args, nth).startsWith('RO');
       // The console reads keys to show them, which does not make them busy.

@@ -37,6 +37,7 @@ export interface KeyFilter {
 export class CommandSearch {
   private readonly reader = new PayloadReader();
   private readonly args = new Args();
+  /** The number of commands in the entry that haven't been inspected yet. */
   private left = 0;
   private found: LogCommand | null = null;
   /** The number of commands in the transaction that was inspected last. */
@@ -81,7 +82,8 @@ export class CommandSearch {
 
   /**
    * Returns null if the command does not match. `count` is the number of all its arguments, of
-   * which `args` contains only the first ones.
+   * which `args` contains only the first ones. In the result, `isCut` means that the key was
+   * truncated.
    */
   private commandOf(
     spec: KeyspaceSpec | undefined,
@@ -128,6 +130,10 @@ export class CommandSearch {
   }
 }
 
+/**
+ * The summaries of entries without commands. Pulses advance the log's clock, and touches record
+ * which keys were read, for eviction.
+ */
 const others: Readonly<Record<number, LogEntrySummary>> = {
   [PayloadKind.pulse]: { kind: 'time' },
   [PayloadKind.wallClock]: { kind: 'time' },
@@ -159,6 +165,7 @@ export function summaryOfEntry(entry: Entry, search: CommandSearch): LogEntrySum
   return search.summary;
 }
 
+/** Returns true if the entry only advances the log's clock. */
 export function isTime({ kind, data }: Entry): boolean {
   if (kind !== 'command') return false;
   // A settings entry that has only a header and no names only updates the clock.
@@ -175,11 +182,13 @@ export function stampOf({ kind, data }: Entry): number | null {
   return new DataView(data.buffer, data.byteOffset).getFloat64(stampOffset, true);
 }
 
+/** Summarizes a *milestone*, which is an entry that began a term or changed the members. */
 export function summaryOfMilestone({ entry, leader, before }: LogMilestone): LogEntrySummary {
   if (entry.configuration === null) return { kind: 'term', leader };
   return { kind: 'members', changes: changesOf(before, entry.configuration) };
 }
 
+/** Whether a node is a voter, a learner or not a member. */
 type Part = 'votes' | 'learns' | 'left';
 
 function partOf(configuration: Configuration | null, id: string): Part {

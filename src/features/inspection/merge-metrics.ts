@@ -3,6 +3,9 @@
  * latencies take the worst value. Metrics that come from the log are the same on all nodes, so they
  * are taken from whichever node was the leader at the time. Other nodes could distort them, since a
  * restarted node may apply an hour of the log within a second.
+ *
+ * Besides the metrics, each node's rows have the column `leads`, which is 1 while it was the
+ * leader.
  */
 import { type MetricRows, rowMs } from './metric-history.js';
 import type { FigureColumn, FigureName, MetricHistoryResponse } from './shapes/metric-history.js';
@@ -15,6 +18,7 @@ const rules: Readonly<Record<FigureName, Rule>> = {
   hits: 'sum',
   misses: 'sum',
   clients: 'sum',
+  // The median and the 99th percentile of the clients' latency.
   answerHalfMs: 'worst',
   answerMostMs: 'worst',
   fsyncMs: 'worst',

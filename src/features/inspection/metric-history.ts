@@ -22,18 +22,22 @@ export const metricNames = [
   'misses',
   'expired',
   'evicted',
-  /** Evicted keys that were set again while they still had a ghost entry. */
+  /** Evicted keys that were set again while the eviction policy still remembered them. */
   'returned',
+  /** Committed log entries. */
   'entries',
+  /** The median and the 99th percentile of Redis clients' latency. */
   'answerHalfMs',
   'answerMostMs',
   'fsyncMs',
+  /** The longest event loop delay. */
   'loopLateMs',
   'memoryBytes',
   'memoryAllocatedBytes',
   'memoryMaxBytes',
   'clients',
   'keys',
+  /** 1 if this node was the leader, and otherwise 0. */
   'leads',
 ] as const;
 export type MetricName = (typeof metricNames)[number];

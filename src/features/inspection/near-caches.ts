@@ -119,10 +119,12 @@ export function newestOf(invalidations: readonly Invalidation[]): Invalidation[]
 /** Collects the statistics of one application. */
 class Tally {
   readonly ways = new Map<string, number>();
+  /** The number of sampled keys from the tracking table that this application holds. */
   keys = 0;
   /** Number of keys that clients have reported. It is exact, unlike the estimate from a sample. */
   notifiedKeys = 0;
   private feeds = noFeeds;
+  /** The number of invalidations that were sent. */
   private sent = 0;
   readonly addresses = new Set<string>();
   readonly folders = new Map<string, number>();
@@ -135,6 +137,7 @@ class Tally {
     readonly address: string | null,
   ) {}
 
+  /** Counts a connection. `way` is its invalidation method. */
   add({ host }: Client, way: string): void {
     this.addresses.add(host);
     this.ways.set(way, (this.ways.get(way) ?? 0) + 1);
@@ -142,6 +145,8 @@ class Tally {
 
   /** Adds a client that reads a feed or reports about itself. */
   read(reader: FeedReader, mayRead: (key: string) => boolean, isTracked: boolean): void {
+    // `says` is the client's latest TGCACHE NEAR report, and `fills` means that it is still loading
+    // the existing keys.
     const { says, behindMs, fills, rates } = reader;
     const { keys, bytes, version, lag: lagMs, prefix } = says ?? {};
     const versions = version ? [textOf(version)] : [];
@@ -154,6 +159,7 @@ class Tally {
     this.notifiedFolders.set(prefix, (this.notifiedFolders.get(prefix) ?? 0) + keys);
   }
 
+  /** Counts a tracked key. `folder` is null if the key's name must not be shown. */
   hold(folder: string | null): void {
     this.keys++;
     if (folder === null) return;

@@ -40,6 +40,7 @@ export function nodeFacts(parts: NodeFactsParts, backupAgeMs: number | null): No
     ageMs: Math.max(0, clock.wallMs() - last.atMs),
   };
   return {
+    // The node's Raft state, such as its role, term and followers.
     standing: report.memberStatus(),
     version,
     upMs,
@@ -53,7 +54,9 @@ export function nodeFacts(parts: NodeFactsParts, backupAgeMs: number | null): No
     clockAheadMs: report.raftNumbers().clockAheadMs,
     // JSON has no infinity, which stands for a node that has not written a backup yet.
     backupAgeMs: backupAgeMs === Number.POSITIVE_INFINITY ? upMs : backupAgeMs,
+    // The fraction of its data that a starting node has loaded.
     loaded: loading === null ? null : loading.loadedBytes / Math.max(1, loading.totalBytes),
+    // How stale this node's reads may be, or null unless it serves local reads.
     oldReadsMsMax: readsOld ? Number(settings.redisValue('max-staleness-ms')) : null,
     receivedBytes: report.receivedBytes(),
     lease: report.leases(),

@@ -69,7 +69,9 @@ export class ChangeRecorder implements KeyListener {
     members: noMembers,
   };
   private readonly waiting = new Set<() => void>();
+  /** True if the current command has recorded a change. */
   private hasNews = false;
+  /** True if a call to the `onNews` callbacks is already scheduled. */
   private willTell = false;
   private readonly notifySoon = () => {
     this.willTell = false;
@@ -107,6 +109,7 @@ export class ChangeRecorder implements KeyListener {
     this.notifyWaiting();
   }
 
+  /** Called when a node was found to have wrong data. */
   distrusted(): void {
     this.replaced();
   }

@@ -42,6 +42,7 @@ export class HomeCheck implements WriteGate {
     this.cancelWait = hooks.whenApplied(lastIndex, () => {
       this.areHomesKnown = true;
       this.cancelTimer = this.clock.after(withinMs, () => this.end());
+      // Now only writes to linked keys must wait, so let the others continue.
       hold.loosened();
     });
   }
@@ -58,10 +59,12 @@ export class HomeCheck implements WriteGate {
     hold.release();
   }
 
+  /** Returns true if this write must wait. */
   holds(spec: SpecBase, args: Args): boolean {
     return !this.areHomesKnown || mayWriteCopied(this.group.state.homes, spec, args);
   }
 
+  /** False if no write would have to wait. `homes.here` lists the prefixes whose home is here. */
   get mayHold(): boolean {
     return !this.areHomesKnown || this.group.state.homes.here.length > 0;
   }

@@ -121,7 +121,11 @@ export class KeyBatch {
   }
 }
 
-/** Returns the words that follow a key's form (see `Mark`), each preceded by a space. */
+/**
+ * Returns the flags that follow a key's form, each preceded by a space. `kept` means that clients
+ * have blocked on the key, which protects it from eviction. `imposed` means that its TTL comes from
+ * a setting.
+ */
 function marksOf(keyspace: StreamedView, record: number): string {
   const kept = keyspace.protection(record) === Protection.waitedFor ? ` ${Mark.kept}` : '';
   return isImposed(keyspace.deadline(record)) ? `${kept} ${Mark.imposed}` : kept;

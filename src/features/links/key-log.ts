@@ -26,6 +26,7 @@ export const endOf = (index: number): Position => ({ index, place: Number.POSITI
 class Segment {
   /** Null if the segment is only on disk. */
   bytes: Buffer | null = null;
+  /** The number of bytes in the segment, including its header. */
   used = fileHeadBytes;
   /** The number of bytes that have been written to the file. */
   stored = 0;

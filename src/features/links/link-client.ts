@@ -82,9 +82,15 @@ const fullText = 'the memory of this cluster is full';
 export class LinkClient {
   private state: LinkStatus['state'] = 'waits';
   private error: string | null = null;
+  /** The fraction of the full copy that has arrived, from 0 to 1. */
   private share = 0;
+  /** The number of the source's log entries that haven't been applied here, or null if unknown. */
   private behindEntries: number | null = null;
+  /** The monotonic time at which the link was last up to date, or null if it never was. */
   private currentMs: number | null = null;
+  /**
+   * Totals since this client started: keys written, bytes from closed connections, and full copies.
+   */
   private keys = 0;
   private bytes = 0;
   private copies = 0;
@@ -97,9 +103,11 @@ export class LinkClient {
   private position = noPosition;
   /** The position of the last batch received, which may be ahead of the stored position. */
   private reached = '';
+  /** The keys whose whole values must be requested, because this cluster has evicted them. */
   private lacking = new LackingKeys();
   /** Set once memory is full. Up to this index in the source's log, only deletions are applied. */
   private deletesUntil: number | null = null;
+  /** The monotonic time at which the position was last stored. */
   private storedMs = 0;
   /** The number of consecutive source nodes that no longer have the changes after our position. */
   private tooOldCount = 0;
@@ -107,6 +115,7 @@ export class LinkClient {
   private hasLeftLeader = false;
   private wake: () => void = () => {};
   private readonly startedMs: number;
+  /** True while the link is reported as out of date in the node's log. */
   private isLate = false;
   private readonly endChecks: () => void;
 
@@ -272,6 +281,7 @@ export class LinkClient {
     const { sharedSettings, linkChanges } = this.parts;
     const homes = homesIn(sharedSettings);
     const { prefixes } = this.definition;
+    // `keepsKeys` marks a link that was added without REPLACE, and hasn't passed this check yet.
     const kept = prefixes.filter((prefix) => homes.get(prefix)?.keepsKeys);
     // Releases up to 0.5.0 don't store a home for a pending link.
     const pending = [...kept, ...prefixes.filter((prefix) => !homes.has(prefix))];
@@ -417,9 +427,11 @@ export class LinkClient {
       logger.info({ link: this.name, prefixes: copying }, 'the link is copying all keys');
       this.lacking.restart();
     }
+    // Store what the batch says about the homes before its keys.
     await linkHomes.hear(batch.homes, served);
     if (isEnd) await this.removeOthers();
     const hasHomes = copying.length === 0 && linkHomes.hasOffers;
+    // `grants` are the homes that are moving to this cluster, which are logged with the last keys.
     const homes = hasHomes && this.lacking.isEmpty ? linkHomes.grants() : {};
     const hasNews = words.length > 0 || isFirst || isEnd || hasHomes;
     const isDue = at !== this.position.at && clock.monotonicMs() - this.storedMs > storedEveryMs;
@@ -461,6 +473,8 @@ export class LinkClient {
 
   /**
    * Logs a batch and waits until it is applied. Returns false if there is no memory for its keys.
+   * In `next`, `copies` is a list of prefixes to start a full copy, `keep` to continue the current
+   * one, or null to end it.
    */
   private async write(
     next: NextPosition,

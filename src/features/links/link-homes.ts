@@ -41,12 +41,14 @@ export class LinkHomes {
   readonly known = new Map<string, Home>();
   /** The prefixes for which the link's stored position was valid at that time. */
   readonly continued = new Set<string>();
+  /** For each prefix, a summary of the state that this connection depends on (`basisOf`). */
   private readonly bases = new Map<string, string>();
   /**
    * The homes that the source has reported, but that can't be stored until all their keys have
    * arrived.
    */
   private readonly offered = new Map<string, SentHome>();
+  /** The `link-version` at which the homes were last found unchanged. */
   private checkedVersion: string | null = null;
   private isStoring = false;
   private isEnded = false;

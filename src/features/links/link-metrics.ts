@@ -1,4 +1,9 @@
-/** Shows the incoming links in INFO, metrics and findings. Only the leader knows their state. */
+/**
+ * Shows the incoming links in INFO, metrics and findings. Only the leader knows their state.
+ *
+ * A link's state is `copies` during a full copy, `follows` while it receives changes, and `waits`
+ * while it is disconnected or refused.
+ */
 import { duration, finding } from '../../group/findings.js';
 import type { Finding, LinkStatus, Notice } from '../../group/node-reports.js';
 import type { InfoFields } from '../../server/extension.js';

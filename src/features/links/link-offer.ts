@@ -37,8 +37,10 @@ export function offerOf(settings: Settings, asked: LinkRequest): Offer {
     if (reason !== null) refused.set(prefix, reason);
     if (reason !== null || state.home === null || !state.readers.includes(caller.name)) continue;
     const home = offerTo(state, caller);
+    // In a ring, the reader would get its own keys back. An empty `via` means that it gets none.
     const isRing = ringIn(originsIn({ origins }, prefix), prefix, caller.name) !== undefined;
     homes.set(prefix, isRing ? { ...home, via: [] } : home);
+    // The reader still believes that it is the home, although there is a newer epoch.
     const isLost = caller.home?.home === caller.name && home.epoch > caller.home.epoch;
     if (isLost && home.home !== caller.name) moved.set(prefix, { ...home, via: [] });
   }

@@ -71,10 +71,12 @@ export class LinkReader {
   /** The prefixes whose keys this connection sends, which may be fewer than were requested. */
   readonly served: readonly string[];
   private readonly wanted: readonly Uint8Array[];
+  /** The prefixes of the full copy in progress, as text and (in `copied`) as bytes. */
   private copying: readonly string[] = [];
   private copied: readonly Uint8Array[] = [];
   /** The next keyspace record of the full copy, or null if no full copy is in progress. */
   private record: number | null = null;
+  /** True until the first batch of a new full copy has been sent. */
   private isFirst = false;
   /** True from the end of a full copy until a batch has told the other cluster about it. */
   private hasCopied = false;
@@ -84,6 +86,7 @@ export class LinkReader {
    * A cache of the homes that the other cluster doesn't know yet. Null if it must be recomputed.
    */
   private unsentHomes: readonly UnsentHome[] | null = null;
+  /** The monotonic time before which the next batch isn't sent, so that changes accumulate. */
   private nextMs = 0;
   /** The link's rate limit allows no more keys before this monotonic time. */
   private allowedMs = 0;

@@ -14,6 +14,7 @@ import { shardBackupLimits } from './limits.js';
 interface HoldParts extends Pick<Server, 'group' | 'report' | 'clock'> {
   readonly log: ShardLog;
   readonly mover: Pick<Mover, 'isPaused' | 'isHandingOver'>;
+  /** The longest time for which writes are held. */
   readonly holdMs: number;
 }
 
@@ -24,6 +25,7 @@ interface Pause {
   cancelTimer: () => void;
 }
 
+/** Holds every write. `isBrief` makes followers' forwarded writes wait instead of being refused. */
 const allWrites: WriteGate = { holds: () => true, mayHold: true, isBrief: true };
 const lostLeader = 'TRYAGAIN the leader has changed';
 

@@ -112,8 +112,12 @@ function shardsIn(state: ShardState) {
   }));
 }
 
-/** Returns what the command needs to check that the backups fit together. */
+/**
+ * Returns what the command needs to check that the backups fit together. `knows` lists the IDs of
+ * the other shards.
+ */
 function contentsOf(state: ShardState) {
+  // This shard has stopped serving some migrating slots, and their new owner isn't settled yet.
   if (state.giving?.isGiven) throw new ShardError('TRYAGAIN slots are being handed over');
   return { id: state.id, slots: ownSlots(state), knows: otherShards(state).map(({ id }) => id) };
 }

@@ -35,9 +35,11 @@ export interface CensusRequest {
    * (`REJOIN`). They can't answer yet, so the census makes up their news.
    */
   readonly returning: readonly { readonly id: string; readonly hasKeys: boolean }[];
+  /** The epoch of the highest fencing token that the operator knows, or 0. */
   readonly usedEpoch: number;
 }
 
+/** Identifies a shard together with its addresses, so that each combination is only tried once. */
 const placeOf = ({ id, nodes }: Shard) =>
   JSON.stringify([id, nodes.map(({ host, port, tls }) => [host, port, tls]).sort()]);
 
@@ -62,6 +64,7 @@ export class CensusTaker {
       const shard = shards.find((known) => known.id === id);
       if (shard === undefined) throw new ShardError('ERR no shard has this id');
       if (all.some((news) => news.id === id)) throw stillRuns(shard);
+      // `held` lists the slots for which the returning cluster may have keys.
       all.push(
         firstState({ id, key: '', shards, owners: all[0]!.owners, held: hasKeys ? allSlots : [] }),
       );

@@ -87,6 +87,7 @@ function create(host: FeatureHost): ShardParts {
   });
   const sweeping = new LeaderTask(parts, {
     name: 'deleting the keys of other shards',
+    // `leftovers` are other shards' slots that may still have keys here.
     isNeeded: ({ leftovers }) => leftovers.length > 0,
     run: () => log.write(shardSweepSpec),
   });
@@ -163,6 +164,7 @@ function followState(
   });
 }
 
+/** Closes the sharded Pub/Sub channels whose slots are no longer served here. */
 function closeForeignChannels({ pubsub, group }: Server): void {
   const { slots } = group.keyspace();
   for (const name of [...pubsub.names('shards')]) {

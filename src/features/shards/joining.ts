@@ -64,10 +64,12 @@ export async function enable(
   const shard = await newShard(parts, name, true);
   const { id } = shard;
   const key = parts.random.bytes(32).toString('hex');
+  // A cluster that has been a shard before continues from its earlier epoch.
   const epoch = parts.group.state.shards.formerEpoch;
   const owners: Beginning['owners'] = [[0, HASH_SLOTS - 1, epoch, id]];
   if (isShared) await parts.store.raiseLevel();
   await begin(parts, { id, key, shards: [shard], owners, isShared: isShared || undefined });
+  // Start the first epoch of the shared users from this cluster's own.
   if (isShared) await parts.store.found().catch(unfinished);
   return Answer.ok;
 }
@@ -133,6 +135,7 @@ export async function rejoin(
   if (isDryRun) return Answer.ok;
   await loadScripts(parts.log, scripts);
   await adopt(parts, setup, news.isShared);
+  // `held` lists the slots for which this cluster may have keys.
   const held = group.keyspace().size > 0 ? allSlots : [];
   const { owners, shards, isShared } = news;
   return begin(parts, { id, key, owners, shards, held, isShared });

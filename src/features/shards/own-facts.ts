@@ -59,6 +59,7 @@ export class OwnFacts {
     return this.known.digest;
   }
 
+  /** Returns the current facts, which may be newer than those in the log. */
   present(): ShardFacts {
     const { group, report } = this.parts;
     const { silent } = this.news;
@@ -82,6 +83,7 @@ export class OwnFacts {
     return newsOf(state.isRestored ? withShard(state, state.id, this.present()) : state);
   }
 
+  /** Returns true if the facts in the log are out of date. */
   differFrom(state: ShardState): boolean {
     const { cluster, nodes, users } = ownShard(state);
     return JSON.stringify({ cluster, nodes, users }) !== JSON.stringify(this.present());

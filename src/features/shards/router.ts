@@ -46,6 +46,7 @@ export function refuse(error: string | null): Diversion | null {
 }
 
 export class Router implements ShardRouter {
+  /** The error for clients that request the slot map while it is unknown. Normally null. */
   mapRefusal: string | null = null;
   /** One byte per slot, which is 1 if commands for that slot must wait. */
   private held = slotTable([]);

@@ -51,6 +51,7 @@ export function shardCommand(parts: CommandParts): LocalSpec {
   );
 }
 
+/** Runs the subcommand `what`. `asking` is the name of the user who sent it. */
 async function run(
   parts: CommandParts,
   what: string,
@@ -104,6 +105,10 @@ async function run(
   }
 }
 
+/**
+ * Parses the options of REPAIR and PLAN. `usedEpoch` is the epoch of the highest fencing token that
+ * the operator knows, and `returning` lists the shards that REJOIN is about to replace.
+ */
 function requestIn(words: readonly string[], isPlan: boolean): CensusRequest {
   const request = { lost: [] as string[], via: [] as HostPort[], usedEpoch: 0 };
   const returning = [];

@@ -72,9 +72,11 @@ export async function ownReport(parts: StatusParts): Promise<ShardMethods['repor
     indexBytes: Number(parts.sharedSettings.clusterSetting('maxmemory')) - maxmemory,
     isEvicting: policy !== 'noeviction' && evicted > 0 && isHalfFull,
     contestedSlots: state.contested ?? [],
+    // The nodes whose `shard-name` setting doesn't match the shard's name.
     unnamedNodes: [...names]
       .filter(([, name]) => typeof name === 'string' && name !== ownShard(state).name)
       .map(([id]) => id),
+    // The other shards that this one knows, and the target of an open step.
     knows: [...new Set([...otherShards(state).map(({ id }) => id), ...awaited])],
     awaitsUsers: parts.store.isShared && parts.store.sharing.isJoining,
     moves: ofLeader ?? mover.statuses(state),

@@ -35,6 +35,7 @@ const notCleared =
 const described = {
   acl: ['admin', 'slow', 'dangerous'],
   flags: ['admin', 'noscript', 'no_multi'],
+  // A running VERIFY still gets its reply if this node's data turns out to be wrong.
   outlastsWrongData: true,
   syntax: '[CLEAR]',
   summary: "Compares all nodes' data, and returns each node's ID, result and details.",
@@ -74,6 +75,11 @@ function ageMsOf({ clock }: Server, { atMs }: Verification): number {
   return Math.max(0, clock.wallMs() - atMs);
 }
 
+/**
+ * Polls the leader until a check has finished. `clears` also clears a dispute that has ended. The
+ * check must come after the log index `after`, which the leader chooses, and `isUrgent` skips the
+ * minimum interval between checks.
+ */
 async function runCheck(
   { peerRpc, clock, group }: Server,
   client: Client,
@@ -103,6 +109,11 @@ async function runCheck(
   client.reply.error('ERR no leader answers, so the result of the check is not known');
 }
 
+/**
+ * Builds the reply. A node `isOut` of service from a mismatch until a check finds it equal, and
+ * `staysOut` once it has been repaired too often. `differedIndex` is the log index of its last
+ * mismatch. `overwritten` lists the nodes whose data was replaced during a dispute.
+ */
 function rowsOf({ nodes, overwritten }: Verification, after: number): string[][] {
   return nodes.map((node) => {
     const { id, isOut, differedIndex, result, detail } = node;

@@ -11,6 +11,7 @@ export interface Outgoing {
   readonly url: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly body: Uint8Array;
+  /** True if the request goes to that shard because of its keys. It is then not forwarded again. */
   readonly isRouted: boolean;
   /** True if the request contains a blocking command. */
   readonly mayBlock?: boolean;

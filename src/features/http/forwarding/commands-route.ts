@@ -41,7 +41,9 @@ async function runCommands(exchange: Exchange): Promise<void> {
   const reader = new ReplyReader((words) => lists.push(words as readonly Buffer[]));
   reader.take(Buffer.from(buffer, byteOffset, length));
   const commands = lists.map(commandOfAll);
+  // Select the database that the query names.
   await select(exchange);
+  // Catch up with the request's `upstash-sync-token`, if it has one.
   await syncWith(exchange);
   const replies = query.flag('transaction')
     ? [await runTransaction(caller, commands)]

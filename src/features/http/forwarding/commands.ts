@@ -41,6 +41,7 @@ interface Unit {
   readonly mayBlock?: boolean;
   /** The hash slot. It is negative if the unit has no keys, or keys in several slots. */
   readonly slot: number;
+  /** True if the command must run on every shard. */
   readonly isForAll: boolean;
 }
 
@@ -49,8 +50,9 @@ const crossSlot = "CROSSSLOT Keys in request don't hash to the same slot";
 const isError = (reply: Reply): reply is Error => reply instanceof Error;
 
 export class RoutedCommands {
-  /** Like the fields of Caller, for the last reply. */
+  /** Whether the last reply was a status such as OK, and not a string. */
   saidStatus = false;
+  /** The size in RESP of the replies that were received last. */
   replyBytes = 0;
   /** Size of the replies of other shards to the running call. */
   private collectedBytes = 0;
@@ -64,7 +66,10 @@ export class RoutedCommands {
     return (await this.pipeline([command]))[0]!;
   }
 
-  /** Like Caller.ask(). Commands that are given while others run form the next pipeline. */
+  /**
+   * Runs a command and resolves with its reply, which may be an Error. Commands that are given
+   * while others run form the next pipeline.
+   */
   ask(command: Args): Promise<Reply> {
     if (this.exchange.shards === null) return this.exchange.caller.ask(command);
     return new Promise((resolve) => {
@@ -130,6 +135,7 @@ export class RoutedCommands {
     };
   }
 
+  /** Runs units on this shard. */
   private async here(units: readonly Pick<Unit, 'commands' | 'isTransaction'>[]): Promise<Reply[]> {
     const { caller } = this.exchange;
     const replies = await Promise.all(

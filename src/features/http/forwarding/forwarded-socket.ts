@@ -25,6 +25,7 @@ export class ForwardedSocket extends Duplex {
   private hasWritten = false;
   private written: Buffer[] = [];
   private writtenBytes = 0;
+  /** The last byte so far, which is withheld while a receipt is expected (see takeAnswer()). */
   private readonly heldBack: Buffer[] = [];
   private resumeWriting: (() => void) | null = null;
 
@@ -60,6 +61,7 @@ export class ForwardedSocket extends Duplex {
     });
   }
 
+  /** True if there are bytes to take, or the socket has closed. */
   get hasNews(): boolean {
     return this.writtenBytes > 0 || this.destroyed;
   }

@@ -14,6 +14,7 @@ export function proofOf(
   { user, isOpen, cookie }: Login,
 ): Sender['proof'] {
   const { acl } = server;
+  // The client didn't log in, because the default user needs no password.
   if (isOpen) return { kind: 'open' };
   const [, scheme, given = ''] = /^(\S+) +(.*)$/.exec(request.headers.authorization ?? '') ?? [];
   if (scheme?.toLowerCase() === 'basic') {
@@ -32,6 +33,7 @@ export function loginOfSender(
 ): Login | null {
   const user = acl.find(name);
   if (user === null) return null;
+  // Returns whether the proof matches this shard's current users.
   const isShown = () => {
     if (proof.kind === 'token') return acl.tokens.userOf(proof.id) === name;
     if (proof.kind !== 'password') return proof.kind === 'certificate' || acl.defaultIsOpen;

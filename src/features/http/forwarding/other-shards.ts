@@ -16,7 +16,10 @@ export const senderShape = z.object({
     z.object({
       kind: z.literal('password'),
       hashes: z.array(z.string()),
-      /** See Login. Release 0.7.0 leaves it out. */
+      /**
+       * For a browser login: its expiry as a Unix time, and the IDs whose logout ends it. Release
+       * 0.7.0 leaves it out.
+       */
       cookie: z.object({ untilMs: z.number(), ids: z.array(z.string()) }).optional(),
     }),
   ]),

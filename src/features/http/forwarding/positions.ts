@@ -17,6 +17,7 @@ const labelOf = ({ id }: { readonly id: string }) => `@${id.slice(0, 8)}`;
 /** Returns what this node appends to a position. It is empty until there is a second shard. */
 export function ownLabel({ server: { group } }: Exchange): string {
   const { state } = group.state.shards;
+  // `isAlone` means that the cluster isn't a shard, or has never known a second one.
   return isAlone(state) || group.level < Level.labelledPositions ? '' : labelOf(state!);
 }
 

@@ -57,6 +57,10 @@ export async function atChosenShard(exchange: Exchange, shard: string): Promise<
   return true;
 }
 
+/**
+ * Forwards the request and streams the response back. `isRouted` means that the shard was chosen by
+ * the key, rather than by the parameter `shard`.
+ */
 async function pass(
   exchange: Exchange,
   shards: OtherShards,

@@ -25,6 +25,7 @@ function silentLeader({
   report,
   settings,
 }: Pick<Server, 'report' | 'settings'>): ClusterShape['silentLeader'] {
+  // The leader that this node last heard from, and how long ago that was.
   const heard = report.memberStatus()?.heard ?? null;
   const silenceMs = lateHeartbeats * Number(settings.redisValue('heartbeat-interval-ms'));
   return heard === null || heard.msAgo < silenceMs ? null : { node: heard.node, ms: heard.msAgo };

@@ -18,6 +18,7 @@ const keysAtOnce = 100;
 
 /** Adds to the error how many keys were set before the rest of the file was refused. */
 async function cutShort(error: HttpError | FileError, sender: KeySender): Promise<HttpError> {
+  // `notKnown` counts the keys that may or may not have been set, because the leader was lost.
   const { set, notKnown } = await sender.end();
   const unknown = notKnown === 0 ? '' : `, and ${notKnown} more may have been`;
   const { status, headers } = error instanceof HttpError ? error : new HttpError(400, '');
@@ -29,12 +30,14 @@ async function importKeys(exchange: Exchange): Promise<void> {
   const { bodies, caller, query, response, server } = exchange;
   await select(exchange);
   const { database } = caller.client;
+  // The number of bytes that the importer has allocated for buffers.
   let held = 0;
   const onGrow = (bytes: number) => {
     held += bytes;
   };
   const routed = new RoutedCommands(exchange);
   const sender = new KeySender((command) => routed.ask(commandOf(...command)), {
+    // Existing keys are kept unless the request says `replace`.
     keepsKnown: !query.flag('replace'),
     keysAtOnce,
   });

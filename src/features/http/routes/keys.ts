@@ -31,6 +31,7 @@ export const databaseParameter: Parameter = {
   type: 'integer',
   about: 'The number of the database. The default is 0.',
 };
+/** The OpenAPI descriptions of the errors that occur when the cluster has no working leader. */
 export const conditionFailed = {
   503: 'Not done: no leader is known, or the node is busy. Try again.',
   504: 'The leader was lost in the meantime. The request may or may not take effect.',
@@ -56,6 +57,7 @@ class ValueToResponse implements PieceTaker {
 
   constructor(
     private readonly response: ServerResponse,
+    /** Makes the caller pass on more pieces. */
     private readonly goOn: () => void,
   ) {
     response.on('drain', goOn);

@@ -35,6 +35,7 @@ const reads =
   ({ report }) =>
     report.keyspaceInfo()[field];
 
+/** Omits a metric of the replicated state until the node has caught up after its start. */
 const ofState =
   (read: Reader): Reader =>
   (server) =>

@@ -45,6 +45,10 @@ export interface JobRequest {
   readonly until: number;
 }
 
+/**
+ * A job first `counts` the keys, and then `works` on them. It `waits` while there is no leader or
+ * the cluster is busy. The other states are final.
+ */
 export type JobState = 'counts' | 'works' | 'waits' | 'done' | 'stopped' | 'failed';
 
 export interface JobParts {
@@ -60,13 +64,20 @@ const retryDelayMs = 100;
 
 export class Job {
   state: JobState = 'counts';
+  /** Why the job failed or was cut short, or null. */
   why: string | null = null;
   readonly startedAtMs: number;
+  /** The number of keys to change, counted at the start. */
   keys = 0;
+  /** The number of keys that the job has changed. */
   done = 0;
+  /** The number of keys that needed no change, because they were gone or had no TTL to remove. */
   already = 0;
+  /** The number of keys that were skipped because they changed after the count. */
   spared = 0;
+  /** The number of keys that the user may read but not change. */
   refused = 0;
+  /** The number of keys whose outcome is unknown because the leader was lost. */
   notKnown = 0;
   private readonly begunMs: number;
   private endedMs: number | null = null;
@@ -156,6 +167,10 @@ export class Job {
     return this.parts.keyScans.begin({ user: this.initialUser, database, match, type }, visit);
   }
 
+  /**
+   * Decides whether a key is to be changed (`meant`), has changed since the count (`spared`), is
+   * off limits to the user (`refused`), or has no TTL to remove (`needless`).
+   */
   private judge(
     keyspace: StreamedView,
     record: number,
@@ -188,6 +203,7 @@ export class Job {
       if (verdict !== 'meant') return;
       found.push({ key: keyOf(keyspace, record), version: keyspace.version(record) });
       bytes += keyspace.keyLength(record);
+      // Pause the scan once the batch is full.
       if (found.length === limits.jobKeysAtOnce || bytes > jobKeyBytesAtOnce) scan.rest();
     });
     while (!scan.isWhole && !this.isOver) {

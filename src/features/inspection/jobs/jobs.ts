@@ -9,6 +9,12 @@ import type { Worker } from './key-changes.js';
 /** The report about a job that nodes send each other. */
 export type JobReport = ReturnType<typeof reportOf>;
 
+/**
+ * `keys` is the number of keys to change. The other counts are the keys that were changed (`done`),
+ * needed no change (`already`), were skipped because they changed after the count (`spared`), may
+ * not be changed by the user (`refused`), or have an unknown outcome (`notKnown`). `why` is the
+ * reason for a failure.
+ */
 function reportOf(job: Job) {
   const { id, request, state, why, startedAtMs, keys } = job;
   const { done, already, spared, refused, notKnown } = job;
@@ -37,6 +43,7 @@ function reportOf(job: Job) {
 
 export class Jobs {
   private jobs: readonly Job[] = [];
+  /** The number of jobs started so far, which makes their IDs unique. */
   private begun = 0;
 
   constructor(private readonly parts: JobParts & { readonly nodeId: string }) {}

@@ -60,6 +60,7 @@ export type Ending =
   | { readonly kind: 'outdated' }
   /** There is no leader or the cluster is overloaded, so nothing was done. */
   | { readonly kind: 'later' }
+  /** The leader was lost, so the transaction may or may not have taken effect. */
   | { readonly kind: 'not-known' }
   | { readonly kind: 'refused'; readonly why: string };
 

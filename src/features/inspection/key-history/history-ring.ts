@@ -9,7 +9,10 @@ import { inspectionLimits } from '../limits.js';
 
 /** A change to record. One object is reused for all changes. */
 export interface RecordedEvent {
-  /** `hash` and `tail` together identify the key, and are very unlikely to both collide. */
+  /**
+   * `hash` and `tail` together identify the key, and are very unlikely to both collide. `tail` is
+   * made from the key's length and last bytes.
+   */
   hash: number;
   tail: number;
   database: number;

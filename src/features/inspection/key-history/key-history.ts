@@ -27,6 +27,7 @@ export type ChangeKind = 'deleted' | 'expired' | 'changed';
 /** A change as nodes report it to each other. */
 export interface PastChange {
   readonly index: number;
+  /** The number of the change within its log entry. */
   readonly place: number;
   readonly timeMs: number;
   /** The name in Redis' keyspace notifications, or flushall, flushdb or swapdb. */
@@ -237,6 +238,7 @@ export class KeyHistory implements HandOutListener {
     end: number,
     database: number,
   ): void {
+    // The event classes are Redis's: `m` is a miss, `n` a new key, `x` expiry and `e` eviction.
     if (kind === 'm') return;
     if (kind === 'n') {
       this.isNew = true;
@@ -300,6 +302,10 @@ export class KeyHistory implements HandOutListener {
     this.isNoting = true;
   }
 
+  /**
+   * Called before an element is popped for a blocked client. `owner` is the node process that the
+   * client is connected to, `wait` identifies its wait there, and `name` is its command.
+   */
   handingOut(owner: string, wait: number, name: string): void {
     const sender = this.parts.waitingClients.senderOf(owner, wait);
     this.served = { command: specByName(name)!, sender };

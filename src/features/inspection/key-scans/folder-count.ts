@@ -26,6 +26,7 @@ export class FolderCount {
   private ownBytes = 0;
   /** True if some folders were discarded. */
   isRough = false;
+  /** Keys that are in a folder, including discarded folders, and their memory. */
   private inFolders = 0;
   private bytesInFolders = 0;
   /**
@@ -163,6 +164,7 @@ function isAt(part: Uint8Array, bytes: Uint8Array, start: number, end: number): 
  */
 class DistinctNames {
   private readonly bits = new Uint8Array(2 ** 20);
+  /** The number of bits that are set. */
   private set = 0;
 
   add(hash: number): void {
@@ -173,6 +175,7 @@ class DistinctNames {
     this.set++;
   }
 
+  /** The estimated number of distinct names. */
   get about(): number {
     const places = this.bits.length * 8;
     const free = Math.max(1, places - this.set);

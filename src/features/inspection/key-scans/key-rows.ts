@@ -14,7 +14,9 @@ import { keyOf } from './key-stats.js';
 export class KeyRows {
   readonly all: NamedRow<Omit<KeyRow, 'key'>>[] = [];
   private nameBytes = 0;
+  /** The keys whose TTL the user may see. */
   private readonly timed: ReadableKeys;
+  /** The keys whose size the user may see. */
   private readonly measured: ReadableKeys;
 
   constructor(private readonly exchange: Pick<Exchange, 'caller' | 'server'>) {

@@ -24,6 +24,7 @@ const foundMs = 3_600_000;
 export class EvictedJobs {
   /** The count at the last check; null before the first one. */
   private seen: number | null = null;
+  /** The number of such evictions since the last warning. */
   private unreported = 0;
   private lastMs: number | null = null;
   private warnedMs = Number.NEGATIVE_INFINITY;

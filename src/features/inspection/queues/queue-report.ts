@@ -16,6 +16,7 @@ const askMsMax = 500;
 
 /** The clients that wait at all nodes. */
 class Waiters {
+  /** The IDs of the nodes that didn't answer. */
   readonly silent: string[] = [];
   private readonly keys = new Map<string, number>();
   private readonly groups = new Map<string, number>();
@@ -61,12 +62,15 @@ const groupId = (db: number, key: string, name: string) => `${db} ${key.length} 
 export interface Judged {
   readonly backlog: Backlog;
   readonly state: QueueState;
+  /** How long it has been stuck, or null if it isn't. */
   readonly stuckMs: number | null;
+  /** The number of clients that are blocked on it, across all nodes. */
   readonly waiting: number;
 }
 
 export interface JudgedGroup extends Judged {
   readonly watched: WatchedGroup;
+  /** The time since any consumer's last command, or null if that isn't known. */
   readonly seenMs: number | null;
 }
 
@@ -102,6 +106,7 @@ class Judge {
     const groups = [...(watched.groups?.values() ?? [])].map((each) => this.group(watched, each));
     groups.sort(worstFirst);
     // A short list with a TTL is probably a reply whose client has left.
+    // A `destination` only holds jobs that workers have moved there while they work on them.
     const needsWorker = backlog.jobs >= (hasTtl ? fewJobs : 1) && role !== 'destination';
     const quietMs = needsWorker && waiting === 0 ? backlog.quietMs : null;
     const { state, stuckMs } = this.stateOf(backlog, quietMs, type !== 'stream' && !isCopy);
@@ -123,7 +128,10 @@ class Judge {
     return { watched, backlog, waiting, seenMs, state, stuckMs };
   }
 
-  /** `quietMs` is the time for which jobs have had no worker, or null. */
+  /**
+   * `quietMs` is the time for which jobs have had no worker, or null. Without `isJudged`, the state
+   * is always `ok`. That applies to streams themselves, and to copies from another cluster.
+   */
   private stateOf(backlog: Backlog, quietMs: number | null, isJudged: boolean) {
     if (isJudged && quietMs !== null && quietMs >= this.stuckAfterMs) {
       return { state: 'stuck', stuckMs: Math.round(quietMs) } as const;
@@ -137,6 +145,7 @@ export interface QueueReport {
   readonly all: readonly JudgedQueue[];
   /** The first queues that the user may read, with the first groups. */
   readonly rows: readonly QueueRow[];
+  /** The number of queues that the user may read. */
   readonly readable: number;
   readonly silent: readonly string[];
 }

@@ -95,6 +95,7 @@ export class QueueWatch implements HandOutListener {
   /** Measures all queues once, and yields the cost of each step. Null between two rounds. */
   private round: Generator<number, undefined> | null = null;
   private nextRoundMs = 0;
+  /** True while an element is being popped for a blocked client. */
   private isHandingOut = false;
 
   constructor(private readonly parts: Parts) {
@@ -113,6 +114,7 @@ export class QueueWatch implements HandOutListener {
 
   /** False in a cluster that is only used as a cache. */
   get mayHaveQueues(): boolean {
+    // `names` remembers the keys that clients have blocked on.
     const { protectedKeys, names } = this.parts.group.keyspace();
     return this.queues.size > 0 || protectedKeys > 0 || names.size > 0;
   }
@@ -232,6 +234,7 @@ export class QueueWatch implements HandOutListener {
     queue.type = found.type.name;
     queue.hasTtl = keyspace.dueMs(found.record) !== 0;
     const name = Buffer.from(queue.key, 'latin1');
+    // The linked prefixes whose keys are written in another cluster, and only copied here.
     const { elsewhere } = group.state.homes;
     queue.isCopy = elsewhere.some(({ prefix }) => startsWith(name, 0, name.length, prefix));
     return isQueue(keyspace, found.record);
@@ -284,6 +287,7 @@ export class QueueWatch implements HandOutListener {
   // HandOutListener
 
   event(kind: EventClass, name: string, bytes: Uint8Array, start: number, end: number, db: number) {
+    // Only list (`l`) and sorted set (`z`) events matter.
     if ((kind !== 'l' && kind !== 'z') || end - start > agreedLimits.waitedNameBytesMax) return;
     if (this.queues.size === 0 && !this.isHandingOut) return;
     const isRemoval = removal.test(name);
@@ -305,6 +309,7 @@ export class QueueWatch implements HandOutListener {
     this.isHandingOut = false;
   }
 
+  /** Called when elements are put back because they never reached their worker. */
   returned(key: string, database: number, elements: number): void {
     this.returnedInAll += elements;
     const queue = this.remember(database, key);

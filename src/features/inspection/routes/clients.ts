@@ -64,6 +64,7 @@ async function giveClients(exchange: Exchange): Promise<void> {
     total,
     found,
     clients: rows.sort((a, b) => b.perSecond - a.perSecond).slice(0, count),
+    // The client name and host with the most connections.
     most: groups.largest[0] ?? null,
     memory: [...byNode].flatMap(([node, { memory }]) => (memory ? [{ node, ...memory }] : [])),
     silent,

@@ -27,6 +27,10 @@ const hourRows = 3_600_000 / rowMs;
 /** The number of rows of the metric history in one minute. */
 const recentRows = 60_000 / rowMs;
 
+/**
+ * The eviction queue that a key leaves from, by the reason for its eviction. New keys start in
+ * `probation`, and move to `main` if they are used. `heap` orders keys by their expiry time.
+ */
 const fromOf: Readonly<Partial<Record<EvictionRow['why'], Eviction['nextFrom']>>> = {
   unproven: 'probation',
   unpaid: 'main',
@@ -36,7 +40,10 @@ const fromOf: Readonly<Partial<Record<EvictionRow['why'], Eviction['nextFrom']>>
   'least-recent': 'main',
 };
 
-/** Summarizes the recent evictions: over the last hour, and growth per minute. */
+/**
+ * Summarizes the recent evictions: over the last hour, and growth per minute. `returned` counts the
+ * evicted keys that were set again soon after.
+ */
 function latelyOf({ metricHistory }: Parts): Eviction['lately'] {
   const { columns } = metricHistory.take(hourRows);
   const known = (column: MetricColumn) => column.filter((value) => value !== null);
@@ -85,6 +92,9 @@ function rowsOf(
   const readable = new ReadableKeys(caller.client.session.user, server.table.named('get')!);
   const rows: NamedRow<Omit<EvictionRow, 'key'>>[] = [];
   let [place, nameBytes] = [0, 0];
+  // `leaves` means that the key would be evicted, and `place` is its rank among such keys.
+  // `usesForSize` are uses credited for being small, and `alsoStay` counts the unlisted keys before
+  // it that would be kept too.
   for (const { record, leaves, why, uses, usesForSize, alsoStay } of next) {
     if (leaves) place++;
     const db = keyspace.databaseOf(record);
@@ -128,6 +138,7 @@ async function giveEviction(exchange: Exchange<Parts>): Promise<void> {
     usedBytes: usedBytes + server.extensions.usedBytes,
     keys: size,
     queues: evictionPreview.queues(),
+    // The protected keys, which no policy evicts.
     kept: {
       keys: protectedKeys,
       bytes: protectedBytes,
@@ -136,6 +147,7 @@ async function giveEviction(exchange: Exchange<Parts>): Promise<void> {
     evictedWithoutTtlMsAgo: parts.evictedJobs.msAgo,
     probationShare: evictionPreview.probationShare,
     nextFrom: nextToLeave && (fromOf[nextToLeave.why] ?? null),
+    // True if clients are cycling through more keys than fit in memory.
     seesLoop: evictionPreview.seesLoop,
     hidden: next.length - rows.length,
     lately: latelyOf(parts),

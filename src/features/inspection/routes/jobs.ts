@@ -62,6 +62,8 @@ async function countKeys(exchange: Exchange<Parts>): Promise<void> {
     if (isLeftOut(keyspace, record)) notExportable++;
   });
   if (counted === null) return;
+  // `soonGone` counts the keys that expire within half an hour, and `usedMost` those with the
+  // highest use count.
   const { keys, bytes, soonGone, usedMost, samples } = figures;
   const count: KeyCount = {
     keys,
@@ -127,6 +129,7 @@ async function beginJob(exchange: Exchange<Parts>): Promise<void> {
   // Everything that was counted at another node must be applied here too.
   await catchUp(caller);
   const keyspace = server.group.keyspace();
+  // An `until` token is only valid in the shard that issued it.
   refuseForeign(exchange, until ?? null, 409);
   const changes = changesAt(withoutLabel(until ?? momentNow(keyspace)), keyspace);
   if (changes === null) throw new HttpError(409, 'the count is too old: count again');
@@ -161,6 +164,10 @@ function shapeOf(node: string, { match, ...report }: JobReport): Job {
 }
 
 const texts = ['id', 'user', 'match', 'action', 'state'] as const;
+/**
+ * A job's counts of keys: changed, in no need of a change, skipped because they changed after the
+ * count, not permitted, and with an unknown outcome.
+ */
 const changed = ['done', 'already', 'spared', 'refused', 'notKnown'] as const;
 const numbers = ['db', 'startedAt', 'tookMs', 'keys', ...changed] as const;
 

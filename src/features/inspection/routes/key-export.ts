@@ -120,6 +120,7 @@ class Lines {
   private addCollection(row: NamedRow, keyspace: StreamedView, record: number): boolean {
     const reply = new ReplyBuffer(() => {}, true);
     typeOfValue(keyspace, record).dump(keyspace, record, reply);
+    // A large value's DUMP is a "late" reply, which is generated piece by piece.
     if (reply.nextLate !== null) return this.addLong(row, piecesOfDump(reply.nextLate));
     const bulk = reply.take()!;
     const payload = bulk.subarray(bulk.indexOf('\r\n') + 2, -2);

@@ -25,6 +25,7 @@ interface Parts {
 
 const countIn = (answer: unknown) => (typeof answer === 'number' ? answer : null);
 
+/** Why a key is protected from eviction, as the response names it. */
 const reasons: Readonly<Record<number, KeyFacts['kept']>> = {
   [Protection.waitedFor]: 'waited-for',
   [Protection.byPrefix]: 'prefix',
@@ -43,6 +44,10 @@ async function countAll<Method extends 'holders-of-key' | 'waits-for-key'>(
   return [...byNode.values()].reduce((sum, count) => sum + count, 0);
 }
 
+/**
+ * Returns the used fraction of `maxmemory` or `maxkeys`, whichever is greater, or null if neither
+ * is set.
+ */
 function limitUsedAt({ group, sharedSettings, extensions }: Exchange['server']): number | null {
   const { maxkeys, size, usedBytes } = group.keyspace();
   const maxmemory = Number(sharedSettings.clusterSetting('maxmemory'));
@@ -68,6 +73,7 @@ async function giveFacts(exchange: Exchange<Parts>): Promise<void> {
   const kept = reasons[keyspace.protection(record)] ?? null;
   const uses = keyspace.useCount(record);
   const name = key.toString('latin1');
+  // The numbers of clients that track the key with CLIENT TRACKING, and that are blocked on it.
   const [holders, waiting] = await Promise.all([
     countAll(server, 'holders-of-key', name),
     countAll(server, 'waits-for-key', { db: caller.client.database, key: name }),

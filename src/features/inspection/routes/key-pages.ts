@@ -31,6 +31,7 @@ async function listKeys(exchange: Exchange<ScanParts>): Promise<void> {
   const { query, response, server } = exchange;
   const count = query.number('count') ?? 100;
   const given = query.text('cursor');
+  // A cursor from another shard is forwarded to that shard, or refused with status 400.
   if (await atIssuer(exchange, given, 400)) return;
   const cursor = given && withoutLabel(given);
   await select(exchange);
@@ -145,7 +146,9 @@ async function listInOrder(
     if (isStillAt(keyspace, found[shown]!, caller.client.database)) rows.add(keyspace, record);
   }
   const page: Omit<OrderedKeyPage, 'keys'> = {
+    // `behind` counts the keys that sort after the request's cursor.
     cursor: first.behind > shown ? cursorOf(found[shown - 1]!) + ownLabel(exchange) : null,
+    // `found` counts the matching keys, and `looked` all keys that the user may read.
     found: first.found,
     looked: begun.looked,
   };
@@ -159,6 +162,7 @@ async function listFolders(exchange: Exchange<ScanParts>): Promise<void> {
   const count = new FolderCount(query.bytes('prefix') ?? Buffer.alloc(0), separator);
   const scan = () => runKeyScan(exchange, (keyspace, record) => count.add(keyspace, record));
   if ((await scan()) === null) return;
+  // There were too many folders to track, so a second scan makes the shown counts exact.
   if (count.isRough) {
     count.recountShown();
     if ((await scan()) === null) return;

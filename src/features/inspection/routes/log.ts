@@ -1,6 +1,8 @@
 /**
  * Shows the log: its newest entries, or a search in the entries that are in memory. New terms and
  * membership changes are always included, because they explain most.
+ *
+ * Entries that began a term or changed the members are called *milestones*.
  */
 
 import {
@@ -47,6 +49,7 @@ type Seen = Omit<LogEntry, 'tookMs'>;
 interface Look {
   /** The newest entry comes first. */
   readonly entries: readonly Seen[];
+  /** The lowest index that the search covered. */
   readonly lookedTo: LogIndex;
 }
 
@@ -76,6 +79,7 @@ function readableKeys({ caller, server }: Exchange): KeyFilter['mayRead'] {
   };
 }
 
+/** Builds an entry's row. `at` is its Unix time in ms, and `did` summarizes what it did. */
 function seen(log: LogReport, entry: Entry, at: number | null, did: LogEntrySummary): Seen {
   const { index, term, data } = entry;
   const notes = log.notesOf(index);
@@ -171,6 +175,7 @@ async function find(
     if (entry === null || isEnd) return { entries, lookedTo: index + 1 };
     search.open(entry);
     while (!search.searchNext(commandsPerRequest) || clock.monotonicMs() > restMs) {
+      // Keep the entry readable beyond this event loop iteration.
       log.keep(entry);
       await new Promise<void>((resolve) => clock.nextIteration(resolve));
       restMs = clock.monotonicMs() + logSearchStepMs;
@@ -189,6 +194,7 @@ function disksOf(
   { id, configuration }: RaftStatus,
   leaders: LeadersLog | null,
 ): readonly LogDisk[] {
+  // `through` is the last index on a node's disk, and `answers` is whether it responds.
   const own = { node: id, through: log.stableIndex, answers: true };
   const disks =
     leaders?.disks ??
@@ -245,6 +251,7 @@ async function giveLog(exchange: Exchange): Promise<void> {
   if (query.has('match')) await checkRight(exchange, 'type');
   const { log } = server.report;
   if (log === null) throw busy('this node has no log yet');
+  // Make the node record details about each entry for the next few seconds.
   log.watch();
   const { status } = log;
   const { term, leader, lastLogIndex } = status;

@@ -31,7 +31,11 @@ const shownTold = ({ key, why, atMs }: Invalidation): ToldKey => ({
   timeMs: atMs,
 });
 
-/** Merges what the nodes know about one application. */
+/**
+ * Merges what the nodes know about one application. `ways` counts its connections per invalidation
+ * method, `told` is the number of invalidations sent, and `lastTold` lists the newest ones.
+ * `isAbout` means that `keys` is an estimate, and `nearShare` is the hit ratio.
+ */
 function mergeCaches(
   parts: readonly (readonly [node: string, cache: NearCache])[],
 ): NearApplication {

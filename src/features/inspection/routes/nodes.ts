@@ -21,6 +21,7 @@ import type { ClusterNodes, MemberStatus, NodeFacts, NodeRow } from '../shapes/n
  */
 const answerMsMax = 500;
 
+/** What each node reports about itself. Its `standing` is its Raft state. */
 type Said = ReadonlyMap<string, NodeFacts | undefined>;
 
 async function giveNodes({ response, server }: Exchange): Promise<void> {
@@ -66,6 +67,10 @@ function newest(standings: readonly MemberStatus[]): MemberStatus | undefined {
   return [...standings].sort((a, b) => b.term - a.term)[0];
 }
 
+/**
+ * In the row, `says` is the node's own report, `follows` is its replication progress as the leader
+ * sees it, and `snapshot` is the progress of a snapshot transfer, from 0 to 1.
+ */
 function rowOf(
   row: MemberRow,
   node: ClusterNode | undefined,
@@ -126,6 +131,7 @@ async function giveLeaders({ response, server }: Exchange): Promise<void> {
       // Prefer a fresh count. The recorded one may be outdated, but it remains available after the
       // nodes that knew it are gone.
       const now = before === undefined ? null : countUncertainWrites(before, row, answers);
+      // `notKnown` counts the writes whose outcome clients didn't learn because of this change.
       return { ...row, notKnown: now ?? row.notKnown };
     }),
   };

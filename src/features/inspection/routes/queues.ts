@@ -20,6 +20,7 @@ async function giveQueues(exchange: Exchange<QueueParts>): Promise<void> {
     stuck: countInState(report, 'stuck'),
     growing: countInState(report, 'grows'),
     historyStepMs: pointMs,
+    // True if there may be more queues or groups than this node measures.
     isPartial: parts.queueWatch.isFull,
     silent: report.silent,
   };

@@ -29,6 +29,7 @@ function reasonOf({ cause }: SlowCommand): SlowReason | null {
   return valueBytes >= longBytes ? { kind: 'long-value', bytes: valueBytes } : null;
 }
 
+/** `isSeen` is true if the user may see the command's arguments. */
 function rowOf(node: string, command: SlowCommand, isSeen: boolean): SlowCommandRow {
   const { atSeconds, microseconds, clientName, address, cause } = command;
   const words = wordsOf(command).map((text) => Buffer.from(text, 'latin1'));
@@ -45,7 +46,10 @@ function rowOf(node: string, command: SlowCommand, isSeen: boolean): SlowCommand
   };
 }
 
-/** Parses the answer of a node. Returns null if it is not a slow log. */
+/**
+ * Parses the answer of a node. Returns null if it is not a slow log. `lately` is the number of its
+ * slow commands that ran in the last hour.
+ */
 function logIn(answer: unknown): SlowCommands | null {
   const { slowerThanUs, total, lately, commands } = Object(answer) as Partial<SlowCommands>;
   if (typeof slowerThanUs !== 'number' || !Array.isArray(commands)) return null;

@@ -20,8 +20,10 @@ import { Traffic } from './traffic.js';
 const requestShape = z.object({ id: z.string(), isLast: z.boolean() });
 
 interface Check {
+  /** A random ID, by which the caller notices that the check has started over on this node. */
   readonly run: string;
   readonly traffic: Traffic;
+  /** The monotonic time at which the check expires unless it is renewed. */
   untilMs: number;
 }
 
@@ -64,7 +66,10 @@ export class Checks {
 
   constructor(private readonly server: Server) {}
 
-  /** Collects every member's findings. A member that didn't answer appears as null. */
+  /**
+   * Collects every member's findings. A member that didn't answer appears as null. `isLast` ends
+   * the check.
+   */
   private async askAll(id: string, isLast: boolean): Promise<object> {
     const { group, clusterRpc } = this.server;
     if (group.state.shards.state !== null && !this.running.has(id)) {
@@ -95,6 +100,7 @@ export class Checks {
     this.running.set(data.id, check);
     monitors.observe(this.observer);
     if (data.isLast) this.end(data.id);
+    // `isCut` means that a limit was reached, so the lists are incomplete.
     const { commands, findings, programs, isCut } = check.traffic;
     return {
       run: check.run,
@@ -102,6 +108,7 @@ export class Checks {
       isCut,
       findings: [...findings.values(), ...findingsOfNode(this.server)],
       programs: [...programs],
+      // The client programs that have read the slot map, as cluster clients do.
       mapReaders: [...clusterMap.readers.programs],
     };
   }

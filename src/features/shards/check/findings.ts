@@ -30,10 +30,12 @@ export interface Finding {
 export interface NodeFindings {
   /** A random ID that changes when the check starts over on this node, such as after a restart. */
   readonly run: string;
+  /** The number of commands that were checked. */
   readonly commands: number;
   readonly findings: readonly Finding[];
   /** The Redis client programs that have used keys, each with its number of such commands. */
   readonly programs: readonly (readonly [program: string, commands: number])[];
+  /** The client programs that have read the slot map, as cluster clients do. */
   readonly mapReaders: readonly string[];
   /** True if the node reached its limit of findings or programs, so the lists are incomplete. */
   readonly isCut: boolean;

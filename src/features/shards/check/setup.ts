@@ -26,6 +26,7 @@ export function findingsOfCluster({
   const readsMap = (user: User) => mapCommands.some((name) => user.mayRun(table.named(name)!));
   const users = acl.all.filter((user) => usesKeys(user) && !readsMap(user));
   const indexes = extensions.all.flatMap((extension) => extension.indexesAcrossSlots?.() ?? []);
+  // The prefixes that are linked with other clusters, by where their keys may be written.
   const { here, elsewhere } = group.state.homes;
   return [
     ...users.map(({ name }) => finding('user', name)),

@@ -62,9 +62,12 @@ interface Used {
 }
 
 export class Traffic implements CommandObserver {
+  /** The number of commands that were checked. */
   commands = 0;
+  /** True if the limit of findings or programs was reached, so that the lists are incomplete. */
   isCut = false;
   readonly findings = new Map<string, Finding>();
+  /** The number of commands with keys, by client program. */
   readonly programs = new Map<string, number>();
   /** The slot of the keys that each client is watching with WATCH. */
   private readonly watches = new WeakMap<Client, Used>();
@@ -146,6 +149,7 @@ export class Traffic implements CommandObserver {
   }
 
   private note(kind: FindingKind, what: string, from: Client | null, example: () => string): void {
+    // Only clients that were created for HTTP end with their login.
     const http = from?.session.endsWithLogin === true ? ' over HTTP' : '';
     const client = from === null ? '' : programOf(from) + http;
     const id = `${kind}\n${what}\n${client}`;

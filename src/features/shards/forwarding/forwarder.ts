@@ -52,6 +52,7 @@ const unavailable = Buffer.from('HTTP/1.1 503');
 
 export class Forwarder implements OtherShards {
   private idle: Idle[] = [];
+  /** The connections that are carrying a request. */
   private readonly busy = new Map<PeerConnection, ForwardedRequest>();
   /** The number of running requests, by the id of their shard. */
   private readonly requests = new Map<string, number>();
@@ -159,6 +160,7 @@ export class Forwarder implements OtherShards {
           throw new NoAnswer(`${text} (${expected(error).reason})`, !isRefused);
         });
         const bytes = reply.subarray(1);
+        // The first byte says whether the response continues, is complete or was cut short.
         if (reply[0] === Piece.cut) throw new NoAnswer(`the shard ${shard.name} broke off`, true);
         if (isFirst && bytes.length > 0 && seemsCutOff(bytes)) {
           isHealthy = false;

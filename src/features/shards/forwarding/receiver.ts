@@ -40,6 +40,7 @@ export class Receiver {
 
   /** An error reply to SEND guarantees that the request hasn't started. */
   run(client: Client, args: Args, reply: ReplySink): Outcome {
+    // Run this command again once the client's earlier commands have been answered.
     if (client.pending > 0) return 'drain';
     if (args.is(3, 'SEND')) {
       const { state } = this.log;

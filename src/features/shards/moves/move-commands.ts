@@ -167,6 +167,7 @@ function checkFit(
         (mayEvict ? 'move fewer slots' : 'let it evict keys with --evict (EVICT in this command)'),
     );
   }
+  // `growing` lists the slots with a search index that is still being built.
   if (!mayEvict && space.freeBytes !== null && sizes.growing.some((slot) => hasSlot(slots, slot))) {
     throw new ShardError(
       'TRYAGAIN a search index of the slots is being built, and may not fit into the target: ' +

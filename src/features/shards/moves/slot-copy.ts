@@ -40,7 +40,10 @@ export class SlotCopy implements KeyListener, CopyTools {
   private failure: string | null = null;
   readonly close: () => void;
 
-  /** `isMoving` has a 1 for each migrating hash slot. MovedKeys explains `shiftMs`. */
+  /**
+   * `isMoving` has a 1 for each migrating hash slot. `shiftMs` is added to times, to convert them
+   * from this shard's log clock to the target's.
+   */
   constructor(
     readonly keyspace: Keyspace,
     listeners: Pick<KeyListeners, 'use'>,

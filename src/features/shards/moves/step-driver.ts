@@ -62,8 +62,11 @@ export class StepDriver {
   private batchBytesMax = 0;
   private copy: SlotCopy | null = null;
   private readonly inFlight: Promise<string | ShardError>[] = [];
+  /** One byte per hash slot, which is 1 for the slots of this step. */
   private readonly isMoving: Uint8Array;
+  /** How far the wall clock was ahead of the log's clock when the step began. */
   private readonly wallAheadMs: number;
+  /** The settings that decide which keys may be evicted, as they were when the step began. */
   private readonly protection: string;
 
   constructor(
@@ -88,6 +91,7 @@ export class StepDriver {
     return Math.min(this.copy?.foundBytes ?? 0, this.sentBytes);
   }
 
+  /** Identifies this step in messages to the target, with the number of batches sent so far. */
   private get place() {
     return { from: this.parts.log.known().id, step: this.giving.step, batches: this.batches };
   }
@@ -201,6 +205,7 @@ export class StepDriver {
       if (mayReturn && passedMs > shardLimits.handedOutWaitMsMax) {
         throw new ShardError(`TRYAGAIN ${unreadJobs}`);
       }
+      // `expiryOwed` means that some expired keys may not have been removed yet.
       const mayRevive = copy.keyspace.expiryOwed && passedMs <= behindMs;
       copy.fill();
       const isLast = copy.isEqual && !mayReturn && !mayRevive;
@@ -279,6 +284,7 @@ export class StepDriver {
     return all.filter(({ undo, answer }) => undo && this.isMoving[slotOfElements(answer)] === 1);
   }
 
+  /** Returns the names in the migrating slots that clients have blocked on. */
   private waitedNames(): readonly Buffer[] {
     const { allWaitedFor } = this.parts.group.keyspace().names;
     const names = allWaitedFor.map((name) => Buffer.from(name, 'latin1'));

@@ -29,6 +29,7 @@ const upgradeFirst = 'upgrade all its nodes first, and send it TGCACHE RAISE-LEV
 const lowerLevel = (remedy: string) =>
   new MoveFailure(`ERR the target works at a lower level: ${remedy}`);
 
+/** Returns the space that is left if this many bytes and keys are in use. */
 function spaceBeside(parts: SpaceParts, bytes: number, keys: number): Space {
   const { group, sharedSettings, report } = parts;
   const maxmemory = Number(sharedSettings.clusterSetting('maxmemory'));
@@ -68,6 +69,7 @@ export function factsAsTarget(parts: FactsParts): TargetFacts {
     wallAheadMs,
     unixMs: group.clockMs + wallAheadMs,
     supportedLevel: supportedLevel(parts),
+    // The nodes that haven't reported which level they support.
     unreported: group.nodes().flatMap(({ id, level }) => (level === null ? id : [])),
     holdsLevel: settings.redisValue('auto-raise-level') === 'no',
     settings: equalSettings.map((name) => [name, sharedSettings.clusterSetting(name) ?? '']),

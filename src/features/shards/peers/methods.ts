@@ -41,6 +41,7 @@ export interface Update {
 }
 
 export interface SharingMessage {
+  /** The sender's news and its state of the shared users, taken at the same log position. */
   readonly standing: Standing;
   /** True if a restored shard's state is accepted, as it is in a repair and in `SHARD SYNC`. */
   readonly isRepair: boolean;

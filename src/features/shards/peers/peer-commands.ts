@@ -54,7 +54,9 @@ export class PeerCommands {
       -5,
       {
         ...described,
+        // Don't wait for the client's pending commands.
         anytime: true,
+        // Statistics count the command that this one passes to the log, not this one.
         delegates: true,
         summary: 'Receives updates, keys and published messages from another shard.',
         syntax: '<ASK | RULE | STORE | PUBLISH | HTTP> argument argument [argument ...]',
@@ -89,6 +91,7 @@ export class PeerCommands {
     session.begin(this.login);
     session.confirmed();
     session.goesToLeader = true;
+    // Other shards' requests have their own memory pool.
     client.memory.useInput(this.parts.budget.ofShards);
     // A node without a leader refuses, so that the other shard tries the next one.
     return replyLater(client, async () => (await log.current()).id);
@@ -116,6 +119,7 @@ export class PeerCommands {
     if (!args.is(2, 'ASK') || !Object.hasOwn(answers, name)) {
       return reply.error('ERR this node runs a version that does not know the request');
     }
+    // Run this command again once the client's earlier commands have been answered.
     if (client.pending > 0) return 'drain';
     const details = args.text(4);
     return replyLater(client, async () => {

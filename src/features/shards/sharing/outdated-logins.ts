@@ -25,6 +25,7 @@ export function endOutdatedLogins(
       isShared && sharing.isJoining && (wasOutdated || ownSlots(state!).length === 0);
     wasOutdated = state?.isRestored === true || isJoining;
     if (others === 'keep' && blocked.length === 0) return;
+    // Decide for each open login whether to end it, check it again or keep it.
     acl.lateLogins.judge(({ user }) => (blocked.includes(user.name) ? 'end' : others));
     acl.endLoggedOut();
   });

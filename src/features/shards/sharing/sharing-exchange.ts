@@ -30,6 +30,7 @@ export interface ExchangeParts {
   readonly store: SharedStore;
 }
 
+/** A shard that hasn't confirmed a change. */
 export interface Missing {
   readonly id: string;
   readonly name: string;

@@ -44,6 +44,7 @@ export interface OrderResult {
   readonly isAlone?: true;
 }
 
+/** The addresses at which the other shards answered the census, by shard ID. */
 type Places = ReadonlyMap<string, Destination>;
 
 export class SharingOrders {
@@ -55,6 +56,7 @@ export class SharingOrders {
     return store.standing;
   }
 
+  /** Blocks a user on all shards. `asking` is the user who sent the command. */
   async block(user: string, asking: string): Promise<OrderResult> {
     const { store, acl } = this.parts;
     checkMember(await this.current());

@@ -27,6 +27,7 @@ export function createSharing(server: Server, given: Given) {
   const changes = new OrderedChanges(parts);
   server.acl.route = changes;
   const logouts = new LogoutExchange(parts);
+  // The ACL calls this after a logout, to pass it on to the other shards.
   server.acl.logouts.spread = async () => (store.isShared ? logouts.sendToAll() : undefined);
   endOutdatedLogins(server, given.log, store);
   const answers = {
