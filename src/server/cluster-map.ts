@@ -102,9 +102,11 @@ function allShards(
   members: readonly ClusterNode[],
   leader = members.find(({ id }) => id === ownShard(state).nodes[0]!.id) ?? members[0]!,
 ): readonly Shard[] {
+  // The IDs of the shards that count as down (see `Shard.isDown`).
   const silent = silentShards(state);
   const described = (id: string, slots: SlotRanges, nodes: readonly ClusterNode[]): Shard => {
     const [master, ...replicas] = nodes.map((node) => ({ ...node, id: nodeOfShard(id, node.id) }));
+    // Each run is a range of slots: [first, last, epoch, the owning shard's ID].
     const epoch = highestEpoch(state.owners.filter((run) => run[3] === id));
     return {
       master: master!,

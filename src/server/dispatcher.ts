@@ -165,9 +165,11 @@ export class Dispatcher {
       return this.refuse(client, notFromSubscriber(spec.name), spec);
     }
     const mode = client.session.maintenance;
+    // The error for a command whose effect would be lost when the client moves to another node.
     const moving = mode === null ? null : this.parts.maintenance.before(client, mode, spec);
     if (moving !== null) return this.refuse(client, moving, spec);
     const { pause } = this.parts;
+    // CLIENT PAUSE holds the command back, but it never runs if the client has closed its side.
     if (pause.hasBegun && pause.holds(spec, args, client.session)) {
       if (!client.hasLeft) {
         this.parts.clientScheduler.park(client);
@@ -211,11 +213,13 @@ export class Dispatcher {
     return this.refuse(client, this.textOf(why, client, spec, args), spec);
   }
 
+  /** Carries out the shard router's decision that the command can't run here now. */
   private divert(client: Client, spec: AnySpec, args: Args, diversion: Diversion): Stall | null {
     if (diversion.kind === 'wait') return 'wait';
     const { session } = client;
     const { kind, error } = diversion;
     if (spec.name === 'exec') {
+      // A pending WATCH would otherwise be recorded after the end of the transaction.
       if (session.watchMissing && client.pending > 0) return 'drain';
       client.undoExecution();
       session.endTransaction();
@@ -256,11 +260,13 @@ export class Dispatcher {
       // A large command's buffer can become the log entry. MONITOR reads the command afterward, so
       // it needs the batch to copy the bytes instead.
       if (this.parts.monitors.any) args.owner = null;
+      // A write that changes nothing with these arguments, such as SORT without STORE, is a read.
       const read =
         attempt === null ? spec.readFor?.(args, group.keyspace(), client.database) : undefined;
       return this.submit(client, read ?? spec, args);
     }
     if (spec.kind === 'session-read') {
+      // A read that prepares a write, such as WATCH, can't be wrapped in TGCACHE ONCE.
       if (args.attempt !== null && spec.beforeWrite === true) {
         return this.refuse(client, noWrite(fullName(spec)), spec);
       }
@@ -279,6 +285,7 @@ export class Dispatcher {
     return spec.check(args, Math.max(this.parts.group.level, spec.levelOf?.(args) ?? 0));
   }
 
+  /** Passes a command to the group. If it is refused, the client waits or gets an error. */
   private submit(client: Client, spec: KeyspaceSpec | SessionReadSpec, args: Args): Stall | null {
     const bytes = args.byteLength;
     const isLarge = bytes >= serverLimits.largeWriteBytesMin && spec.kind === 'write';

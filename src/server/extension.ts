@@ -91,7 +91,10 @@ export interface Extension {
   notices?(): readonly Notice[];
   /** Returns the size of the data that it derives from keys, which counts toward `used_memory`. */
   usedBytes?(): number;
-  /** Returns how much of `usedBytes` would migrate to another shard with each hash slot. */
+  /**
+   * Returns how much of `usedBytes` would migrate to another shard with each hash slot.
+   * `isComplete` is false if `bytes` is only a partial count so far.
+   */
   slotBytes?(): readonly { slot: number; bytes: number; isComplete: boolean }[];
   /** Returns the names of its indexes whose keys may be in several hash slots. */
   indexesAcrossSlots?(): readonly string[];

@@ -39,12 +39,15 @@ export class LiveSettings {
   idleMsMax!: number;
   /** 0 means off. */
   keepAliveMs!: number;
+  /** Maximum size of one argument (proto-max-bulk-len). */
   bulkBytesMax!: number;
+  /** Maximum size of one command or transaction (client-query-buffer-limit). */
   queryBytesMax!: number;
   /** The budget of all clients (maxmemory-clients); 0 means none. */
   clientsBytesMax!: number;
-  /** See MemoryReport. */
+  /** The part of `clientsBytesMax` that commands in flight may take, in bytes. */
   inputBytesMax!: number;
+  /** The factor, up to 1, by which the byte limits on searches are scaled down. */
   searchesShare!: number;
   /** Maximum size of unread output, by client class (Redis: client-output-buffer-limit). */
   normalOutput!: OutputLimit;
@@ -75,13 +78,14 @@ export class LiveSettings {
   spreadsMasters!: boolean;
   /** True for `cluster-enabled no`: each node presents itself as a master without replicas. */
   isStandalone!: boolean;
-  /** The value of `maint-notifications`. */
+  /** Whether clients that opt in are sent to the leader with MOVING (`maint-notifications`). */
   movesClients!: boolean;
   /** The value of `sentinel-master-name`. */
   masterName!: string;
   /** The value of `shard-name`, which may be empty. */
   shardName!: string;
 
+  /** The callbacks that were passed to onRefresh(). */
   private readonly followers: (() => void)[] = [];
 
   constructor(

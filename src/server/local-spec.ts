@@ -47,6 +47,11 @@ export interface LocalSpec extends LocalCommand {
   run(client: Client, args: Args, reply: ReplySink): Outcome;
 }
 
+/**
+ * The optional fields of a specification. LocalCommand (clients/session.ts) adds three: `anytime`
+ * lets a command run while earlier ones are pending, `allowsProvisional` opens it to provisional
+ * logins, and `outlastsWrongData` lets it finish if this node's data turns out to be wrong.
+ */
 type Described = Partial<Omit<SpecBase, 'name' | 'arity' | 'summary'>> &
   Pick<
     LocalSpec,
@@ -135,6 +140,7 @@ export function container(
 }
 
 function partOf(own: LocalSpec, sub: LocalSpec): LocalSpec {
+  // `unnamed` makes Redis's name for the whole command stand for this subcommand too.
   const whole = own.oneCommand === true ? ({ unnamed: true } as const) : {};
   const named = { ...sub, ...whole, container: own.name };
   const acl = sub.acl === fastConnection ? own.acl : sub.acl;

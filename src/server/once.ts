@@ -50,6 +50,7 @@ function markOf(user: User): string {
 
 /** Returns a random secret that only this user can use. */
 export function newSecret(user: User, random: Random, level: number): string {
+  // From this cluster level on, all members understand `number:oldest`, so add the dot.
   const secret = random.bytes(secretBytes).toString('base64url');
   return `${secret}${level < Level.heldAnswers ? '' : '.'}${markOf(user)}`;
 }
@@ -68,7 +69,10 @@ export function withoutAttempt(args: Args): Args {
   return isOnce ? args.from(commandAt) : args;
 }
 
-/** Returns an error text, or null if the attempt is valid. */
+/**
+ * Returns an error text, or null if the attempt is valid. Its arguments are the session, and
+ * `number` or `number:oldest`.
+ */
 export function attemptFault(user: User, attempt: Args): string | null {
   const numberEnd = numberEndIn(attempt);
   const number = parseInt64(attempt.bytes, attempt.start(1), numberEnd);

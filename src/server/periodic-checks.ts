@@ -13,6 +13,7 @@ export class PeriodicChecks {
   private checks: readonly (() => void)[] = [];
   private cancel: () => void = () => {};
   private ranAtMs = Number.NEGATIVE_INFINITY;
+  /** True while the checks run at the long interval, because there are no clients. */
   private isSlow = true;
 
   constructor(

@@ -171,6 +171,7 @@ function ownChecks(server: Server): readonly (() => void)[] {
   return [
     () => live.refresh(),
     faults.guarded('sampling the statistics', () => {
+      // Unfreed bytes belong to deleted values. Untouched ones have no physical memory yet.
       const { usedBytes, unfreedBytes, untouchedBytes } = report.keyspaceInfo();
       const used = usedBytes + unfreedBytes + server.extensions.usedBytes;
       stats.sample(clock.monotonicMs(), used, untouchedBytes);
@@ -188,8 +189,8 @@ function ownChecks(server: Server): readonly (() => void)[] {
 }
 
 /**
- * Waits for the next event loop iteration, because a leader that has just lost leadership first
- * reports that to its clients.
+ * Returns the writes whose outcome this node couldn't tell its clients. It waits for the next event
+ * loop iteration, because a leader that has just lost leadership first reports that to its clients.
  */
 async function uncertainWrites({ report, clock }: Server): Promise<UncertainWrites> {
   await new Promise<void>((resolve) => clock.nextIteration(resolve));
@@ -362,6 +363,7 @@ function createPushes(
   const listeners = new KeyListeners(group);
   const peerMessages = new PeerMessages({ clock, pubsub });
   const keyEvents = new KeyEvents({ pubsub, peerMessages, clock, live, listeners });
+  // Installs the key listeners that `notify-keyspace-events` needs, now and when it changes.
   keyEvents.follow();
   live.onRefresh(() => keyEvents.follow());
   return {

@@ -48,6 +48,7 @@ export async function shutDown(parts: ShutdownParts, drainMs: number): Promise<v
   const { blockingWrites } = parts.extensions;
   const grace = beginGrace(parts);
   await parts.deferredListeners.cancel();
+  // Each leave() tells a part that this node is about to stop, so that it can warn its clients.
   await connections.leave();
   const closed = connections.close();
   // Commands that were waiting for a new leader can be answered now.
@@ -60,6 +61,7 @@ export async function shutDown(parts: ShutdownParts, drainMs: number): Promise<v
     if (parts.group.isLeader || !maintenance.canLeave(client)) client.finish();
   };
   await blockingWrites?.dismissAll(dismiss, drainMs);
+  // The recent connections that get the grace period. All others are dismissed first.
   const spared = new Set([...clients.values()].filter(grace.covers));
   await dismissAtPauses(
     parts,
@@ -105,6 +107,7 @@ function beginGrace({ clock, settings, maintenance }: ShutdownParts) {
   return { covers, waitFor };
 }
 
+/** Returns whether a feature is waiting for this client to send another command. */
 function isAwaited({ extensions }: ShutdownParts, client: Client): boolean {
   return extensions.all.some((extension) => extension.awaitsCommand?.(client));
 }

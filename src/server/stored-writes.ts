@@ -78,6 +78,7 @@ class AtFollower implements StoredWrites {
     client: Client,
   ) {
     const { group } = parts;
+    // `seenIndex` is the newest log index whose effects the client has seen at another node.
     this.index = Math.max(group.appliedIndex, client.seenIndex);
     this.replicas = Math.floor(group.nodes().filter(({ role }) => role !== 'learner').length / 2);
   }

@@ -8,7 +8,10 @@ import type { SettingOutcome, SettingPairs, SharedSettings } from '../../group/g
 import { limits } from '../../limits.js';
 
 const triesMax = 20;
-/** The outcome of changeSettings, or an error text of the command itself. */
+/**
+ * The result of a change: null if it was applied, a word for why it wasn't or may not have been, or
+ * an error text of the command itself.
+ */
 export type AclOutcome = SettingOutcome | { readonly error: string };
 
 /** An alternative way to store clients' changes, instead of writing them to this cluster's log. */
@@ -51,6 +54,7 @@ export class AclChanges {
 
   private async applyChange(make: Make, route: ChangeRoute | null): Promise<AclOutcome> {
     for (let tries = 0; tries < triesMax; tries++) {
+      // An empty change waits until everything that was logged before has been applied.
       const known = await this.sharedSettings.changeSettings([]);
       if (known !== null) return known;
       const pairs = make();

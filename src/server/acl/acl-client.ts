@@ -8,7 +8,11 @@ export interface AclClient {
   readonly session: AclSession;
   /** The command that the client runs. */
   readonly lastSpec: SpecBase | null;
-  /** See Stall. Null if the client can run its next command. */
+  /**
+   * Why the client's current command has to wait: `busy` while a local command is running, `wait`
+   * for a leader or capacity, and other values for its replies. Null if it can run its next
+   * command.
+   */
   readonly stall: string | null;
   readonly closed: boolean;
   /** Whether the client waits for events. */
@@ -28,12 +32,20 @@ export interface AclClient {
 
 export interface AclSession {
   readonly login: Login;
+  /** Unix time in milliseconds at which the login was accepted. */
   loginMs: number;
   readonly user: User;
+  /** True for HTTP requests and jobs, which are closed when their login becomes invalid. */
   readonly endsWithLogin: boolean;
   /** The commands queued since MULTI; null outside a transaction. */
   readonly queued: object | null;
+  /**
+   * Tracks the refresh of the users that precedes a login or a refusal. It is `asked` while waiting
+   * for the leader, then `sure` if this node caught up or `unsure` if not.
+   */
   secondCheck: 'none' | 'asked' | 'sure' | 'unsure';
+  /** Switches to this login, which starts out unconfirmed. */
   begin(login: Login): void;
+  /** Marks the login as confirmed if it is valid. Call it when this node's users are current. */
   confirmed(): void;
 }

@@ -34,13 +34,17 @@ export const aclCategories: readonly AclCategory[] = [
   'search',
 ];
 
-/** A command that a rule can name. */
+/**
+ * A command that a rule can name. `container` is a subcommand's parent command, and `unnamed` is
+ * set if Redis only has a name for the parent, as with DEBUG.
+ */
 export type RuledCommand = Pick<SpecBase, 'name' | 'container' | 'unnamed' | 'acl'>;
 
 /** The parts of a command spec that matter here. Every spec in the command table has them. */
 export interface ListedCommand extends SpecBase {
-  /** See LocalSpec. */
+  /** The full name of another command whose rules apply to this one. */
   readonly ruledAs?: string;
+  /** True if rules treat the command and its subcommands as a single command. */
   readonly oneCommand?: boolean;
   readonly subcommands?: ReadonlyMap<string, ListedCommand>;
 }
@@ -70,6 +74,7 @@ export class AclCommands {
       if (other === undefined) this.add(each);
       else this.ruledBy.set(each, other);
     }
+    // Rules may also name Redis commands that the first release, or every release, lacks.
     for (const [full, acl] of [...laterCommands, ...lackingCommands]) {
       if (this.byName.has(full)) continue;
       const [first, second] = full.split('|') as [string, string?];

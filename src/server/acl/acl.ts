@@ -43,13 +43,17 @@ import {
   userPrefix,
 } from './user-settings.js';
 
-/** The result of a login. 'wait' stalls the command, which is dispatched again later. */
+/**
+ * The result of a login. 'wait' stalls the command, which is dispatched again later. 'needs-none'
+ * means that a password was sent although the default user has none.
+ */
 export type LogIn = 'done' | 'refused' | 'needs-none' | 'wait' | LoginGap;
 /**
  * Why this node may not recognize a valid login yet. After it starts, it lacks recent users,
  * passwords and tokens until it has received them from a leader.
  */
 export type LoginGap = 'loading' | 'no-leader';
+/** The result of a permission check: null allows the command, and 'wait' stalls it. */
 export type Verdict = 'wait' | { readonly error: string } | null;
 
 export interface AclParts {
@@ -85,11 +89,13 @@ export class Acl {
   readonly defaultUser: User;
   readonly tokens: Tokens;
   readonly logouts: Logouts;
+  /** The login of clients that haven't authenticated. It holds while no password is required. */
   readonly openLogin: Login;
   readonly confirmations: Confirmations;
   readonly lateLogins: LateLogins;
   /** Set by the feature that propagates changes to other shards. */
   route: ChangeRoute | null = null;
+  /** The names of the users that an operator has locked out of all shards. */
   private blocked: readonly string[] = [];
   private readonly users = new Map<string, User>();
   /** The text from which each user was parsed, by the name of its setting. */
@@ -299,8 +305,8 @@ export class Acl {
     const { session } = client;
     if (spec.flags.includes('no_auth')) return false;
     if (spec.kind !== 'local') {
-      // The leader refuses forwarded commands from a node whose users differ from its own
-      // (node/shared-settings/current-users.ts).
+      // `isSeen` is true if the command needn't wait. The leader refuses forwarded commands from a
+      // node whose users differ from its own (node/shared-settings/current-users.ts).
       const isSeen = spec.kind !== 'write' || this.parts.group.isLeader || session.login.isOpen;
       if (isSeen) return false;
     } else if (session.login.isOpen && !spec.flags.includes('admin')) return false;

@@ -31,7 +31,10 @@ export class LateLogins {
 
   constructor(private readonly parts: LateLoginsParts) {}
 
-  /** Returns the histories that must be stored together with this change. */
+  /**
+   * Returns the histories that must be stored together with this change. `isShared` is true if the
+   * change also applies to other shards.
+   */
   historiesFor(pairs: SettingPairs, isShared: boolean): SettingPairs {
     const { sharedSettings, clock } = this.parts;
     return pairs.flatMap(([setting, rules]): SettingPairs => {

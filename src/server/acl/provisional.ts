@@ -10,7 +10,9 @@ import { fullName, type SpecBase } from '../../statemachine/api/specs.js';
 
 interface Command extends SpecBase {
   readonly kind: string;
-  /** See LocalCommand. */
+  /**
+   * Returns true if a feature allows a provisional login to run its command with these arguments.
+   */
   readonly allowsProvisional?: (args: Args) => boolean;
 }
 
@@ -63,6 +65,7 @@ function isAllowed(spec: Command, args: Args, node: Node): boolean {
   if (spec.flags.includes('no_auth') || spec.name === 'help' || isIn(always, spec)) return true;
   if (isIn(ofLeader, spec)) return !status.conditions.includes('newLeader');
   if (isIn(forRepairs, spec)) return node.leader() === null;
+  // `logins` is 'local' while provisional logins may see all of this node's data.
   if (isIn(forLocalLogins, spec)) return status.logins === 'local';
   return spec.allowsProvisional?.(args) === true;
 }

@@ -88,6 +88,7 @@ export function withRights<Spec extends SpecBase>(
   args: Args,
 ): Sent<Spec | KeyspaceSpec> {
   if (spec.group !== 'scripting' || user.unrestricted) return { spec, args };
+  // The twin is the form of the script command that takes the sender as an extra last argument.
   const twin = scriptAsUser(spec);
   if (twin === null) return { spec, args };
   const sender = `${nodeId} ${id} ${user.name} ${storedRights(user)}`;

@@ -34,6 +34,10 @@ const neither = { read: false, write: false };
 const reading = { read: true, write: false };
 const writing = { read: false, write: true };
 const both = { read: true, write: true };
+/**
+ * The permissions that each use of a key needs. The uses are Redis's key specification flags: RO is
+ * read-only, RW read-write, OW overwrite and RM remove, and `access` returns stored data.
+ */
 const rightsFor: Readonly<Record<KeyUse, { readonly read: boolean; readonly write: boolean }>> = {
   RO: neither,
   'RO access': reading,
@@ -116,19 +120,23 @@ export class Selector {
 
   private checkKeys(spec: SpecBase, args: Args): Denial | null {
     if (this.keys.all) return null;
+    // The position of an argument that stands for all keys with that prefix.
     const { prefixAt } = spec.keys;
     if (prefixAt !== undefined && !this.keys.allowPrefix(args.text(prefixAt), 'write')) {
       return { reason: 'key', index: prefixAt };
     }
     if (spec.keys.first === 0) return null;
     for (const [nth, index] of keyPositions(spec, args).entries()) {
+      // Some arguments in a key's position need no permission.
       if (spec.keys.isFree?.(args, index)) continue;
       const { read, write } = rightsFor[useOfKey(spec, args, nth)];
       if (!this.keys.allow(args, index, read, write)) return { reason: 'key', index };
     }
+    // GUARD keys, on which a conditional write depends, are only read.
     for (const index of spec.keys.guardsAt?.(args) ?? []) {
       if (!this.keys.allow(args, index, true, false)) return { reason: 'key', index };
     }
+    // A pattern, as in SORT's BY and GET, may read any key.
     const index = spec.keys.patternAt?.(args) ?? 0;
     if (index === 0 || this.keys.allowsReadingAll) return null;
     return { reason: 'key', index, option: args.text(index - 1).toUpperCase() };

@@ -213,6 +213,7 @@ export class User implements Passwords {
     );
   }
 
+  /** Returns whether the user may subscribe to this channel or pattern. */
   mayHear(channel: string, isPattern: boolean): boolean {
     return !this.deleted && this.selectors.some((each) => each.channels.allow(channel, isPattern));
   }

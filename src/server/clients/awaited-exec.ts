@@ -12,6 +12,7 @@ export class AwaitedExec extends HeldReply {
   /** True if the transaction certainly had no effect. */
   isDiscarded = false;
 
+  /** The base class holds the reply, so that `onOutcome` can run before the client receives it. */
   constructor(readonly onOutcome: (isDiscarded: boolean) => void) {
     // Nothing in the log depends on this reply, so it may stream as much as a read's reply.
     super({ of: 'read' });

@@ -13,12 +13,14 @@ import type { Client } from './client.js';
 export const acceptingMsMax = 50;
 
 export class ClientScheduler {
+  /** The clients that have replies to send at the next flush. */
   private due: Client[] = [];
   private flushScheduled = false;
   private readonly flushNow = () => this.flush();
   private readonly parked = new Set<Client>();
   private wakeScheduled = false;
   private readonly wakeNow = () => this.wakeParked();
+  /** True if a connection has arrived since the last flush. */
   private hasArrival = false;
   /** Null unless replies wait for new connections. */
   private holdsUntilMs: number | null = null;

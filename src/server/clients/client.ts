@@ -72,7 +72,10 @@ export interface ClientLink extends ReplyTaker {
   readonly lingers?: boolean;
   /** Sends the contents of the client's `output`. Called by Client.flush(). */
   send(): void;
-  /** See Client.whenSent(). Absent if the link never needs another process to send. */
+  /**
+   * Calls `done` when no I/O process holds any of the replies so far, or with false if the
+   * connection closes first. Absent if the link never needs another process to send.
+   */
   whenSent?(done: (isSent: boolean) => void): void;
   /** Passes commands to run() as long as there are some and the client is ready. */
   next(): void;
@@ -144,11 +147,15 @@ export class Client implements Origin, Subscriber, Recipient {
   readonly address: string;
   readonly localAddress: string;
   readonly isEncrypted: boolean;
+  /** The number of operations that the group has accepted and not answered yet. */
   pending = 0;
   /** True if the client was closed because of an exception. */
   hadException = false;
+  /** The number of the batch with this client's newest write, for which its later reads wait. */
   lastWrite = 0;
+  /** The newest log index whose effects the client has seen at another node, or 0. */
   seenIndex = 0;
+  /** Records the keys that the client reads, for CLIENT TRACKING. Null if they aren't tracked. */
   tracker: ReadTracker | null = null;
   readonly session: Session;
   readonly subscriptions = new Subscriptions();
@@ -171,9 +178,11 @@ export class Client implements Origin, Subscriber, Recipient {
   stall: Stall | null = null;
   /** True if flush() will be called at the end of this event loop iteration. */
   isDirty = false;
+  /** True while the client is waiting for its turn to be sent published messages. */
   awaitsDelivery = false;
+  /** The size of the messages that pushInTurn() has queued since the last flush. */
   undeliveredBytes = 0;
-  /** See ActiveClients. */
+  /** True while the client is in ActiveClients, the non-idle clients that INFO looks at. */
   isListedActive = false;
   closed = false;
   /** True if the client was closed before all replies were sent. */
@@ -220,6 +229,7 @@ export class Client implements Origin, Subscriber, Recipient {
       parts.stats.noteError(text);
     };
     this.replies = new ReplyQueue(noteError, link, parts.budget);
+    // Only for links that accept streamed replies.
     if (link.takesLate) {
       this.replies.output.replyBytesMax = () => this.replyBytesMax;
     }
@@ -254,6 +264,7 @@ export class Client implements Origin, Subscriber, Recipient {
     return this.sentAs.number;
   }
 
+  /** True after READONLY, with which the client accepts stale reads. */
   get stale(): boolean {
     return this.session.readOnly;
   }
@@ -295,7 +306,11 @@ export class Client implements Origin, Subscriber, Recipient {
 
   // Commands
 
-  /** Whether another command may be run. */
+  /**
+   * Whether another command may be run. It may not while the client has used up its time budget
+   * (`isResting`), has too many slow commands pending (`isBooked`), or has overdrawn its memory
+   * pool (`mustRepay`).
+   */
   get isReady(): boolean {
     return (
       this.stall === null &&
@@ -351,12 +366,14 @@ export class Client implements Origin, Subscriber, Recipient {
         this.stall = 'drain';
         return;
       }
+      // Turns replies back on after CLIENT REPLY SKIP.
       replies.turn(true);
     }
     const { skips } = replies;
     const stall = this.parts.dispatcher.dispatch(this, args);
     this.stall = stall;
     if (!this.isListedActive) this.parts.activeClients.add(this);
+    // Each command gets its own refresh of the users, unless one is still in progress.
     if (session.secondCheck !== 'asked') session.secondCheck = 'none';
     if (skips === 'next' && (stall === null || stall === 'busy')) replies.skips = 'this';
     if (session.caching === 'next' && stall === null) this.endCaching();
@@ -390,6 +407,7 @@ export class Client implements Origin, Subscriber, Recipient {
     return refusal;
   }
 
+  /** Intercepts the reply to EXEC if its local commands must be completed or undone afterward. */
   private awaitOutcome(execution: Execution): void {
     const { publish, restoreSubscriptions, databaseBefore, protocolBefore } = execution;
     // The group writes the reply, perhaps at once.
@@ -456,6 +474,7 @@ export class Client implements Origin, Subscriber, Recipient {
     else if (nowMs - this.redirectedAtMs >= followMovedMsMax) this.finish();
   }
 
+  /** True if the client has disconnected, so that commands that had to wait must not run. */
   get isGone(): boolean {
     return this.hasLeft || this.closed;
   }
@@ -468,6 +487,7 @@ export class Client implements Origin, Subscriber, Recipient {
     if (this.session.goesToLeader) this.finish();
   }
 
+  /** Returns an error text if the client may no longer run the command, and otherwise null. */
   denied(spec: SpecBase, args: Args): string | null {
     if (!this.isAuthenticated) return noAuth;
     const { user } = this.session;
@@ -480,6 +500,7 @@ export class Client implements Origin, Subscriber, Recipient {
     return isExec(spec) ? acl.queuedRefusal(this, args) : acl.refusal(this, spec, args);
   }
 
+  /** Like denied(), but only checks if the user has changed since log index `index`. */
   deniedSince(index: number, spec: SpecBase, args: Args): string | null {
     if (this.session.user.changedIndex <= index) return null;
     // Scripts carry the permissions that they run with, including scripts in transactions.
@@ -675,10 +696,12 @@ export class Client implements Origin, Subscriber, Recipient {
     return this.pending > 0 || this.stall === 'wait';
   }
 
+  /** This client if the node is waiting for it to send more, and null if it waits for the node. */
   get uploader(): Client | null {
     return this.stall === 'busy' || this.isWaitingForNode ? null : this;
   }
 
+  /** True while its queued push messages exceed the amount that every client is allowed. */
   get hasBacklog(): boolean {
     return this.replies.pushBytes > budgetLimits.unreadBytesMin;
   }

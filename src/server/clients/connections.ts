@@ -37,6 +37,7 @@ interface ClientState {
 export interface ConnectionsParts extends Omit<ClientParts, 'onClose'> {
   readonly clients: Map<number, Client>;
   readonly live: LiveSettings;
+  /** `base` is a random number that is chosen when the process starts. */
   readonly senders: ClientParts['senders'] & { readonly base: number };
   readonly group: ClientParts['group'] & Pick<Group, 'status' | 'onChange'>;
   readonly acl: ClientParts['acl'] & {
@@ -62,6 +63,7 @@ export class Connections {
   private readonly clientParts: ClientParts;
   private nextId: number;
   private isStopping = false;
+  /** Whether this node's data was known to be wrong at the last change of its status. */
   private wasWrong = false;
 
   constructor(private readonly parts: ConnectionsParts) {
@@ -121,6 +123,7 @@ export class Connections {
     const client = new Client(this.nextId++, ends, link, this.clientParts);
     clients.set(client.id, client);
     this.parts.activeClients.add(client);
+    // Makes the client the default user, or the user that its certificate names.
     acl.letInNobody(client);
     if (clients.size === 1) checks.speedUp();
     return client;

@@ -23,6 +23,7 @@ export class DeferredListeners {
   /** Called when the ports have opened. */
   onOpened: () => void = () => {};
   private isClosed = false;
+  /** A summary of the node's progress, which is compared to detect that it is stuck. */
   private position = '';
   private progressedAtMs = 0;
   private stopChecking: () => void = () => {};
@@ -30,7 +31,11 @@ export class DeferredListeners {
 
   constructor(private readonly parts: DeferredListenersParts) {}
 
-  /** The node's progress while its client ports are still closed, otherwise null. */
+  /**
+   * The node's progress while its client ports are still closed, otherwise null. `loading` is a
+   * percentage, `read` the bytes read from its disk or from the leader's snapshot, and `applied` a
+   * log index.
+   */
   get progress(): StartingNode | null {
     if (!this.isClosed) return null;
     const { nodeId, group, report } = this.parts;

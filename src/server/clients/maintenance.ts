@@ -66,6 +66,7 @@ export class Maintenance {
   /** Clients that have to move, or whose commands are forwarded to another node. */
   private readonly leaving = new Set<Client>();
   private draining = false;
+  /** True if this node has been the leader, and hasn't learned of its successor yet. */
   private led = false;
   private sequence = 0;
 
@@ -85,6 +86,7 @@ export class Maintenance {
    */
   before(client: Client, mode: MaintenanceMode, { kind, name }: ClientCommand): string | null {
     const { isMoving } = client.session;
+    // True if the command ties the client to this node.
     const stays = lostByMoving.has(name);
     if (!mode.used && (stays || kind !== 'local')) {
       mode.used = true;
@@ -211,6 +213,10 @@ export class Maintenance {
     }
   }
 
+  /**
+   * Returns whether the client can be notified now. `used` is true once it has sent a command that
+   * isn't part of its handshake.
+   */
   private canMove(client: Client, { used, onSinceMs }: MaintenanceMode): boolean {
     const { queued, watchCount, watchMissing, blocked } = client.session;
     if (queued !== null || watchCount > 0 || watchMissing) return false;
@@ -261,6 +267,7 @@ export class Maintenance {
     return this.sequence;
   }
 
+  /** Summarizes the connection's settings, to detect any that have changed since its handshake. */
   private setUpOf(client: Client): string {
     const { user, readOnly, database } = client.session;
     const tracks = this.parts.tracking.modeOf(client) !== null;

@@ -13,7 +13,10 @@ import { WaitingPushes } from './memory/waiting-pushes.js';
 
 /** The part of a client's link that takes replies from the queue. */
 export interface ReplyTaker {
-  /** Whether `output` may contain streamed replies, which the link produces piece by piece. */
+  /**
+   * Whether `output` may contain streamed replies, which the link produces piece by piece. The
+   * reply buffer calls these "late" replies.
+   */
   readonly takesLate: boolean;
   /** Memory for long replies, if the link calls `output.recycle()`. */
   readonly replyMemory?: ReplyMemory;

@@ -85,7 +85,9 @@ export class Session {
    * `follower-writes` says.
    */
   goesToLeader = false;
+  /** True after CLIENT NO-EVICT ON: the client isn't disconnected to free client memory. */
   noEvict = false;
+  /** True after CLIENT NO-TOUCH ON: its reads don't mark keys as recently used. */
   noTouch = false;
   /**
    * Whether CLIENT CACHING applies to the next operation or to the pending one. Null if it wasn't

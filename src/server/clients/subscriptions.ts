@@ -25,6 +25,7 @@ export interface Subscriber {
 export class Subscriptions {
   readonly channels = new Map<string, User>();
   readonly patterns = new Map<string, User>();
+  /** The shard channels of SSUBSCRIBE. */
   readonly shards = new Map<string, User>();
   /** True if the client has a subscription. add() and remove() maintain it. */
   any = false;

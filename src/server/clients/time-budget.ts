@@ -20,6 +20,7 @@ const pauseMsMax = 50;
 const fasterWeight = 0.5;
 
 export class TimeBudget {
+  /** True while the client has used up its turn, and may not run new commands. */
   isResting = false;
   /** True if the client must get some replies before it may send more commands. */
   isBooked = false;
@@ -56,6 +57,9 @@ export class TimeBudget {
     this.isBooked = false;
   }
 
+  /**
+   * Adds a command's running time to the current turn, and starts a rest if the turn is used up.
+   */
   spend(ms: number): void {
     this.spentMs += ms;
     if (this.isResting || this.spentMs < serverLimits.turnMsMax) return;

@@ -147,6 +147,7 @@ function pause({ pause: paused }: ClientControlParts, args: Args, reply: ReplySi
 /** No command is pending here, so all remaining replies belong to later commands. */
 function setReplies(client: Client, args: Args, reply: ReplySink): void {
   if (args.is(2, 'ON')) {
+    // turn() switches the client's replies on or off.
     client.replies.turn(true);
     client.reply.ok();
   } else if (args.is(2, 'OFF')) client.replies.turn(false);

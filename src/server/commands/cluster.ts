@@ -151,6 +151,7 @@ function info(parts: ClusterCommandParts, reply: ReplySink): void {
   const assigned = hasMap ? HASH_SLOTS : 0;
   const own = state === null ? assigned : countSlots(all[0]!.slots);
   const elsewhere = countSlots(all.flatMap(({ isDown, slots }) => (isDown ? slots : [])));
+  // Contested slots are this shard's, but another shard has a newer claim to them.
   const failed = elsewhere + (serves ? countSlots(state?.contested ?? []) : own);
   const fields: [string, string | number][] = [
     ['cluster_enabled', 1],

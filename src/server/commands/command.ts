@@ -113,6 +113,9 @@ function describeAll(parts: CommandCommandParts, reply: ReplySink): void {
 
 /** Describes a command (Redis: addReplyCommandInfo). */
 function description(spec: AnySpec, name: string): FieldValue {
+  // Some commands have no fixed key positions: `countAt` is the argument that gives the number of
+  // keys, and `behind` a keyword that precedes them, such as STREAMS. With `storesFirst`, argument
+  // 1 is an additional destination key, as in ZUNIONSTORE.
   const keys = shardChannelsOf(spec) ?? spec.keys;
   // As in Redis, positions that depend on other arguments are only in the key specifications below.
   const isFixed = keys.countAt === undefined && keys.behind === undefined;
@@ -168,7 +171,11 @@ interface OtherKey {
   readonly after: string | null;
 }
 
-/** Returns the keys that appear in options, such as SORT's BY and STORE. */
+/**
+ * Returns the keys that appear in options, such as SORT's BY and STORE. `patternAt` is set if the
+ * command takes key patterns, `storedAt` if it takes a destination key, and `storedAfter` lists the
+ * keywords that can precede that key.
+ */
 function otherKeys({ patternAt, storedAt, storedAfter }: KeySpec): readonly OtherKey[] {
   const read: readonly OtherKey[] =
     patternAt === undefined ? [] : [{ use: 'RO access', after: null }];

@@ -65,6 +65,7 @@ const shared = {
   since: '2.0.0',
 } as const;
 
+/** Redis settings that always have these values here. */
 const fixedFacts: ReadonlyMap<string, string> = new Map([
   ['daemonize', 'no'],
   ['replicaof', ''],
@@ -350,6 +351,7 @@ function succeed(
   changes: readonly Change[],
   reply: ReplySink,
 ): void {
+  // Logs a warning for values that are valid but probably not what the operator meant.
   for (const { name, value } of changes) settings.remark(name, value);
   reply.ok();
 }

@@ -83,8 +83,10 @@ export function connectionCommands(parts: ConnectionCommandParts): LocalSpec[] {
         parts.pubsub.forget(client);
         parts.tracking.disable(client);
         parts.maintenance.turnOff(client);
+        // Makes the client the default user again, or the user that its certificate names.
         parts.acl.letInNobody(client);
         parts.monitors.forget(client);
+        // Ends CLIENT REPLY OFF.
         client.replies.turn(true);
         client.reply.simple('RESET');
         client.replies.protocol = 2;

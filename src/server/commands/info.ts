@@ -220,6 +220,7 @@ function server(parts: InfoCommandParts): Fields {
   ];
 }
 
+/** Reports on read leases, with which a node serves linearizable reads without a round trip. */
 function leaseFields({ isHeld, reads, holders, waitedMs }: LeaseReport): Fields {
   return [
     ['lease_held', isHeld ? 1 : 0],
@@ -353,6 +354,7 @@ function memory(parts: InfoCommandParts): Fields {
   ];
 }
 
+/** Reports how this node's memory limit is divided, and how much data it can hold. */
 function memoryPlan({ report, group }: InfoCommandParts): [string, string | number][] {
   const { limitBytes, shares, warning } = report.memory.facts();
   const { memoryBytes, memoryBytesMax, valueBytesMax } = group.keyspace().capacity;
@@ -432,6 +434,8 @@ function loading({ report, clock }: InfoCommandParts): Fields {
  */
 function persistence(parts: InfoCommandParts): Fields {
   const { report } = parts;
+  // `lastMs` and `currentMs` are the durations of the last and the running snapshot, and are
+  // negative if there is none. `earliest` is the oldest point that `backup extract` can recover.
   const { lastMs, currentMs, taken, changes, failed, earliest } = report.snapshotInfo();
   const seconds = (ms: number) => (ms < 0 ? -1 : Math.floor(ms / 1000));
   return [
@@ -657,6 +661,7 @@ function latencystats({ usage, settings }: InfoCommandParts): Fields {
 function keyspace({ report }: InfoCommandParts): Fields {
   return report
     .keyspaceInfo()
+    // `timedValues` is the number of hashes with fields that expire.
     .databases.map(({ database, keys, keysWithTtl, timedValues }) => [
       `db${database}`,
       `keys=${keys},expires=${keysWithTtl},avg_ttl=0,subexpiry=${timedValues}`,

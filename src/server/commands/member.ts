@@ -94,6 +94,7 @@ function list(parts: MemberCommandParts, client: Client, args: Args, reply: Repl
   writeValue(reply, rows.map(fieldsOfRow));
 }
 
+/** Returns how a learner becomes a voter. A spare only does so to replace a lost member. */
 function promotionOf({ role, staysLearner, isSpare }: MemberRow): string {
   if (role !== 'learner') return '';
   if (isSpare) return 'spare';

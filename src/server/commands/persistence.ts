@@ -85,6 +85,7 @@ function refusal(
   args: Args,
   what: string,
 ): string {
+  // `currentMs` is how long the current snapshot has been running, and negative if there is none.
   if (report.snapshotInfo().currentMs >= 0) return `ERR ${what} already in progress`;
   const why = sharedSettings.settingsKnown === 'loading' ? 'loading' : 'no-leader';
   return refusalText(why, group, { keys: noKeys }, args);
@@ -98,6 +99,7 @@ function save(
 ): Outcome {
   const taken = parts.report.takeSnapshot();
   if (taken === null) return reply.error(refusal(parts, args, 'Background save'));
+  // SAVE also deletes the copies of data that were kept on disk to undo flushes.
   return Promise.all([taken, parts.report.dropUndo()]).then(([isSaved, isDropped]) => {
     if (isSaved && isDropped) client.reply.ok();
     else if (isSaved)

@@ -37,6 +37,7 @@ export function countKeysInSlot(parts: SlotKeysParts): LocalSpec {
     const slot = slotArgument(args);
     if (Number.isNaN(slot)) return reply.error('ERR Invalid slot');
     const { group } = parts;
+    // The keyspace is released while a snapshot replaces it. In that case, wait for the new one.
     if (!group.keyspace().isReleased) return countKeys(group.keyspace(), 0, isInSlot(slot), reply);
     const count = () => countKeys(group.keyspace(), 0, isInSlot(slot), client.reply);
     return group.untilKeys().then(count);

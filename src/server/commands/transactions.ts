@@ -153,6 +153,7 @@ function exec(
     parts.usage.failed(execSpec);
     return reply.error('ERR EXEC without MULTI');
   }
+  // `dirty` means that a command couldn't be queued, and `isRedirected` that one got MOVED.
   if (session.dirty || (session.isRedirected && args.attempt === null)) {
     // The pending WATCH would otherwise be recorded after the end of the transaction.
     if (session.watchMissing && client.pending > 0) return 'drain';
@@ -161,6 +162,7 @@ function exec(
   }
   if (session.execution === null) {
     if (client.pending > 0 && mustDrain(client, session.queued)) return 'drain';
+    // A WATCH has failed, so the version of its key is unknown.
     if (session.watchMissing) {
       const text = 'EXECABORT Transaction discarded because a key could not be watched.';
       return abort(parts, client, reply, text);
@@ -259,6 +261,7 @@ function runHere(
   client.session.endTransaction();
 }
 
+/** Builds the transaction. Its messages are held back until it is known to have taken effect. */
 function prepare(parts: TransactionCommandParts, client: Client, queued: CommandQueue): Execution {
   const { pubsub, acl } = parts;
   const { database: databaseBefore, protocol: protocolBefore } = client;

@@ -24,6 +24,7 @@ export interface CheckedParts {
 
 /** A disk with this latency is reported as slow, even if the other nodes' disks are no faster. */
 const slowDiskMs = 100;
+/** A wall clock that differs this much from most other nodes' clocks is reported. */
 const clockMsMax = 2000;
 /** A follower that is silent for this long counts as unreachable, even if it's still connected. */
 const silentMsMax = 3000;
@@ -40,6 +41,7 @@ function service({ nodeId, group }: CheckedParts): Finding[] {
         return [finding('lagging', nodeId, `${nodeId} is loading its data.`)];
       case 'stuck':
       case 'lagging':
+        // A node that can't write to its disk gets a finding about the disk instead.
         if (!canStore(group.health.own)) return [];
         return [finding('lagging', nodeId, `${nodeId} is too far behind to serve clients.`)];
       case 'stalled':
@@ -77,6 +79,9 @@ function followers({ group, report, clock }: CheckedParts): Finding[] {
 }
 
 function diskSpeed({ nodeId, group }: CheckedParts): Finding[] {
+  // `ailment` is how the node is degraded, or null. The times are those of writes to its log:
+  // `diskMs` is typical of recent ones, `worstDiskMs` is the slowest of the last few seconds, and
+  // `lastingDiskMs` is the sustained latency, which ignores brief spikes.
   const { ailment, diskMs, worstDiskMs } = group.health.own;
   if (ailment === 'hung-disk') {
     const cause =
@@ -123,6 +128,7 @@ function diskSpace({ nodeId, machineUsage: { disk } }: CheckedParts): Finding[] 
 }
 
 function certificate({ nodeId, certificates, clock }: CheckedParts): Finding[] {
+  // A certificate is due if it has expired or will expire soon.
   const due = certificates().filter(({ isDue }) => isDue);
   if (due.length === 0) return [];
   const leftMs = Math.min(...due.map(({ expiresAtMs }) => expiresAtMs)) - clock.wallMs();

@@ -30,6 +30,7 @@ export class LoopDelay {
 
   constructor(private readonly clock: Pick<Clock, 'every' | 'monotonicMs'>) {}
 
+  /** Starts or stops measuring. */
   watch(on: boolean): void {
     if (on === (this.cancel !== null)) return;
     this.cancel?.();

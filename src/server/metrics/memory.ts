@@ -35,6 +35,7 @@ export interface MemoryStats {
 }
 
 export function memoryStats({ report, stats, activeClients, budget }: MemoryParts): MemoryStats {
+  // `untouchedBytes` is buffer capacity that V8 counts, but that has no physical memory yet.
   const { usedBytes: dataset, untouchedBytes } = report.keyspaceInfo();
   const heap = getHeapStatistics();
   const used = usedBytes(heap) - untouchedBytes;

@@ -22,6 +22,7 @@ export class ResponseTimes {
 
   constructor(private readonly clock: Pick<Clock, 'monotonicMs'>) {}
 
+  /** Starts measuring the command that has just arrived, unless another is being measured. */
   asked(client: object): void {
     if (this.client !== null) return;
     this.client = client;

@@ -46,6 +46,7 @@ export function slowCauseOf(
     ...common,
     argumentCount,
     longestArgumentBytes: longest,
+    // A released keyspace has been replaced by a snapshot, and its keys can't be read.
     valueBytes: keyspace.isReleased ? 0 : valueBytes(keyspace, origin.database, spec, args),
   };
 }

@@ -80,6 +80,10 @@ export class ServerStats {
     this.errorsByCode.set(code, (count ?? 0) + 1);
   }
 
+  /**
+   * Call this periodically. `untouchedBytes` is buffer capacity that V8 counts, but that has no
+   * physical memory yet.
+   */
   sample(nowMs: number, datasetBytes: number, untouchedBytes: number): void {
     const { commands, inputBytes, outputBytes } = this;
     this.loopDelay.watch(commands !== this.samples.at(-1)?.commands);

@@ -31,6 +31,7 @@ const shortBytesMax = 4096;
  * If the threshold of the slow log is lower than this, in microseconds, all commands are measured.
  */
 const preciseBelowUs = 1000;
+/** What begin() returns instead of a start time if the call isn't measured. */
 const untimed = -1;
 /** A call that takes this long counts as slow, even if its command is usually fast. */
 const slowCallMs = 1;
@@ -142,6 +143,7 @@ export class UsageMeter implements ExecutionMeter {
     return new Map([...this.byName].filter(([name]) => this.parts.table.named(name) !== null));
   }
 
+  /** Counts a call, and returns the start time that must be passed to end(). */
   begin(spec: SpecBase, args: Args): number {
     const usage = this.of(spec);
     usage.calls++;
@@ -182,6 +184,7 @@ export class UsageMeter implements ExecutionMeter {
     current.exactThrough = Math.max(current.exactThrough, current.calls + sampleEvery);
     if (!(origin instanceof Client)) return;
     // Only commands on keys are ever pending.
+    // settle() updates the client's expected time per command, and spend() uses up its turn.
     if (current.isLong && 'opcode' in spec) origin.time.settle(ms);
     origin.time.spend(ms);
   }

@@ -165,12 +165,14 @@ export class KeyEvents implements KeyListener {
     }
   }
 
+  /** Publishes an event on the keyspace (K) and keyevent (E) channels, if they are enabled. */
   private giveKey({ name, key, database }: KeyEvent): void {
     const flags = this.parts.live.keyEvents;
     if (flags.includes('K')) this.give(`__keyspace@${database}__:${key}`, name);
     if (flags.includes('E')) this.give(`__keyevent@${database}__:${name}`, key);
   }
 
+  /** Publishes an event on the enabled hash field channels, which have the flags S, T, I and V. */
   private giveFields({ name, key, database }: KeyEvent, fields: readonly string[]): void {
     const flags = this.parts.live.keyEvents;
     const at = `@${database}__:`;

@@ -12,6 +12,10 @@ export class KeyListeners {
 
   constructor(private readonly group: { readonly hooks: Pick<GroupHooks, 'listen'> }) {}
 
+  /**
+   * Adds or removes a listener. A HandOutListener is a key listener that can also be told when an
+   * element is handed to a blocked client.
+   */
   use(listener: HandOutListener, inUse: boolean): void {
     if (this.active.includes(listener) === inUse) return;
     this.active = inUse
@@ -22,6 +26,7 @@ export class KeyListeners {
   }
 }
 
+/** Combines the listeners for changes to individual members of a collection. */
 function allMembers(listeners: readonly MemberListener[]): MemberListener {
   return {
     changed(bytes, start, end) {
@@ -49,6 +54,9 @@ function allDetails(listeners: readonly HandOutListener[]): Partial<HandOutListe
   return details;
 }
 
+/**
+ * Combines the listeners into one, which passes each call unchanged to all that have the method.
+ */
 function all(listeners: readonly HandOutListener[]): HandOutListener {
   const members = listeners.flatMap((listener) => listener.members ?? []);
   return {

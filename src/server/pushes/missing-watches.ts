@@ -52,6 +52,7 @@ export class MissingWatches implements KeyListener {
   }
 
   event(kind: string, _name: string, bytes: Uint8Array, start: number, end: number, of: number) {
+    // 'n' is the event class for new keys, and `of` is the key's database.
     if (kind !== 'n') return;
     const missing = this.keys.get(watchName(bytes.subarray(start, end), of));
     if (missing !== undefined) this.created.add(missing);

@@ -43,6 +43,11 @@ export class ServerScriptHost implements ScriptHost {
     private readonly log: (level: number, text: string) => void,
   ) {}
 
+  /**
+   * Returns a script's permission checks. `stored` has its sender and that user's rules, and
+   * `level` is the cluster level. In all methods, `isApplied` is true if the script comes from the
+   * log, and false if it runs as a read on this node only.
+   */
   rightsOf(stored: string, isApplied: boolean, level: number): Rights {
     const { acl, table } = this.server;
     const sender = senderIn(stored);
@@ -51,6 +56,7 @@ export class ServerScriptHost implements ScriptHost {
     );
   }
 
+  /** True if MONITOR or another observer wants to see the commands that scripts run. */
   get isWatched(): boolean {
     return this.server.monitors.any;
   }

@@ -29,7 +29,9 @@ export class TrackingTable {
    * if it hasn't been used for a while.
    */
   private oldest: IterableIterator<[string, Holders]> | null = null;
+  /** True if first() has used `oldest` since the last sweep(). */
   private oldestMoved = false;
+  /** The position of the sweep in progress, or null if there is none. */
   private swept: IterableIterator<[string, Holders]> | null = null;
   /** True if clients have disconnected since the current sweep began. */
   private needsSweep = false;

@@ -175,6 +175,7 @@ export class Tracking implements KeyListener {
     this.tracked.delete(client.id);
     client.tracker = null;
     if (state.mode.broadcast) this.broadcasts.remove(client.id, state.mode.prefixes);
+    // left() tells the table that a client is gone, so that it gradually removes its entries.
     if (this.tracked.size > 0) return this.table.left();
     this.table.clear();
     this.parts.listeners.use(this, false);

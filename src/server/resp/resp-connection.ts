@@ -68,6 +68,7 @@ export interface RespConnectionParts {
 
 export class RespConnection implements ClientLink {
   readonly client: Client;
+  /** This link accepts streamed replies, which the reply buffer calls "late" replies. */
   readonly takesLate = true;
   readonly replyMemory: ReplyMemory;
   private readonly certificateUsers: CertificateUsers;
@@ -118,6 +119,7 @@ export class RespConnection implements ClientLink {
     this.remote = socket instanceof RemoteSocket ? socket : null;
     this.client = server.connections.admit(this, socket);
     this.onSent = this.client.isEncrypted ? () => this.recycle() : undefined;
+    // left() records that the client has closed its side and sends no more commands.
     socket.on('end', () => this.client.left());
     socket.on('drain', () => this.onDrain());
     socket.on('error', ({ syscall }: NodeJS.ErrnoException) => {
@@ -170,6 +172,7 @@ export class RespConnection implements ClientLink {
     const isNext = this.needsInput && !this.inputPaused && this.held.byteLength === 0;
     if (!isNext || !client.isReady) return this.hold(bytes);
     const { answerTimes } = this.server;
+    // Starts measuring the command's response time.
     if (client.pending === 0 && this.parser.buffered === 0) answerTimes.asked(client);
     this.feed(bytes);
     this.next();
@@ -214,6 +217,7 @@ export class RespConnection implements ClientLink {
   /** Returns whether there is memory for the rest of an incomplete command or transaction. */
   private reserve(): boolean {
     const { memory, session } = this.client;
+    // A lower bound on the incomplete command's size, and how much of it has arrived.
     const { expected, held } = this.parser;
     const bytes = session.queuedBytes + expected;
     const refusal = bytes === 0 ? null : uploadRefusal(this.server.group.keyspace(), bytes);
@@ -323,6 +327,7 @@ export class RespConnection implements ClientLink {
     return this.socket.writableLength > 0 && this.socket.writableNeedDrain;
   }
 
+  /** Writes the first `length` bytes directly, and returns how many the kernel has accepted. */
   private readonly writeFirst = (bytes: Buffer, length: number): number => {
     const { stats } = this.server;
     const sent = writeFirstNow(this.socket, bytes, length);

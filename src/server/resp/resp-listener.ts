@@ -23,6 +23,7 @@ export interface RespListenerOptions {
   readonly port: number;
   /** If absent, the port serves plain text. */
   readonly tls?: ServerTls;
+  /** Logs connections that were refused. */
   readonly refusals?: Pick<RefusalLog, 'refused'>;
   /** The I/O processes that serve the sockets. If null, the node's own process does. */
   readonly ioProcesses?: IoProcesses | null;
@@ -68,6 +69,7 @@ export class RespListener implements ClientListener {
       allowHalfOpen: true,
       // KeepAlive configures it.
       keepAlive: false,
+      // The listener may accept several connections at once, up to the room below `maxclients`.
       batches: { clock: server.clock, capacity: () => -server.connections.surplus },
       onArrival: () => {
         this.arrivals++;

@@ -60,6 +60,7 @@ export class ClientsBudget {
    * of memory.
    */
   private waitsForSnapshot(commandBytes: number): boolean {
+    // Entries above this size stay in the journal until a snapshot covers them.
     const isLong = commandBytes > limits.movedEntryBytesMax;
     return isLong && this.bytesMax > 0 && this.parts.report.snapshotInfo().isOvertaken;
   }

@@ -132,7 +132,10 @@ export class ClientEviction {
       .sort((a, b) => bytesOf(b) - bytesOf(a));
   }
 
-  /** Evicts the client of a stalled upload. Returns false if there is none, or it is exempt. */
+  /**
+   * Evicts the client of a stalled upload. Returns false if there is none, or it is exempt.
+   * `filled` is how many bytes of the command have arrived.
+   */
   closeStalled({ owner: { uploader }, filled }: Account): boolean {
     if (uploader === null || uploader.session.noEvict) return false;
     this.close(

@@ -30,6 +30,7 @@ export class PushMemory {
     if (push.holders++ > 0) return;
     this.bytes += push.length + messageOverheadBytes;
     if (push.length >= (this.longest?.length ?? 0)) this.longest = push;
+    // The message may wait for a long time, so it must not keep a larger buffer alive.
     push.compact();
     this.onGrowth();
   }
@@ -69,6 +70,7 @@ export class WaitingPushes implements StreamedReply {
     this.memory.hold(push);
   }
 
+  /** Writes the next piece of the messages. Returns true if none are left. */
   next(reply: ReplyBuffer): boolean {
     const { pushes } = this;
     let left = pieceBytesOf(reply, agreedLimits.streamedPieceBytes);
