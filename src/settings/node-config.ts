@@ -209,6 +209,10 @@ function checkId({ value, from }: Given): void {
   }
 }
 
+/**
+ * Returns the addresses to listen on and to advertise. `named` is this node's address in
+ * --initial-cluster, if it has one.
+ */
 function addresses(
   option: Options,
   named: HostPort | null,

@@ -67,6 +67,7 @@ class Source {
     );
   }
 
+  /** Returns `FILE:LINE` for a position in the text. */
   place(offset: number): string {
     return `${this.file}:${this.lineOf(offset)}`;
   }
@@ -215,6 +216,7 @@ function isNull({ type, source = '' }: Scalar): boolean {
  */
 function ambiguityOf(name: string, value: Scalar, text: string): string | null {
   const { source = '', type, anchor, tag = 'tag:yaml.org,2002:str', range } = value;
+  // True for free-form values, in which any character may be intended.
   const isFree = isSecret(name) || name === 'data-dir';
   const isMarked = anchor !== undefined || !tag.endsWith(':str');
   if (isMarked && (isFree || source === '')) return foreignMark;

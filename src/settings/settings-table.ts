@@ -347,6 +347,7 @@ function mergeOutputLimits(previous: string, given: string): string {
 }
 
 interface Row extends Omit<Setting, 'live' | 'clusterWide' | 'isSupported'> {
+  /** Set if CONFIG SET can't change the setting. */
   readonly fixed?: true;
   readonly clusterWide?: true;
   readonly unsupported?: true;
@@ -1042,6 +1043,7 @@ export const settingsTable: readonly Setting[] = Object.freeze(
 /** A condition on several settings. */
 export interface Relation {
   readonly names: readonly string[];
+  /** Returns whether the condition is met. If it isn't, `text` is the error message. */
   readonly holds: (get: (name: string) => string) => boolean;
   readonly text: string;
 }

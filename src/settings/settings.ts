@@ -38,6 +38,7 @@ function shown(name: string, value: string): string {
 
 export class Settings {
   private readonly values = new Map<string, string>();
+  /** The text that each setting was last given, before it was normalized. */
   private readonly requests = new Map<string, string>();
   /** The values from flags, the environment and the file. CONFIG SET doesn't change them. */
   readonly configured: ReadonlyMap<string, string>;

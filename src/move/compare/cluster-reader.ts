@@ -43,6 +43,7 @@ export class ClusterReader {
     return owners.map((nth) => replies[nth]!.shift()!);
   }
 
+  /** Yields the names of all shards' keys that match the pattern, one page at a time. */
   async *names(database: number, match: string | null): AsyncGenerator<string[], void, void> {
     for (const shard of this.shards) yield* shard.names(database, match);
   }

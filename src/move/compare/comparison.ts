@@ -27,6 +27,7 @@ type Side = Pick<SourceReader, 'ask' | 'names'>;
 
 interface Found {
   readonly type: string;
+  /** The Unix time in ms at which the key expires, or a negative number if it doesn't. */
   readonly dueMs: number;
   /** An error if the value cannot be read. */
   readonly parts: Parts | Error;

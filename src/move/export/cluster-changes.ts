@@ -22,6 +22,7 @@ const answerMs = 120_000;
 const connectMs = 30_000;
 /** The polling interval once there are no more changes to read. */
 const idleMs = 50;
+/** The polling interval while something is waiting for the changes to catch up. */
 const checkMs = 5;
 const retryMs = 200;
 /** Shorter outages aren't reported, because another node normally takes over within this time. */
@@ -57,6 +58,7 @@ export class ClusterChanges implements KeysAndChanges {
   private commands: TargetCommands | null = null;
   /** Where the last batch ended. Null before the first batch and after changes were lost. */
   private last: Pick<EditBatch, 'position' | 'index'> | null = null;
+  /** Remembers which keys were sent in full, so that older edits to them are dropped. */
   private sent = new SentStates();
   private held: Held | null = null;
   /** The FUNCTION DUMP that the followers have. Null if it must be sent again. */
@@ -87,6 +89,7 @@ export class ClusterChanges implements KeysAndChanges {
     session.close();
   }
 
+  /** Chooses the format to send keys in. `reads` has the format that each follower can read. */
   admit(reads: readonly TargetName[]): void {
     const before = this.commands?.target;
     const [first = before ?? 'redis7.0'] = reads;
@@ -106,6 +109,10 @@ export class ClusterChanges implements KeysAndChanges {
     void this.run(session);
   }
 
+  /**
+   * Passes a snapshot to `save`, and calls `place` at the moment when the sink has received exactly
+   * the changes that the snapshot contains.
+   */
   async copy(save: SaveCopy, place: () => void): Promise<void> {
     while (this.held !== null) await sleep(checkMs);
     const held: Held = { edits: [], bytes: 0, failure: null };
@@ -133,8 +140,13 @@ export class ClusterChanges implements KeysAndChanges {
     }
   }
 
+  /**
+   * Resolves once all acknowledged changes are in the sink, with a description of any data that
+   * couldn't be sent, or null.
+   */
   async caughtUp(): Promise<string | null> {
     await this.proven();
+    // Keys that were left out get another try, in which case we have to wait for them too.
     if (this.commands!.checkLeftOut()) await this.proven();
     if (this.isClosed) return 'the export has ended';
     const { verdict } = this.commands!;

@@ -2,6 +2,10 @@
 import type { Reply } from '../../resp/reply.js';
 
 export interface Edit {
+  /**
+   * What the change is: a key's full state (`string`, `dump`, or `gone` if it was deleted),
+   * commands that modify the key (`edit`), or a flush.
+   */
   readonly form: 'string' | 'dump' | 'gone' | 'edit' | 'flushdb' | 'flushall';
   /** The log index that this edit brings the key up to. */
   readonly index: number;
@@ -25,6 +29,7 @@ export interface EditBatch {
 export function readBatch(reply: Reply): EditBatch {
   const [next, complete, ...items] = reply as readonly Reply[];
   const position = String(next);
+  // The position ends with a log index. If `-place` follows, that entry was only partly read.
   const [, index, place] = /:(\d+)(-\d+)?$/.exec(position)!;
   const edits = (items as readonly (readonly Reply[])[]).map(([line, key, value]): Edit => {
     const [form, at, database, due] = String(line).split(' ');

@@ -12,7 +12,9 @@ import { type ExportOptions, indexLines, laterVersionAdvice, loseParts } from '.
 
 export interface ShardsExport {
   readonly keys: number;
+  /** The names of the shards. */
   readonly names: readonly string[];
+  /** The moment that the export shows, in Unix milliseconds. */
   readonly atMs: number;
   /** Records everything that was left out of the file. */
   readonly verdict: Verdict;
@@ -26,6 +28,7 @@ export async function readShardsRdb(
   output: Output,
 ): Promise<ShardsExport> {
   let result!: ShardsExport;
+  // `canRepeat` is true if the output can be written again from the start after a failure.
   await readShards(nodes, operator, output.canRepeat, async ({ shards, atMs }) => {
     const verdict = new Verdict(operator.say);
     const file = new RdbFile(

@@ -101,6 +101,7 @@ export class TargetCommands {
   /** Rewrites a command for the target. Returns null if the target has no equivalent. */
   private readable(database: number, words: readonly Buffer[]): readonly Command[] | null {
     const name = String(words[0]);
+    // `kindMax` is the highest RDB value type code that the target can read.
     const { isValkey, kindMax } = targetNamed(this.target)!;
     if (name === 'hsetex') {
       const [, key, , time, , , field, value] = words as readonly Buffer[];

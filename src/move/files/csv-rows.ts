@@ -36,6 +36,7 @@ export class CsvRows {
   private row = new RecordBytes(moveLimits.importHeaderBytesMax);
   /** The parser's state within a cell. A doubled quote closes the cell and then reopens it. */
   private place: 'start' | 'plain' | 'quoted' | 'closed' = 'start';
+  /** A lookup table of the bytes that can change the parser's state. */
   private readonly marks: Uint8Array;
   /** Matches any character other than white space, quotes and separators. */
   private readonly text: RegExp;

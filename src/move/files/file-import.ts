@@ -10,6 +10,7 @@ export interface ImportOptions {
    * following options are for RDB files. A text file's keys count as being in database 0.
    */
   readonly databaseOf: (database: number) => number | null;
+  /** Whether to import the file's function libraries too. */
   readonly takesFunctions: boolean;
   readonly nowMs: () => number;
 }

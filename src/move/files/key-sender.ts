@@ -34,7 +34,11 @@ export interface RefusedKey {
   readonly why: string;
 }
 
-/** The number of keys with each outcome, and the first refusals. */
+/**
+ * The number of keys with each outcome, and the first refusals. `set` keys were written, `kept`
+ * ones already existed and weren't overwritten, and `expired` ones had expired before the import.
+ * `notKnown` ones got UNCERTAIN, so they may or may not have been written.
+ */
 export interface ImportResult
   extends Readonly<Record<'set' | 'kept' | 'expired' | 'refused' | 'notKnown', number>> {
   /** The first refusal's line and reason, or null if no key was refused. */

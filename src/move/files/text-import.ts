@@ -47,6 +47,7 @@ export class TextImport implements FileImport {
     if (typeof fields === 'string') return sender.refuse({ line }, fields);
     let command: ReturnType<typeof commandIn>;
     try {
+      // `keepsKnown` means that existing keys must not be overwritten.
       command = commandIn(fields, sender.keepsKnown);
     } catch (error) {
       return sender.refuse({ line }, (error as Error).message);

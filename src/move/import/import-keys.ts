@@ -59,10 +59,14 @@ export async function importKeys(file: Input, options: ImportOptions): Promise<v
   }
 }
 
-/** Returns a summary of the import, or throws it as a CommandError if anything is missing. */
+/**
+ * Returns a summary of the import, or throws it as a CommandError if anything is missing.
+ * `notKnown` counts the keys whose write had an uncertain outcome.
+ */
 function summaryOf({ set, kept, expired, refused, notKnown }: ImportResult, verdict: Verdict) {
   const keptText = `${kept} already existed and were kept (use --replace to overwrite them)`;
   const unknownText = `${notKnown} may not have been imported (import again with --replace)`;
+  // A child verdict that prints nothing, because the summary already mentions these counts.
   const counted = verdict.part(() => {});
   if (kept > 0) counted.lose({ kind: 'other', name: 'kept' }, keptText);
   if (notKnown > 0) counted.lose({ kind: 'other', name: 'not known' }, unknownText);

@@ -49,8 +49,11 @@ export class Audit {
   private readonly evictions: Evictions;
   /** True without `--match` and `--db`. Only then are functions, users and indexes copied. */
   private readonly isWhole: boolean;
+  /** The source cluster's slot assignment when the import began. */
   private slots = '';
+  /** The eviction count and `slots` at that time. If either differs later, keys may be missing. */
   private basis = '';
+  /** The source's databases that the cluster lacked at the last check. */
   private databases: readonly number[] = [];
   private last: Promise<unknown> = Promise.resolve();
 

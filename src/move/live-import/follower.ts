@@ -44,8 +44,10 @@ const valueBytesMax = 512 * 1024 * 1024;
 export interface FollowerOptions {
   readonly source: Source;
   readonly scope: Scope;
+  /** Determines which keys a replicated command changes. */
   readonly keys: CommandKeys;
   readonly copier: KeyCopier;
+  /** Tracks the large values, whose commands are replayed instead of copying the value again. */
   readonly large: LargeValues;
   /** Sends one of the commands that load the full copy into the cluster. */
   readonly send: Send;
@@ -65,7 +67,9 @@ export interface FollowerOptions {
   readonly latestOffset: () => Promise<number>;
   /** Throws CommandError if the source may have lost changes before this position. */
   readonly checkHistory: (known: Position | null) => Promise<void>;
+  /** Finds the changes that trigger no keyspace events. */
   readonly unreported: UnreportedChanges;
+  /** Maximum number of bytes per second at which the snapshot is loaded. */
   readonly rate: number;
   /**
    * Called before the first key is written, with a summary of the snapshot if there is one. It can
@@ -80,6 +84,7 @@ export interface FollowerOptions {
 }
 
 interface FullCopy {
+  /** The temporary file that holds the snapshot. */
   readonly spool: Spool;
   readonly content: RdbContent;
   /** The replication offset at which the snapshot was taken. */
@@ -127,6 +132,7 @@ export class Follower {
   /** Describes how far the cluster is behind the source, for progress messages. */
   get behind(): string {
     const { changes, round } = this;
+    // `isUnknown` means that any key may have changed.
     if (changes?.isUnknown || round?.isUnknown) return 'comparing all keys';
     return `${(changes?.count ?? 0) + (round?.count ?? 0)} keys behind`;
   }

@@ -131,6 +131,7 @@ function newestOf(entries: readonly FeedEntry[]): FeedEntry[] {
   const newest = new Map<string, FeedEntry>();
   for (const entry of entries) {
     const { event, key } = entry;
+    // These entries aren't changes. They only report how far the feed has been read.
     if (event === 'mark' || event === 'place') continue;
     // A flush makes all earlier changes irrelevant.
     if (key === null) newest.clear();
@@ -142,6 +143,8 @@ function newestOf(entries: readonly FeedEntry[]): FeedEntry[] {
 /**
  * Returns true if an earlier import can resume, because no client has changed its keys since. If
  * that can't be determined, it asks the operator, and throws CommandError without a confirmation.
+ * `isEnded` is true if that import stopped cleanly, and `lastChange` has each shard's feed ID up to
+ * which no client had written.
  */
 export async function mayContinue(
   { isEnded, lastChange }: Saved,

@@ -34,6 +34,7 @@ export interface CopierOptions {
   readonly writer: Pick<OnceWriter, 'select' | 'write'> & {
     readonly shards: readonly Pick<OnceWriter, 'ask'>[];
   };
+  /** Tracks the large values, whose commands are replayed instead of copying the value again. */
   readonly large: LargeValues;
   readonly scope: Scope;
   /** The pattern of --match, or null. */
@@ -49,6 +50,7 @@ export interface CopierOptions {
 export class KeyCopier {
   /** The average value size in the last batch, which determines the size of the next. */
   private usualBytes = 0;
+  /** The cluster database that the writer has selected, or -1 if that isn't known. */
   private target = -1;
 
   constructor(private readonly options: CopierOptions) {}
@@ -64,11 +66,17 @@ export class KeyCopier {
       if (!isAboutIndexes(name)) loseModuleData(verdict, `of ${name.toUpperCase()}`);
     }
     for (const [database, changed] of changes.databases) {
+      // An empty source is only plausible if we saw it being flushed, or missed none of its
+      // changes.
       const mayBeEmpty = changed.isEmptied || !changes.areSomeMissed;
       await this.copyDatabase(database, changed, mayBeEmpty, onCopied);
     }
   }
 
+  /**
+   * Copies one database's changes. `isEmptied` means that it was flushed, and `isUnknown` that any
+   * key may have changed. `names` are the changed keys, and `steps` the commands to replay.
+   */
   private async copyDatabase(
     database: number,
     { isEmptied, isUnknown, names, steps }: DatabaseChanges,
@@ -153,6 +161,7 @@ export class KeyCopier {
   private async writeKey(database: number, name: string, state: FoundState): Promise<void> {
     const { large, onWarning, verdict, writer } = this.options;
     large.forget(database, name);
+    // The key belongs to another master of the source's Redis Cluster.
     if (state === 'elsewhere') return;
     const key = Buffer.from(name, 'latin1');
     const command: readonly Word[] =

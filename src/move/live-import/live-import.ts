@@ -68,10 +68,14 @@ export async function importLive(
 }
 
 class LiveImport {
+  /** One import per source. */
   private readonly parts: SourceImport[] = [];
+  /** The port that the old server replicates from after the switch. */
   private master: NextMaster | null = null;
   private failover: Failover | null = null;
+  /** Detects client writes to the cluster. */
   private foreign: AllForeignChanges | null = null;
+  /** The lock that keeps a second import from copying the same keys. */
   private readonly only: OnlyImport;
   private readonly readers: readonly SourceReader[];
   private readonly verdict: Verdict;
@@ -186,6 +190,7 @@ class LiveImport {
     const known = await Promise.all(this.parts.map((part) => part.resume()));
     const isKnown = known.includes(true);
     if (isKnown) this.say(`Continuing the import from ${this.name}`);
+    // Whether the cluster may have keys that the source lacks.
     const hasOthers = isKnown || (await this.hasKeys(scope));
     if (hasOthers && !isKnown && options.replace !== true) {
       throw new CommandError(
@@ -239,6 +244,7 @@ class LiveImport {
     );
   }
 
+  /** Saves how far the cluster's change feed is known to be free of client writes. */
   private noteSeen(): void {
     try {
       for (const { progress } of this.parts) progress.seen(this.foreign!.since);

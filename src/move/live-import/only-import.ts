@@ -13,6 +13,7 @@ import { CommandError } from '../../admin/command-error.js';
 import type { Reply } from '../../resp/reply.js';
 
 const channelPrefix = 'tgcache:import:';
+/** The timeout for connecting and for each reply. */
 const answerMs = 5000;
 /** Retry for a while, because a killed import's subscription may linger briefly. */
 const triesMax = 10;

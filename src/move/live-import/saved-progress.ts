@@ -13,6 +13,7 @@ const findingsSchema = savedAuditSchema.extend({ losses: savedVerdictSchema });
 type Findings = z.infer<typeof findingsSchema>;
 
 const schema = z.object({
+  /** A note for people who come across the file. */
   about: z.string(),
   /** The source, and which of its keys are copied. */
   what: z.string(),

@@ -26,9 +26,11 @@ export interface SourceImportOptions {
   readonly writer: ClusterWriter;
   readonly scope: Scope;
   readonly match: string | null;
+  /** The `--db` options. Here they only serve to identify the import in its progress file. */
   readonly db: readonly unknown[];
   /** The path of the progress file, or undefined for the default. */
   readonly state: string | undefined;
+  /** False if the source is one of the masters of a Redis Cluster. */
   readonly isOnlySource: boolean;
   /** True with `--replace`, which makes the cluster a copy of the source whatever either holds. */
   readonly replaces: boolean;
@@ -47,6 +49,7 @@ export class SourceImport {
   readonly reader: SourceReader;
   readonly progress: SavedProgress;
   follower: Follower | null = null;
+  /** The cluster's fingerprint, by which a later run recognizes it. */
   private cluster = '';
   private position: Position | null = null;
 

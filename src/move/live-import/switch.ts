@@ -59,6 +59,7 @@ export async function rightsFor(
 /** The switch of a source that hands over with FAILOVER. */
 export class Failover {
   private readonly cli: string;
+  /** True if the last check found the FAILOVER hanging. */
   private isSuspected = false;
   private isReported = false;
 

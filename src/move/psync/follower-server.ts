@@ -123,6 +123,7 @@ export class FollowerServer {
     if (this.ticks % pingEveryTicks === 0 && this.status().length > 0) this.writeAlone(['PING']);
   }
 
+  /** Tells the source which formats the replicas can read, including this new one. */
   private admit(follower: Follower): void {
     const all = [...this.followers].filter((each) => each === follower || each.status !== null);
     this.options.source.admit(all.flatMap(({ reads }) => reads ?? []));

@@ -61,6 +61,7 @@ export class FullCopy {
     return buffer.subarray(0, bytesRead);
   }
 
+  /** Writes the file. The source calls `place` when the log has exactly the snapshot's changes. */
   private async write(source: Pick<KeysAndChanges, 'copy'>, place: () => void): Promise<void> {
     const file = await openUnnamed(tmpdir());
     this.file = file;

@@ -5,10 +5,13 @@
 export const Code = {
   end: 255,
   database: 254,
+  /** `dueSeconds` and `dueMs` give the next key's expiry as a Unix time. */
   dueSeconds: 253,
   dueMs: 252,
+  /** A field that describes the file, such as `redis-ver` (Redis: AUX). */
   field: 250,
   moduleData: 247,
+  /** Functions in the format of Redis 7.0's release candidates. */
   oldFunctions: 246,
   library: 245,
 } as const;

@@ -123,6 +123,7 @@ function* keyParts(
   for (let database = 0; database < DATABASES_MAX; database++) {
     if (keyspace.sizeOf(database) === 0) continue;
     yield* [Uint8Array.of(Code.database), dumpedLength(database)];
+    // Here a slot is the number of a key's record in the keyspace, not a hash slot.
     for (let slot = 0; slot < keyspace.recordLimit; slot++) {
       if (!keyspace.isLiveIn(slot, database)) continue;
       const start = keyspace.keyStart(slot);
@@ -136,6 +137,7 @@ function* keyParts(
       }
       const dueMs = keyspace.dueMs(slot);
       if (dueMs !== 0) {
+        // `wallAheadMs` converts the expiry from the cluster's clock to Unix time.
         yield* [Uint8Array.of(Code.dueMs), dumpedTime(dueMs + keyspace.wallAheadMs)];
       }
       yield* [payload.subarray(0, 1), ...dumpedString(key)];

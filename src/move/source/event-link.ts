@@ -98,6 +98,7 @@ export class EventLink {
   /** Adds all changes to what `changes` returns. Rejects when the connection is lost. */
   receive(changes: () => Changes): Promise<never> {
     this.changes = changes;
+    // Events may have been missed before this connection, so treat every key as changed.
     changes().suspectAll();
     this.askLater();
     return this.client.ended.then((error) => Promise.reject(error));

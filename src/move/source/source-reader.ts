@@ -22,7 +22,9 @@ export interface KeyState {
 /** Null if the key does not exist. `elsewhere` if another master of a Redis Cluster has it. */
 export type FoundState = KeyState | null | 'elsewhere';
 
+/** The timeout for each reply. */
 const answerMs = 60_000;
+/** The delay before a failed read is retried. */
 const pauseMs = 500;
 const elsewhere = /^(MOVED|ASK) /;
 const transient = /^(LOADING|BUSY|MASTERDOWN|CLUSTERDOWN|TRYAGAIN) /;

@@ -31,6 +31,7 @@ export interface SourceUrl {
 
 const form = /^(redis|valkey)s?:\/\//i;
 const usualPort = 6379;
+/** The timeout for connecting and for each reply. */
 const answerMs = 5000;
 
 export function isSource(text: string): boolean {

@@ -28,7 +28,9 @@ export interface UnreportedOptions {
 export class UnreportedChanges {
   /** Null if the source does not show its statistics. */
   private calls: Calls | null = null;
+  /** True if any key may have changed without an event. */
   private isAnyKeySuspected = false;
+  /** True if streams may have changed without an event. */
   private areStreamsSuspected = false;
 
   constructor(private readonly options: UnreportedOptions) {}
