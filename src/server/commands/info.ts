@@ -658,10 +658,10 @@ function latencystats({ usage, settings }: InfoCommandParts): Fields {
   });
 }
 
+/** Describes each database. `timedValues` is the number of hashes with fields that expire. */
 function keyspace({ report }: InfoCommandParts): Fields {
   return report
     .keyspaceInfo()
-    // `timedValues` is the number of hashes with fields that expire.
     .databases.map(({ database, keys, keysWithTtl, timedValues }) => [
       `db${database}`,
       `keys=${keys},expires=${keysWithTtl},avg_ttl=0,subexpiry=${timedValues}`,
