@@ -50,7 +50,9 @@ export class SlotLanes {
   /** Takes back an operation that its pipeline has certainly not executed. */
   takeBack(operation: Operation, slot: number): void {
     const [from, to] = [operation.lane && this.laneOf(operation.lane.slot), this.laneOf(slot)];
-    Object.assign(operation, { lane: null, attempt: null, isOpen: false });
+    operation.lane = null;
+    operation.attempt = null;
+    operation.mayHaveExecuted = false;
     to.waiting.push(operation);
     to.hasReturns = true;
     if (from !== null) from.sent--;
