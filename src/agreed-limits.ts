@@ -1,10 +1,23 @@
 /**
- * The limits on which all nodes of a cluster must agree. They decide what an entry does to the
- * state, or what it replies: scripts and sessions turn replies into state, also those of reads.
+ * The limits on which all nodes of a cluster must agree. They decide what a log entry does to the
+ * state, or what its commands reply. Replies matter even for reads, because scripts act on them and
+ * sessions store them.
  *
  * Never change one of these values. Nodes of two releases would diverge, and so would a node that
  * applies its old log again. Add a limit that applies from a new level on (levels.ts), and keep the
  * old one for lower levels. agreed-limits.test.ts pins each value by its level.
+ *
+ * The comments below use these terms:
+ * - A session belongs to a client of TGCACHE ONCE. It stores replies ("answers"), so that a retried
+ *   write only takes effect once.
+ * - A step is a unit of counted work, which unlike time is the same on every node.
+ * - A record is a key's fixed-size place in the keyspace's tables. Its data is in blocks, which are
+ *   allocated from pages of 1 MiB.
+ * - A key's charge is the size that it counts against `maxmemory`.
+ * - Probation is the eviction queue in which new keys start. A ghost is the fingerprint of a key
+ *   that was evicted from it.
+ * - A touch records in the log that a key was read, for the eviction policy.
+ * - A payload is a serialized value, as DUMP returns and RESTORE accepts.
  */
 import { assert } from './errors.js';
 import { KiB, MiB } from './limits.js';
@@ -15,8 +28,8 @@ export const agreedLimits = {
   /** Size of the chunks of a snapshot. Its reader expects them, and the digest depends on them. */
   snapshotChunkBytes: 1 * MiB,
   /**
-   * A streamed reply is made in pieces of this size. Each step visits at most this number of keys.
-   * A session does not record an answer that takes several pieces or steps.
+   * A large reply is streamed in pieces of this size, and each step visits at most this many keys.
+   * A session doesn't store a reply that takes several pieces or steps.
    */
   streamedPieceBytes: 256 * KiB,
   streamedPieceKeys: 2048,
@@ -25,17 +38,20 @@ export const agreedLimits = {
    * when its command runs.
    */
   streamedValueBytesMin: 16 * KiB,
-  /** Maximum size of a reply that borrows unused memory of the data (reply-limit.ts). */
+  /**
+   * A large reply may exceed a command's memory limit by borrowing memory that the data isn't
+   * using, but only up to this total size.
+   */
   borrowingBytesMax: 1024 * MiB,
   /**
-   * Total size of the scripts that EVALSHA finds. Limits of one script: steps, total size of the
-   * strings that it creates, and of the data that must be kept to undo its changes.
+   * The total size of the scripts that are stored for EVALSHA, followed by the limits on one run:
+   * its steps, the strings that it creates, and the data that is kept to undo its changes.
    */
   scriptBytesMax: 16 * MiB,
   scriptStepsMax: 5_000_000,
   scriptMadeBytesMax: 1024 * MiB,
   scriptUndoBytesMax: 2048 * MiB,
-  /** Maximum number of steps for the commands that one script sends (call-costs.ts). */
+  /** Maximum number of steps for the commands that one script calls. */
   scriptCallStepsMax: 40_000_000,
   /**
    * Limits of TGCACHE ONCE: sessions, newest answers of each session, length of one answer, and
@@ -54,14 +70,14 @@ export const agreedLimits = {
   onceHeldAnswerBytesMax: 16 * MiB,
   onceHeldMs: 60_000,
   /**
-   * Elements that were removed for waiting clients, until their nodes report that the clients have
-   * got them: number, and approximate size. Above it, clients keep waiting.
+   * Elements that were popped for blocked clients are kept until their nodes confirm the delivery.
+   * These limit their number and approximate size. Above them, clients keep waiting.
    */
   handedOutMax: 10_000,
   handedOutBytesMax: 64 * MiB,
   /**
-   * Size of what one waiting client gets at once: no more elements are added above the first limit,
-   * and the second one is the longest text that all versions of Node.js support.
+   * Limits on one reply to a blocked client. No more elements are added above the first, and the
+   * second is the longest string that all versions of Node.js support.
    */
   handedAnswerBytes: 16 * MiB,
   handedAnswerBytesMax: 512 * MiB - 1 * KiB,
@@ -73,8 +89,9 @@ export const agreedLimits = {
   waitedNamesMax: 10_000,
   waitedNameBytesMax: 1 * KiB,
   /**
-   * Guarded fills know this number of the newest entries, removals of keys, and fences. An older
-   * position is refused. The prefix of a fence is cut to the last limit.
+   * A guarded fill is a write that is refused if its key has changed since a given log position. To
+   * check that, nodes remember this many recent entries, key removals and fences, and refuse older
+   * positions. A fence invalidates all keys with a prefix, which is truncated to `fenceBytesMax`.
    */
   historyEntriesMax: 65_536,
   historyRemovalsMax: 65_536,
@@ -90,17 +107,17 @@ export const agreedLimits = {
    */
   unpackedBytesMax: 1024 * MiB,
   /**
-   * How many times as long as a payload of RESTORE the names of its producers may be, counted once
-   * for each message. That is enough for names of 3 KB.
+   * A stream's payload lists each producer's name once, but restoring repeats it for each message.
+   * The repeated names may total this multiple of the payload's size, enough for names of 3 KB.
    */
   producerRepeatsMax: 100,
   /** Maximum number of vertices of a polygon in GEOSEARCH. Each member is compared with all. */
   polygonVerticesMax: 10_000,
-  /** Maximum size of the bits of a Bloom filter. So RESTORE accepts its payload. */
+  /** Maximum size of a Bloom filter's bits, chosen so that RESTORE accepts its payload. */
   bloomBytesMax: 400 * MiB,
   /**
-   * Maximum number of layers of a Bloom filter, and of bits that an item sets in one. Redis ends
-   * before that, at the smallest error rate that a double can hold.
+   * Maximum number of layers of a Bloom filter, and of bits that an item sets in one. Redis stays
+   * below both, even at the smallest error rate that a double can hold.
    */
   bloomLayersMax: 1100,
   bloomHashesMax: 1100,
@@ -116,13 +133,16 @@ export const agreedLimits = {
    * its GET returns.
    */
   sortedBytesMax: 1024 * MiB,
-  /** Limits of a JSON document: its size as it is stored, and its levels, which Redis loads too. */
+  /**
+   * Limits on a JSON document: its stored size, and its nesting depth, which Redis can load too.
+   */
   jsonBytesMax: 64 * MiB,
   jsonDepthMax: 127,
   /**
    * Limits of a path in a document: its length, the levels of its filters, the parts of a regular
-   * expression, and the steps of one command (commands/json/work.ts). A read must end well within
-   * an election timeout, while the other nodes know about a long write.
+   * expression, and the steps of one command (commands/json/work.ts). A read must finish well
+   * within an election timeout. A write may take longer, because the other nodes apply it too and
+   * allow for the delay.
    */
   jsonPathBytesMax: 256 * KiB,
   jsonFilterDepthMax: 32,
@@ -138,18 +158,18 @@ export const agreedLimits = {
   collectedBytesMax: 4095 * MiB,
   foundPositionsMax: 100_000_000,
   /**
-   * Maximum number of pending entries of a group in a payload, which is what a Map holds. A valid
-   * payload of 512 MiB has fewer.
+   * Maximum number of a consumer group's pending entries in a payload, which is the most that a
+   * JavaScript Map can hold. A valid payload of 512 MiB has fewer.
    */
   restoredPendingMax: 2 ** 24,
-  /** Number of pages of 1 MiB that the addresses of blocks can name. */
+  /** The number of 1 MiB pages that a block's address can refer to. */
   slabPagesMax: 2 ** 15,
   /**
    * Number of these pages that no command gets. They are for compaction, for the list of deleted
    * values, and for elements that return to their queues.
    */
   reservedPages: 512,
-  /** Number of further pages that only commands get which are allowed while the memory is full. */
+  /** The number of further pages reserved for commands that are allowed while memory is full. */
   removalPages: 512,
   /**
    * Maximum total size of the blocks in these pages. Above it keys are evicted, or writes refused.
@@ -158,7 +178,10 @@ export const agreedLimits = {
   blockBytesMax: 24 * 1024 * MiB,
   /** Maximum size of the blocks that a quick command allocates in addition to its arguments. */
   quickWriteBytesMax: 512 * MiB,
-  /** Maximum number of keys, with the same effect. Each may need two of the 2^30 records. */
+  /**
+   * Maximum number of keys. Above it, keys are evicted or writes are refused. Each key may need two
+   * of the 2^30 records, one for itself and one for a timer.
+   */
   keysMax: 500_000_000,
   /** Number of further keys for writes that were accepted already, and for running scripts. */
   reservedKeys: 30_000_000,
@@ -209,9 +232,12 @@ export const agreedLimits = {
    * Maximum number of keys that eviction spares for another round before it evicts one in any case.
    */
   evictionStepsMax: 256,
-  /** Maximum number of such steps that evictions save up, for a long row of keys in use. */
+  /** Maximum number of unused steps that evictions save up, to get past a long run of used keys. */
   savedEvictionStepsMax: 16_384,
-  /** Number of keys of the other queue that an eviction tries when it has no steps left. */
+  /**
+   * Eviction chooses between probation and a main queue. Once it has no steps left, it still tries
+   * this many keys from the other of the two.
+   */
   otherQueueSteps: 16,
   /**
    * Work of compaction, in steps of about 15 ns (compaction/steps.ts): for each entry, for each ms
@@ -223,11 +249,11 @@ export const agreedLimits = {
   compactionStepsMax: 128 * 1024,
   /** Compaction begins only for at least this size of holes in pages, or of free records. */
   compactionBytesMin: 4 * MiB,
-  /** Number of buckets of a new index. */
+  /** The number of buckets in a new hash table of keys. */
   firstBuckets: 1024,
   /** Maximum number of buckets, or of ghosts, beyond twice as many as the keys need. */
   spareTableEntriesMax: 64 * 1024,
-  /** Maximum number of blocks in a page. All that fit are fewer; tests make pages tiny with it. */
+  /** Maximum number of blocks in a page. Real pages never reach it, but tests lower it. */
   pageBlocksMax: 128 * 1024,
   /** Maximum number of keys that one entry moves into the order of a new eviction policy. */
   sweepPerEntryMax: 4096,
@@ -245,29 +271,38 @@ export const agreedLimits = {
   /** Maximum number of missed keys in one batch of touches. */
   touchMissesMax: 8192,
   /**
-   * While the keys are replaced once, the share of probation is adjusted this often, and loses this
-   * many millionths.
+   * In the time that it takes to replace all keys once, probation's share of the capacity is
+   * adjusted this many times, and shrinks by this many millionths.
    */
   probationPeriods: 16,
   probationShrinking: 10_000,
-  /** Number of keys by which probation grows for each key that was lost. */
+  /**
+   * Probation grows by this many keys for each lost key, which is an evicted key that a read missed
+   * and that no client stored again.
+   */
   probationKeysPerLoss: 16,
-  /** One load in this many may fail without counting as a loss. */
+  /** For this many missed keys that clients do store again, one that they don't is tolerated. */
   probationLoadsPerFailure: 32,
   /** The longest period in which writes to a new key count as part of its creation. */
   creationPeriodMs: 1000,
   /**
-   * The work that each entry spends on flushed keys, in bytes. Passing a record costs the second
-   * number, and freeing a key costs its charge, up to the third.
+   * Flushed keys are freed gradually. Each entry has a budget of `flushedBytesPerEntry` for that.
+   * Visiting a record costs `flushedBytesPerRecord`, and freeing a key costs its charge, up to
+   * `flushedBytesPerKeyMax`.
    */
   flushedBytesPerEntry: 256 * KiB,
   flushedBytesPerRecord: 8,
   flushedBytesPerKeyMax: 1 * KiB,
   /** SCAN may pass this many records that are empty or in other databases, whatever its COUNT. */
   scanSkippedRecords: 8192,
-  /** Maximum number of moves of slots that a shard remembers. The oldest ended ones go first. */
+  /**
+   * Maximum number of slot migrations that a shard remembers. The oldest finished ones go first.
+   */
   shardMovesMax: 64,
-  /** Epochs that a repair skips for steps that no log remembers. 64-bit tokens hold 32,768. */
+  /**
+   * An epoch numbers the changes of a slot's owner. A repair skips this many, in case some were
+   * used but lost from every log. 64-bit tokens have space for 32,768 epochs.
+   */
   shardEpochsSkipped: 256,
   /** Records that one command checks for keys of other shards, and keys that it deletes. */
   shardSweepRecordsMax: 16_384,

@@ -95,6 +95,7 @@ function isDamage(error: unknown): boolean {
   return code === 'ENOENT' || !('syscall' in error);
 }
 
+/** Wraps a read error as CORRUPT if the data is damaged, and otherwise as STORAGE_FAILED. */
 export function readFailed(path: string, error: unknown): TgError {
   if (error instanceof TgError) return error;
   const code = isDamage(error) ? 'CORRUPT' : 'STORAGE_FAILED';
@@ -149,7 +150,10 @@ export function isFailedAllocation(error: unknown): boolean {
   return error instanceof RangeError && /allocat|out of memory/i.test(error.message);
 }
 
-/** In the files of a running node, an unknown format is a flipped bit too. */
+/**
+ * Returns whether the error means damaged data. An unknown format counts too, because a running
+ * node has already read or written its files, so only damage can explain it.
+ */
 export function isCorruption(error: unknown): error is TgError {
   return error instanceof TgError && (error.code === 'CORRUPT' || error.code === 'UNKNOWN_FORMAT');
 }

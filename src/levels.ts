@@ -1,11 +1,11 @@
 /**
  * Feature levels let different releases work in one cluster. Each node sends the level of its build
- * in its hello, and the leader logs the level at which the whole cluster works
+ * to its peers when they connect, and the leader logs the level at which the whole cluster works
  * (node/shared-settings/cluster-level.ts). Until an entry raises that level, features of a higher
  * one are not logged, and every entry changes the state exactly as on the oldest member.
  *
  * A release that changes what is logged, or the result of a logged command, adds entries with the
- * next number here. Its new commands, arguments and changed behaviour name their entry
+ * next number here. Its new commands, arguments and changed behavior refer to their entry
  * (statemachine/specs/command-spec.ts).
  */
 
@@ -15,13 +15,13 @@ const table = {
   refusalAboveMaxmemory: 2,
   /** Deadlines can follow the wall clock when it is corrected. */
   wallClockDeadlines: 2,
-  /** Due times can be later than DUE_MAX_MS. */
+  /** Expiry times can lie beyond DUE_MAX_MS, the limit that applied before. */
   farDeadlines: 2,
   /** A key records whether its value was changed in place. */
   editMarks: 2,
 
   scripts: 3,
-  /** Sessions store the answers to attempts, so that their writes take effect once. */
+  /** TGCACHE ONCE stores a write's reply in a session, so that a retry has no second effect. */
   onceSessions: 3,
 
   hashes: 4,
@@ -29,8 +29,11 @@ const table = {
   sets: 4,
   sortedSets: 4,
   hyperLogLogs: 4,
+  /**
+   * Links copy keys from other clusters. A key prefix's home is the cluster where it is written.
+   */
   links: 4,
-  /** Snapshots say which regions they have. */
+  /** Snapshots list which regions (sections of the state) they contain. */
   snapshotRegions: 4,
   /** Snapshots are stored in files. */
   snapshotFiles: 4,
@@ -41,7 +44,7 @@ const table = {
   redisVersionInScripts: 4,
   /** Scripts pass fractions to commands in their shortest form. */
   shortFractionsFromScripts: 4,
-  /** The length of the arguments that a script passes to commands counts as steps. */
+  /** The length of the arguments that a script passes to commands counts toward its work limit. */
   stepsForArguments: 4,
 
   streams: 5,
@@ -84,7 +87,9 @@ const table = {
   compaction: 6,
   /** Older commands have the options and forms of Redis 8.8 and Valkey 9.1. */
   redis8Options: 6,
+  /** Streams remember their producers' messages, to detect duplicates. */
   streamProducers: 6,
+  /** XNACK releases a stream's pending entries. */
   releasedStreamEntries: 6,
   /** Scripts pass large whole numbers to commands without an exponent. */
   wholeNumbersFromScripts: 6,
@@ -97,18 +102,18 @@ const table = {
   /** `entries-read` of a group includes trimmed entries, and is at most `entries-added`. */
   exactEntriesRead: 6,
   /**
-   * The command of a client that has waited runs even if its first key has no elements, and an
-   * error at the timeout of a numbered command is not stored as nil.
+   * A blocked client's command runs even if its first key has no elements. Under TGCACHE ONCE, an
+   * error at its timeout isn't stored as nil.
    */
   wholeBlockedCommands: 6,
-  /** Sessions hold answers that may contain jobs until `number:oldest` confirms them. */
+  /** TGCACHE ONCE keeps replies that may contain jobs until the client confirms receiving them. */
   heldAnswers: 6,
   /** Deadlines from `default-ttl` and `max-ttl` are marked, and protected keys get none. */
   imposedDeadlines: 6,
   evictionCountsByKind: 6,
-  /** At the capacities of a node, keys are evicted or writes are refused. */
+  /** At a node's built-in limits, such as on key count, keys are evicted or writes are refused. */
   nodeCapacities: 6,
-  /** Copies of links have marks, and a new home protects the keys that the last one did. */
+  /** Keys that links copy carry marks, so that a new home protects the same keys from eviction. */
   protectedCopies: 6,
   /** XREADGROUP is refused for streams whose home is another cluster. */
   groupReadsOnlyAtHome: 6,
@@ -116,8 +121,8 @@ const table = {
   shards: 7,
   searchIndexes: 7,
   /**
-   * Homes belong to lineages, links can be pending, and a batch is refused if the links have
-   * changed.
+   * Each home has a lineage, a random name for the history of its keys. Links can be pending until
+   * they learn the home, and a batch of copied keys is refused if the links have changed.
    */
   homeLineages: 7,
   /** The evictions that a write causes never take its own keys. */
@@ -131,7 +136,10 @@ const table = {
 
   /** Search has GEO fields, INDEXEMPTY, INDEXMISSING, and other vectors than FLOAT32. */
   extendedSearchFields: 8,
-  /** A census repairs shards, with epochs, contested slots and `reclaim`. */
+  /**
+   * Shards that have lost data can be repaired from what all the other shards know about the slots'
+   * owners.
+   */
   shardRepairs: 8,
   /** A slot migration can evict, and carries the use counts of its keys. */
   evictingMoves: 8,
@@ -142,7 +150,8 @@ const table = {
   /** The memory of the smallest voter limits the data. */
   memoryCapacity: 8,
   /**
-   * The journal fills gaps in LevelDB. Older releases take them for damage, and sync each batch.
+   * Log entries move to LevelDB without a sync per batch, and the journal file fills any gaps after
+   * a power failure. Older releases would mistake those gaps for damage.
    */
   unsyncedLogDatabase: 8,
 
@@ -154,7 +163,7 @@ const table = {
   consistencyChecks: 9,
   /** Nodes know the setting `restore-from`. */
   restoreFrom: 9,
-  /** Log positions in HTTP can have a label. */
+  /** Log positions in the HTTP API can end with a label that identifies their shard. */
   labelledPositions: 9,
   /** An unexpected exception undoes its script, and has a fixed reply. */
   scriptUndoAfterException: 9,
@@ -173,14 +182,22 @@ const table = {
   evalScriptMarks: 10,
   /** No key gets the version 0, which stands for an absent one. */
   nonZeroVersions: 10,
-  /** There are guarded fills, fences, the history of removals, and SET with NOEVICT. */
+  /**
+   * A write can be refused if its key has changed since a log position (a guarded fill). This adds
+   * the history of removals, fences that invalidate a whole prefix, and SET with NOEVICT.
+   */
   guardedFills: 10,
 
   /** Each write counts as one use of each of its keys, and so does any other change of a key. */
   usesOfAllWrites: 11,
-  /** All new keys pass through probation, whose share grows when reads miss evicted keys. */
+  /**
+   * All new keys pass through probation, the eviction queue for unproven keys. Its share grows when
+   * reads miss evicted keys.
+   */
   adaptiveProbation: 11,
-  /** `allkeys-lru` and `volatile-lru` are policies of their own, and no names of TLRU. */
+  /**
+   * `allkeys-lru` and `volatile-lru` are separate policies, instead of aliases for the `tlru` ones.
+   */
   lruPolicies: 11,
   /** RENAME and COPY count a collection and a longer name against `maxmemory`. */
   chargedRenames: 11,

@@ -18,8 +18,8 @@ import type {
 export interface LogStore {
   /**
    * Reads and checks the stored log. Throws TgError CORRUPT rather than return less than was
-   * acknowledged. `onEntries` is called with the index of the last one and the length of all
-   * data of the next entries.
+   * acknowledged. About `windowBytesMax` of the newest entries stay in memory. `onEntries` reports
+   * progress: it receives the last index and the data size of each run of entries that was read.
    */
   load(
     windowBytesMax: number,
@@ -31,7 +31,10 @@ export interface LogStore {
    */
   inspect?: LogStore['load'];
   accept?(): Promise<void>;
-  /** Reports the level of the cluster. No older release needs to open this log any more. */
+  /**
+   * Reports the cluster's feature level (levels.ts). Releases below that level no longer need to be
+   * able to open this log.
+   */
   useLevel?(level: number): void;
   /** Reports how much free disk space the rest of the node may need. */
   reserveSpace?(bytes: number): void;
@@ -39,7 +42,10 @@ export interface LogStore {
   readonly applying?: LogIndex;
   /** Records that this slow entry is being applied, or with 0 that it is done. */
   recordApplying?(index: LogIndex): void;
-  /** The store no longer refers to entries up to this index, once their write has ended. */
+  /**
+   * The store no longer refers to the memory of entries up to this index once their write has
+   * finished, so that memory can be reused.
+   */
   readonly copiedThrough: LogIndex;
   /**
    * Writes atomically. With `write.sync` the data is durable when the promise resolves. The next
@@ -59,9 +65,12 @@ export interface LogStore {
   compact(through: LogIndex, snapshot: SnapshotMeta): Promise<void>;
   /** Removes compacted entries from the files now, however few they are. */
   reclaim?(): Promise<void>;
-  /** Checks what read() does not, and waits for `rest` after each file. Rejects with CORRUPT. */
+  /**
+   * Verifies the parts of the files that read() doesn't. It awaits `rest` after each file, so that
+   * the caller can slow it down. Rejects with CORRUPT.
+   */
   checkFiles?(rest: (bytes: number) => Promise<void>): Promise<void>;
-  /** Replaces the whole log by a received snapshot (requirement 46). */
+  /** Replaces the whole log by a received snapshot (raft/REQUIREMENTS.md, number 46). */
   reset(snapshot: SnapshotMeta): Promise<void>;
   close(): Promise<void>;
 }
@@ -74,8 +83,8 @@ export type OnShorterLog = (last: LogIndex, promised: LogIndex) => void;
  */
 export interface SnapshotStore {
   /**
-   * Rejects when the disk has no space for `aboutBytes`, the expected size if it is known. The
-   * releases that support `level`, that of the cluster, can read the snapshot.
+   * Rejects when the disk has no space for `aboutBytes`, the expected size if it is known. `level`
+   * is the cluster's feature level, and every release that supports it can read the snapshot.
    */
   stage(meta: SnapshotMeta, aboutBytes?: number, level?: number): Promise<SnapshotWriter>;
   /** Returns the newest snapshot by index and term, or null if there is none. */
@@ -96,7 +105,10 @@ export interface SnapshotStore {
   /** Deletes what a crash has left. Nothing is changed before this call or the first stage(). */
   accept?(): Promise<void>;
   close(): Promise<void>;
-  /** Opens the only spool. Rejects without space for it and a snapshot of this size. */
+  /**
+   * Opens the spool, a temporary file for chunks that are waiting to be stored. There is only one.
+   * Rejects unless the disk has space for both it and a snapshot of this size.
+   */
   openSpool(aboutBytes: number): Promise<SnapshotSpool>;
 }
 
@@ -119,9 +131,12 @@ export interface SnapshotWriter {
 export interface Trust {
   /** The last snapshot that it got from another node. */
   readonly copiedIndex: LogIndex;
-  /** The incarnation of that node. Null until the snapshot is loaded, or if it is not known. */
+  /**
+   * That node's incarnation, the random ID of its data directory. Null until the snapshot is
+   * loaded, or if it is not known.
+   */
   readonly copiedFrom: string | null;
-  /** The last check that found it different. */
+  /** The last consistency check that found this node's data different from the majority's. */
   readonly wrongIndex: LogIndex;
 }
 
@@ -137,7 +152,11 @@ export interface UndoSpan {
   readonly through: LogMoment;
   /** The most keys that one of its entries has removed. */
   readonly lostKeys: number;
-  /** Present if a snapshot of another node replaced the state instead, directly after `through`. */
+  /**
+   * Present if another node's snapshot replaced the state instead, directly after `through`.
+   * `outvoted` means that a consistency check found the state wrong, and `disputed` that it
+   * couldn't tell which node was right.
+   */
   readonly replaced?: 'disputed' | 'outvoted';
 }
 
@@ -174,6 +193,7 @@ export interface PeerHello {
   readonly nodeId: NodeId;
   /** Null until the node belongs to a cluster. */
   readonly clusterId: string | null;
+  /** The random ID of the node's data directory, which changes if the node loses its data. */
   readonly incarnation: string;
   /** HOST:PORT of the node's Raft port, as other nodes reach it. */
   readonly peerAddress: string;
@@ -214,7 +234,10 @@ export interface PeerHello {
   readonly clusterLevel: number;
   /** Newest kind of application message (codec/application.ts) that the node's build knows. */
   readonly messageKinds: number;
-  /** A promise on which the leases of release 0.4.0 depend. Later releases send 0, for none. */
+  /**
+   * For how long the node promises its leader not to vote for another node. Only the read leases of
+   * release 0.4.0 depend on this, and later releases send 0.
+   */
   readonly leaseMs: number;
   /** Nodes up to 0.6 do not send it. */
   readonly memory?: MemoryLimit;
@@ -225,8 +248,12 @@ export interface MemoryLimit {
   readonly limitBytes: number;
   /** True if the operator has set `memory-limit`, and false if the node has detected it. */
   readonly isSet: boolean;
+  /** The setting `io-processes`. Those helper processes share the limit. */
   readonly ioProcesses: number;
-  /** What replaces `limitBytes` in clusters that use hard limits. Nodes below level 9 lack it. */
+  /**
+   * The lowest limit among the node's cgroup and its parents, unless `memory-limit` is set. Newer
+   * clusters use it instead of `limitBytes`. Nodes below level 9 lack it.
+   */
   readonly hardBytes?: number;
   /** The limit of V8's heap. Nodes below level 9 lack it. */
   readonly heapBytes?: number;
@@ -254,7 +281,7 @@ export interface TransportHandler {
   /** The memory in which messages with entries should arrive, if the handler has a log. */
   readonly entryMemory?: MessageMemory;
   onMessages(from: NodeId, messages: readonly Message[]): void;
-  /** Receives a message of the layer above Raft, such as forwarded commands or touches. */
+  /** Receives a message of the layer above Raft, such as forwarded commands. */
   onApplication(from: NodeId, group: GroupId, payload: Uint8Array): void;
   /** Receives a snapshot, one at a time. Resolves when it is durable and rejects to refuse it. */
   onSnapshot(
@@ -278,12 +305,14 @@ export interface Transport {
   setPeers(members: readonly PeerPlace[]): void;
   /**
    * Never waits or throws, and may drop messages. Messages of one event loop iteration leave in one
-   * write per peer. Entries that are needed after that iteration must be borrowed (lendBytes).
+   * write per peer. Entries that are needed after that iteration must be protected from reuse with
+   * lendBytes() (codec/entry-memory.ts).
    */
   send(to: NodeId, messages: readonly Message[]): void;
   /**
    * Works like send(). Returns false if the message was certainly not sent. The parts of `payload`
-   * must not change afterwards, except through EntryMemory once the message has arrived.
+   * must not change afterwards, except that their memory may be reused once the message has
+   * arrived.
    */
   sendApplication(to: NodeId, group: GroupId, ...payload: readonly Uint8Array[]): boolean;
   /** Resolves when the snapshot is durable at the peer. */
@@ -333,8 +362,8 @@ export interface Clock {
    */
   endOfIteration(run: () => void, stage?: IterationStage): void;
   /**
-   * Calls `input`. If nothing waits for the end of this iteration yet, what it adds there may run
-   * right after it, without the input of other sockets.
+   * Calls `input`. If no other work is waiting for the end of this iteration, the work that `input`
+   * queues with endOfIteration() may run right after it, before other sockets are read.
    */
   promptly(input: () => void): void;
   /** Calls `run` once, after sockets were served. */
