@@ -103,6 +103,11 @@ export function decodeClockResponse(reader: ByteReader): ClockResponse {
 
 const ailments = [null, 'hung-disk', 'slow-disk', 'pauses', 'wrong-data'] as const;
 
+/**
+ * Encodes a node's health. `isStuck` means that it is turning clients away, and `isResting` that it
+ * recently gave up leadership. `diskMs` and `worstDiskMs` are the typical and the longest duration
+ * of its recent log writes.
+ */
 export function encodeHealth(health: ReturnType<typeof decodeHealth>): Uint8Array {
   const message = begin('health');
   message.u8(ailments.indexOf(health.ailment));
@@ -127,6 +132,7 @@ export function decodeHealth(reader: ByteReader) {
 }
 
 export interface Published {
+  /** True for a shard channel (SPUBLISH). */
   readonly isShard: boolean;
   readonly channel: string;
   readonly payload: Uint8Array;

@@ -27,10 +27,12 @@ interface Page {
   lastIndex: LogIndex;
   /** The number of lendBytes() calls that haven't ended yet. */
   loans: number;
+  /** True if the page must never be reused, because something may still refer to its bytes. */
   isKept: boolean;
 }
 
 const pages = new WeakMap<ArrayBufferLike, Page>();
+/** Tests have released pages overwritten with this byte, to expose any later use. */
 const poison = 0xdb;
 /** Free space around the bytes in an unshared page, for widen(). */
 const marginBytes = 64;
@@ -108,6 +110,7 @@ export class EntryMemory implements MessageMemory {
     return page.bytes.subarray(from, end);
   }
 
+  /** Returns a slice that didn't become an entry. */
   giveBack(bytes: Uint8Array): void {
     this.place(bytes, 0);
   }

@@ -42,6 +42,12 @@ const peerProtocolVersion = 1;
 const purposes: readonly HelloPurpose[] = ['peer', 'snapshot', 'introduction'];
 
 const headBytes = 4 + 2 + 1 + 4;
+/**
+ * The fields in the `place` string. `restores` means that the node has `restore-from`, and
+ * `isFilling` that it is storing or loading a restored cluster's first snapshot. `isSpare` marks a
+ * non-voting node that can replace a lost member, and `messageKinds` is the newest kind in
+ * application.ts that the node knows.
+ */
 type HelloExtensions = Pick<
   PeerHello,
   | 'location'

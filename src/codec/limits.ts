@@ -10,7 +10,7 @@ export const codecLimits = {
    */
   unpagedBytesMax: 512 * KiB,
   smallEntryBytesMin: 128,
-  /** A page holds two full batches. */
+  /** A page holds two entries with a full batch of commands, which is about 1 MiB each. */
   entryPageBytes: 2 * MiB + 128 * KiB,
   /** How many full pages may be awaiting release, on top of what the memory plan allows. */
   entryPagesMax: 12,

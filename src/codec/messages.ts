@@ -22,6 +22,7 @@ type Own<K extends Kind> = Omit<Extract<Message, { kind: K }>, Envelope | 'lease
 type Frequent = `${'append' | 'heartbeat'}-${'request' | 'response'}`;
 type Rare = Exclude<Kind, Frequent>;
 
+/** The kind byte of each message. */
 const numbers: Readonly<Record<Kind, number>> = {
   'vote-request': 1,
   'vote-response': 2,
@@ -36,7 +37,10 @@ const numbers: Readonly<Record<Kind, number>> = {
   'lease-grant': 11,
   'lease-return': 12,
 };
-/** A flag in the kind byte: the message ends with `leaseMs` (u32). Level 5 doesn't support it. */
+/**
+ * A flag in the kind byte: the message ends with `leaseMs` (u32), a duration for read leases.
+ * Releases at level 5 don't support it.
+ */
 const withLease = 128;
 const leaseBytes = 4;
 

@@ -28,7 +28,7 @@ const start = new Layout<Omit<SnapshotStart, 'meta'> & Omit<SnapshotMeta, 'confi
   lastIncludedIndex: 'integer',
   lastIncludedTerm: 'integer',
 });
-/** These fields are followed by the bytes of the chunk. */
+/** A chunk's position in the stream. These fields are followed by the bytes of the chunk. */
 const place = new Layout<SnapshotPosition>({ chunks: 'u32', bytes: 'integer' });
 /** The checksum is the CRC-32 of all chunks. */
 const end = new Layout<SnapshotEnd>({ chunks: 'u32', bytes: 'integer', checksum: 'u32' });

@@ -18,11 +18,13 @@ declare module './peer-rpc.js' {
   }
 }
 
+/** `shards` stands for shard channels, which clients subscribe to with SSUBSCRIBE. */
 export const subscriptionKinds = ['channels', 'patterns', 'shards'] as const;
 export type SubscriptionKind = (typeof subscriptionKinds)[number];
 
 export interface LocalSubscribers {
   names(kind: SubscriptionKind): Iterable<string>;
+  /** Returns the number of this node's clients that subscribe to the channel or pattern. */
   listeners(kind: SubscriptionKind, name: string): number;
 }
 
@@ -42,6 +44,7 @@ export class ClusterSubscribers {
   /** `changed` is called when a client of this node has subscribed or unsubscribed. */
   constructor(readonly changed: (kind: SubscriptionKind, name: string) => void) {}
 
+  /** Returns whether that node has begun to report its subscribers. */
   knows(node: string): boolean {
     return this.nodes.has(node);
   }
@@ -51,6 +54,7 @@ export class ClusterSubscribers {
     this.nodes.set(node, newTables());
   }
 
+  /** Records the number of subscribers that a node has reported for a channel or pattern. */
   heard(node: string, kind: SubscriptionKind, name: string, count: number): void {
     const counts = this.nodes.get(node)?.[kind];
     if (counts === undefined) return;

@@ -54,8 +54,8 @@ export interface Origin {
    */
   readonly sender?: number | undefined;
   /**
-   * An origin that has used up its time budget on slow commands must rest for a while. Other
-   * origins' operations pass its waiting reads in the meantime.
+   * The origin's time budget. An origin that has used it up on slow commands must rest for a while.
+   * Other origins' operations pass its waiting reads in the meantime.
    */
   readonly time?: {
     readonly isResting: boolean;
@@ -178,6 +178,7 @@ export interface ClusterNode extends NodeAddress {
   readonly role: 'leader' | 'follower' | 'learner';
   /** True for this node until it has formed or joined a cluster. */
   readonly hasNoCluster?: boolean;
+  /** True for the node that produces this list. */
   readonly self: boolean;
   readonly connected: boolean;
   /** True for a peer while `listen-when-ready` keeps its client ports closed. */
@@ -206,6 +207,7 @@ export interface SnapshotInfo {
   readonly lastMs: number;
   /** How long the snapshot in progress has taken so far, or -1 if there is none. */
   readonly currentMs: number;
+  /** The number of snapshots that this process has taken. */
   readonly taken: number;
   /**
    * True while the log is too far ahead of the snapshot in progress, so that very large commands
@@ -214,6 +216,7 @@ export interface SnapshotInfo {
   readonly isOvertaken: boolean;
   /** Number of writes since the last snapshot that changed a key. */
   readonly changes: number;
+  /** True if the last attempt to write a snapshot failed. */
   readonly failed: boolean;
   /**
    * The last index of each state that this node has kept a copy of because a consistency check
@@ -317,7 +320,7 @@ export interface ScriptsInfo {
   readonly libraryBytes: number;
 }
 
-/** Statistics of TGCACHE ONCE. */
+/** Statistics of TGCACHE ONCE, which stores replies so that a retried write only runs once. */
 export interface OnceInfo {
   readonly sessions: number;
   /** Approximate size of the stored replies. */
@@ -419,6 +422,7 @@ export interface ExecutionMeter {
 
 /** Makes writes wait at the leader. They are refused as `held-write`, which is retried. */
 export interface WriteGate {
+  /** Returns true if this write must wait. */
   holds(spec: SpecBase, args: Args): boolean;
   /**
    * True if the gate may hold some command. Followers' batches aren't decoded, so all of them are
@@ -628,7 +632,7 @@ export interface MemoryReport {
   readonly clientsBytesMax: number;
   /** The most that commands in flight may take of that budget. */
   readonly inputBytesMax: number;
-  /** The factor, up to 1, by which the byte limits on searches are scaled down. */
+  /** The factor, up to 1, by which the memory limits on search queries are scaled down. */
   readonly searchesShare: number;
   /** Returns an error text if raising `maxmemory` to this value would shrink the cache, or null. */
   problemWith(maxmemory: string): string | null;

@@ -29,6 +29,7 @@ export interface LogMilestone {
 export interface EntryNotes {
   /** Time from the arrival of the entry at this node until the node knew that it was committed. */
   readonly tookMs: number | null;
+  /** The numbers of keys that expired and were evicted while the entry was applied. */
   readonly expired: number;
   readonly evicted: number;
 }
@@ -43,7 +44,10 @@ export interface LogReport {
   unixMsOf(index: LogIndex, stampMs: number): number;
   /** Returns null if the entry is not in memory. */
   entryAt(index: LogIndex): Entry | null;
-  /** Call this for an entry that will still be read after this event loop iteration. */
+  /**
+   * Prevents the entry's memory from being reused. Call this for an entry that will still be read
+   * after this event loop iteration.
+   */
   keep(entry: Entry): void;
   /** Returns the milestones, newest first. */
   milestones(): readonly LogMilestone[];
@@ -54,6 +58,7 @@ export interface LogReport {
   watch(): void;
 }
 
+/** How much of the log one node has on its disk. */
 export interface LogDisk {
   readonly node: string;
   /** The node has all entries up to this index on disk; null if not known at the moment. */

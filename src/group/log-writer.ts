@@ -96,7 +96,7 @@ export class LogWriter implements Origin {
     }
   }
 
-  // Origin
+  // The methods below implement Origin.
 
   forwardsToLeader(): boolean {
     return true;

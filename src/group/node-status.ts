@@ -51,9 +51,9 @@ interface Effects {
   /** New change feeds. */
   readonly feeds: NodeRefusal | null;
   /**
-   * `confirmed` logins wait to be checked against the leader's users, and `provisional` ones don't.
-   * `local` ones are provisional too, but may see all of this node's data
-   * (server/acl/provisional.ts).
+   * `confirmed` logins wait to be checked against the leader's users. `provisional` ones are
+   * decided by the users that this node knows, which may be outdated. `local` ones are provisional
+   * too, but may see all of this node's data (server/acl/provisional.ts).
    */
   readonly logins: 'confirmed' | 'provisional' | 'local';
   /** True if there is no point in waiting for this node to apply an entry. */
@@ -76,6 +76,7 @@ const healthy: Effects = {
   closes: 'none',
 };
 
+/** The effects that one condition overrides, and the readiness check that it fails. */
 type Row = Partial<Effects> & { readonly fails?: ReadinessCheck };
 
 const noReads = (why: NodeRefusal) => ({ reads: why, localReads: why });
@@ -101,6 +102,7 @@ const table = {
   leftBehind: { reads: 'hung-disk', writes: 'hung-disk', feeds: 'hung-disk', ...sick },
   /** The disk hangs, but the other nodes' disks may be hanging too. */
   hungDisk: { logins: 'provisional', isStalled: true },
+  /** This node hasn't formed or joined a cluster yet. */
   noCluster: { ...noReads('no-leader'), ...leaderless },
   noLeader: { reads: 'no-leader', ...leaderless },
   /** The applied state has not been current since the start. */

@@ -107,6 +107,7 @@ export function refusalText(
   }
 }
 
+/** Returns the error for an oversized value, which blames `memory-limit` or `maxmemory`. */
 function tooLarge({ capacity, maxmemory }: StreamedView, { byteLength }: Args): string {
   const isOfLimit = maxmemory === 0 || (byteLength < maxmemory && capacity.isTooLarge(byteLength));
   return isOfLimit ? valueTooLargeText(capacity.valueBytesMax) : largerThanMemory;
@@ -148,6 +149,7 @@ function moved(group: GroupView, slot: number): string {
   return leader === null ? noLeader(group) : `MOVED ${slot} ${leader.host}:${leader.port}`;
 }
 
+/** A command with an `attempt` was sent inside TGCACHE ONCE, so errors use that name. */
 const onceName = { container: 'tgcache', name: 'once' };
 
 /** Returns the ids of the nodes whose version does not know the command. */
@@ -164,7 +166,10 @@ function olderMembers(group: GroupView, spec: Partial<SpecBase>, args: Args): st
 
 const heldLevel = 'auto-raise-level is no, so send TGCACHE RAISE-LEVEL to end the upgrade';
 
-/** Released clients match the beginning of this error. */
+/**
+ * Returns the error for a command that is too new for the cluster. `need` says what all nodes would
+ * have to do. Released clients match the beginning of this error.
+ */
 function tooNew(spec: Partial<SpecBase>, args: Args, need: string, reason: string): string {
   const { container, name } = args.attempt === null ? spec : onceName;
   const full = container === undefined ? name : `${container}|${name}`;

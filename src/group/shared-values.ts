@@ -14,7 +14,10 @@ import type { SettingPairs, SharedSettings } from './group.js';
 /** These two shared settings may be empty, and only newer members know them. */
 export const keepPrefixes = 'keep-prefixes';
 export const evictableQueues = 'evictable-queues';
-/** A cluster from an older release has none of these limits until they are set. */
+/**
+ * The settings that limit one command's memory and work. A cluster from an older release has
+ * neither limit until it is set.
+ */
 export const commandLimits = [memoryLimitSetting, workLimitSetting];
 
 type Shared = Pick<SharedSettings, 'clusterSetting'>;
@@ -40,7 +43,10 @@ export function effectiveValue(shared: Shared, name: string, value: string): str
   return name === policySetting ? policyAtLevel(value, levelOf(shared)) : value;
 }
 
-/** Returns what the log stores for a shared setting. */
+/**
+ * Returns the names and values that the log stores for a shared setting. Only the eviction policy
+ * (`policySetting`) may differ from the given pair.
+ */
 export function storedPairs(name: string, value: string): SettingPairs {
   return name === policySetting ? settingsOfPolicy(value) : [[name, value]];
 }

@@ -9,5 +9,6 @@ export interface StartingNode {
   readonly loading: number | null;
   /** Bytes read from that data, or from the leader's snapshot. */
   readonly read: number | null;
+  /** The index of the last log entry that the node has applied. */
   readonly applied: number;
 }

@@ -23,7 +23,8 @@ export interface NodeVerdict {
   readonly differedIndex: number;
   readonly differedAtMs: number;
   /**
-   * The last check that proved it correct, or 0. A copy that only matches its source isn't proven.
+   * The index of the last check that proved it correct, or 0. A node that received its data in a
+   * snapshot isn't proven merely by matching the sender.
    */
   readonly provenIndex: number;
   /** The last check that found a dispute. Leaders up to 0.8.0 do not set this field. */
@@ -51,11 +52,17 @@ export interface CheckRequest {
   readonly isUrgent: boolean;
   /** If true, the check clears a dispute that has ended. */
   readonly clears?: boolean;
-  /** Set if the reason is a mismatch of summaries: the nodes that seem to differ. */
+  /**
+   * Set if the check is requested because applying the same entries had different effects on
+   * different nodes. It lists the nodes that seem to differ.
+   */
   readonly suspects?: readonly string[];
 }
 
-/** `result` is null until a check that satisfies the request has finished. */
+/**
+ * `after` is the log index that the check must follow. `result` is null until a check that
+ * satisfies the request has finished.
+ */
 export interface CheckAnswer {
   readonly after: number;
   readonly result: Verification | null;
@@ -89,6 +96,7 @@ export function openDisputeOf({ index }: Pick<Verification, 'index'>, node: Node
   return disputedIndex > Math.max(node.provenIndex, node.differedIndex) ? disputedIndex : 0;
 }
 
+/** Returns whether the node has differed too often to be repaired and serve clients again. */
 export function staysOut({ differences }: NodeVerdict): boolean {
   return differences > repairsMax;
 }

@@ -139,7 +139,10 @@ export const nodeLimits = {
    * waiting for a repair to begin.
    */
   checkStepMsMax: 600_000,
-  /** How often a follower compares the summary of its new entries with the leader's. */
+  /**
+   * How often a follower compares the summary (a checksum of the effects) of its new entries with
+   * the leader's.
+   */
   summaryIntervalMs: 1000,
   /** A node keeps this many entries' summaries, which covers several intervals at full load. */
   entrySummariesMax: 65_536,

@@ -53,6 +53,7 @@ export class LogOpener {
    * abandoned.
    */
   private forming: Promise<void> | null = null;
+  /** The last message that logOnce() logged. */
   private lastNote = '';
 
   constructor(private readonly options: LogOpenerOptions) {

@@ -65,7 +65,7 @@ export interface LogRunnerOptions
   readonly storing: (core: RaftCore) => ReadonlySet<NodeId>;
   /** Returns the hellos of the connected peers. */
   readonly peers: () => Iterable<PeerHello>;
-  /** See RaftDriverOptions. */
+  /** Runs any ticks that an idle node has skipped while it slept. */
   readonly wake: () => void;
   readonly electionTicks: number;
   readonly heartbeatTicks: number;
@@ -75,7 +75,9 @@ export interface LogRunnerOptions
   /** Returns the feature level (levels.ts) that a peer last reported, or null. */
   readonly levelOf: (peer: NodeId) => number | null;
   readonly snapshotThresholdBytes: () => number;
-  /** See SnapshotInstallerOptions. */
+  /**
+   * Returns true if clients may read stale data here, so the old keys stay while a snapshot loads.
+   */
   readonly servesLocalReads: () => boolean;
   readonly onConfiguration: (configuration: Configuration, index: LogIndex) => void;
   readonly onRole: (change: RoleChange) => void;
@@ -104,6 +106,7 @@ export class LogRunner {
   private readonly firstSnapshot: FirstSnapshotSender | null;
   private readonly arrivals = new Arrivals();
   private ticks = 0;
+  /** True once this node has proposed a new cluster's first settings. */
   private settingsProposed = false;
   private isReleasing = false;
 
@@ -111,6 +114,8 @@ export class LogRunner {
     const { recovered, parts, clock, logClock, logStore, transport, groupId } = options;
     const { state, consensus, queue } = parts;
     const { log } = recovered;
+    // Entries up to `replayThrough` were on disk at startup. The node counts as loading until it
+    // has applied the committed ones, up to `loadedThrough`.
     const replayThrough = log.beforeIndex + log.entries.length;
     const loadedThrough = Math.min(log.hardState.commit, replayThrough);
     const { arrivals } = this;
@@ -154,6 +159,7 @@ export class LogRunner {
     });
     this.announceLevels(replayThrough);
     parts.sharedSettings.onSettings(() => options.level.settingsChanged(state.machine));
+    // This process can only count the writes with an unknown outcome for later terms.
     parts.lost.afterTerm = log.hardState.term;
     this.recorder = this.makeRecorder();
     parts.snapshotter = this.snapshotter;
@@ -290,6 +296,7 @@ export class LogRunner {
     this.pulse.tick();
     group.tick();
     parts.health.tick(this.driver.core);
+    // A node that is sending its clients away fails the writes that it has forwarded.
     if (group.status.closes !== 'none') parts.sent.giveUp();
     // While other nodes may be busy with a long entry, their silence does not count.
     if (!this.driver.core.peersMayBeBusy) sharedSettings.changes.tick();
@@ -396,6 +403,7 @@ export class LogRunner {
       const { core } = this.driver;
       if ((core.status().election?.before ?? null) === null)
         parts.hooks.electedFirst(core.lastLogIndex);
+      // Find out whether any unapplied entries may still change the users.
       parts.users.leads(core);
       const { term } = core;
       parts.state.whenApplied(core.lastLogIndex, () => this.earlierTermsApplied(term));

@@ -339,9 +339,9 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     this.parts.lastLeader.restore(lastLeaderMs, () => directory.recordLeader(theGroupId));
     // By default, clients get LOADING instead of a refused connection.
     await server.start((error) => this.fail(error));
-    // Check the ports before joining, because a node that joins and then exits can cost the cluster
-    // its majority. An existing member skips this. It already counts as a voter, and its port may
-    // become free while it loads.
+    // With `listen-when-ready`, the client ports only open later. Check them before joining,
+    // because a node that joins and then exits can cost the cluster its majority. An existing
+    // member skips this. It already counts as a voter, and its port may become free while it loads.
     if (directory.identity.clusterId === null) await server.checkPorts();
     await directory.openDatabases(this.parts.state.loadingProgress);
     await server.openFiles();
@@ -523,6 +523,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     this.fail(new TgError('REMOVED', 'this node was removed from the cluster'));
   }
 
+  /** Starts the parts that need a log, once this node has one. */
   private run(recovered: Recovered, stores: Stores): void {
     const { config, clock } = this;
     const { settings } = config;
@@ -576,6 +577,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     this.configured();
   }
 
+  /** Passes a changed list of members on to the cluster view, the peers and any waiting clients. */
   private configured(): void {
     const { configuration } = this.peerManager;
     if (configuration !== null) this.view.configuration = configuration;

@@ -47,7 +47,7 @@ export interface NodePartsOptions {
   readonly logClock: LogClock;
   readonly randomU32: () => number;
   readonly settings: Settings;
-  /** See NodeAdapters. */
+  /** The memory that the container or the machine has for this node. */
   readonly detectedMemory: DetectedMemory;
   readonly view: ClusterView;
   readonly level: ClusterLevel;
@@ -76,6 +76,7 @@ const silentHeartbeats = 3;
 export class NodeParts {
   readonly signal = new ChangeSignal();
   readonly users = new CurrentUsers();
+  /** Counts the writes whose outcome became unknown when a leader was lost. */
   readonly lost = new UncertainCounts();
   readonly lastLeader = new LastLeader();
   readonly entryMemory = new EntryMemory();
@@ -91,9 +92,11 @@ export class NodeParts {
   readonly executor: ReadExecutor;
   readonly queue: OperationQueue;
   readonly reads: WaitingReads;
+  /** The batches that this node has forwarded to the leader. */
   readonly sent: SentBatches;
   readonly proposer: Proposer;
   readonly group: ReplicatedGroup;
+  /** The batches that followers have forwarded to this node. */
   readonly received: ReceivedBatches;
   readonly sharedSettings: ReplicatedSettings;
   readonly memory: NodeMemory;

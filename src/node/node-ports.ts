@@ -40,16 +40,20 @@ export interface NodeServices {
 
 /** The server for clients. */
 export interface ClientServer {
-  /** `onFailed` is called if a port that opens later is unavailable. */
+  /**
+   * Starts the server. With `listen-when-ready`, the client ports stay closed until the node is
+   * ready, and `onFailed` is called if one of them is unavailable by then.
+   */
   start(onFailed: (error: TgError) => void): Promise<unknown>;
   /** Whether the client ports are still waiting to be opened. */
   isPortClosed(): boolean;
   /** Sets the function that is called when they open. */
   onPortOpened(run: () => void): void;
-  /** Rejects if a port that opens later is unavailable now. */
+  /** Rejects if a port that `listen-when-ready` is still keeping closed is unavailable now. */
   checkPorts(): Promise<void>;
   /** Lets the server use the data directory, which isn't locked yet when start() is called. */
   openFiles(): Promise<void>;
+  /** Stops the server, waiting up to `drainMs` for operations in progress. */
   stop(drainMs: number): Promise<void>;
   /**
    * Returns the size of data derived from the keys, such as indexes. It counts toward maxmemory.

@@ -53,6 +53,10 @@ export class PeerEvents implements TransportHandler {
     return this.options.entryMemory;
   }
 
+  /**
+   * `isFilling` tells peers that this node is storing or loading a restored cluster's first
+   * snapshot, and `isPortClosed` that its client ports aren't open yet.
+   */
   hello(): PeerHello {
     const { peerManager, opener, server } = this.options;
     return {
@@ -62,6 +66,7 @@ export class PeerEvents implements TransportHandler {
     };
   }
 
+  /** Returns the reason to refuse the peer, or null to accept it. */
   admit(peer: PeerHello): string | null {
     return this.options.peerManager.refusal(peer) ?? this.options.refuseNewerCluster(peer);
   }
@@ -128,7 +133,8 @@ export class PeerEvents implements TransportHandler {
         return this.options.health.received(from, reader);
       default:
         this.runner?.application(from, kind, reader);
-        // By now, the commands have been copied, refused or passed to the log.
+        // By now, the commands have been copied, refused or passed to the log, so the message's
+        // buffer can go back to its pool.
         if (kind === ApplicationKind.forwardBatch) this.entryMemory.giveBack(payload);
     }
   }

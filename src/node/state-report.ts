@@ -45,8 +45,11 @@ export interface StateReportOptions {
   readonly self: NodeId;
   readonly clusterId: () => string | null;
   readonly clock: Clock;
+  /** `freshAtMs` is the latest time at which the applied state is known to have been up to date. */
   readonly freshness: Pick<Freshness, 'freshAtMs'>;
+  /** `heldMs` is how long the current or last leadership transfer paused clients. */
   readonly holds: Pick<Holds, 'heldMs'>;
+  /** Counts the writes whose outcome became unknown when a leader was lost. */
   readonly lost: UncertainCounts;
   readonly lastLeader: Pick<LastLeader, 'lostAtMs'>;
   readonly state: AppliedState;
@@ -288,7 +291,7 @@ const states: Readonly<Record<Role, string>> = {
 
 const withoutLog = { term: 0, commitIndex: 0, lastApplied: 0, lastLogIndex: 0, snapshotIndex: 0 };
 
-/** Returns the databases that contain keys. */
+/** Returns the databases that contain keys. `timedValues` counts hashes with expiring fields. */
 function databasesOf(keyspace: Keyspace): DatabaseInfo[] {
   const found: DatabaseInfo[] = [];
   for (let database = 0; database < DATABASES_MAX; database++) {

@@ -1,4 +1,7 @@
-/** Turns the `storage` setting into the layout with which a data directory should be opened. */
+/**
+ * Turns the `storage` setting into the layout with which a data directory should be opened. The
+ * layout says whether the log and snapshots are kept in LevelDB or in plain files.
+ */
 import type { Settings } from '../settings/settings.js';
 import type { Layout } from '../storage/layout.js';
 

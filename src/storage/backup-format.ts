@@ -102,7 +102,7 @@ export class BackupReader {
     this.digest = digest as string;
   }
 
-  /** Reads the bytes that were passed to partOf(). */
+  /** Reads the bytes that were passed to encodePart(). */
   async part(): Promise<Uint8Array> {
     const at = this.position;
     const damaged = () => this.wrong(`is damaged after byte ${at}`);

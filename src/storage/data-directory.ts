@@ -202,7 +202,11 @@ export class DataDirectory {
     return LevelDbSnapshotStore.open(this.opened.snapshots, group, this.fsync, this.layout);
   }
 
-  /** Reads the `trust` file, unless it is from another incarnation, as it is after a recovery. */
+  /**
+   * Reads the `trust` file, unless it is from another incarnation, as it is after a recovery. It
+   * holds the index and sender of the last snapshot that this node received, and the index of the
+   * last consistency check that it failed.
+   */
   async readTrust(): Promise<Trust> {
     const fields = await readSealedFile(path.join(this.dir, 'trust'));
     const isOwn = fields?.[0] === this.identity.incarnation;

@@ -74,6 +74,7 @@ export class DurableIndex {
     this.writeHint(this.#commit, hintAt, sync);
   }
 
+  /** The slow entry that is being applied, or that the previous process died in. 0 means none. */
   get applying(): LogIndex {
     return this.#applying;
   }

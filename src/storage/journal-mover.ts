@@ -74,7 +74,10 @@ export class JournalMover {
     this.journal = options.journal;
   }
 
-  /** See LogStore.copiedThrough. Entries that aren't in `recent` are read back from the journal. */
+  /**
+   * The index up to which this class no longer refers to the entries' memory, so it can be reused.
+   * Entries that aren't in `recent` are read back from the journal.
+   */
   get copiedThrough(): LogIndex {
     return Math.min(this.recent.first, this.borrowedFrom) - 1;
   }

@@ -59,7 +59,7 @@ const syncFlag = syncsByFlag ? constants.O_DSYNC : 0;
 const readAloneBytes = 32 * 1024;
 
 export class Journal {
-  /** The position of the next record. */
+  /** The position in the file at which the next record is written. */
   private head = 0;
   /** The salts whose records are part of the log. New records use the last one. */
   private generations: readonly Generation[] = [];
@@ -216,6 +216,7 @@ export class Journal {
     });
   }
 
+  /** Returns whether these entries fit without overwriting a record that is still needed. */
   hasRoom(entries: readonly Entry[]): boolean {
     return this.placeFor(journalRecordBytes(entries)) !== null;
   }

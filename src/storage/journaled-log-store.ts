@@ -53,7 +53,9 @@ export class JournaledLogStore implements LogStore {
   private readonly isBuffer: boolean;
   /** False until accept() has finished. A log that is only inspected isn't modified. */
   private isAccepted = false;
+  /** True if entries may move to LevelDB in unsynced batches, followed by one flush. */
   private mayFlush = false;
+  /** The disk space that the rest of the node may need, which the journal mustn't borrow. */
   private reservedBytes = 0;
   /** The most recent background deletion of compacted entries. */
   private removal: Promise<void> = Promise.resolve();
@@ -64,6 +66,10 @@ export class JournaledLogStore implements LogStore {
     this.isBuffer = options.layout === 'leveldb';
   }
 
+  /**
+   * Reads the log, keeping about `windowBytesMax` of the newest entries in memory. `look` receives
+   * the index and size of what has been scanned.
+   */
   async load(
     windowBytesMax: number,
     look?: (index: LogIndex, bytes: number) => void,
@@ -120,6 +126,7 @@ export class JournaledLogStore implements LogStore {
     this.reservedBytes = bytes;
   }
 
+  /** The slow entry that the previous process was applying when it died, or 0. */
   get applying(): LogIndex {
     return this.options.durableIndex.applying;
   }
@@ -128,6 +135,7 @@ export class JournaledLogStore implements LogStore {
     this.options.durableIndex.recordApplying(index);
   }
 
+  /** The index up to which the store no longer refers to the entries' memory. */
   get copiedThrough(): LogIndex {
     return this.mover!.copiedThrough;
   }
@@ -178,6 +186,7 @@ export class JournaledLogStore implements LogStore {
     return this.log.reclaim();
   }
 
+  /** Verifies LevelDB's tables, and awaits `rest` after each one so that the caller can pause. */
   async checkFiles(rest: OnChecked): Promise<void> {
     await checkTables(this.options.database.path, rest);
   }

@@ -16,7 +16,10 @@ import { storageLimits } from './limits.js';
 const KiB = 1024;
 const MiB = 1024 * KiB;
 
-/** The README gives the reasons for these values. */
+/**
+ * LevelDB's options. Compression is off because older releases' table checks would mistake a
+ * compressed table for a damaged one.
+ */
 const tuning = {
   compression: false,
   /** Size of the tables that a merge writes. LevelDB allows no smaller ones. */

@@ -91,6 +91,10 @@ export class LevelDbSnapshotStore implements SnapshotStore {
     return this.accepted;
   }
 
+  /**
+   * Begins a snapshot, which is invisible until its commit. `aboutBytes` is its expected size, and
+   * `level` is the cluster's, which decides whether it may be stored in a file.
+   */
   async stage(meta: SnapshotMeta, aboutBytes = 0, level = firstLevel): Promise<SnapshotWriter> {
     await this.accept();
     await this.checkSpace(aboutBytes);
@@ -169,6 +173,7 @@ export class LevelDbSnapshotStore implements SnapshotStore {
     await writer.commit();
   }
 
+  /** Verifies LevelDB's tables, and awaits `rest` after each one so that the caller can pause. */
   async checkFiles(rest: OnChecked): Promise<void> {
     await checkTables(this.database.path, rest);
   }

@@ -50,7 +50,11 @@ export class LogOutline {
     private known: boolean,
   ) {}
 
-  /** @throws TgError CORRUPT if LevelDB has lost its newest salt, or if this file was lost. */
+  /**
+   * Opens the outline that belongs to `named`, the salt that LevelDB has.
+   *
+   * @throws TgError CORRUPT if LevelDB has lost its newest salt, or if this file was lost.
+   */
   static async open(file: string, named: StoredSalt): Promise<LogOutline> {
     const fields = await readSealedFile(file);
     const [before, ...outlines] = (fields ?? [named.salt]) as [Uint8Array, ...Outline[]];

@@ -19,6 +19,7 @@ export interface EntrySpan {
 
 export class LogScan {
   private entries: Entry[] = [];
+  /** The position in `entries` of the oldest entry that is still kept. */
   private head = 0;
   private bytes = 0;
   private readonly configurations: Entry[] = [];
@@ -49,6 +50,7 @@ export class LogScan {
     this.terms = [{ index: this.beforeIndex, term: beforeTerm }];
   }
 
+  /** Adds the next entry. `keyIndex` is the index under which it was stored, and must match. */
   take(keyIndex: LogIndex, entry: Entry): void {
     this.follow(keyIndex, entry);
     if (entry.configuration !== null) this.configurations.push(entry);
@@ -72,6 +74,7 @@ export class LogScan {
     for (let at = 0; at < old; at++) this.pass(spans[at]!);
   }
 
+  /** Checks a span and moves past it, without keeping its entries. */
   private pass({ first, last, term, configuration }: EntrySpan): void {
     this.follow(first, { index: first, term });
     if (configuration !== null) this.configurations.push(configuration);

@@ -16,6 +16,10 @@ import { writeBackupFile } from './backup-file.js';
 import { BackupReader, encodePart } from './backup-format.js';
 import { exists, freeBytes, syncDirectory } from './files.js';
 
+/**
+ * `lostKeys` is the most keys that one of the entries removed. `replaced` is set if the copy was
+ * made because another node's snapshot replaced this node's differing state, and gives the reason.
+ */
 function nameOf({ from, through, lostKeys, replaced }: UndoSpan): string {
   const numbers = [from.index, through.index, from.unixMs, through.unixMs, lostKeys].join('-');
   return replaced === undefined ? numbers : `${numbers}.${replaced}`;

@@ -11,6 +11,7 @@ interface Payload {
   readonly type: number;
   readonly parts: readonly Uint8Array[];
   readonly bytes: number;
+  /** For each part, the function that allows its memory to be reused once it has been sent. */
   readonly loans: readonly ReturnType<typeof lendBytes>[];
 }
 

@@ -17,6 +17,7 @@ import { transportLimits } from './limits.js';
 
 /** Maximum size of a frame before the hello, when the other side is still unknown. */
 const helloBytesMax = 64 * 1024;
+/** How long finish() gives the peer to read the last frame before the socket is destroyed. */
 const lastFrameMs = 2000;
 /** The error codes that mean that the peer sent bad data, as opposed to a local bug. */
 const faultsOfPeer: ReadonlySet<ErrorCode> = new Set(['PROTOCOL', 'CORRUPT', 'UNKNOWN_FORMAT']);
@@ -55,6 +56,7 @@ export class FrameSocket {
   #isCorked = false;
   /** The bytes that writeNow() has sent. They bypass the stream, so `bytesWritten` omits them. */
   #bytesSentNow = 0;
+  /** True once the peer has been identified. */
   #isTrusted = false;
   #drained: (() => void)[] = [];
 

@@ -30,7 +30,7 @@ export interface PeerConnectionEvents {
   onOpen(connection: PeerConnection): void;
   /** The peer has sent a changed hello. */
   onRenewed(connection: PeerConnection): void;
-  /** See FrameSocketEvents. */
+  /** Returns the pool into which entries and forwarded commands are received, if there is one. */
   memory(): MessageMemory | undefined;
   onFrame(connection: PeerConnection, type: number, payload: Uint8Array): void;
   /**
@@ -55,7 +55,10 @@ export interface PeerConnectionOptions {
   /** An open `peer` connection is closed if nothing arrives for this long. */
   readonly silenceMs: number;
   readonly frameBytesMax: number;
-  /** See TcpTransportOptions. */
+  /**
+   * The cluster secrets that peers may prove that they know. This node proves the first. An empty
+   * string admits peers without a proof.
+   */
   readonly secrets: readonly string[];
   /** Checks the certificates of peers. Null if all connections are plain text. */
   readonly tls: Pick<PeerTls, 'refusalOf' | 'shouldRetry'> | null;

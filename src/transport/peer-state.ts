@@ -132,6 +132,9 @@ export class PeerState {
     old.frames.close(reason);
   }
 
+  /**
+   * Takes a connection's newest hello, and reports the peer as up if it was down or has changed.
+   */
   renewed(connection: PeerConnection): void {
     const { peer: hello, sequence } = connection;
     if (hello === null) return;
@@ -177,6 +180,7 @@ export class PeerState {
     return true;
   }
 
+  /** Queues a message that isn't part of Raft. Returns false if it was dropped. */
   queueApplication(group: GroupId, payload: readonly Uint8Array[]): boolean {
     const connection = this.#connection();
     if (connection === null) return false;

@@ -18,7 +18,7 @@ export interface PeerTlsOptions {
   readonly credentials: Credentials;
   /** Whether peers that do not speak TLS are accepted and dialed too. */
   readonly allowsPlainText: boolean;
-  /** The setting `tls-peer-names`. */
+  /** The setting `tls-peer-names`, which says what name a node's certificate must have. */
   readonly peerNames: string;
   readonly refusals: Pick<RefusalLog, 'refused'>;
 }
@@ -40,6 +40,7 @@ const unansweredMax = 2;
 export class PeerTls {
   readonly server: ServerTls;
   readonly #options: PeerTlsOptions;
+  /** The addresses at which TLS attempts have gone unanswered. */
   readonly #suspects = new Map<string, PlainTextState>();
   /** Addresses whose peer says that it uses TLS, but has only been reached in plain text. */
   readonly #doubtful = new Set<string>();

@@ -138,6 +138,7 @@ export class SnapshotReceiver {
   #chunks = 0;
   #bytes = 0;
   #checksum = 0;
+  /** The counter that #signOfLife() advances. */
   #signs = 0;
 
   constructor(connection: PeerConnection, options: SnapshotReceiverOptions) {

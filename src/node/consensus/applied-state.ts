@@ -27,8 +27,9 @@ export class AppliedState {
   readonly loadingProgress: Loading;
   /** Bytes received of a snapshot from the leader, or null if none is being received. */
   receivedBytes: number | null = null;
-  /** Called with the record of each key that a read on this node used. */
+  /** Called with the record number of each key that a read on this node used, for eviction. */
   onTouch: ((record: number) => void) | null = null;
+  /** Called for each key that a read on this node didn't find. */
   onMiss: StateMachine['onMiss'] = null;
   /** Called with the size of keys that have become garbage. */
   onKeysReleased: ((bytes: number) => void) | null = null;
@@ -38,6 +39,7 @@ export class AppliedState {
   private scriptHost: ScriptHost | null = null;
   private readonly watchers: (() => void)[] = [];
   private readonly keyWaits: (() => void)[] = [];
+  /** The offset that makes `changingWrites` continue across replaced state machines. */
   private earlierWrites = 0;
 
   constructor(

@@ -76,8 +76,9 @@ export class Consensus {
   }
 
   /**
-   * Proposes an entry. `room` is described at Entry.room. The timestamp of a refused entry is not
-   * kept, because it is never applied and the pulse would wait for it forever.
+   * Proposes an entry. `room` is the number of free bytes before `data` in its buffer, where a
+   * header can be written without a copy. The timestamp of a refused entry is not kept, because it
+   * is never applied and the pulse would wait for it forever.
    */
   propose(data: Uint8Array, stampMs: number, room = 0): Proposal {
     if (!this.hasTime) return { ok: false, reason: 'overloaded' };

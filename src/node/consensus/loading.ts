@@ -22,6 +22,7 @@ export class Loading {
     this.tableBytes += bytes;
   }
 
+  /** Adds bytes of the snapshot or the log to the total that must be loaded. */
   expect(bytes: number): void {
     this.contentBytes += bytes;
   }

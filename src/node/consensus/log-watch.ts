@@ -185,7 +185,7 @@ export class LogWatch implements LogReport {
     this.untimed = 0;
   }
 
-  // LogReport
+  // The members below implement LogReport.
 
   private get core(): RaftCore {
     return this.options.consensus.driver!.core;
@@ -211,6 +211,7 @@ export class LogWatch implements LogReport {
     return this.core.entryAt(index);
   }
 
+  /** Prevents the entry's memory from being reused, so that the caller can read it later. */
   keep({ data }: Entry): void {
     keepBytes(data);
   }

@@ -64,7 +64,10 @@ export interface RaftDriverOptions {
   readonly arrivals: Arrivals;
   /** Configuration at the index from which the state machine starts. */
   readonly configuration: Configuration;
-  /** Returns RaftCore.readFloor. Called right before each read request. */
+  /**
+   * Returns the lowest index that a new read must wait for, so that it can't see an expired key.
+   * Called right before each read request.
+   */
   readonly readFloor: () => LogIndex;
   /**
    * Runs any ticks that an idle node has skipped (time/ticker.ts). It precedes input to the core.
@@ -159,7 +162,10 @@ export class RaftDriver {
     this.options.wake();
   }
 
-  /** Proposes an entry. `room` is described at Entry.room. */
+  /**
+   * Proposes an entry. `room` is the number of free bytes before `data` in its buffer, where a
+   * header can be written without a copy.
+   */
   propose(data: Uint8Array, room = 0): Proposal {
     // The core would accept the entry, but it could never become durable.
     if (this.failed) return { ok: false, reason: 'not-leader' };
@@ -255,7 +261,7 @@ export class RaftDriver {
   /**
    * Installs a received snapshot, which must already be durable. `load` resolves to a function that
    * swaps in the new state machine. Until then, the node doesn't accept or apply entries, but it
-   * still responds to its peers.
+   * still responds to its peers. Resolves to false if the snapshot wasn't installed.
    */
   async install(
     from: NodeId,
@@ -313,6 +319,7 @@ export class RaftDriver {
     this.options.clock.endOfIteration(report, 'apply');
   }
 
+  /** Executes the core's pending effects. schedule() arranges this for the end of the iteration. */
   private pump(): void {
     this.pumpScheduled = false;
     this.guard(() => this.executeEffects());
@@ -478,6 +485,7 @@ export class RaftDriver {
     }
   }
 
+  /** Reads entries from disk for the follower `to`, because they are no longer in memory. */
   private readOld(to: NodeId, from: LogIndex, maxBytes: number): void {
     this.options.logStore.read(from, maxBytes).then(
       (entries) => this.act((core) => core.oldEntriesRead(to, entries)),

@@ -35,6 +35,7 @@ export class RaftStopwatch implements RaftTimes {
 
   constructor(private readonly clock: Pick<Clock, 'monotonicMs'>) {}
 
+  /** Notes the current leader, and counts a change if it differs from the last one. */
   follows(leader: NodeId | null): void {
     if (leader === null || leader === this.leader) return;
     this.leader = leader;

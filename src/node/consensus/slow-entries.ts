@@ -36,6 +36,7 @@ export class SlowEntries {
   private index: LogIndex = 0;
   /** Null unless the current entry has a command that may be slow. */
   private begunMs: number | null = null;
+  /** Caches, by a command's number in the log, whether it is always quick with few arguments. */
   private readonly isQuickByOpcode: boolean[] = [];
 
   constructor(private readonly options: SlowEntriesOptions) {

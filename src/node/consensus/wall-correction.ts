@@ -67,6 +67,7 @@ export class WallCorrection {
     if (!consensus.isLeader || state.loading || keyspace.level < Level.wallClockDeadlines)
       return null;
     const wall = wallMs();
+    // `isCorrecting` is true while the last correction is still moving the keys' deadlines.
     if (wall === null || keyspace.isCorrecting) return null;
     const aheadMs = Math.round(wall - consensus.stamp());
     if (Math.abs(aheadMs - keyspace.wallAheadMs) <= clockToleranceMs) return null;

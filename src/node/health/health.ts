@@ -155,6 +155,7 @@ export class Health implements OwnHealth {
       ailment,
       isStuck,
       isResting,
+      // The median and the longest duration of recent log writes.
       diskMs: disk.usualMs,
       worstDiskMs: disk.worstMs,
       pausedPercent: pauses.percent,
@@ -198,6 +199,7 @@ export class Health implements OwnHealth {
     if (conditions !== this.conditions) this.options.onChange();
   }
 
+  /** Advances or resets the four timers: `behindMs`, `stalledMs`, `staleMs` and `leaderlessMs`. */
   private count(core: RaftCore, passedMs: number): void {
     const { contact, stableIndex, lastApplied, lastLogIndex, role } = core;
     const { seen } = this;
@@ -214,6 +216,7 @@ export class Health implements OwnHealth {
     seen.freshAtMs = freshAtMs;
   }
 
+  /** Returns the bits of the conditions that limit this node's service, such as `hungDisk`. */
   private judgeService(core: RaftCore): number {
     const { hangMs, timeoutMs, behindMs } = this;
     const { waitedMs, hungMs } = this.disk;

@@ -44,6 +44,7 @@ export class Broadcast implements MessageBroadcast {
   private readonly unlogged = new Map<NodeId, number>();
   private warnedMs = Number.NEGATIVE_INFINITY;
   private confirmedMs = 0;
+  /** Tells waiting publishers that they may be able to continue. */
   private relieve = () => {};
   /** The peer list, cached for this event loop iteration, or null until it is needed. */
   private peers: readonly NodeId[] | null = null;
@@ -124,6 +125,7 @@ export class Broadcast implements MessageBroadcast {
     );
   }
 
+  /** Returns true if a peer with subscribers to this message needs time to catch up. */
   mustWait(message: Destination): boolean {
     for (const [peer, backlog] of this.backlogs) {
       if (!this.isWorthWaitingFor(peer, backlog)) continue;
@@ -140,6 +142,7 @@ export class Broadcast implements MessageBroadcast {
     return isFull && isResponsive && !this.options.isPausing(peer);
   }
 
+  /** Recomputes `isCongested`, which is true while publishers may have to wait for some peer. */
   private review(): void {
     const wasCongested = this.isCongested;
     this.isCongested = false;

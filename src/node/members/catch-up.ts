@@ -7,6 +7,7 @@
 import type { LogIndex, PeerStatus } from '../../raft/types.js';
 
 export class CatchUp {
+  /** The index that the learner must reach to end the current round, or null if there is none. */
   private target: LogIndex | null = null;
   private startedTick = 0;
   private caughtUp = false;

@@ -119,6 +119,7 @@ function selfOf({ id, peerAdvertise }: NodeConfig): string {
   return `${id}=${formatHostPort(peerAdvertise)}`;
 }
 
+/** This node. `restores` is true if it was started with `restore-from`. */
 type Self = Pick<PeerHello, 'incarnation'> & { readonly id: NodeId; readonly restores?: boolean };
 
 export class Formation {
@@ -133,6 +134,7 @@ export class Formation {
     this.mayRestore = self.restores === true;
   }
 
+  /** Records a peer's hello, and returns what this node should do now. */
   hear(peer: PeerHello): FormationVerdict {
     this.heard.set(peer.nodeId, peer);
     this.mayRestore ||= peer.restores === true;

@@ -16,14 +16,18 @@ import { type Holdable, whileHeld } from './hold.js';
 
 export interface HandOverOptions {
   readonly driver: RaftDriver;
+  /** The client operations, which are paused during the transfer. */
   readonly operations: Holdable;
   readonly clock: Clock;
+  /** `rankOf` rates a peer as a leader. Lower is better, and infinity rules it out. */
   readonly health: Pick<Health, 'rankOf'>;
+  /** `isStalled` means that entries aren't being applied, so it's no use waiting for operations. */
   readonly group: { readonly status: Pick<NodeStatus, 'isStalled'> };
   /**
    * Returns true if the node is connected with the data directory that the configuration records.
    */
   readonly reachable: (id: NodeId) => boolean;
+  /** How long to wait for the transfer, and then again for the new leader to be known. */
   readonly withinMs: number;
 }
 

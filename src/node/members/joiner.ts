@@ -15,6 +15,7 @@ export interface JoinerOptions {
   readonly self: Pick<Member, 'id' | 'peerAddress' | 'incarnation'>;
   /** Addresses as HOST:PEERPORT. */
   readonly seeds: readonly string[];
+  /** Connects to an address and returns the hello of the node there. */
   readonly introduce: (address: string) => Promise<PeerHello>;
   readonly clock: Clock;
   readonly logger: Pick<Logger, 'info'>;

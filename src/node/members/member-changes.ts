@@ -50,6 +50,7 @@ export interface MemberChangesOptions {
   readonly pulse: () => void;
 }
 
+/** The configuration to propose, and the message for the operator once it is committed. */
 interface Plan {
   readonly wanted: Configuration;
   readonly note: string;
@@ -65,6 +66,7 @@ const transferMs = 5000;
 export class MemberChanges implements Membership {
   constructor(private readonly options: MemberChangesOptions) {}
 
+  /** With `stale`, returns what this node knows even if it isn't the leader. */
   list(stale: boolean): readonly MemberRow[] | Refusal {
     const refusal = this.refusal();
     if (refusal !== null && !(stale && this.core !== null)) return refusal;
@@ -359,6 +361,7 @@ function invalid(id: string, address: string): string | null {
   }
 }
 
+/** Marks a member as a learner that isn't promoted automatically. */
 function kept(member: Member): Member {
   return { ...member, staysLearner: true };
 }

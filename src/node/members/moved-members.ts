@@ -35,6 +35,7 @@ interface Question {
   readonly askedAtMs: number;
   /** The old address is kept until this time, even if it is silent. */
   keptUntilMs: number;
+  /** True if the probe found that the member has moved to `said`. */
   moved: boolean;
 }
 
@@ -70,6 +71,7 @@ export class MovedMembers {
     return false;
   }
 
+  /** Returns whether this member, with the same data directory, responds at the address. */
   private async answers({ id, incarnation }: Member, address: string): Promise<boolean> {
     try {
       const hello = await this.options.introduce(address);

@@ -29,7 +29,9 @@ export interface PeerManagerOptions {
   readonly isAlive: (id: NodeId) => boolean;
   /** This build's feature level, and the level that the log has reached (levels.ts). */
   readonly level: { readonly own: number; readonly logged: number };
+  /** The oldest release that this build accepts as a peer. */
   readonly oldestPeer: Release;
+  /** Connects to an address and returns the hello of the node there. */
   readonly introduce: (address: string) => Promise<PeerHello>;
   readonly clock: Clock;
   readonly logger: Pick<Logger, 'info' | 'warn'>;
@@ -218,6 +220,7 @@ export class PeerManager {
       httpAddress: config.httpAdvertise === null ? null : formatHostPort(config.httpAdvertise),
       zone: config.zone,
       location: config.location,
+      // Only release 0.4.0 uses this field, and 0 means that this node makes no lease promise.
       leaseMs: 0,
       level: this.options.level.own,
       clusterLevel: this.options.level.logged,

@@ -17,6 +17,7 @@ interface Known {
 const checkTicks = 10;
 
 export class RemovalDetector {
+  /** For how many consecutive ticks this node has appeared to be removed. */
   private outTicks = 0;
   private ticks = 0;
   /** True once a peer has listed this node as a member, which its own log may not show yet. */

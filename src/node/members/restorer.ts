@@ -46,6 +46,7 @@ export class Restorer {
       if (isStopped()) throw new Error('the node has stopped');
       state.loadingProgress.restoredBytes = readBytes;
     });
+    // Links copy keys from other clusters. They are paused, as this may only be a test copy.
     const links = pauseLinks(machine);
     const meta = this.firstMeta(head, configuration);
     machine.beginLog(meta.lastIncludedIndex);
@@ -71,7 +72,8 @@ export class Restorer {
 
   /**
    * Chooses the snapshot's index. The cluster ID depends on it, and must yield a different log
-   * number than the old cluster's, so that their feed positions can't be confused.
+   * number than the old cluster's, so that their feed positions can't be confused. The log number
+   * is a short hash of the ID, which is part of the positions that readers of change feeds keep.
    */
   private firstMeta(head: BackupHead, configuration: Configuration): SnapshotMeta {
     for (let index = newLogStartIndex(head.index, this.options.clock.wallMs()); ; index++) {

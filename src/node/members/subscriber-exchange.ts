@@ -72,6 +72,7 @@ export class SubscriberExchange {
   /** Handles a peer's message. @throws TgError PROTOCOL if it is damaged. */
   received(from: NodeId, reader: ByteReader): void {
     const { listeners } = this;
+    // `says` is the message's type, and each `table` is a position in `subscriptionKinds`.
     const { says, all } = decodeSubscribers(reader);
     if (says === what.ask) return this.sendAll(from);
     if (says === what.all) listeners.begin(from);

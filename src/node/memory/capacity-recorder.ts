@@ -14,8 +14,13 @@ import type { NodeMemory } from './node-memory.js';
 export interface CapacityRecorderOptions {
   readonly memory: NodeMemory;
   readonly consensus: Pick<Consensus, 'isLeader' | 'raiseLevel'>;
+  /**
+   * `logged` is the cluster's level, `reachable` the highest that may be logged without an
+   * operator, and `lowestKnown` the lowest that any member has reported.
+   */
   readonly level: Pick<ClusterLevel, 'reachable' | 'lowestKnown' | 'logged'>;
   readonly sharedSettings: Pick<ReplicatedSettings, 'isIdle' | 'propose'>;
+  /** `isHeld` is true while writes must wait, such as during a leadership transfer. */
   readonly group: { readonly hasAppliedSettings: boolean; readonly isHeld: boolean };
 }
 

@@ -28,6 +28,7 @@ export const detectsSetting = 'memory-detected';
  */
 export const hardLimitsSetting = 'memory-hard-limits';
 
+/** Returns a shared setting's value from the log, or null if it isn't set. */
 type Shared = (name: string) => string | null;
 /** The limits of the voters. Null stands for one that has not reported its limit. */
 export type Voters = readonly (MemoryLimit | null)[];
@@ -43,6 +44,7 @@ export function isAuto(shared: Shared): boolean {
 /**
  * Returns true if the limit is enforced, and false if it only causes warnings. A limit that was
  * merely detected isn't enforced in older clusters, so that an upgrade doesn't cause refusals.
+ * `isSet` means that the operator set `memory-limit`.
  */
 export function isBinding({ isSet }: MemoryLimit, shared: Shared): boolean {
   return isSet || shared(detectsSetting) !== null || isAuto(shared);

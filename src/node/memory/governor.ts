@@ -18,6 +18,7 @@ export interface GovernorOptions {
     AppliedState,
     'machine' | 'loading' | 'loadingProgress' | 'onKeysReleased' | 'onReplaced'
   >;
+  /** `limitSpare` caps the free pages that are kept for new entries. */
   readonly entryMemory: Pick<EntryMemory, 'limitSpare'>;
   /** Returns the size of the search indexes. */
   readonly derivedBytes: () => number;
@@ -25,6 +26,7 @@ export interface GovernorOptions {
   readonly heap: Heap | null;
 }
 
+/** How often the shares are recomputed. */
 const planMs = 100;
 /** The same warning is only logged again after it has been absent for this long. */
 const sameWarningMs = 10 * 60_000;

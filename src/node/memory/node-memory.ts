@@ -41,6 +41,7 @@ export interface DetectedMemory {
   readonly hardBytes: number;
   /** What releases below level 9 detect: the limit or the reservation of the innermost cgroup. */
   readonly innermostBytes: number;
+  /** The limit of V8's heap. */
   readonly heapBytes: number;
 }
 
@@ -137,6 +138,7 @@ export class NodeMemory implements MemoryReport {
     return planMemory(this.limit, { maxmemory: this.maxmemory, clientsBytes });
   }
 
+  /** The most memory that a snapshot's copy-on-write view may use. */
   get cowBytesMax(): number {
     const { allocatedBytes } = this.options.state.machine.keyspace.stats;
     return cowBytesMax(this.shares, allocatedBytes + Number(this.shared(indexBytesSetting)));
@@ -173,6 +175,7 @@ export class NodeMemory implements MemoryReport {
     return this.areClientsPlanned ? inputBytesMax(this.shares) : Number.POSITIVE_INFINITY;
   }
 
+  /** The factor, up to 1, by which the memory limits on search queries are scaled down. */
   get searchesShare(): number {
     return isBinding(this.limit, this.shared) ? this.shares.searches / searchesBytesMax : 1;
   }

@@ -32,6 +32,7 @@ export interface AdmissionOptions {
 export class Admission {
   constructor(private readonly options: AdmissionOptions) {}
 
+  /** Returns the reason to refuse the write, or null to accept it. */
   write(spec: SpecBase, args: Args, database = 0): Refusal | null {
     const { state, level } = this.options;
     const isUpgrading = state.machine.level !== level.own;
@@ -55,8 +56,9 @@ export class Admission {
   memory(spec: SpecBase, args: Args, database: number): Refusal | null {
     const { keyspace, sessions } = this.options.state.machine;
     if (keyspace.capacity.isTooLarge(args.byteLength)) {
-      // An earlier attempt at this same write may have taken the space. In that case the write is
-      // let through, so that it gets the stored reply.
+      // `attempt` is set for TGCACHE ONCE, which stores replies so that a retried write only runs
+      // once. An earlier attempt at this same write may have taken the space. In that case the
+      // write is let through, so that it gets the stored reply.
       if (args.attempt === null || sessions.isOpen(args.attempt)) return 'too-large';
     }
     // A TGCACHE ONCE write may be a retry of one that succeeded. It then needs no memory, and

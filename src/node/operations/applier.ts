@@ -79,6 +79,10 @@ export class Applier implements EntryApplier {
     this.options.reads.ready(read);
   }
 
+  /**
+   * Locates this node's forwarded batches in the entry, and runs the reads that must precede it.
+   * Returns false if some of those reads are left for a later iteration.
+   */
   runReadsBefore(entry: Entry): boolean {
     this.options.sent.search(entry);
     return this.options.queue.runBefore(entry.index, entry.term);
@@ -88,6 +92,7 @@ export class Applier implements EntryApplier {
     return this.options.queue.mayTakeLong(index, term);
   }
 
+  /** Returns the amount of work done, or null if the entry must wait for a later iteration. */
   apply(entry: Entry): number | null {
     const { state, clock } = this.options;
     const { longValueBytesMin, longValueBytesPerMsMin } = nodeLimits;
@@ -165,6 +170,7 @@ export class Applier implements EntryApplier {
     hooks.applyingOrigin = null;
   };
 
+  /** Passes the entry's stamp to the log clock. Only a fresh one shows the current time. */
   private observeTime(entry: Entry): void {
     const { state, consensus, sharedSettings, logClock, logWatch, arrivals } = this.options;
     const isReplay = entry.index <= this.options.replayThrough;

@@ -30,6 +30,7 @@ export class BatchDelay {
   private expected = 0;
   /** When the current delay began and how many commands the batch had then, or null. */
   private delay: { readonly sinceMs: number; readonly commands: number } | null = null;
+  /** How many more batches skip the delay. */
   private undelayed = 0;
   private willCheck = false;
 
@@ -49,6 +50,7 @@ export class BatchDelay {
     return false;
   }
 
+  /** Starts or continues a delay. Returns false if it is over or is being skipped. */
   private continues(commands: number): boolean {
     if (this.undelayed > 0) {
       this.undelayed--;

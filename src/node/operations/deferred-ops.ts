@@ -15,13 +15,14 @@ export type DeferredSpec = KeyspaceSpec | SessionReadSpec | null;
 
 /** Most batches have no arguments here and need no buffer. */
 const noBytes = new Uint8Array(0);
+/** The initial size of the buffer for arguments. */
 const firstBytes = 4096;
 /** Maximum memory that is kept for reuse. */
 const keptBytes = 256 * 1024;
 const keptCount = 8192;
 const keys = new Args();
 
-/** Same as Keyspace.prefetch(). */
+/** Loads the keys' memory into the CPU cache, so that the reads that follow are faster. */
 export type Prefetch = (keys: Args, database: number) => void;
 
 /** Returns true to postpone the operations of an origin that has used up its time budget. */

@@ -10,6 +10,7 @@ import { nodeLimits } from '../limits.js';
 
 export interface HeldMessagesOptions {
   readonly clock: Pick<Clock, 'monotonicMs'>;
+  /** Returns true while forwarded batches must wait. */
   readonly isHeld: () => boolean;
   readonly execute: (from: NodeId, reader: ByteReader) => void;
 }

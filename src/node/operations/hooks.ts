@@ -21,8 +21,11 @@ export class Hooks implements GroupHooks {
   /** The lists are replaced and not changed, because a callback may remove itself. */
   gates: readonly WriteGate[] = [];
   triggers: readonly WriteTrigger[] = [];
+  /** Measures each executed command. */
   meter: ExecutionMeter | null = null;
+  /** The sender of the command that is being applied, if it is one of this node's origins. */
   applyingOrigin: Origin | null = null;
+  /** Records the keys of the running read, if its client uses CLIENT TRACKING. */
   readTracker: ReadTracker | null = null;
   private readonly electionWatchers: ((lastIndex: LogIndex) => void)[] = [];
 
@@ -31,6 +34,7 @@ export class Hooks implements GroupHooks {
     private readonly signal: Pick<ChangeSignal, 'changed'>,
   ) {}
 
+  /** True if a gate will be released soon, so followers' batches should wait for it. */
   get hasBriefGate(): boolean {
     return this.gates.length > 0 && this.gates.some(({ isBrief }) => isBrief === true);
   }
@@ -38,6 +42,7 @@ export class Hooks implements GroupHooks {
   holdWrites(gate: WriteGate): WriteHold {
     this.gates = [...this.gates, gate];
     return {
+      // Called when the gate holds fewer writes than before, so waiting ones should try again.
       loosened: () => this.signal.changed(),
       release: () => {
         this.gates = this.gates.filter((each) => each !== gate);
@@ -69,6 +74,7 @@ export class Hooks implements GroupHooks {
     this.state.listen(listener);
   }
 
+  /** Sets the object that gives scripts access to data outside the state machine. */
   hostScripts(host: ScriptHost): void {
     this.state.hostScripts(host);
   }

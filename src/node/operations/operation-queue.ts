@@ -233,6 +233,7 @@ export class OperationQueue {
   get batchIsFull(): boolean {
     const { batchBytesMax } = limits;
     const { batchCommandsMax } = nodeLimits;
+    // `isTaken` means that a large command's own buffer has become the entry.
     const { isTaken, byteLength } = this.writer;
     return isTaken || byteLength >= batchBytesMax || this.formingCommands >= batchCommandsMax;
   }

@@ -63,6 +63,7 @@ export class PauseGuard {
     this.ticks = null;
   }
 
+  /** Notes a pause if the last tick was too long ago, and returns the current time. */
   private check(): number {
     const nowMs = this.options.clock.monotonicMs();
     if (nowMs - this.tickedMs >= this.options.pauseMs) this.ticks = 0;

@@ -36,7 +36,9 @@ export interface ProposerOptions {
   readonly queue: OperationQueue;
   readonly reads: WaitingReads;
   readonly sent: SentBatches;
+  /** Counts the writes whose outcome became unknown when a leader was lost. */
   readonly lost: Pick<UncertainCounts, 'note'>;
+  /** `floor` logs a pulse if a key has expired since the last entry's stamp. */
   readonly readTime: Pick<ReadTime, 'floor'>;
 }
 
@@ -53,7 +55,10 @@ export class Proposer {
    * forwarded with the batch, so that a follower that lags behind can't use revoked permissions.
    */
   private unsentUsers: UsersVersion = { mark: 0, index: 0 };
-  /** A forwarded batch may wait for a leader, so it can't share a page with entries. */
+  /**
+   * A forwarded batch may wait for a leader, so it gets its own buffer rather than part of a
+   * reusable page that holds entries.
+   */
   private readonly sentMemory: PayloadMemory = {
     take: (bytes) =>
       bytes < limits.pooledCommandBytesMin ? null : this.options.entryMemory.takeUnshared(bytes),
@@ -167,11 +172,15 @@ export class Proposer {
     if (!this.queue.hasUnlogged) return;
     const data = this.queue.finishBatch(stamp, randomU32(), entryMemory);
     const proposal = consensus.propose(data, stamp, batchRoomBytes);
+    // Hand the entry's memory to the log, or with index 0, back to the pool.
     entryMemory.place(data, proposal.ok ? proposal.index : 0);
     this.queue.batchLogged(proposal.ok ? proposal : null, lostReplies.unlogged);
   }
 
-  /** `inGracePeriod` is explained at SentBatches.tick(). */
+  /**
+   * `inGracePeriod` is true while the leader may be busy with a slow entry or this node lags.
+   * Forwarded batches don't time out then.
+   */
   tick(inGracePeriod: boolean): void {
     this.reads.tick();
     if (this.queue.hasUnsent) this.scheduleIterationEnd();

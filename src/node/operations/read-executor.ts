@@ -55,6 +55,8 @@ export class ReadExecutor {
     const { state, randomU32 } = this.options;
     const { machine } = state;
     const now = this.clockMs;
+    // After CLIENT NO-TOUCH, only TOUCH counts as a use of a key for eviction. The web console's
+    // reads are silent: they don't change the statistics either.
     const counts = origin.noTouch !== true || spec.name === 'touch';
     const isSilent = !counts && origin.isConsole === true;
     const context = isSilent

@@ -21,6 +21,7 @@ export interface CurrentReadFactsOptions {
   readonly queue: Pick<OperationQueue, 'isFull'>;
   readonly readBatch: Pick<ReadBatch, 'isBehind'>;
   readonly status: CurrentStatus;
+  /** Returns true if this node forwards the origin's writes to the leader. */
   readonly forwards: (origin: Origin) => boolean;
   readonly leaseReads: Pick<LeaseReads, 'mayRun'>;
   readonly readConsistency: () => ReadConsistency;
@@ -36,6 +37,7 @@ export class CurrentReadFacts implements ReadFacts {
 
   constructor(private readonly options: CurrentReadFactsOptions) {}
 
+  /** Points this object at a new read, and returns it. */
   of(origin: Origin, spec: KeyspaceSpec | SessionReadSpec, args: Args): ReadFacts {
     this.origin = origin;
     this.spec = spec;
@@ -85,6 +87,7 @@ export class CurrentReadFacts implements ReadFacts {
     return state.machine.level === level.own ? null : level.refusal(this.spec, this.args);
   }
 
+  /** True if earlier operations of this client are still waiting at this node. */
   get isBehindOthers(): boolean {
     return this.options.readBatch.isBehind(this.origin);
   }
@@ -93,6 +96,7 @@ export class CurrentReadFacts implements ReadFacts {
     return this.origin.seenIndex <= this.options.state.machine.appliedIndex;
   }
 
+  /** True if no more reads may wait in the queue. */
   get isFull(): boolean {
     return this.options.queue.isFull;
   }

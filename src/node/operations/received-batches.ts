@@ -49,6 +49,7 @@ const overloadedText = 'TRYAGAIN the leader is overloaded; the command was not e
 
 export class ReceivedBatches {
   private readonly held: HeldMessages;
+  /** The header of each follower's newest message. */
   private readonly newest = new Map<NodeId, BatchHead>();
   private readonly reader = new PayloadReader();
 
@@ -66,7 +67,7 @@ export class ReceivedBatches {
     this.held.received(from, reader);
   }
 
-  /** Same as HeldMessages.resume(). */
+  /** Executes the held batches once they may be logged or have timed out. Call it regularly. */
   resume(): void {
     this.held.resume();
   }
@@ -137,6 +138,7 @@ export class ReceivedBatches {
     return refusalText(cause, this.options.group, { keys: noKeys }, new Args());
   }
 
+  /** A null `error` tells the follower that it may send the batch to the next leader. */
   private refuse(to: NodeId, { sender, message }: BatchHead, error: string | null): void {
     this.options.send(to, encodeBatchRefusal({ sender, message, error }));
   }

@@ -46,6 +46,7 @@ export interface ReplicatedGroupOptions {
   readonly state: AppliedState;
   readonly consensus: Consensus;
   readonly signal: ChangeSignal;
+  /** Active while operations are paused for a leadership transfer. */
   readonly holds: Pick<Holds, 'isActive'>;
   readonly hooks: Hooks;
   readonly freshness: Freshness;
@@ -61,6 +62,7 @@ export interface ReplicatedGroupOptions {
   readonly leaseReads: Pick<LeaseReads, 'mayRun' | 'coversSettings'>;
 }
 
+/** The commands that run a script. */
 const runningScripts: readonly string[] = ['eval', 'evalsha', 'fcall'];
 
 export class ReplicatedGroup implements Group {
@@ -75,6 +77,7 @@ export class ReplicatedGroup implements Group {
   private readonly pauseMsMax: number;
   private readonly followerWrites: () => string;
   private readonly readConsistency: () => ReadConsistency;
+  /** The calls of replicaAnswer() that are waiting for any peer to respond. */
   private readonly answerWaits: (() => void)[] = [];
 
   constructor(private readonly options: ReplicatedGroupOptions) {
@@ -251,6 +254,7 @@ export class ReplicatedGroup implements Group {
     );
   }
 
+  /** True if a lease proves that every acknowledged change of users or settings is applied here. */
   get hasLeasedSettings(): boolean {
     if (!allowsLease(this.readConsistency(), this.isLeader)) return false;
     const { reads, localReads, logins } = this.currentStatus.get();

@@ -64,6 +64,7 @@ export interface SentBatchesOptions {
   readonly users: Pick<CurrentUsers, 'mark'>;
   readonly clock: Pick<Clock, 'endOfIteration'>;
   readonly randomU32: () => number;
+  /** `giveBack` returns a batch's buffer to its pool. */
   readonly memory: Pick<CommandMemory, 'giveBack'>;
   readonly isConnected: (node: NodeId) => boolean;
   /** Returns false if the message was certainly not sent. */
@@ -77,6 +78,7 @@ export interface SentBatchesOptions {
    * no batches left, because its clients' later writes wait for that.
    */
   readonly signal: Pick<ChangeSignal, 'changed'>;
+  /** Counts the writes whose outcome became unknown when a leader was lost. */
   readonly lost: Pick<UncertainCounts, 'note'>;
 }
 

@@ -66,6 +66,7 @@ export class MissChecks {
     this.evictedBefore = evicted;
   }
 
+  /** Uses up one token. Returns false if there is none, so the miss should be skipped. */
   take(): boolean {
     if (this.left === 0) return false;
     this.left--;

@@ -49,7 +49,9 @@ export class UnappliedKeys {
     const isSame = core.term === this.term && keyspace === this.keyspace;
     if (isSame && this.applied === appliedIndex && this.scanned === last) return true;
     this.applied = -1;
-    // In these states every entry may change deadlines or fields of keys that it does not name.
+    // While the keyspace is correcting deadlines, revisiting all keys after a setting changed, or
+    // late in expiring fields, every entry may change deadlines or fields of keys that it does not
+    // name.
     if (keyspace.isCorrecting || keyspace.isSweeping || keyspace.hasLateTimers) return false;
     if (last - appliedIndex > nodeLimits.leaseUnappliedEntriesMax) return false;
     if (!isSame) {

@@ -37,6 +37,7 @@ const downgradeMs = 60 * 60 * 1000;
 export class ClusterLevel {
   /** Level of this build. */
   readonly own: number;
+  /** The last value of `lowest`, and since when it has had that value. */
   private lowestSeen = 0;
   private lowestSinceMs = 0;
   /** The members' level when the cluster was formed, or 0 if an older release didn't record it. */

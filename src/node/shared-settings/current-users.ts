@@ -29,6 +29,7 @@ export class CurrentUsers {
   private sum = 0;
   /** The mark as earlier releases compute it, or null if it needs to be recomputed. */
   private earlierMark: number | null = 0;
+  /** The end of the log when this node was elected. Applying it makes `known` true. */
   private floor: LogIndex = 0;
 
   /** Called when this node becomes the leader. */

@@ -39,10 +39,12 @@ const checksMax = 50;
 
 export class LeadershipRecorder {
   private checksLeft = 0;
+  /** When this node was elected, as a Unix time in ms. */
   private since = 0;
   private answers: RpcResults<'lost-writes'> = new Map();
   /** The previous leader's health, saved because it may recover before the record is complete. */
   private previous: NodeHealth | null = null;
+  /** The history as this leader last logged it, in JSON. */
   private written = '';
   private isWriting = false;
 
@@ -109,6 +111,7 @@ export class LeadershipRecorder {
       why,
       votes: votesOf(configuration.voters, election),
       withoutWritesMs: this.withoutWritesMs(core, why),
+      // The number of the previous leader's writes whose clients weren't told the outcome.
       notKnown:
         before === undefined
           ? null

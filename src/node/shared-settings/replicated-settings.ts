@@ -27,16 +27,22 @@ export interface ReplicatedSettingsOptions {
   readonly consensus: Consensus;
   readonly signal: ChangeSignal;
   readonly users: CurrentUsers;
-  /** `freshAtMs` is described at Freshness. */
+  /**
+   * `freshAtMs` is the latest time at which the applied state is known to have been up to date, or
+   * -Infinity if it hasn't been since the start.
+   */
   readonly freshness: { readonly freshAtMs: number };
   readonly holds: Pick<Holds, 'isActive'>;
   /** Proposes the client writes batched so far, so that they precede the next proposal. */
   readonly proposeFormingBatch: () => void;
-  /** Same as Group.catchUp(). */
+  /**
+   * Resolves to true once everything that was acknowledged before the call is applied here, or to
+   * false on a timeout.
+   */
   readonly catchUp: () => Promise<boolean>;
   /** Returns false if the message was certainly not sent. */
   readonly sendApplication: (to: NodeId, payload: Uint8Array) => boolean;
-  /** See SharedChangesOptions. */
+  /** How many ticks a request to the leader may take before its outcome is `unknown`. */
   readonly timeoutTicks: number;
 }
 
@@ -66,6 +72,7 @@ export class ReplicatedSettings implements SharedSettings {
     signal.watch(this.changes.changed);
   }
 
+  /** With `fromKnown`, the change only applies if the settings still have the values known here. */
   changeSettings(pairs: SettingPairs, fromKnown = false): Promise<SettingOutcome> {
     return this.changes.change(pairs, fromKnown);
   }

@@ -24,7 +24,10 @@ export interface SharedChangesOptions {
   readonly consensus: Pick<Consensus, 'leader' | 'isLeader'>;
   /** Active during a leadership transfer, when this leader refuses forwarded changes. */
   readonly holds: Pick<Holds, 'isActive'>;
-  /** Same as Group.catchUp(). */
+  /**
+   * Resolves to true once everything that was acknowledged before the call is applied here, or to
+   * false on a timeout.
+   */
   readonly catchUp: () => Promise<boolean>;
   /** The settings that this node has applied. */
   readonly settings: Pick<SharedSettings, 'clusterSetting'>;
@@ -38,6 +41,7 @@ export interface SharedChangesOptions {
   readonly timeoutTicks: number;
 }
 
+/** A request to the leader that is waiting for its answer. */
 interface Asked {
   readonly leader: NodeId;
   readonly sinceTick: number;

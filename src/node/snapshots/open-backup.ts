@@ -25,6 +25,10 @@ export async function openBackup(
   return backupOf(await snapshotter.open(), node);
 }
 
+/**
+ * Postpones automatic snapshots until `end` is called. `fix` captures the state for the backup, so
+ * that later writes aren't included.
+ */
 export function reserveBackup(snapshotter: Snapshotter, node: BackedUpNode): BackupReservation {
   snapshotter.reservations++;
   return {

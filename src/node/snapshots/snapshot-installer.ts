@@ -18,17 +18,22 @@ import type { Snapshotter } from './snapshotter.js';
 import type { UndoKeeper } from './undo-keeper.js';
 
 export interface SnapshotInstallerOptions {
+  /** `during` watches a write, to detect a hung disk. */
   readonly disk: Pick<DiskWatch, 'during'>;
   readonly state: AppliedState;
   readonly driver: RaftDriver;
   readonly snapshotter: Snapshotter;
   readonly snapshotStore: SnapshotStore;
+  /** The arrival times of unapplied entries, which a snapshot makes obsolete. */
   readonly arrivals: Arrivals;
   readonly clock: Pick<Clock, 'nextIteration' | 'monotonicMs'>;
   readonly undo: Pick<UndoKeeper, 'stage' | 'snapshotLoaded'>;
   readonly verifier: {
+    /** Saves a copy of this node's state if a consistency check found it disputed or wrong. */
     keepIfDifferent(received: StateMachine): Promise<void>;
+    /** Records on disk that this node's state is about to become a copy of another node's. */
     willCopy(index: number): Promise<void>;
+    /** Records which node's data directory the installed snapshot came from, if that is known. */
     copied(index: number, incarnation: string | null): void;
   };
   readonly logger: Pick<Logger, 'info'>;

@@ -82,6 +82,7 @@ export interface OpenSnapshot {
   readonly chunks: HeldChunks;
 }
 
+/** A log index, and the value of `appliedBytes` at that point. */
 interface Mark {
   readonly index: LogIndex;
   readonly bytes: number;
@@ -96,6 +97,7 @@ export class Snapshotter {
   private longValueBytes = 0;
   private bytesAtSnapshot = 0;
   private slowMsAtSnapshot = 0;
+  /** The total size of the undo copies that had been written when the last snapshot began. */
   private copiedAtSnapshot = 0;
   private lastSnapshotBytes: number;
   /**
@@ -112,7 +114,7 @@ export class Snapshotter {
   reservations = 0;
   /** Size of the chunks of the snapshot in progress so far. */
   private writtenBytes = 0;
-  /** See SnapshotSchedulerOptions.begin. */
+  /** True if the log was already too long when this snapshot became due, so it doesn't pause. */
   private isOverdue = false;
   private view: SpooledView | null = null;
   private saved: Promise<void> = Promise.resolve();
@@ -263,7 +265,10 @@ export class Snapshotter {
     return this.reservations > 0 && this.weightedLogBytes < nodeLimits.reservedLogFactor * this.due;
   }
 
-  /** True if the last snapshot is far larger than a new one would be. */
+  /**
+   * True if the last snapshot is far larger than a new one would be. It waits until the keyspace
+   * has finished its background work (`workOwed`), such as eviction and compaction.
+   */
   private get hasShrunk(): boolean {
     if (this.options.driver.core.lastApplied < this.receivedIndex) return false;
     const {
@@ -274,6 +279,7 @@ export class Snapshotter {
     return !workOwed && savedBytes > Math.max(snapshotBytes / 2, nodeLimits.shrunkSnapshotBytesMin);
   }
 
+  /** Returns the number of members that take their turn to write a snapshot before this node. */
   private place(): number {
     const { core } = this.options.driver;
     return core.configuration.members.filter(({ id }) => id < core.id).length;
@@ -318,7 +324,7 @@ export class Snapshotter {
     return isSaved === true;
   }
 
-  /** See UndoKeeper.drop(). */
+  /** Deletes the copies that were kept to undo flushes. Resolves to false if that fails. */
   dropUndo(): Promise<boolean> {
     return this.options.undo.drop();
   }

@@ -142,5 +142,6 @@ export async function closeView(
   clock: Pick<Clock, 'nextIteration'>,
 ): Promise<void> {
   view.close();
+  // Each call frees some of the copied pages, and returns true while more are left.
   while (view.giveBack()) await new Promise<void>((resolve) => clock.nextIteration(resolve));
 }

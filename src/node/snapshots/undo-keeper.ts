@@ -42,6 +42,7 @@ export interface UndoKeeperOptions {
   readonly undoWindowMs: () => number;
 }
 
+/** A loss at the entry `through`. `replaced` is set if the cause is another node's snapshot. */
 type Loss = Omit<UndoSpan, 'from'>;
 
 /** An error that an immediate retry of the copy wouldn't fix. */
@@ -58,6 +59,7 @@ const isDisputed = ({ replaced }: Loss) => replaced === 'disputed';
 export class UndoKeeper {
   /** Size of all copies since this process started. */
   copiedBytes = 0;
+  /** The copies on disk. Each covers a span of the log: a snapshot and the entries after it. */
   private spans: readonly UndoSpan[] = [];
   /** The index and time of the newest snapshot, at which the next copy would begin. */
   private base = { index: 0, unixMs: 0, wallAheadMs: 0 };
@@ -67,6 +69,7 @@ export class UndoKeeper {
   private uncopied: Loss | null = null;
   /** A promise chain that runs the operations on the undo store one at a time. */
   private work: Promise<void> = Promise.resolve();
+  /** The number of operations in `work` that have yet to finish. */
   private steps = 0;
   private endChecks: (() => void) | null = null;
   private isStopped = false;
@@ -280,6 +283,9 @@ export class UndoKeeper {
     return this.spans.reduce((least, each) => (need(each) <= need(least) ? each : least));
   }
 
+  /**
+   * Passes the pieces of a copy on, and throws if the node stops or the disk runs short of space.
+   */
   private async *watch(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
     for await (const piece of pieces) {
       if (this.isStopped) throw new Error('the node has stopped');
@@ -329,6 +335,7 @@ export class UndoKeeper {
     }
   }
 
+  /** Deletes all copies except these, and schedules the checks of their age and the free space. */
   private async keep(spans: readonly UndoSpan[]): Promise<void> {
     await this.options.undoStore.keepOnly(spans);
     this.spans = spans;

@@ -25,6 +25,7 @@ import {
 
 export interface ClockStarterOptions extends WallClocksOptions {
   readonly logClock: LogClock;
+  /** `offsetOf` gives a node's last reported wall clock, and `needed` is the size of a majority. */
   readonly wallClocks: Pick<WallClocks, 'offsetOf' | 'needed'>;
   readonly leader: () => NodeId | null;
   readonly electionTimeoutMs: number;
@@ -58,6 +59,7 @@ export class ClockStarter {
    * Otherwise, a node that stalled after its election would be left with only its own clock.
    */
   private askingMs = 0;
+  /** How long this node has refused to lead while waiting for more clocks. */
   private waitedMs = 0;
   /** When this node last refused to lead, or null. */
   private refusedAtMs: number | null = null;

@@ -17,10 +17,13 @@ export interface TimeSources {
 export const clockJumpMs = 10;
 
 export class ElapsedTime {
+  /** The time spent suspended, which the monotonic clock hasn't counted. */
   private missedMs = 0;
   /** The uptime's resolution. It is assumed to be a second until a reading shows otherwise. */
   private uptimeStepMs = 1000;
+  /** How far the uptime was ahead of the monotonic clock at the start. */
   private readonly aheadAtStart: number;
+  /** How far the wall clock was ahead of the monotonic clock after its last jump. */
   private wallAhead: number;
 
   constructor(private readonly sources: TimeSources) {

@@ -85,7 +85,10 @@ export class SystemClock implements Clock {
     if (this.queue.push(run, stage)) setImmediate(this.runIteration);
   }
 
-  /** Skips a trip through the event loop, which is about a tenth of a lone read or write's time. */
+  /**
+   * Calls `input`, and runs the work that it queues immediately unless other work is waiting. That
+   * skips a trip through the event loop, which is about a tenth of a lone read or write's time.
+   */
   promptly(input: () => void): void {
     this.queue.promptly(input);
   }

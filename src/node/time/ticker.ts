@@ -104,6 +104,7 @@ export class Ticker {
     this.isTicking = false;
   }
 
+  /** The number of whole ticks that have elapsed since `doneMs`. */
   private get passed(): number {
     const { clock } = this.options;
     return Math.floor((clock.monotonicMs() - this.doneMs) / tickMs);

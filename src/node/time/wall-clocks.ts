@@ -37,6 +37,7 @@ export class WallClocks {
   /** The connected peers, which this node sends its time to. */
   private readonly peers = new Set<NodeId>();
   private reportedAtMs = 0;
+  /** The majority's cached offset, or null if no majority agrees. */
   private found: Report['aheadMs'] | null = null;
   private foundAtMs = Number.NEGATIVE_INFINITY;
   /** When this node's clock was first found to be wrong, or null if it is correct. */

@@ -116,6 +116,7 @@ export class Scrubber {
     return !isOutdated();
   }
 
+  /** Pauses in proportion to the bytes just read, and throws if the scrub should stop. */
   private readonly rest = async (bytes: number): Promise<void> => {
     const { clock, driver } = this.options;
     await new Promise<void>((done) => clock.after(bytes / nodeLimits.scrubBytesPerMs, done));

@@ -30,6 +30,7 @@ export interface Check extends Omit<Verification, 'nodes'> {
   readonly reports: readonly MemberReport[];
 }
 
+/** A node that has a digest. `before` is its verdict from the previous check. */
 interface Checked extends Digest {
   readonly before: NodeVerdict;
 }

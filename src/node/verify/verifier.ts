@@ -60,6 +60,10 @@ export interface VerifierHost {
   readonly electionTimeoutMs: number;
   /** 0 means that checks are made only on request. */
   readonly verifyIntervalMs: () => number;
+  /**
+   * The contents of the `trust` file: the index and sender of the last snapshot that this node
+   * received (`copiedIndex`, `copiedFrom`), and the last check that it failed (`wrongIndex`).
+   */
   readonly trust: Trust;
   readonly saveTrust: (trust: Trust) => Promise<void>;
 }
@@ -96,6 +100,7 @@ export class Verifier {
   private mismatch: Mismatch | null = null;
   private faultLoggedMs = Number.NEGATIVE_INFINITY;
   private isChecking = false;
+  /** Until this time, the leader doesn't start a requested check unless it is urgent. */
   private restsUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(private readonly options: VerifierOptions) {
@@ -132,6 +137,7 @@ export class Verifier {
     logger.error({ err: error, index }, 'internal error in a script: please report it');
   };
 
+  /** Called right after a check's entry has been applied. */
   checkApplied(): void {
     this.digest.begin(this.trust);
   }
@@ -279,6 +285,7 @@ export class Verifier {
     }
     const wasOut = (id: NodeId) => before?.nodes.some((each) => each.id === id && each.isOut);
     if (isEntry && result?.nodes.some(({ id, isOut }) => isOut && !wasOut(id)))
+      // A node may have served wrong data, so consumers of key changes must start over.
       state.distrustReaders();
   }
 
