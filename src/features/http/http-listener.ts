@@ -286,7 +286,7 @@ export class HttpListener implements ClientListener {
     try {
       if (route.access === 'user') {
         exchange.caller.isConsole =
-          sender?.isConsole ?? (member !== null || isConsoleRequest(request));
+          sender?.isOfConsole ?? (member !== null || isConsoleRequest(request));
         if (needsUsers(route)) await this.access.untilLoaded();
         await this.access.check(request, exchange.caller, route);
         // Viewing a key in the console must not count as a use for eviction.

@@ -23,7 +23,7 @@ export const senderShape = z.object({
       cookie: z.object({ untilMs: z.number(), ids: z.array(z.string()) }).optional(),
     }),
   ]),
-  isConsole: z.boolean(),
+  isOfConsole: z.boolean(),
   address: z.string(),
   port: z.number(),
   /** True if the request goes there because of its keys. It is then not passed on again. */
