@@ -17,7 +17,7 @@ import { Health } from './health/health.js';
 import type { ClusterView } from './members/cluster-view.js';
 import { Holds } from './members/hold.js';
 import { type DetectedMemory, NodeMemory } from './memory/node-memory.js';
-import { Freshness } from './operations/freshness.js';
+import { Freshness, fullProofHeartbeats } from './operations/freshness.js';
 import { Hooks } from './operations/hooks.js';
 import { LeaseReads } from './operations/lease-reads.js';
 import { UncertainCounts } from './operations/lost-operations.js';
@@ -116,10 +116,16 @@ export class NodeParts {
     this.consensus = consensus;
     this.logWatch = new LogWatch({ clock, consensus, state });
     this.readTime = new ReadTime({ state, consensus, clock, logClock });
+    const lastApplied = () => consensus.core?.lastApplied ?? 0;
+    const quickContact = () => consensus.core?.quickContact ?? null;
     this.freshness = new Freshness({
       clock,
       contact: () => consensus.core?.contact ?? null,
-      lastApplied: () => consensus.core?.lastApplied ?? 0,
+      lastApplied,
+      quick: {
+        belowMs: fullProofHeartbeats * options.settings.number('heartbeat-interval-ms'),
+        freshness: new Freshness({ clock, contact: quickContact, lastApplied }),
+      },
     });
     this.health = this.makeHealth();
     const { readTime, health } = this;

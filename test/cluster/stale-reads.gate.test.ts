@@ -122,6 +122,22 @@ it.each([
   }
 });
 
+it.each([
+  [420, 150],
+  [1000, 350],
+])('a follower near the leader stays within %i ms if the rest is %i ms away', async (...given) => {
+  const [limitMs, roundTripMs] = given;
+  const cluster = await start(5, 'read-consistency', limitMs);
+  for (const far of ['n3', 'n4', 'n5']) cluster.links.clog(cluster.leader.id, far, roundTripMs);
+  await pass(1500);
+  const client = await connectReader(cluster.node('n2'));
+  for (const endMs = now() + 500; now() < endMs; await pass(readEveryMs)) {
+    const sentMs = now();
+    expect(await client.call('GET', 'k')).toBe('old');
+    expect(now() - sentMs).toBeLessThan(readEveryMs);
+  }
+});
+
 it('a cut-off follower returns an expired key for at most max-staleness-ms', async () => {
   const [limitMs, ttlMs] = [1000, 300];
   const cluster = await start(3, 'replica-reads', limitMs);

@@ -17,6 +17,8 @@ export interface FreshnessOptions {
   /** Null while there is no leader. */
   readonly contact: () => Contact | null;
   readonly lastApplied: () => LogIndex;
+  /** Limits below `belowMs` are judged by this quicker proof instead. */
+  readonly quick?: { readonly belowMs: number; readonly freshness: Freshness };
 }
 
 /**
@@ -26,6 +28,12 @@ export interface FreshnessOptions {
 interface Mark extends Pick<Contact, 'round'> {
   atMs: number;
 }
+
+/**
+ * The full proof takes two round trips to the majority, each rounded up to whole heartbeats. With
+ * a limit of fewer heartbeats than this, a healthy node far from the majority would refuse reads.
+ */
+export const fullProofHeartbeats = 10;
 
 /** No further marks are made while this many are unconfirmed, which only delays freshness. */
 const marksMax = 256;
@@ -43,12 +51,15 @@ export class Freshness {
 
   /** Returns true if the applied state was current at most `ms` ago, as far as this node knows. */
   isWithin(ms: number): boolean {
+    const { quick } = this.options;
+    if (quick !== undefined && ms < quick.belowMs) return quick.freshness.isWithin(ms);
     // Reads the clock again, because this iteration may have begun before the process was paused.
     return this.options.clock.elapsedMs() - this.freshAtMs <= ms;
   }
 
   /** Call it on every tick. */
   tick(): void {
+    this.options.quick?.freshness.tick();
     const contact = this.options.contact();
     // Until this process has responded, a confirmation may be for a response from before a restart.
     if (contact === null || contact.round === 0) {
