@@ -67,7 +67,7 @@ export interface Origin {
   /** True after CLIENT NO-TOUCH: reads do not count as a use of their keys. */
   readonly noTouch?: boolean;
   /** True for the web console, whose reads must not change the metrics. It also has `noTouch`. */
-  readonly isConsole?: boolean;
+  readonly isOfConsole?: boolean;
   /**
    * Called when an operation needs the leader, and this node isn't the leader. Returns true if the
    * operation should be forwarded regardless of `follower-writes`.

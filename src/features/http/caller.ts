@@ -62,7 +62,7 @@ export class Caller implements ClientLink {
   private readonly certificateUsers: CertificateUsers;
   /** Null unless another shard has forwarded the request. */
   private readonly forwarded: ForwardedSocket | null;
-  isConsole = false;
+  isOfConsole = false;
   /** Commands arrive through ask(), so there is no input buffer to read ahead into. */
   readonly hasInputRoom = false;
   readonly inputBytes = 0;

@@ -285,12 +285,12 @@ export class HttpListener implements ClientListener {
     };
     try {
       if (route.access === 'user') {
-        exchange.caller.isConsole =
+        exchange.caller.isOfConsole =
           sender?.isOfConsole ?? (member !== null || isConsoleRequest(request));
         if (needsUsers(route)) await this.access.untilLoaded();
         await this.access.check(request, exchange.caller, route);
         // Viewing a key in the console must not count as a use for eviction.
-        exchange.caller.client.session.noTouch = exchange.caller.isConsole;
+        exchange.caller.client.session.noTouch = exchange.caller.isOfConsole;
         this.known.add(request);
       } else if (route.method !== 'GET') refuseForeignPage(request, member);
       await this.handle(exchange, route, shard);

@@ -184,7 +184,7 @@ export async function busiestClients(
   let busiest: Rated[] = [];
   const groups = new ClientGroups();
   await forSome(parts, (some) => {
-    const shown = some.filter(({ isConsole }) => !isConsole);
+    const shown = some.filter(({ isOfConsole }) => !isOfConsole);
     const fitting = shown.filter((client) => fits(client, wanted));
     total += shown.length;
     found += fitting.length;

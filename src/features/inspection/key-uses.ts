@@ -77,7 +77,7 @@ export class KeyUses implements CommandSampler {
     return --this.untilNext <= 0;
   }
 
-  add(origin: Pick<Origin, 'isConsole'>, spec: SpecBase, args: Args, database: number): void {
+  add(origin: Pick<Origin, 'isOfConsole'>, spec: SpecBase, args: Args, database: number): void {
     const weight = this.every;
     this.represented += weight;
     this.taken++;
@@ -96,7 +96,7 @@ export class KeyUses implements CommandSampler {
       if (isLibraryKey(args, positions[nth]!)) continue;
       const isRead = useOfKey(spec, args, nth).startsWith('RO');
       // The console reads keys to show them, which does not make them busy.
-      if (isRead && origin.isConsole === true) continue;
+      if (isRead && origin.isOfConsole === true) continue;
       this.count(database, args, positions[nth]!, isRead, weight * step);
     }
   }

@@ -58,7 +58,7 @@ export class ReadExecutor {
     // After CLIENT NO-TOUCH, only TOUCH counts as a use of a key for eviction. The web console's
     // reads are silent: they don't change the statistics either.
     const counts = origin.noTouch !== true || spec.name === 'touch';
-    const isSilent = !counts && origin.isConsole === true;
+    const isSilent = !counts && origin.isOfConsole === true;
     const context = isSilent
       ? machine.silentContext(now, randomU32, origin.database)
       : machine.readContext(now, randomU32, counts, origin.database);

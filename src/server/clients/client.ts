@@ -63,7 +63,7 @@ export interface ClientLink extends ReplyTaker {
    */
   readonly endsWithLogin?: boolean;
   /** True if the client acts on behalf of a console user. */
-  readonly isConsole?: boolean;
+  readonly isOfConsole?: boolean;
   /** The user that the certificate of the client names, or null. */
   readonly certificateUser?: string | null;
   /**
@@ -294,8 +294,8 @@ export class Client implements Origin, Subscriber, Recipient {
     return this.link.goesToLeader === true || this.session.goesToLeader;
   }
 
-  get isConsole(): boolean {
-    return this.link.isConsole === true;
+  get isOfConsole(): boolean {
+    return this.link.isOfConsole === true;
   }
 
   /** Whether the client waits for events: messages of channels, MONITOR or changes to keys. */

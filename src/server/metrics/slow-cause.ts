@@ -22,7 +22,7 @@ export interface SlowCause {
    */
   readonly valueBytes: number;
   /** True if the command was sent for a user of the console. */
-  readonly isConsole: boolean;
+  readonly isOfConsole: boolean;
 }
 
 const nameBytesMax = 64 * 1024;
@@ -35,7 +35,7 @@ export function slowCauseOf(
 ): SlowCause {
   const common = {
     command: fullName(spec),
-    isConsole: origin instanceof Client && origin.isConsole,
+    isOfConsole: origin instanceof Client && origin.isOfConsole,
   };
   // The arguments contain the whole transaction.
   if (isExec(spec)) return { ...common, argumentCount: 1, longestArgumentBytes: 4, valueBytes: 0 };

@@ -115,7 +115,7 @@ export function slowCommandsFor(
   if (!Number.isInteger(count) || Number(count) > limits.slowCommandsShownMax) return undefined;
   const seen = slowLog
     .newest(serverLimits.slowCommandsSeenMax)
-    .filter(({ cause }) => !cause.isConsole);
+    .filter(({ cause }) => !cause.isOfConsole);
   const since = clock.wallMs() / 1000 - hourSeconds;
   const lately = seen.filter(({ atSeconds }) => atSeconds >= since).length;
   if (order === 'slowest') seen.sort((a, b) => b.microseconds - a.microseconds);

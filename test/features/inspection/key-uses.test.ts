@@ -27,10 +27,10 @@ class Traffic {
   readonly random = randomFrom(7);
   readonly uses = new KeyUses({ monotonicMs: () => this.nowMs }, this.random);
 
-  run(make: () => Args, name: string, isConsole = false, database = 0): void {
+  run(make: () => Args, name: string, isOfConsole = false, database = 0): void {
     if (!this.uses.isSampled()) return;
     this.sampled++;
-    this.uses.add(isConsole ? { isConsole } : client, specs.get(name)!, make(), database);
+    this.uses.add(isOfConsole ? { isOfConsole } : client, specs.get(name)!, make(), database);
   }
 
   pass(seconds: number, perSecond: number, send: () => void): void {

@@ -30,7 +30,7 @@ function senderFor({ server, request, caller }: Exchange, isRouted: boolean): Se
   const { login } = caller.client.session;
   const { remoteAddress: address = '', remotePort: port = 0 } = request.socket;
   const proof = proofOf(server, request, login);
-  return { user: login.user.name, proof, isOfConsole: caller.isConsole, address, port, isRouted };
+  return { user: login.user.name, proof, isOfConsole: caller.isOfConsole, address, port, isRouted };
 }
 
 /** Throws NoAnswer if the shard doesn't respond. Reading the body can throw it too. */

@@ -117,7 +117,7 @@ class ReadBarrier implements Origin {
   readonly tracker = null;
   readonly database = 0;
   /** The command has already been counted, so this keeps the extra read out of the metrics. */
-  readonly isConsole = true;
+  readonly isOfConsole = true;
   readonly noTouch = true;
   /** It stays empty unless the read fails. */
   readonly reply = new ReplyBuffer();

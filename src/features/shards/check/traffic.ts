@@ -74,7 +74,7 @@ export class Traffic implements CommandObserver {
 
   accepted(client: Client, spec: SpecBase, args: Args): void {
     // Skip the console's commands, because the console knows how to query every shard.
-    if (client.isConsole || spec.name === 'shard-check') return;
+    if (client.isOfConsole || spec.name === 'shard-check') return;
     this.commands++;
     if (isExec(spec)) this.transaction(client);
     else this.command(client, spec, args);
@@ -90,7 +90,7 @@ export class Traffic implements CommandObserver {
     const isFine =
       slot === NO_SLOT ? slotRefusal(wholeShard, spec, args) === null : script.keys.some(hasSlot);
     const client = origin instanceof Client ? origin : null;
-    if (isFine || client?.isConsole === true) return;
+    if (isFine || client?.isOfConsole === true) return;
     this.note('script', script.name.slice(0, keyBytesMax), client, () => {
       const keys = script.keys
         .slice(0, examplePartsMax + 1)
