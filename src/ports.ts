@@ -269,7 +269,7 @@ export interface TransportHandler {
    * hello.
    */
   onPeerUp(peer: PeerHello): void;
-  /** Called when the last connection to the peer has closed. */
+  /** Called when any of the peer's connections breaks. If another works, onPeerUp() follows. */
   onPeerDown(peer: NodeId): void;
   /**
    * Called while a long message is in flight from or to the peer, which shows that the peer is
