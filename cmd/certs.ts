@@ -32,6 +32,7 @@ export async function certs(nodes: readonly string[], options: CertsOptions): Pr
     );
   }
   const given = [...nodes.map(parseNode), ...client.map(parseClient)];
+  // Add a new CA, trust `only` the newest one, or keep the CAs as they are.
   const authority = newCa ? 'new' : dropOldCa ? 'only' : 'keep';
   const request = { subjects: given, days, renewsAll: renew, authority } as const;
   const states = await updateCertificates(path.resolve(dir), request, new Date());
@@ -54,6 +55,7 @@ function describe(states: readonly CertificateState[], dir: string): string {
   const [authority, ...others] = states;
   const now = new Date();
   const { until } = authority!.certificate;
+  // A certificate is due for renewal in the last third of its lifetime.
   const isOld = isDue(authority!.certificate, now);
   return [
     table,

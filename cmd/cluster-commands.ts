@@ -186,6 +186,7 @@ async function showStatus(options: StatusOptions): Promise<void> {
   const nodes = await withUnjoined(asked, login);
   const summary = summaryOf(nodes);
   print(options.json ? JSON.stringify(summary, null, 2) : withProblems(statusTable(nodes), nodes));
+  // If no local node is running, awake() throws an error that says how to start one.
   if (summary.leader === null) local?.awake();
   judgeStatus([summary], options.check);
 }
@@ -201,6 +202,7 @@ async function showShards(options: StatusOptions): Promise<void> {
   judgeStatus(shards, options.check);
 }
 
+/** Adds a row for each member that was added to the cluster but has never connected. */
 async function withUnjoined(nodes: readonly NodeStatus[], login: Login): Promise<NodeStatus[]> {
   return [...nodes, ...(await unjoinedMembers(nodes, login))];
 }
@@ -211,7 +213,10 @@ function localCluster(options: StatusOptions): LocalCluster {
   throw new CommandError(`${dir} contains no cluster: use --dir, or --connect HOST:PORT`);
 }
 
-/** @throws CommandError unless all nodes are confirmed to have the same data. */
+/**
+ * With `clears` (--clear), also accepts the data after a dispute and deletes the saved copies.
+ * Throws CommandError unless all nodes are confirmed to have the same data.
+ */
 async function verify(nodes: Nodes, clears?: boolean): Promise<void> {
   const rows = await verifyCluster(nodes, clears);
   for (const [id, result, detail] of rows) print(`${id}  ${result.padEnd(11)}  ${detail}`);

@@ -20,6 +20,7 @@ export interface ExportOptions extends NodesOptions {
   readonly allShards?: true;
 }
 
+/** The bytes that an RDB file starts with, by which an existing one is recognized. */
 const marks = ['REDIS', 'VALKEY'].map((text) => Buffer.from(text));
 
 export async function exportFile(file: string, options: ExportOptions): Promise<void> {
@@ -28,6 +29,7 @@ export async function exportFile(file: string, options: ExportOptions): Promise<
   const target = options.for ?? 'redis7.0';
   if (options.allShards) return exportShards(file, options, target);
   const request = { nodes: nodesOf(options), operator: terminal(), target };
+  // The verdict lists what is left out of the export. Its check() throws if there was anything.
   const verdict = new Verdict(say);
   const { index, keys, indexes } = await readRdb(request, verdict, outputOf(file).write);
   for (const line of indexes) verdict.lose({ kind: 'other', name: line }, line);

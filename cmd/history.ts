@@ -36,5 +36,6 @@ async function readHistory(
   read: Parameters<typeof withHistory>[1],
 ): Promise<void> {
   const config = await offlineConfig(options, "a node's data directory");
+  // With --accept-shorter-log, `accept` lets it read a log that has lost its last entries.
   await withHistory(config, read, new ShorterLog(options).accept);
 }

@@ -39,6 +39,8 @@ export async function checkFile(name: string, options: ImportOptions): Promise<v
   }
   checkInputFile(name);
   const file = inputOf(name);
+  // `choice` selects the keys by --match and --db. `verdict` lists what an import would skip, and
+  // its check() throws if there was anything.
   const choice = new Choice(options);
   const verdict = new Verdict(print);
   const content = await contentOf(file, choice, say, verdict);
@@ -51,6 +53,8 @@ export async function checkFile(name: string, options: ImportOptions): Promise<v
 }
 
 function printContent(content: RdbContent, takesFunctions: boolean): void {
+  // `lasting` counts the keys without a TTL, and `leftOut` the keys of unsupported types. `keysIn`
+  // has the number of keys per database, and `fields` the RDB file's metadata.
   const { bytes, expired, fields, keys, keysIn, leftOut, lasting, libraries, types } = content;
   const version = fields.get('valkey-ver') ?? fields.get('redis-ver');
   const name = fields.has('valkey-ver') ? 'Valkey' : 'Redis';

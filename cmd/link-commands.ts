@@ -139,6 +139,7 @@ const activities: Readonly<Record<string, string>> = {
 
 const pendingText = (prefix: string) =>
   `'${prefix}' is pending: it can't be written here until a link finds its home`;
+/** The warning for a prefix without a lineage, the ID of its history. `lines` lists these IDs. */
 const withoutLine =
   'has no lineage, because it was linked below level 7. A new reader with a different home ' +
   "is refused, but don't add a link from such a cluster to this one";
@@ -147,6 +148,7 @@ function seconds(ms: number | null): string {
   return ms === null ? '-' : `${(ms / 1000).toFixed(1)} s`;
 }
 
+/** `share` is the fraction of the full copy that is done, and `copies` counts full copies. */
 const columns: Columns<LinkRow> = [
   ['from', ({ name }) => name],
   ['state', ({ state, share }) => (state === 'copies' ? `copies ${percent(share)}` : state)],
@@ -162,6 +164,8 @@ const percent = (share: number) => `${Math.floor(share * 100)} %`;
 async function list(options: JsonOptions): Promise<void> {
   const report = await listLinks(nodesOf(options));
   if (options.json) return print(JSON.stringify(report, null, 2));
+  // `readers` are the clusters that copy from this one, and `pending` are the prefixes whose home
+  // isn't known yet.
   const { name, links, homes, readers, lines = {}, pending = [] } = report;
   if (name === null) return print('this cluster has no links');
   print(`this cluster is '${name}'`);
@@ -180,6 +184,7 @@ async function list(options: JsonOptions): Promise<void> {
 
 async function compare(name: string, prefix: string, options: JsonOptions): Promise<void> {
   const comparison = await compareLink(nodesOf(options), name, prefix);
+  // The key counts and digests in this cluster and in the linked one.
   const { here, there } = comparison;
   const isEqual = here.digest === there.digest;
   if (options.json) print(JSON.stringify({ equal: isEqual, ...comparison }));

@@ -49,6 +49,7 @@ function databaseMove(text: string, before: readonly DatabaseMove[]): readonly D
   return [...before, [Number(from), Number(to)]];
 }
 
+/** Adds the options that select which keys to import. */
 const withChoice = (command: Command) =>
   command
     .optionsGroup('Which keys:')

@@ -32,6 +32,7 @@ export class ShorterLog {
     this.accept = acceptShorterLog && ((last, promised) => this.report(last, promised));
   }
 
+  /** The log ends at index `last`, although the node had recorded that it reached `promised`. */
   private report(last: number, promised: number): void {
     // Only report it once, because `recover` reads the log twice.
     if (this.isFound) return;

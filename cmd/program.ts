@@ -37,6 +37,7 @@ function settingHint(error: string): string {
   return isSettingName(name) ? `(Did you mean --set ${name}=VALUE?)\n` : '';
 }
 
+/** Builds the command line. Unless `forOperators` is true, it only has the `start` command. */
 export async function makeProgram(version: string, forOperators: boolean): Promise<Command> {
   const program = new Command('tgcache-node')
     .description(
@@ -95,6 +96,7 @@ function report(error: unknown): number {
   return 1;
 }
 
+/** The address and port that Node.js attaches to a socket error. */
 interface Place {
   readonly address: string;
   readonly port: number;

@@ -38,6 +38,7 @@ export async function recover(options: OfflineOptions): Promise<void> {
   }
 }
 
+/** Throws CommandError if any other member of the old cluster may still be running. */
 async function refuseLiving(survivor: OpenSurvivor, config: NodeConfig): Promise<void> {
   const living = await survivor.living(await loneTransport(config));
   if (living.length === 0) return;
@@ -55,6 +56,7 @@ function whatWillHappen(
   hasLostEntries: boolean,
 ): string {
   const { appliedIndex, keyspace, nowMs } = machine;
+  // `nowMs` is the log's own clock, and `wallAheadMs` converts it to Unix time.
   const time = new Date(nowMs + keyspace.wallAheadMs).toISOString();
   const ifAlone = hasLostEntries ? 'no other node has the lost entries' : 'nothing is missing';
   const lost =

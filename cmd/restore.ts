@@ -34,6 +34,7 @@ export interface RestoreOptions extends OfflineOptions {
 export async function restore(name: string, options: RestoreOptions): Promise<void> {
   const file = backupAt(name);
   const config = await offlineConfig(options, null);
+  // A `shard backup` directory holds a set of backups, and `part` is the one for this node's shard.
   const isSet = isDirectory(file) || options.shard !== undefined;
   const part = isSet ? await partFor(file, options.shard, config.settings.get('shard-name')) : null;
   const { dataDir } = config;
@@ -63,6 +64,7 @@ export async function restore(name: string, options: RestoreOptions): Promise<vo
   }
 }
 
+/** Tells the operator which repair to run after all lost shards have been restored. */
 function afterAllNote({ shards }: Manifest, { name }: ShardEntry): string {
   const others = shards.filter((shard) => shard.name !== name).map((shard) => shard.name);
   const via =
@@ -81,6 +83,7 @@ export function nextSteps(
   { id, dataDir }: Pick<NodeConfig, 'id' | 'dataDir'>,
   file?: string,
 ): string {
+  // This returns the local cluster's directory, or null if the node doesn't belong to one.
   const dir = letOthersJoin(dataDir);
   if (dir !== null) {
     return (

@@ -31,6 +31,7 @@ export function addCheckCommand(command: Command): void {
     .action(async (options: JsonOptions & { seconds: number }) => {
       const report = await checkForShards(nodesOf(options), options.seconds, terminal());
       print(options.json ? JSON.stringify(report, null, 2) : reportText(report));
+      // Remarks are about commands that keep working with shards, so they don't fail the check.
       const count = report.findings.filter((finding) => !isRemark(finding)).length;
       const problems = [
         count > 0 && `${count} of the findings would stop working with shards`,
@@ -57,6 +58,7 @@ function reportText(report: CheckReport & { readonly seconds: number }): string 
   return [...texts, `Commands in ${report.seconds} s: ${report.commands}`].join('\n');
 }
 
+/** `what` is the command, script, user, index or setting that the finding is about. */
 function findingText({ kind, what, client, count, example }: Finding): string {
   const isCounted = client !== '' || kind === 'script';
   const head = [isCounted && `${count} x`, what || (kind === 'client' && 'a command on keys')];

@@ -100,6 +100,7 @@ export function addShardCommands(program: Command): void {
     'disable',
     'turn the last shard, or a removed or restored one, into an ordinary cluster',
   ).action(async (options: JsonOptions) => {
+    // This sends TGCACHE SHARD DISABLE.
     await shardOrder(nodesOf(options), 'DISABLE');
     report(options, {}, 'This cluster is no longer a shard');
   });
@@ -109,6 +110,7 @@ function report(options: JsonOptions, result: object, text: string): void {
   print(options.json ? JSON.stringify({ ok: true, ...result }) : text);
 }
 
+/** Prints the shards and any warnings about them. Throws CommandError if there are problems. */
 async function status(options: JsonOptions): Promise<void> {
   const found = await shardStatus(anyShardOf(options));
   print(options.json ? JSON.stringify(found, null, 2) : shardsTable(found.shards));

@@ -16,6 +16,10 @@ const columns: Columns<ShardRow> = [
   ['ranges', ({ slots }) => slotsText(slots, 4)],
 ];
 
+/**
+ * A shard is `contested` if another shard claims some of its slots too. A `restored` shard came
+ * from a backup, and doesn't serve until `shard repair` has run.
+ */
 function stateOf({ report, isRemoved }: ShardRow): string {
   if (report === null) return 'down';
   if (!report.isRestored && report.contestedSlots?.length) return 'contested';

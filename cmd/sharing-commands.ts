@@ -49,6 +49,7 @@ export function addSharingCommands(verb: (name: string, text: string) => Command
   }
 }
 
+/** `missing` lists the shards that haven't confirmed the change yet. */
 function report({ json }: JsonOptions, outcome: { readonly missing: Missing }, text: string): void {
   if (json) return print(JSON.stringify({ ok: true, ...outcome }));
   print(text);

@@ -133,6 +133,7 @@ async function serve(config: NodeConfig, logger: Logger, configFile: string | nu
   // Log the settings only now, so that they don't bury a start-up error.
   const settings = config.settings.describe();
   if (Object.keys(settings).length > 0) logger.info({ settings }, 'non-default settings');
+  // With `true`, this returns the settings that the whole cluster shares.
   const shared = config.settings.describe(true);
   if (Object.keys(shared).length > 0)
     logger.info({ settings: shared }, 'shared settings, which apply only to a new cluster');
@@ -151,6 +152,7 @@ function warnWhenOpen(config: NodeConfig, log: Logger) {
   const isTlsOnly = clientTlsListen?.port === clientListen.port;
   const isCertified = isTlsOnly && settings.get('tls-auth-clients') === 'yes';
   const isPlain = settings.get('requirepass') === '' && !isCertified;
+  // Without a cluster secret or TLS, peers don't have to prove that they belong to the cluster.
   const hasNoProof =
     clusterSecrets(settings).includes('') && settings.get('tls-replication') !== 'yes';
   const tell = (address: HostPort, applies: boolean, what: string) => {
@@ -172,6 +174,7 @@ function fitClients(settings: Settings, log: Logger): void {
   const files = openFilesMax();
   const most = Math.max(1, files - processLimits.filesKeptFromClients);
   const wanted = settings.get('maxclients');
+  // This caps the setting, also for later CONFIG SET calls, and returns true if it had to lower it.
   if (!settings.hold('maxclients', most)) return;
   log.warn(
     `maxclients is ${most} instead of ${wanted}, because this process can only open ` +

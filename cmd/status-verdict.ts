@@ -14,6 +14,7 @@ interface Summary {
   /** Distinguishes a cluster that has no leader from one whose leader couldn't be determined. */
   readonly leadership: Leadership['state'];
   readonly nodes: readonly NodeStatus[];
+  /** Findings are problems, which fail `--check`. Notices are only advice. */
   readonly findings: readonly Finding[];
   readonly notices: readonly Notice[];
 }

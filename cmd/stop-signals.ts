@@ -30,10 +30,12 @@ export class StopSignals {
     process.on('SIGHUP', () => this.askFirst('SIGHUP'));
   }
 
+  /** True once a stop has been requested. */
   get isAsked(): boolean {
     return !Number.isNaN(this.askedAt);
   }
 
+  /** Requests a stop, just as a signal does. `why` names the cause, such as SIGTERM. */
   ask(why: string): void {
     if (performance.now() - this.askedAt > this.sameSignalMs) this.onSecond();
     else this.askFirst(why);

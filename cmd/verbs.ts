@@ -31,6 +31,7 @@ const likelyVerbs = (
   'validate verify'
 ).split(' ');
 
+/** Adds `verbs` to `parent`. `released` is the older syntax, which earlier releases used. */
 export function addVerbs<Options, Choosing>(
   parent: Command,
   verbs: readonly Verb<Options>[],

@@ -15,7 +15,10 @@ export interface Traces {
   possible: boolean;
 }
 
-/** Records that `step` happened, and that it changed `before` to `after`. */
+/**
+ * Records that `step` happened, and that it changed `before` to `after`. The step then needs the
+ * state `before`, makes the state `after`, and must be in every valid order.
+ */
 export function tie(step: Step, before: StateId, after: StateId, traces: Traces): void {
   if (step.need !== none && step.need !== before) traces.possible = false;
   step.need = before;

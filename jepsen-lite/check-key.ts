@@ -21,6 +21,7 @@ export interface Failure {
 
 export interface KeyAnswer {
   readonly history: KeyHistory;
+  /** Whether the key's history is linearizable: yes, no, or unknown if a limit was hit. */
   readonly answer: Answer;
   /** How many operations, counted in order of return, the search found a valid order for. */
   readonly explained: number;

@@ -45,6 +45,7 @@ export interface ClientOptions {
 }
 
 const refusal = /^(MOVED|CLUSTERDOWN|TRYAGAIN|LOADING|OOM|EXECABORT) /;
+/** How long a client pauses after a failed operation or connection attempt. */
 export const afterErrorMs = 25;
 
 export function pause(ms: number): Promise<void> {

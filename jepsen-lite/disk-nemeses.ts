@@ -5,6 +5,7 @@
 import { hangMs, type SlowDisks } from '../test/harness/processes/shared/slow-disks.js';
 import { type FaultTargets, hold, minority, type Nemesis } from './nemesis.js';
 
+/** Returns why a nemesis that needs a separate disk per node can't run, or null if it can. */
 const impossible = ({ disks }: FaultTargets) => (disks === null ? 'no disk for each node' : null);
 
 function victim(harm: FaultTargets): string {
@@ -53,6 +54,7 @@ export async function losePowerEverywhere({
   disks,
 }: Pick<FaultTargets, 'cluster' | 'disks'>) {
   for (const id of cluster.ids) cluster.pause(id);
+  // losePower() copies what has reached each disk, and restore() reverts the disk to that copy.
   for (const id of cluster.ids) disks?.losePower(id);
   await Promise.all(cluster.ids.map((id) => cluster.kill(id)));
   for (const id of cluster.ids) disks?.restore(id);
@@ -76,6 +78,7 @@ function hung(
     impossible: ({ slowDisks }) => (typeof slowDisks === 'string' ? slowDisks : null),
     run: async (harm) => {
       for (const id of await victims(harm)) {
+        // Tell the workloads that this node is affected, which can excuse a duplicate job delivery.
         harm.cluster.onDisturbed(id);
         (harm.slowDisks as SlowDisks).delay(id, hangMs);
       }

@@ -68,6 +68,7 @@ const texts: Read<readonly string[]> = (value) => {
   const read = value.map(text);
   return read.every((each) => each !== undefined) ? read : undefined;
 };
+/** Reads the `[old, new]` argument of a compare-and-set. */
 const swap: Read<{ from: Text; value: string }> = (value) => {
   if (!Array.isArray(value) || value.length !== 2) return undefined;
   const [from, to] = [textOrNull(value[0]), text(value[1])];

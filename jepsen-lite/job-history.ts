@@ -137,6 +137,7 @@ function isBefore(one: Push, other: Push, job: string, otherJob: string): boolea
   return together.indexOf(job) < together.indexOf(otherJob);
 }
 
+/** Describes a delivery for an error message. */
 function told({ node, untilMs }: Delivery): string {
   return `at ${Math.round(untilMs)} ms from ${node}`;
 }

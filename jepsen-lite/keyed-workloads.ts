@@ -68,6 +68,7 @@ interface KeyedOptions {
   readonly readKey?: (client: Client, key: Key) => Promise<unknown>;
 }
 
+/** Defines a workload. `usesMax` is the number of operations after which a key is retired. */
 function keyed(
   name: string,
   usesMax: number,
@@ -260,6 +261,7 @@ const getScript = "return redis.call('GET', KEYS[1])";
 function readSomehow(client: Client, { name }: Key, dice: number): Promise<Result | null> {
   const { reader } = client;
   const get = ['GET', name];
+  // `place` is the index of the command whose reply contains the key's value.
   const by = (asked: Client, place: number, ...commands: readonly (readonly string[])[]) =>
     asked.operation(name, 'read', undefined, async (exchange) => {
       const read = await exchange(...commands);

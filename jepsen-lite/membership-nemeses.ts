@@ -18,6 +18,7 @@ const changeMsMax = 15_000;
  * up take, so the kill can land in either stage.
  */
 const joinMsMax = 1500;
+/** The longest random pause between two steps of a nemesis. */
 const betweenMsMax = 400;
 
 /** Sends a request to any node, as `tgcache-node member` does. */
@@ -43,7 +44,10 @@ function without(ids: readonly string[], ...some: readonly string[]): string[] {
 /** One way to add a spare node to the cluster, where it eventually becomes a voter. */
 type Join = (harm: FaultTargets, id: string) => Promise<void>;
 
-/** Starts the node with an empty directory and `--join`. */
+/**
+ * Starts the node with an empty directory and `--join`. `cluster.adopt()` makes the test harness
+ * count a spare as a member, and `cluster.drop()` undoes that.
+ */
 const byItself: Join = async ({ cluster }, id) => {
   cluster.wipe(id);
   cluster.adopt(id);
@@ -93,6 +97,7 @@ const joinKilled: Join = async (harm, id) => {
   return join(harm, id);
 };
 
+/** Waits until the node reports that it is a voter. */
 async function votes({ cluster }: FaultTargets, id: string): Promise<void> {
   await waitFor(`${id} to vote`, async () => {
     const voters = (await cluster.raft(id)).get('voters')?.split(',') ?? [];
@@ -107,6 +112,7 @@ async function remove(harm: FaultTargets, id: string, via: readonly string[]): P
   await Promise.all([change(harm, ['MEMBER', 'REMOVE', id], via), leaves(harm, id)]);
 }
 
+/** Waits for a removed node to exit, which it must do with code 1, and makes it a spare again. */
 async function leaves({ cluster, surprises }: FaultTargets, id: string): Promise<void> {
   const code = await cluster.ending(id);
   if (code !== 1) surprises.push(`${id} ended with ${code} when it was removed`);

@@ -24,6 +24,7 @@ export interface Transition {
   readonly blind: boolean;
 }
 
+/** A transition that is possible only in the state `need`, and leads to `after`. */
 function only(need: StateId, after: StateId): Transition {
   const step = (state: StateId) => (state === need ? after : none);
   const pure = need === after;

@@ -103,6 +103,10 @@ export class Namespaces {
     inUse.delete(this);
   }
 
+  /**
+   * Returns the `tc` rule for a link, or null if it has no fault. `stallPermille` becomes the
+   * number of packets lost per thousand.
+   */
   private rule({ cut, delayMs, stallPermille }: LinkState): readonly string[] | null {
     if (cut) return ['blackhole'];
     if (delayMs === 0 && stallPermille === 0) return null;

@@ -2,9 +2,12 @@
 import { pause } from './client.js';
 import { type FaultTargets, hold, minority, type Nemesis, shuffled } from './nemesis.js';
 
+/** The delay that `slow-links` adds to every link. */
 const slowMs = 80;
 const hourMs = 3_600_000;
+/** The interval between clock changes in `clock-flicker`. */
 const flickerMs = 40;
+/** The duration of `partition-long`, as a multiple of a usual fault's. */
 const longHolds = 5;
 
 const halves: Nemesis = {
@@ -144,6 +147,7 @@ const lossy: Nemesis = {
   name: 'lossy-links',
   hits: 'majority',
   run: async (harm) => {
+    // Of 1,000 chunks of data, 20 stall as if packets were lost, and 3 break the connection.
     everyLink(harm, { stallPermille: 20, resetPermille: 3 });
     await hold(harm);
   },

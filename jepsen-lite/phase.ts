@@ -15,6 +15,7 @@ import type { MakeWorkload, Workload } from './workload.js';
 const agreeMsMax = 10_000;
 /** How long to keep waiting for agreement, to tell a slow recovery from one that never happens. */
 const agreeTimeoutMs = 60_000;
+/** How long the clients run before the fault is injected. */
 const beforeHarmMs = 1000;
 /** The maximum pause in ms between two operations of a client. */
 const thinkMsMax = 40;
@@ -25,6 +26,7 @@ export interface PhaseOptions {
   readonly harm: FaultTargets;
   /** The phase's name, which is included in its keys to keep them apart from other phases' keys. */
   readonly name: string;
+  /** True if followers forward writes to the leader instead of redirecting clients. */
   readonly forward: boolean;
   readonly electionTimeoutMs: number;
   /** False if durations are printed but not checked. */
@@ -71,6 +73,7 @@ export async function runPhase(options: PhaseOptions): Promise<PhaseResult> {
     for (const workload of workloads) await workload.finish?.();
     const problems = [...late, ...unexpected(harm, options.nemesis), ...new Set(strange)];
     for (const workload of workloads) problems.push(...((await workload.check?.()) ?? []));
+    // These are log lines in which nodes report that their summaries of entries differ.
     problems.push(...cluster.mismatches());
     if (options.judgesTimes) problems.push(...tooLong(times));
     const elections = (await termOf(harm)) - termBefore;
@@ -97,6 +100,8 @@ async function runNemesis(
   load: Load,
 ): Promise<Times & { readonly late: readonly string[] }> {
   await pause(beforeHarmMs);
+  // Start timing the gaps between acknowledged writes. The prober stops writing if the fault
+  // affects a majority.
   load.prober.begin(nemesis.hits === 'majority');
   await nemesis.run(harm);
   const gapMs = load.prober.end();

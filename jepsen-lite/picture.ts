@@ -11,7 +11,9 @@ import { describeOperation, summaryLines } from './summary.js';
 
 /** Maximum number of operations to draw. A longer prefix is cut down to its last operations. */
 const drawnMax = 1000;
+/** In pixels: the width of one step on the time axis, and the margin left of the first step. */
 const moment = { width: 34, left: 90 } as const;
+/** In pixels: the height of a process's row and of a bar in it, and the top margin. */
 const row = { height: 40, bar: 28, top: 10 } as const;
 
 const escapes: Readonly<Record<string, string>> = {

@@ -10,6 +10,7 @@ import { closeAll, makeClients, type Workload, type WorkloadContext } from './wo
 const producersCount = 3;
 const workersCount = 5;
 const queuesCount = 2;
+/** The most jobs that one RPUSH adds. */
 const jobsMax = 3;
 /** The BLPOP timeout in seconds. Workers call BLPOP in a loop, as in most queue libraries. */
 const timeout = '0.5';
@@ -44,6 +45,7 @@ class Queues implements Workload {
     this.producers = makeClients(options, producersCount);
     this.workers = Array.from({ length: workersCount }, (_, at) => {
       const home = cluster.ids[at % cluster.ids.length]!;
+      // A worker connects to its `home` node first, and stays there if nodes forward writes.
       const own = { home, stays: forward, readonly: false, timeoutMs: workerTimeoutMs };
       return new Client({ ...options, ...own });
     });

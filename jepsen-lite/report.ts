@@ -7,12 +7,17 @@ import {
   type RunReport,
 } from './statistics.js';
 
+/** The maximum number of problems printed per phase. */
 const shownMax = 5;
 
 function seconds(ms: number): string {
   return `${(ms / 1000).toFixed(2)} s`;
 }
 
+/**
+ * Formats a phase's result. `gapMs` is the longest time without an acknowledged write, and
+ * `agreeMs` is the time from removing the fault until all digests matched.
+ */
 export function phaseLine(phase: PhaseSummary): string {
   const { nemesis, nodes, kind, gapMs, gapMsMax, agreeMs, elections, problems } = phase;
   const bound = gapMsMax === null ? 'no bound' : `at most ${seconds(gapMsMax)}`;
@@ -49,6 +54,10 @@ function nemesisRow({
   return row(nemesis, String(phases), ...gap, seconds(agreeMs.median), seconds(agreeMs.worst));
 }
 
+/**
+ * Formats the final report. Controls that were "judged fine" are deliberate violations that went
+ * undetected.
+ */
 export function summary(report: RunReport): string[] {
   const { phases, skipped, notReached } = report;
   const covered = coveredBy(report);

@@ -21,6 +21,7 @@ export interface RigOptions {
   readonly nodes: number;
   /** The number of spare nodes that may join. */
   readonly spares: number;
+  /** Node settings, as NAME=VALUE. */
   readonly set: readonly string[];
   readonly network: Network;
   /** True to give each node a disk of its own, if this machine supports it. */
@@ -43,6 +44,7 @@ export interface Rig {
   stop(clean: boolean): Promise<void>;
 }
 
+/** The network between the nodes. `problem` says why namespaces were unavailable, if they were. */
 interface Wires {
   readonly links: Links;
   /** Extra node settings that this kind of network requires. */

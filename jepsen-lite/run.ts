@@ -58,6 +58,8 @@ function lengthOf({ minutes, rounds }: RunOptions): string {
  * undecided or the stale read control was never conclusive.
  */
 export function exitCodeOf(report: RunReport): 0 | 1 | 2 {
+  // `deafControls` counts undetected controls, and `broken` the clusters that didn't start or
+  // recover.
   const { phases, deafControls, isControlInconclusive, broken } = report;
   if (deafControls + broken > 0 || phases.some(({ isFine }) => !isFine)) return 1;
   return isControlInconclusive || phases.some(({ undecided }) => undecided) ? 2 : 0;
@@ -69,6 +71,7 @@ export class Run {
   private readonly kinds: readonly Kind[];
   private readonly phases: PhaseSummary[] = [];
   private readonly skipped = new Map<string, string>();
+  /** The names of the nemeses that have run. */
   private readonly reached = new Set<string>();
   private readonly untilMs: number;
   private queue: Nemesis[] = [];
@@ -118,6 +121,7 @@ export class Run {
     return { phases, skipped, notReached, controls, deafControls, isControlInconclusive, broken };
   }
 
+  /** Starts one cluster of this kind, runs its phases, and stops it. */
   private async round(round: number, kind: Kind, nodes: number): Promise<void> {
     const dir = path.join(this.dir, `round-${round}`);
     // Half of the clusters take snapshots continuously.
@@ -153,6 +157,7 @@ export class Run {
     }
   }
 
+  /** Runs the control and the phases on one cluster. Returns false if any of them failed. */
   private async phasesOn(rig: Rig, kind: Kind, round: number): Promise<boolean> {
     if (kind.name === 'redirect' && !(await this.control(rig.harm))) return false;
     for (let phase = 0; phase < phasesPerCluster && (phase === 0 || !this.isOver); phase++) {
@@ -191,6 +196,7 @@ export class Run {
     return null;
   }
 
+  /** Runs and checks one phase. Returns false if it found a violation. */
   private async phase(name: string, nemesis: Nemesis, kind: Kind, rig: Rig): Promise<boolean> {
     const { harm, network } = rig;
     const { workloads, forward } = kind;

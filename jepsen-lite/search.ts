@@ -49,7 +49,13 @@ export interface SearchInput<Step> {
   readonly unknown: readonly Step[];
 }
 
-/** What the remaining steps reveal about dead ends. demand.ts describes each member. */
+/**
+ * Tracks the remaining steps in order to detect dead ends. `possible` is false if no order can
+ * exist, and `isSimple` is true if every step either overwrites the value or needs one particular
+ * state. `take` and `giveBack` report that a step joins or leaves the order. A state `isLost` if it
+ * is still needed but can't be produced again, and a write `isUnseen` if no remaining step can
+ * observe it. `wantedTimes` counts the remaining steps that need a state.
+ */
 export interface Lookahead<Step> {
   readonly possible: boolean;
   readonly isSimple: boolean;

@@ -13,7 +13,9 @@ import { Connection, type Reply } from './connection.js';
 import type { FaultTargets } from './nemesis.js';
 import type { MakeWorkload, WorkloadContext } from './workload.js';
 
+/** The reply timeout for commands to a shard, such as a request to migrate a slot. */
 const orderMsMax = 1500;
+/** The pause between migration requests. */
 const betweenOrdersMs = 100;
 
 /** Starts a second shard of one node, which has no slots yet and gets no faults. */
@@ -90,6 +92,7 @@ class SlotMoves {
     return replies?.[0];
   }
 
+  /** Returns true if the shard reports that none of its migrations is running. */
   private async rests(shard: NodeCluster): Promise<boolean> {
     const moves = await this.ask(shard, 'CLUSTER', 'GETSLOTMIGRATIONS');
     return Array.isArray(moves) && !moves.flat().includes('running');
@@ -109,6 +112,7 @@ class SlotMoves {
       }
       return (areHome && (await this.ask(other, 'DBSIZE')) === 0) || null;
     });
+    // Wait until all nodes have the same data.
     await cluster.equalDigest();
   }
 

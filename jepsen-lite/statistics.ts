@@ -1,6 +1,11 @@
 /** The results of a run: what it has covered, and the measured times for each nemesis. */
 import type { PhaseResult } from './phase.js';
 
+/**
+ * A phase's result. `refused` and `unknown` count the operations that were recorded as `fail` and
+ * `unknown`. `kind` names the cluster's configuration, `undecided` means that the checker hit a
+ * limit, and `isFine` that no violation was found.
+ */
 export interface PhaseSummary extends Omit<PhaseResult, 'history'> {
   readonly refused: number;
   readonly unknown: number;
@@ -15,6 +20,7 @@ export interface RunReport {
   readonly phases: readonly PhaseSummary[];
   /** The nemeses that were not possible, with the reasons. */
   readonly skipped: ReadonlyMap<string, string>;
+  /** The nemeses that didn't get a turn before the run ended. */
   readonly notReached: readonly string[];
   readonly controls: number;
   /** The number of controls that went undetected. If there are any, the run proves nothing. */
@@ -43,6 +49,7 @@ export interface NemesisStatistics {
   readonly violations: number;
 }
 
+/** The totals of a run. `undecided` and `violations` count phases. */
 export interface Covered {
   readonly phases: number;
   readonly operations: number;
@@ -53,6 +60,7 @@ export interface Covered {
   readonly partitions: number;
   readonly elections: number;
   readonly controls: number;
+  /** The number of controls that went undetected. */
   readonly controlsJudgedFine: number;
   readonly isControlInconclusive: boolean;
   readonly violations: number;

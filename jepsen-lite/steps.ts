@@ -22,7 +22,8 @@ export interface Step extends SearchStep {
   /** True if the step happened with a known result. Otherwise it may not have happened. */
   readonly known: boolean;
   /**
-   * As in `Transition`, but `need` and `makes` are narrowed when reads reveal an append's state.
+   * The only state in which the step is possible, and the only state that it can produce. Each is
+   * `none` if there isn't just one. They are narrowed when reads reveal an append's state.
    */
   need: StateId;
   makes: StateId;

@@ -19,8 +19,10 @@ const header = 3;
 const recordsMin = 256;
 
 export class Visited {
+  /** The number of integers per record. */
   private readonly width: number;
   private records: Int32Array;
+  /** For each hash bucket, the number of its first record, or -1. */
   private heads: Int32Array;
   private count = 0;
 

@@ -48,7 +48,8 @@ const timeoutsMs = [500, 4000, 1200];
 
 /**
  * Creates clients that are spread evenly over the nodes. Each one reads from its own node. It also
- * writes there if nodes forward writes to the leader, and otherwise follows MOVED.
+ * writes there if nodes forward writes to the leader, and otherwise follows MOVED. With `stays`, a
+ * client never follows MOVED.
  */
 export function makeClients(
   context: WorkloadContext,

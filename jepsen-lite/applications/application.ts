@@ -39,8 +39,10 @@ export interface Report {
   readonly unseen: readonly string[];
 }
 
+/** The interval between rounds of reads, and between checks while polling. */
 const turnMs = 20;
 const keysPerIteration = 6;
+/** The pause between this process's own writes. */
 const ownPauseMs = 20;
 /** Maximum number of pending reads. Without a limit they would pile up while a node is paused. */
 const waitingMax = 50;
@@ -77,6 +79,10 @@ async function connected(): Promise<RedisClient> {
   return cluster.connect();
 }
 
+/**
+ * Records a read's result. `by` is the kind of read, and `ageMs` is how stale the value was allowed
+ * to be at `askedAt`.
+ */
 function note(by: string, key: string, askedAt: number, ageMs: number, version?: number): void {
   given.push({ by, key, version: version ?? null, askedAt, givenAt: now(), ageMs });
 }
@@ -99,6 +105,7 @@ async function ask(
   }
 }
 
+/** Reads a key in three ways: with the near cache's peek() and get(), and from the replica. */
 function look(key: string): void {
   const askedAt = now();
   const held = cache.peek(key);

@@ -17,6 +17,7 @@ import type { Orders, Report } from './application.js';
 import { ClientRelay } from './client-relay.js';
 import { type Given, tooOld } from './staleness.js';
 
+/** The near caches' `maxStaleness`: how stale a value they may return. */
 const promiseMs = 1000;
 const clientKinds = ['connect', 'node-redis', 'ioredis'] as const;
 const keysPerWriter = 4;
@@ -62,6 +63,7 @@ class NearCaches implements Workload {
 
   async prepare(): Promise<void> {
     const { cluster } = this.context;
+    // Maps each node's address to the relay through which the applications reach it.
     const ways: Record<string, { host: string; port: number }> = {};
     for (const id of cluster.ids) {
       const target = cluster.address(id);
@@ -72,6 +74,7 @@ class NearCaches implements Workload {
     const keys = this.writers.flatMap((_, writer) => this.keysOf(writer));
     const { fault = null, evicts = false } = this.options;
     const orders = { ways, prefix: this.prefix, keys, promiseMs, fault, evicts };
+    // One kind of client, chosen at random, is left out of this phase.
     const left = this.context.random.next() % clientKinds.length;
     const kinds = clientKinds.filter((_, at) => at !== left);
     try {
@@ -95,6 +98,8 @@ class NearCaches implements Workload {
     this.calm();
     const reports = await Promise.all(this.applications.map(ask));
     const toOwnClock = clockDifference();
+    // `given` lists the values that an application read, and `unseen` its own writes that its next
+    // read didn't reflect.
     return reports.flatMap(({ given, hits, misses, errors, unseen }, at) => {
       this.reads += given.length;
       const own = given.map((each) => asOf(each, toOwnClock, this.prefix));
@@ -187,6 +192,7 @@ class NearCaches implements Workload {
     await pause(random.next() % 500);
   }
 
+  /** Ends any fault that this workload has injected. */
   private calm(): void {
     for (const relay of this.relays) relay.thaw();
     for (const application of this.applications) application.kill('SIGCONT');

@@ -50,6 +50,10 @@ export function tooOld(
   return [...found.values()];
 }
 
+/**
+ * Groups the writes by key. Besides the history format's functions, `f` can be `look` for a read by
+ * the writer, or `expiring` for a write with a TTL.
+ */
 function changesOf(
   operations: readonly RecordedOperation[],
   evicts: boolean,
