@@ -99,10 +99,12 @@ export function createClientServer(
   const listeners = respListeners(config, served, logger, environment);
   return {
     parts: served,
+    // The memory for data that is derived from the keys, such as search indexes.
     derivedBytes: () => served.extensions.usedBytes,
     use,
     start: (onFailed) =>
       served.start(listeners, ({ message }) => onFailed(badConfig('client-listen', message))),
+    // With `listen-when-ready`, the client ports are deferred until the node is ready.
     isPortClosed: () => served.deferredListeners.progress !== null,
     onPortOpened(run) {
       served.deferredListeners.onOpened = run;
@@ -124,6 +126,7 @@ export function createClientServer(
   };
 }
 
+/** With `listen-when-ready`, the client ports open late, so this checks now that they are free. */
 async function checkDeferredPorts(
   { settings, clientListen, clientTlsListen }: NodeConfig,
   { network }: ServerEnvironment,

@@ -14,6 +14,7 @@ export function detectMemory(): DetectedMemory {
   const partOf = (bytes: number) =>
     Math.floor(Math.min(bytes, totalmem()) / localNodes(process.env));
   return {
+    // The lowest limit of the cgroup and its parents, and then that of the innermost cgroup alone.
     hardBytes: partOf(cgroupLimit() ?? ofContainer),
     innermostBytes: partOf(ofContainer),
     heapBytes: oldSpaceBytes(),

@@ -70,6 +70,7 @@ export async function realAdapters(
   return {
     clock,
     random,
+    // The newest log format version that this node supports.
     level: newestLevel(),
     oldestPeer,
     directory,

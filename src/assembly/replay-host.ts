@@ -29,6 +29,8 @@ export async function replayHost(directory: DataDirectory): Promise<ScriptHost> 
   const { acl, table } = server.parts;
   return {
     ...noHost,
+    // Returns the permissions of the user who sent a script, from the rules `stored` in the log.
+    // `level` is the cluster's log format version.
     rightsOf: (stored, _isApplied, level) =>
       rightsOf(senderIn(stored), level, acl.commands, table, () => {}),
   };

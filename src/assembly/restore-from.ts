@@ -37,6 +37,7 @@ async function read(from: string, shardName: string, onProgress: OnProgress) {
   if (!existsSync(from)) {
     throw new CommandError(`${path.resolve(from)} does not exist, or this user can't access it`);
   }
+  // A `shard backup` directory has one backup per shard, and `part` is the one for this node.
   const part = isDirectory(from) ? await partFor(from, undefined, shardName, 'shard-name') : null;
   const file = part === null ? from : path.join(from, part.entry.file);
   const stream = createReadStream(file, { highWaterMark: 1024 * 1024 });

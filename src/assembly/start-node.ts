@@ -17,6 +17,7 @@ export async function startNode(config: NodeConfig, hooks: NodeHooks): Promise<A
   const durability = settings.get('durability') === 'os' ? 'os' : 'fsync';
   const layout = wantedLayout(settings);
   const directory = await DataDirectory.identify(dataDir, { nodeId: id, durability, layout });
+  // Make the directory's actual storage layout the default of the `storage` setting.
   settings.adopt('storage', directory.layout);
   if (!directory.isPrivate) {
     const text =

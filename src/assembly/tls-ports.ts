@@ -105,6 +105,7 @@ export class TlsPorts {
       refusalText,
       refusals: new RefusalLog(logger, name),
       // Clients above `maxclients` get an error that says so, so a few may complete the handshake.
+      // The allowance is the same as for HTTP connections above that limit.
       handshakesMax: () => limits.httpSpareConnections - connections.surplus,
     });
   }

@@ -14,8 +14,11 @@ export interface AcceptBatchOptions {
 
 export class AcceptBatch<Connection> {
   private readonly waiting: Connection[] = [];
+  /** When the oldest waiting connection arrived. */
   private sinceMs = 0;
+  /** True if a connection has arrived since the last check. */
   private hasGrown = false;
+  /** True during a burst, while a check is scheduled for the next event loop iteration. */
   private isWatching = false;
 
   constructor(

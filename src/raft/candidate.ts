@@ -64,6 +64,7 @@ export class Candidate {
   private voteResponse(response: VoteResponse): void {
     const mine = response.preVote === this.preVote && response.requestTerm === this.askedTerm;
     if (!mine) return;
+    // Remember how long earlier leases may last, because a new leader has to wait for them.
     this.state.leases.bind(response.leaseMs ?? 0);
     this.count(response.from, response.granted);
   }

@@ -16,6 +16,10 @@ export class ConfirmedAnswers {
   newest = 0;
   private readonly waiting: Pick<HeartbeatRequest, 'round' | 'answered'>[] = [];
 
+  /**
+   * `round` is the heartbeat's own round. `answered` is the newest round that the leader knows both
+   * this follower and a majority to have answered.
+   */
   record({ round, answered }: HeartbeatRequest): void {
     const { waiting } = this;
     while (waiting.length > 0 && waiting[0]!.round <= answered) {

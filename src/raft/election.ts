@@ -14,13 +14,14 @@ export interface ElectionKind {
   readonly isHandOver: boolean;
 }
 
-/** What a node knows of its last leader; see CoreState. */
+/** The last leader that a node knew, and the tick of its last contact with that leader. */
 interface LastLeader {
   readonly lastLeader: NodeId | null;
   readonly leaderContactTick: number;
 }
 
 export class Election {
+  /** The previous leader, or null if this node has known none. */
   private readonly before: NodeId | null;
   private readonly lastContactTick: number;
   private readyTick: number | null = null;

@@ -145,6 +145,7 @@ export class Follower {
     if (message.leaseMs !== undefined) {
       // Without a stored term, the next process of this node would not know that it is bound.
       if (state.durability.term === 0) return;
+      // Remember how long leases may last, so that this node can pass that on in a vote.
       state.leases.bind(message.leaseMs);
     }
     state.answeredRound = Math.max(state.answeredRound, message.round);

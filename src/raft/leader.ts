@@ -128,6 +128,7 @@ export class Leader {
     return canSkipTicks ? this.lastHeartbeatTick + config.heartbeatTicks - timer.now : 1;
   }
 
+  /** `room` is the number of bytes before `data` in its buffer that the codec may overwrite. */
   propose(data: Uint8Array, room: number): Proposal {
     if (this.transfer.target !== null) return { ok: false, reason: 'transferring' };
     if (this.uncommittedBytes >= this.state.config.uncommittedBytesMax) {
@@ -151,6 +152,7 @@ export class Leader {
     return this.append('config', noBytes, next);
   }
 
+  /** Returns false if `to` isn't another voter, or a transfer to a different node is running. */
   transferLeadership(to: NodeId): boolean {
     const { state } = this;
     const progress = this.replicator.peers.get(to);
@@ -229,6 +231,7 @@ export class Leader {
     }
   }
 
+  /** Records that a member knows this term, so commits no longer wait for its older lease. */
   private heard(from: NodeId): void {
     if (this.promises.heard(from) && this.state.role === 'leader') this.advanceCommit();
   }
@@ -459,8 +462,8 @@ export class Leader {
   }
 
   /**
-   * Like the contact of a follower, but with the rounds that this leader sent and that a majority
-   * answered.
+   * What this leader knows about the commit index: an upper bound on it, the newest heartbeat round
+   * that was sent, and the newest round that a majority has answered.
    */
   get contact(): Omit<Contact, 'term'> {
     const { log } = this.state;

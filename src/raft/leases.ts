@@ -56,6 +56,7 @@ export class Leases {
     return Math.max(0, leftMs);
   }
 
+  /** Records that a lease that this node may have helped to confirm can last for `ms` more. */
   bind(ms: number): void {
     if (ms > 0) this.boundUntilMs = Math.max(this.boundUntilMs, this.config.nowMs() + ms);
   }

@@ -136,6 +136,7 @@ export class RaftLog {
     this.stable = Math.min(this.stable, index - 1);
   }
 
+  /** Returns true if the commit index advanced. */
   commitTo(index: LogIndex): boolean {
     if (index <= this.committed) return false;
     invariant(index <= this.lastIndex, 'commit beyond the end of the log');

@@ -205,7 +205,10 @@ export class RaftCore {
     return this.state.log.termAt(index);
   }
 
-  /** See Leader.answeredAgeTicks. Infinity on other nodes. */
+  /**
+   * The age in ticks of the newest heartbeat round that a majority has answered. Infinity unless
+   * this node is a leader that is ready to serve.
+   */
   get answeredAgeTicks(): number {
     return this.roles.leader?.answeredAgeTicks ?? Number.POSITIVE_INFINITY;
   }
@@ -223,7 +226,7 @@ export class RaftCore {
     return this.roles.leader?.promises.holders ?? none;
   }
 
-  /** See Leases.waitedMs. */
+  /** How long this node's commits as leader have waited for each lease holder, in ms. */
   get leaseWaitsMs(): ReadonlyMap<NodeId, number> {
     return this.state.leases.waitedMs;
   }
@@ -277,8 +280,8 @@ export class RaftCore {
   }
 
   /**
-   * Appends a command if this node leads. After a refusal nothing was appended. `room` is described
-   * at Entry.room.
+   * Appends a command if this node leads. After a refusal nothing was appended. `room` is the
+   * number of bytes before `data` in its buffer that the codec may overwrite to avoid a copy.
    */
   propose(data: Uint8Array, room = 0): Proposal {
     return this.roles.leader?.propose(data, room) ?? { ok: false, reason: 'not-leader' };

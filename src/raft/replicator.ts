@@ -212,6 +212,7 @@ export class Replicator {
     else if (progress.maySend) this.sendOldEntries(progress, entries);
   }
 
+  /** Returns true if it sent an append, including an empty one as a probe. */
   private sendEntries(progress: Progress): boolean {
     const { log } = this.state;
     let sent = false;
@@ -230,7 +231,10 @@ export class Replicator {
     return this.probeEnd(progress) || sent;
   }
 
-  /** Probes the end of the log. There are no entries to send, but the match must still be found. */
+  /**
+   * Probes the end of the log. There are no entries to send, but the match must still be found.
+   * Returns true if a probe was sent.
+   */
   private probeEnd(progress: Progress): boolean {
     const { log } = this.state;
     const unknown = progress.state === 'probe' && progress.matchIndex < log.lastIndex;
@@ -240,6 +244,7 @@ export class Replicator {
     return true;
   }
 
+  /** Returns the entries for one append, starting at index `from`. */
   private cut(from: LogIndex): Piece {
     if (this.piece !== null && this.piece.from === from) return this.piece;
     const { log, config } = this.state;

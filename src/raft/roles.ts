@@ -24,6 +24,7 @@ export class Roles implements Transitions {
     const wasLeader = this.leader !== null;
     if (term !== state.term || leader !== state.leader || wasLeader) this.failAllReads();
     if (term !== state.term) state.setTerm(term, null);
+    // Remember when a majority was last in contact with this node as leader.
     if (this.leader !== null) state.ledTick = this.leader.lastContactTick;
     this.leader = null;
     this.candidate = null;
@@ -33,6 +34,7 @@ export class Roles implements Transitions {
     state.leaderStatus = null;
     state.answeredRound = 0;
     state.confirmedAnswers.clear();
+    // This is `follower` for a voter, and `learner` otherwise.
     state.role = state.restingRole;
     if (!wasLeader) return;
     state.timer.reset();
@@ -130,6 +132,7 @@ export class Roles implements Transitions {
   private standAs(role: 'pre-candidate' | 'candidate', candidate: Candidate): void {
     const { state } = this;
     this.failAllReads();
+    // Restart the election timer, and record that this node has voted or has asked for pre-votes.
     if (role === 'candidate') state.timer.voted();
     else state.timer.asked();
     this.candidate = candidate;

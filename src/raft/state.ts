@@ -63,9 +63,9 @@ export class CoreState {
   restoring: SnapshotMeta | null = null;
   /** Sender of that snapshot. It gets the acknowledgement if no leader is known. */
   restoringFrom: NodeId | null = null;
-  /** See RaftCore.awaitRepair(). */
+  /** True while the node applies nothing, because it waits for a snapshot to replace its state. */
   awaitsRepair = false;
-  /** See RaftCore.readFloor. */
+  /** The minimum index for new reads, which wait until it is committed. Infinity refuses them. */
   readFloor: LogIndex = 0;
   messages: Message[] = [];
   reads: ReadReady[] = [];
@@ -216,6 +216,7 @@ export class CoreState {
     if (this.role === 'follower' || this.role === 'learner') this.role = this.restingRole;
   }
 
+  /** Returns true if the commit index advanced. */
   commitTo(index: LogIndex): boolean {
     if (!this.log.commitTo(index)) return false;
     this.configurations.committed(index);

@@ -30,6 +30,7 @@ export class Transfer {
     }
   }
 
+  /** Asks the target to start its election, if this is its progress and it has the whole log. */
   progressed(progress: Progress): void {
     if (progress.id !== this.target || this.asked) return;
     if (progress.matchIndex !== this.state.log.lastIndex) return;

@@ -30,6 +30,7 @@ export function answerVoteRequest(state: CoreState, request: VoteRequest): void 
     state.vote(request.from);
     state.timer.voted();
   }
+  // A vote tells the candidate how much longer the leases of earlier leaders may last.
   const leaseMs = cast ? state.leases.boundMs : 0;
   const response: VoteResponse = {
     kind: 'vote-response',

@@ -11,6 +11,7 @@ import { textOfDouble } from './double-text.js';
 import type { ReplyMemory } from './reply-memory.js';
 import { type ReplySink, type StreamedReply, verbatimFormat } from './reply-sink.js';
 
+/** The smallest and largest size in bytes of a buffer that is allocated for small replies. */
 const smallest = 512;
 const largestReserve = 16 * 1024;
 /** A part is closed when it reaches about this size. */
@@ -25,6 +26,7 @@ const noBytes = Buffer.alloc(0);
 
 export class ReplyBuffer implements ReplySink {
   protocol: 2 | 3 = 2;
+  /** Returns how many bytes this buffer should currently hold at most. */
   allowedBytes: () => number = unlimited;
   /** Returns the most bytes that a single reply may encode without streaming. */
   replyBytesMax: () => number = unlimited;
@@ -42,6 +44,7 @@ export class ReplyBuffer implements ReplySink {
   private partsBytes = 0;
   private streamedCount = 0;
   private streamedLength = 0;
+  /** The number of streamed replies whose length isn't known. */
   private unmeasured = 0;
   /** The size of the next allocation, which adapts to the amount of recent output. */
   private reserve = smallest;
@@ -95,6 +98,7 @@ export class ReplyBuffer implements ReplySink {
     return bytes;
   }
 
+  /** True if the client has no memory for more replies, so even small values should be streamed. */
   get isFull(): boolean {
     return this.streamableCount > 0 && this.byteLength > this.allowedBytes();
   }
@@ -103,6 +107,7 @@ export class ReplyBuffer implements ReplySink {
     return this.takesLate ? streamedWhenFullMax - this.streamedCount : 0;
   }
 
+  /** Returns true if a value of this size should be streamed with late() instead of copied now. */
   defers(bytes: number): boolean {
     if (!this.takesLate) return false;
     const isLong = bytes >= agreedLimits.streamedValueBytesMin;
@@ -383,6 +388,7 @@ export class ReplyBuffer implements ReplySink {
     } else this.used += buffer.write(text, at, 'latin1');
   }
 
+  /** Makes sure that the current buffer has space for this many more bytes. */
   private room(bytes: number): void {
     const needed = this.used + bytes;
     if (needed > this.buffer.length) this.widen(bytes, needed);

@@ -171,6 +171,10 @@ export class RequestParser implements ArgsOwner {
     this.end += chunk.length;
   }
 
+  /**
+   * Moves the pending bytes to a new buffer of `room` bytes. From `takenBytesMin` on, a command is
+   * large: it takes over its buffer instead of being copied.
+   */
   private move(room: number): void {
     // Leave space before a large command, so that BatchWriter can turn it into a log entry in
     // place.
@@ -194,6 +198,7 @@ export class RequestParser implements ArgsOwner {
     this.owned = true;
   }
 
+  /** Returns the buffer size for an incomplete command of which `needed` bytes have arrived. */
   private roomFor(needed: number): number {
     const { announced } = this;
     // Leave space for whatever arrives along with the command's end, to avoid another copy.
@@ -206,6 +211,7 @@ export class RequestParser implements ArgsOwner {
     }
     // The command is huge, so allocate generously: copying it again would be slow, and pages that
     // are never written take no memory.
+    // If the command has already outgrown one such buffer, allocate the maximum size.
     const isSecond = this.buffer.length >= limits.wholeRoomFromBytes * growthMax;
     return (isSecond ? this.queryBytesMax : Math.max(announced, most)) + behind;
   }
@@ -342,6 +348,7 @@ export class RequestParser implements ArgsOwner {
     return words.length === 0 ? 'again' : this.give(words);
   }
 
+  /** Puts the words of an inline command into `args`, unless they look like an HTTP request. */
   private give(words: readonly Buffer[]): ParseStep {
     const first = words[0]!.toString('latin1').toLowerCase();
     if (first === 'post' || first === 'host:') {

@@ -3,7 +3,10 @@ import { Args } from './args.js';
 
 export type Word = string | Uint8Array;
 
-/** The space between arguments, where BatchWriter can later put each one's length in place. */
+/**
+ * The space between arguments. The code that builds a log entry (BatchWriter) can put each
+ * argument's length there, without moving the arguments.
+ */
 export const gapBytes = 8;
 
 export function bytesOf(word: Word): Uint8Array {

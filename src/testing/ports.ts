@@ -95,6 +95,7 @@ function canListen(port: number): Promise<boolean> {
   });
 }
 
+/** Reserves the port, and returns true if that succeeded and nothing is listening on it. */
 async function isFree(port: number): Promise<boolean> {
   return claim(port) && (await canListen(port));
 }

@@ -43,7 +43,10 @@ export async function readCluster(
   }
 }
 
-/** Returns a function that prints the progress from time to time. */
+/**
+ * Returns a function that prints the progress from time to time. `what` is the verb that starts
+ * each line, such as "read".
+ */
 export function progress(
   what: string,
   say: Operator['say'],

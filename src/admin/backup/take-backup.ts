@@ -41,6 +41,7 @@ export async function writeChecked(
   return { head, digest: reader.digest };
 }
 
+/** Yields the pieces, and also adds them to `passed`, from which they are written once checked. */
 async function* remembered(
   pieces: AsyncIterable<Uint8Array>,
   passed: Uint8Array[],

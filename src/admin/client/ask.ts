@@ -92,6 +92,7 @@ function answersIn(replies: readonly unknown[], first: number): unknown[] {
   return isWrong ? answers.map(() => logins[0]) : answers;
 }
 
+/** Returns whether the node requires a login, or null if its first reply doesn't show that. */
 function isLocked(firstReply: unknown): boolean | null {
   if (!(firstReply instanceof Error)) return false;
   return hasCode('NOAUTH')(firstReply) ? true : null;

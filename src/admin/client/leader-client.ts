@@ -25,7 +25,9 @@ export interface LeaderRequest extends Nodes {
  * transfer.
  */
 const answerMs = 12_000;
+/** The reply timeout of askAny(). */
 const anyAnswerMs = 3000;
+/** The pause before a retry. */
 const pauseMs = 200;
 
 /** Returns the reply, which may be an error reply. Returns the last error if no node answers. */
@@ -64,6 +66,7 @@ export class Unreachable extends Error {
   }
 }
 
+/** Returns true if a retry may succeed. */
 function mayHelp(error: Error): boolean {
   return error instanceof Unreachable || isTransient(error);
 }
@@ -95,6 +98,7 @@ export function failure(error: Error, { isGuess }: NodeFinder): CommandError {
   return new CommandError(text + hintFor(error, isGuess), 1, { cause: error });
 }
 
+/** `isGuess` is true if the operator gave no address, so the default one was tried. */
 function hintFor(error: Error, isGuess: boolean): string {
   if (error instanceof Unreachable && error.message.endsWith('closed')) {
     return '; check that this is the client port';

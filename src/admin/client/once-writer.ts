@@ -18,7 +18,9 @@ import { TlsError } from './tls-options.js';
 
 /** How long to retry a write by default. It is long enough for all nodes to restart. */
 const usualRetryMsMax = 60_000;
+/** The reply timeout. */
 const answerMs = 30_000;
+/** The pause before a retry. */
 const pauseMs = 200;
 const argumentBytesMax = 512 * 1024 * 1024;
 /** Errors after which the write should be retried on another node. */
@@ -53,8 +55,10 @@ export class OnceWriter {
   private connection: Promise<RespSession>;
   private database = '0';
   private session = Promise.resolve('');
+  /** The sequence number of the last write. */
   private number = 0;
   private isClosed = false;
+  /** The writers that another() has opened. */
   private readonly others: OnceWriter[] = [];
   private writes: Write[] = [];
   /** We reject longer arguments, because a node would disconnect and we'd keep resending them. */
@@ -89,6 +93,7 @@ export class OnceWriter {
 
   /**
    * Returns true if the cluster knows this session, which shows that it is still the same cluster.
+   * The probe is a PERSIST of `unusedKey`, which changes nothing if that key doesn't exist.
    */
   async knows(session: string, unusedKey: string): Promise<boolean> {
     const reply = await this.send(

@@ -8,6 +8,7 @@ import type { NodeStatus } from './status.js';
 /** Returns what is wrong with the cluster, the most urgent first. */
 export function findingsIn(nodes: readonly NodeStatus[]): Finding[] {
   const reported = nodes.flatMap(({ findings = [] }) => findings);
+  // Only a node that has reported its status has a `term`.
   const isBlind = nodes.every(({ term }) => term === null);
   const seen = nodes.flatMap((node) => findingsAbout(node, isBlind));
   const leadership = leadershipIn(nodes);

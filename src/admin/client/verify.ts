@@ -10,7 +10,10 @@ const checkMsMax = 3_600_000;
 
 type NodeResult = [id: string, result: string, detail: string];
 
-/** @throws CommandError if the check has no result. */
+/**
+ * Compares the nodes' data. With `clears`, it also accepts the data after a dispute and deletes the
+ * saved copies. Throws CommandError if the check has no result.
+ */
 export async function verifyCluster(
   { addresses, ...login }: Nodes,
   clears = false,

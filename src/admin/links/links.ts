@@ -6,6 +6,10 @@ import type { NodeFinder } from '../client/nodes.js';
 import { CommandError } from '../command-error.js';
 import { asTyped } from './typed-words.js';
 
+/**
+ * The flags of `link add`. `as` names this cluster, `replace` allows overwriting its keys under the
+ * prefixes, and `drop` stops copying the link's prefixes that aren't listed.
+ */
 export interface LinkOptions {
   readonly as?: string;
   readonly prefix: readonly string[];
@@ -18,6 +22,10 @@ export interface LinkOptions {
   readonly drop?: true;
 }
 
+/**
+ * The flags of `link home`. `force` takes over from a lost home, and `incomplete` proceeds even if
+ * the new home lacks some keys.
+ */
 export interface HomeOptions {
   readonly force?: true;
   readonly incomplete?: true;
@@ -25,6 +33,7 @@ export interface HomeOptions {
 
 export type LinkChange = 'pause' | 'resume' | 'copy' | 'remove';
 
+/** The keys under a prefix in this cluster (`here`) and in the linked one (`there`). */
 export interface LinkComparison {
   readonly here: { readonly keys: number; readonly digest: string };
   readonly there: { readonly keys: number; readonly digest: string };
@@ -35,12 +44,15 @@ export interface LinkRow {
   readonly name: string;
   readonly state: string;
   readonly error: string | null;
+  /** The address that the link is connected to, or null. `servers` lists the configured ones. */
   readonly server: string | null;
   readonly servers: string;
   readonly prefixes: readonly string[];
+  /** The fraction of the full copy that is done, from 0 to 1. */
   readonly share: number;
   readonly behindEntries: number | null;
   readonly behindMs: number | null;
+  /** The number of full copies that have been started. */
   readonly copies: number;
 }
 
@@ -52,10 +64,15 @@ export interface AddedLink extends LinkRow {
 export interface LinksReport {
   readonly name: string | null;
   readonly links: readonly LinkRow[];
+  /** Maps each prefix to the name of its home. */
   readonly homes: Readonly<Record<string, string>>;
-  /** Nodes that run 0.5.0 or earlier don't report `lines` or `pending`. */
+  /**
+   * Maps each prefix to its lineage, the ID of its history. Nodes that run 0.5.0 or earlier don't
+   * report `lines` or `pending`.
+   */
   readonly lines?: Readonly<Record<string, string | null>>;
   readonly pending?: readonly string[];
+  /** The clusters that copy from this one. */
   readonly readers: readonly string[];
 }
 

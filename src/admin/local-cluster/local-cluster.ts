@@ -280,7 +280,7 @@ export class LocalCluster {
     });
   }
 
-  /** Like becomeReady(), but prints nothing. */
+  /** Waits until all nodes follow one leader, without printing. `look` sees each polled status. */
   allReady(look: (nodes: readonly NodeStatus[]) => void = () => {}): Promise<NodeStatus[]> {
     return this.until(isReady, 'the cluster is not ready', (nodes) => {
       look(nodes);

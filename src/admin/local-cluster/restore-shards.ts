@@ -40,6 +40,10 @@ export async function restoreShards(
   try {
     for (const [nth, entry] of shards.entries()) {
       const cluster = clusters[nth]!;
+      /**
+       * ({ hasGrown =/ `hasGrown` makes the other nodes join the restored one instead of forming a
+       * new cluster.
+       */
       cluster.update(() => ({ hasGrown: true }));
       const file = path.join(directory, entry.file);
       const backup = await readBackup(file, createReadStream(file), progress('read', cluster.say));

@@ -24,6 +24,7 @@ const withinMs = 30_000;
 const endMsMax = 10_000;
 
 export async function scaleCluster(cluster: LocalCluster, wanted: number): Promise<void> {
+  // This throws if no node is running.
   cluster.awake();
   await finishRemovals(cluster);
   const members = await memberIds(cluster);
@@ -63,6 +64,7 @@ async function grow(
   cluster.refuseDown(cluster.places.filter(({ id }) => members.includes(id)));
   // An earlier run may have been interrupted before these had joined.
   for (const place of cluster.places.filter(({ id }) => !members.includes(id))) {
+    // This creates or renews the certificates, if the cluster uses TLS.
     await cluster.prepare();
     if (processState(place) !== 'running') cluster.startNode(place);
     await cluster.becomeCaughtUp(place, true);

@@ -37,6 +37,7 @@ export function resumeNode(cluster: LocalCluster, place: NodeLocation): void {
 
 export async function restartNode(cluster: LocalCluster, place: NodeLocation): Promise<void> {
   if (!(await cluster.members()).includes(place)) throw cluster.removed(place);
+  // This creates or renews the certificates, if the cluster uses TLS.
   await cluster.prepare();
   await cluster.stopNode(place);
   cluster.startNode(place);

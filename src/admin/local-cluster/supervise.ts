@@ -17,6 +17,7 @@ export interface StopRequest {
 
 export interface Started {
   readonly cluster: LocalCluster;
+  /** Prints events, such as nodes that exit and new leaders. */
   readonly watch: Watch;
   readonly nodes: readonly NodeStatus[];
 }
@@ -32,6 +33,7 @@ export async function startNodes(
 ): Promise<Started[]> {
   const watches = clusters.map((cluster) => {
     const watch = new Watch(cluster);
+    // The watch keeps each child process, so that it can report its exit code.
     for (const place of cluster.places) watch.owns(place, cluster.startNode(place));
     return { cluster, watch };
   });
@@ -60,6 +62,7 @@ export async function supervise(
   while (!interrupt.isAsked) {
     if (watch.wasStopped()) return cluster.say('The cluster was stopped.');
     cluster.reload();
+    // Print whatever has changed since the last status.
     watch.look(await cluster.status());
     await Promise.race([sleep(watchEveryMs), interrupt.promise]);
   }

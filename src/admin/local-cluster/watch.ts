@@ -9,6 +9,7 @@ import { type NodeLocation, readClusterFile } from './cluster-file.js';
 import type { LocalCluster } from './local-cluster.js';
 import { lastLogLine, pidOf } from './node-process.js';
 
+/** The maximum number of characters shown from a node's last log line. */
 const longestLine = 300;
 
 export class Watch {
@@ -28,6 +29,7 @@ export class Watch {
     this.leader = leaderText(nodes);
   }
 
+  /** Prints what has changed since the previous call. */
   look(nodes: readonly NodeStatus[]): void {
     for (const [at, place] of this.cluster.places.entries()) {
       // The command that is removing the node reports on it, so we don't.

@@ -3,6 +3,7 @@
 import { createRequire } from 'node:module';
 import { CommandError } from '../command-error.js';
 
+/** The Windows constants PROCESS_QUERY_LIMITED_INFORMATION and STILL_ACTIVE. */
 const queryLimitedInformation = 0x1000;
 const stillActive = 259;
 

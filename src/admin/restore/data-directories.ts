@@ -44,6 +44,10 @@ export async function hasDataToLose(dir: string): Promise<boolean> {
   return (await unfinishedRebuild(dir))?.by !== 'restore';
 }
 
+/**
+ * Returns the steps of a restore on disk. A "rebuild" is a restore or a recovery. While one is
+ * unfinished, a marker in the directory keeps nodes from starting on it.
+ */
 export function directoryToRestore(
   config: Pick<NodeConfig, 'id' | 'dataDir' | 'settings'>,
 ): RestoredDirectory {
@@ -148,6 +152,7 @@ export function withHistory(
   read: (history: History, directory: DataDirectory) => Promise<void>,
   onShorterLog?: OnShorterLog,
 ): Promise<void> {
+  // The shadow is a stand-in for the directory, so opening it leaves the real one unchanged.
   return withShadow(dataDir, async (shadow) => {
     const directory = await DataDirectory.open(shadow, { nodeId: node, durability: 'fsync' });
     try {

@@ -47,6 +47,8 @@ export async function extractBackup(
   { by, value }: Before,
   host: ScriptHost,
 ): Promise<Extracted> {
+  // Each span is an undo copy: a snapshot at `from` and the entries up to `through`. If `replaced`
+  // is set, it holds data that another node's snapshot replaced, rather than data before a flush.
   const spans = await history.undo.list();
   const span =
     spans.find(
@@ -101,6 +103,7 @@ function momentOf({ appliedIndex, keyspace }: StateMachine): LogMoment {
   return { index: appliedIndex, unixMs: Math.floor(keyspace.unixMs) };
 }
 
+/** Explains which earlier states this node can still extract. */
 function describeReach(spans: readonly UndoSpan[], base: LogMoment): string {
   const after = ({ index, unixMs }: LogMoment) =>
     index === 0 ? 'from the beginning' : `from ${index + 1} (after ${timeText(unixMs)})`;

@@ -38,8 +38,10 @@ export interface Replay {
   readonly commit: LogIndex;
 }
 
+/** Opens the node's current snapshot and the log that follows it. */
 export async function openCurrent({ log, snapshots }: History): Promise<Replay> {
   const { log: found, machine, replacing } = await inspect(log, snapshots, new Loading(Date.now()));
+  // `replacing` is set if the snapshot replaces the whole log, so there is nothing to replay.
   const last = replacing === null ? found.beforeIndex + found.entries.length : 0;
   return {
     machine,
@@ -50,6 +52,7 @@ export async function openCurrent({ log, snapshots }: History): Promise<Replay> 
   };
 }
 
+/** Opens an undo copy: the state at `span.from`, and the entries up to `span.through`. */
 export async function openKept({ undo }: History, span: UndoSpan): Promise<Replay> {
   const after = { entries: readKeptEntries(undo, span), commit: span.through.index };
   if (span.from.index === 0) return { ...after, machine: new StateMachine(), term: 0 };
@@ -66,6 +69,10 @@ export async function* readKeptEntries(
   yield* addTimes(file.entries(), file.wallAheadMs);
 }
 
+/**
+ * Adds each entry's Unix time. Entries carry the log's own time, and `firstAheadMs` is how far the
+ * wall clock was ahead of that at the start.
+ */
 async function* addTimes(
   batches: AsyncIterable<readonly Entry[]>,
   firstAheadMs: number,

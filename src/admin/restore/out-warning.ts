@@ -6,12 +6,14 @@ import type { StateMachine } from '../../statemachine/state-machine.js';
 export interface CheckedDirectory {
   readonly clusterId: string | null;
   readonly incarnation: string;
+  /** The node's own record of consistency checks, such as the index at which its data was wrong. */
   readonly trust: Trust;
 }
 
 /** Returns a warning if a check found this state, or a later one, to be wrong. Otherwise null. */
 export function outWarning(machine: StateMachine, directory: CheckedDirectory): string | null {
   const last = parseVerification(machine.clusterSetting(verificationSetting), directory.clusterId);
+  // A node is "out" if a check found that its data differs from the majority's.
   if (!isNodeOut(last, directory.incarnation, directory.trust.wrongIndex)) return null;
   return (
     "Warning: a consistency check found that this node's data differed from the majority's, " +

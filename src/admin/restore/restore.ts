@@ -17,7 +17,10 @@ export interface ReadBackup {
   readonly machine: FirstState['machine'];
 }
 
-/** The directory to restore. Its operations are in storage/rebuild.ts. */
+/**
+ * The directory to restore. `begin` writes a marker that keeps nodes from starting on it, and `end`
+ * removes the marker. `stateBytes` is the size of the state, for which the disk must have space.
+ */
 export interface RestoredDirectory {
   begin(rebuild: Rebuild, stateBytes: number): Promise<void>;
   deleteContents(): Promise<void>;

@@ -30,6 +30,7 @@ export async function readSurvivor(
   const loading = new Loading(Date.now());
   const { log: restored, machine, replacing } = await inspect(log, snapshots, loading);
   const { term } = restored.hardState;
+  // `replacing` is set if the snapshot replaces the whole log, so there is nothing to apply.
   if (replacing !== null) return { machine, term, members: replacing.configuration.members };
   await applyLog(machine, log, restored.beforeIndex + restored.entries.length, host);
   return { machine, term, members: newestMembers(restored) };

@@ -13,6 +13,7 @@ import { pollMs, sendCommand } from '../shards/shards.js';
 import { ownsEachSlotOnce } from './manifest.js';
 import { isUnknownStep, type ListedShard, olderRelease, ShardLink } from './shard-link.js';
 
+/** A shard whose snapshot has been opened, which fixes the state that its backup will contain. */
 export interface FixedShard {
   readonly id: string;
   readonly name: string;
@@ -135,6 +136,11 @@ async function prepare(links: readonly ShardLink[], say: Operator['say']): Promi
   }
 }
 
+/**
+ * Opens a snapshot in every shard at the same moment. PAUSE stops slot handovers, HOLD makes writes
+ * wait, FIX opens the snapshot on the node that produces the backup, and RELEASE lets writes
+ * continue. The reply to FIX lists the other shards that this one `knows`.
+ */
 async function fixMoment(links: readonly ShardLink[]): Promise<Moment> {
   const atLeaders = (step: 'PAUSE' | 'HOLD' | 'RELEASE') =>
     Promise.all(links.map((link) => link.askLeader(step)));

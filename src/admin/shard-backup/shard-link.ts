@@ -64,10 +64,15 @@ export class ShardLink {
     }
   }
 
+  /** PAUSE stops slot handovers, HOLD makes writes wait, and RELEASE lets them continue. */
   askLeader(step: 'PAUSE' | 'HOLD' | 'RELEASE'): Promise<string> {
     return this.ask(this.leader, step, stepMs);
   }
 
+  /**
+   * PREPARE asks whether a snapshot can start now, FIX opens it, and KEEP says that it is still
+   * needed.
+   */
   askProducer(step: 'PREPARE' | 'FIX' | 'KEEP'): Promise<string> {
     return this.ask(this.producer, step, step === 'KEEP' ? answerMs : stepMs);
   }

@@ -30,6 +30,7 @@ const tolerance = 0.02;
 
 const sum = (numbers: readonly number[]) => numbers.reduce((all, each) => all + each, 0);
 
+/** A shard's load and target load (`goal`) while migrations are being planned. */
 class Account {
   /** The slots that it can still give, from the highest down. */
   slots: number[];

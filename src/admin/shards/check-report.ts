@@ -5,6 +5,7 @@
 
 export interface Finding {
   readonly kind: string;
+  /** The command, script, user, index or setting that the finding is about. */
   readonly what: string;
   readonly client: string;
   readonly count: number;
@@ -12,11 +13,15 @@ export interface Finding {
 }
 
 interface NodeFindings {
+  /** The ID of this run of the check on the node, which changes if the node restarts. */
   readonly run: string;
   readonly commands: number;
   readonly findings: readonly Finding[];
+  /** The client programs that have used keys, each with its number of such commands. */
   readonly programs: readonly (readonly [string, number])[];
+  /** The client programs that have read the slot map, as cluster clients do. */
   readonly mapReaders: readonly string[];
+  /** True if the node dropped some findings or clients because it reached its limit. */
   readonly isCut: boolean;
 }
 
@@ -72,6 +77,7 @@ export class CheckTally {
   }
 }
 
+/** Merges equal findings by adding up their counts. */
 function added(findings: readonly Finding[]): Finding[] {
   const byId = new Map<string, Finding>();
   for (const finding of findings) {

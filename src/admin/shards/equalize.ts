@@ -41,6 +41,7 @@ interface Setup {
 }
 
 const answerMs = 30_000;
+/** This setting is compared, but can't be changed after a cluster is created. */
 const fixedSetting = 'databases';
 const comparedSettings = [...commonSettings, 'command-memory-limit', 'command-work-limit'];
 

@@ -43,6 +43,7 @@ export function moveText({ from, to, slots }: Wanted): string {
 }
 
 export function progressText(move: MoveRow): string {
+  // `left` holds the slots that haven't moved yet.
   const { left, bytes, copiedBytes, message } = move;
   const done = `${sizeText(copiedBytes)} of ${sizeText(bytes)}, ${countSlots(left)} slots left`;
   return `${moveText(move)}: ${done}${message && `; ${message}`}`;

@@ -41,6 +41,7 @@ export async function outsiderOrder(
 export interface NameReport {
   /** The setting `shard-name` of the node, which may be empty. */
   readonly name: string;
+  /** True if the cluster has a `shard-name` but isn't a shard yet, so it can replace that shard. */
   readonly isUnassigned: boolean;
   readonly keys: number;
 }

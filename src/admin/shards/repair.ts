@@ -122,6 +122,7 @@ export async function repairShards(
   }
 }
 
+/** A removed shard only takes part in the repair if it was restored from a backup. */
 const takesPart = ({ isRemoved, report }: ShardRow) => !isRemoved || report?.isRestored === true;
 
 function epochOption(token: string | undefined): string[] {
@@ -149,6 +150,7 @@ async function checkedPlan(
   { running, returning }: FoundShards,
   options: readonly string[],
 ): Promise<Repaired[] | null> {
+  // `returning` lists the empty or outdated clusters that will replace missing shards.
   const assumed = returning.flatMap(({ id, keys }) => [keys > 0 ? 'OLDER' : 'EMPTY', id]);
   const words = ['PLAN', ...options, ...viaOptions(nodes, running), ...assumed];
   let plan: Repaired[] | null = null;

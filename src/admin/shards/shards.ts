@@ -14,6 +14,7 @@ export interface MoveRow {
   readonly from: string;
   readonly to: string;
   readonly slots: SlotRanges;
+  /** The slots that haven't moved yet. */
   readonly left: SlotRanges;
   readonly state: 'running' | 'success' | 'cancelled' | 'failed';
   readonly message: string;
@@ -32,6 +33,7 @@ export interface ShardRow {
     readonly connected: boolean;
   }[];
   readonly isRemoved: boolean;
+  /** What the shard says about itself, or null if it couldn't be asked. `error` then says why. */
   readonly report: {
     readonly keys: number;
     readonly usedBytes: number;
@@ -39,11 +41,16 @@ export interface ShardRow {
     readonly isRestored: boolean;
     /** Older releases omit the optional fields. */
     readonly freeBytes?: number | null;
+    /** The memory reserved for search indexes, which has been subtracted from `maxmemory`. */
     readonly indexBytes?: number;
     readonly isEvicting?: boolean;
+    /** The slots that another shard claims too. */
     readonly contestedSlots?: SlotRanges;
+    /** The nodes that lack the `shard-name` setting. */
     readonly unnamedNodes?: readonly string[];
+    /** True until a new shard has received the shared users. */
     readonly awaitsUsers?: boolean;
+    /** The IDs of the other shards that this one knows about. */
     readonly knows: readonly string[];
     readonly moves: readonly MoveRow[];
   } | null;
@@ -51,9 +58,11 @@ export interface ShardRow {
 }
 
 export interface ShardsReport {
+  /** The ID of the shard that answered. */
   readonly self: string;
   /** Older releases omit the optional fields in this type. */
   readonly sharesUsers?: boolean;
+  /** The name of the shard that orders changes to shared users. */
   readonly orderingShard?: string | null;
   readonly blockedUsers?: readonly string[];
   readonly shards: readonly ShardRow[];

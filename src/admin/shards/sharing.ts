@@ -17,6 +17,7 @@ import {
 
 /** The reply to TGCACHE SHARD SHARE. */
 export interface SharingPlan {
+  /** True if the shards already shared their users. */
   readonly wasShared: boolean;
   readonly shards: readonly {
     readonly name: string;
@@ -34,6 +35,7 @@ export const oldUsersText =
   'No shard survived, so users, tokens and settings come from the newest backup. If you ' +
   'revoked any access since then, revoke it again';
 
+/** Sends a TGCACHE SHARD command, and explains the error if a node is too old to share users. */
 export function sharingOrder(nodes: NodeFinder, ...words: readonly string[]): Promise<string> {
   return shardOrder(nodes, ...words).catch((cause: Error) => {
     if (!isUnknownOrder(cause)) throw cause;
@@ -67,6 +69,7 @@ export async function shareUsers(
   return plan;
 }
 
+/** Makes this shard the one that orders changes to shared users. */
 export async function appointShard(nodes: NodeFinder, name: string): Promise<Missing> {
   return JSON.parse(await sharingOrder(await nodesOfNamed(nodes, name), 'APPOINT')).missing;
 }

@@ -43,6 +43,7 @@ function passed(bytes: number): void {
 }
 
 class Connection {
+  /** Bytes that were sent to the client, but haven't been reported to the node yet. */
   private unreported = 0;
   /** Number of bytes that wait for the client. */
   private unsent = 0;
@@ -185,6 +186,7 @@ function open(id: number, handle: object): void {
   const connection: Connection = new Connection(id, socket);
 }
 
+/** Performs the TLS handshake, and then sends the node the client's certificate details. */
 function secure(id: number, handle: object, clientCertificates: ClientCertificates): void {
   const raw = new Socket({ handle, pauseOnCreate: true } as object);
   starting.set(id, raw);

@@ -54,6 +54,7 @@ class IoProcess {
     const reader = new FrameReader({
       begin: (id, size, sent) => {
         current = this.sockets.get(id);
+        // `sent` counts the bytes that the process has written to the client since its last report.
         if (sent > 0) current?.sent(sent);
         if (size >= signals.end) current?.signal(size);
       },
@@ -178,6 +179,8 @@ export class IoProcesses {
 
   /**
    * Like take(), for a connection that needs a TLS handshake. Returns false if there is no process.
+   * Returns true if the connection was passed on, or closed because too many handshakes are
+   * running.
    */
   secure(accepted: Socket, tls: ServerTls, onReady: OnReady): boolean {
     const chosen = this.choose();

@@ -45,6 +45,8 @@ export class IoTls {
       onChange: (run) => {
         own.onChange = run;
       },
+      // Track the socket, so that it is closed if its certificate stops being trusted. `version`
+      // counts the renewals before its handshake began.
       guard: (socket, version) => own.certified.add(socket, version !== own.version),
     };
   }

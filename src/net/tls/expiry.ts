@@ -2,7 +2,10 @@
 import type { X509Certificate } from 'node:crypto';
 import type { Logger } from '../../log.js';
 
-/** The fields are documented in group/node-reports.ts, for the nodes that receive them. */
+/**
+ * What a node reports about a certificate: what it is used for, its common name, its serial number,
+ * when it expires, and whether it is overdue for renewal (`isDue`).
+ */
 export type CertificateFacts = ReturnType<typeof factsOf>;
 
 const dayMs = 86_400_000;

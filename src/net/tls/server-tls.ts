@@ -44,6 +44,7 @@ interface Starting {
   speaksTls: boolean;
 }
 
+/** A connection that is waiting for its handshake, with the first bytes that it sent. */
 interface Hello {
   readonly raw: Socket;
   readonly first: Buffer;
@@ -178,6 +179,7 @@ export class ServerTls {
     if (!hasPeerCertificate(socket)) socket.authorized = false;
     const problem = mode === 'no' ? null : certificateProblem(socket, mode === 'yes');
     if (problem !== null) return this.refuse(socket, problem, start.address);
+    // This closes the connection, now or later, if its certificate stops being trusted.
     if (mode !== 'no') this.options.credentials.guard(socket, version);
     if (!socket.destroyed) start.onReady(socket, null);
   }
