@@ -104,6 +104,7 @@ function restore(context: ApplyContext, args: Args, reply: ReplySink): void {
   // The length of a string value has been checked already (`resultBytes`).
   if (type !== null && isTree(type.code)) reader.budget = keyspace.budget;
   const value = type?.restore(reader, keyspace) ?? null;
+  // The payload's strings decompress to more than `unpackedBytesMax` in total.
   if (reader.isTooLong) return reply.error(keyspace.budget.noteLimit(tooLong));
   if (type === null && context.level >= Level.valkeyPayloads) return reply.error(unsupported);
   if (type === null || value === null) return reply.error(reader.refusal ?? 'ERR Bad data format');
@@ -162,6 +163,7 @@ function unpackedGrowth(context: ReadContext, args: Args): number {
   const payload = args.view(3);
   const type = typeOfDump(payload, context.level);
   if (type === null || !isTree(type.code)) return 1;
+  // `growthMax` covers decompression. A stream may also store a payload's field names repeatedly.
   const repeated = type.repeatedBytes?.(openDump(payload, undefined, context.level)) ?? 0;
   return growthMax + repeated / args.byteLength;
 }

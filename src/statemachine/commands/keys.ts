@@ -96,6 +96,7 @@ function rename(onlyIfAbsent: boolean): WriteSpec['apply'] {
       // A queue stays protected from eviction, because its elements are still jobs even when a
       // worker has renamed it.
       const staysProtected = keyspace.protection(record) === Protection.waitedFor;
+      // The new key inherits the use count by which eviction ranks the old one.
       const uses = keyspace.usesToCarry(record);
       keyspace.remove(record);
       keyspace.addCarriedUses(putAs(context, args, entry, context.database, staysProtected), uses);
@@ -158,6 +159,7 @@ interface Entry {
 function entryOf(keyspace: ApplyContext['keyspace'], record: number): Entry {
   const type = keyspace.typeOf(record);
   const value = isTree(type) ? copyValue(keyspace, record) : steadyValue(keyspace, record);
+  // The old and the new key share the tree's nodes until one of them changes.
   if (isTree(type)) keyspace.shareTree(value);
   keyspace.budget.visited(value.length / copiedBytesPerStep);
   return {
@@ -385,6 +387,7 @@ export const keyCommands: readonly KeyspaceSpec[] = [
   ),
   flush(40, 'flushdb', 'Removes all keys of the selected database.', (context, args) => {
     context.keyspace.flushDatabase(context.database, args.count === 2 && args.is(1, 'ASYNC'));
+    // The state other than keys may refer to this database too.
     context.parts.flushed(context.database);
   }),
   flush(41, 'flushall', 'Removes all keys of all databases.', (context) => {

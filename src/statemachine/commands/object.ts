@@ -166,6 +166,7 @@ const debugObject: ReadSpec = {
     ),
     { flags: ['admin', 'noscript'], acl: ['admin', 'slow', 'dangerous'] },
   ),
+  // Redis reports this subcommand as plain DEBUG.
   unnamed: true,
 };
 

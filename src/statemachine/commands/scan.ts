@@ -52,6 +52,7 @@ function scan(context: ReadContext, args: Args, reply: ReplySink): void {
   const glob = options.pattern && new LimitedGlob(options.pattern, keyspace.budget);
   const found: number[] = [];
   const canSkip = context.level >= Level.scanSkipsOtherDatabases;
+  // One call may skip this many records that are empty or in other databases, whatever COUNT is.
   const skipsMax = canSkip ? agreedLimits.scanSkippedRecords : 0;
   let skipped = 0;
   let record = canSkip && keyspace.sizeOf(database) === 0 ? keyspace.recordLimit : cursor;
@@ -74,6 +75,7 @@ function scan(context: ReadContext, args: Args, reply: ReplySink): void {
     found.push(record);
   }
   if (skipped > 0) keyspace.budget.visited(skipped / skippedPerStep);
+  // finish() charges the matching to the budget, and returns an error if it took too much work.
   const refusal = glob?.finish() ?? null;
   if (refusal !== null) return reply.error(refusal);
   reply.array(2);

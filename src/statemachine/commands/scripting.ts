@@ -37,6 +37,7 @@ import { noCheck, noKeys, notAnInteger, withFullShape } from '../specs/spec-help
 /** The index of the `numkeys` argument. */
 const countAt = 2;
 
+/** With `allOrNone`, a call with fewer arguments than `numkeys` counts as having no keys. */
 const scriptKeys: KeySpec = { first: 3, last: -1, step: 1, countAt, allOrNone: true };
 const flags: readonly CommandFlag[] = [
   'noscript',
@@ -106,6 +107,7 @@ function isShared({ isApplied, level }: ReadContext, writes: ApplyContext | null
 }
 
 const evaluate: Run = (context, writes, args, reply) => {
+  // Compile the script, and store it for EVALSHA if every node runs this command.
   const script = scriptsOf(context).load(args, 1, isShared(context, writes));
   if (typeof script === 'string') return reply.error(script);
   scriptsOf(context).run(script, givenIn(context, args), context, writes, reply);
@@ -302,6 +304,7 @@ function wrongCount(name: string, container: string): string {
 
 function storeLibrary(context: ApplyContext, args: Args, reply: ReplySink): void {
   const { functions, store } = scriptsOf(context);
+  // This compiles the library and runs its top level, without storing it.
   const read = functions.read(args.text(args.count - 1));
   if (typeof read === 'string') return reply.error(read);
   const { name } = read.library;
@@ -309,6 +312,7 @@ function storeLibrary(context: ApplyContext, args: Args, reply: ReplySink): void
   if (store.library(name) !== null && !replaces) {
     return reply.error(`ERR Library '${name}' already exists`);
   }
+  // A snapshot of all libraries, including this one, must fit in one command's memory.
   const bytes = store.libraryBytesWith([read.library], false);
   if (!context.keyspace.budget.admits(0, bytes, reply)) return;
   functions.add(read);

@@ -73,7 +73,11 @@ const noBytes = new Uint8Array(0);
  */
 const lookUpsMax = 20_000;
 
-/** Returns the number of key lookups that BY and GET need for a value with `count` members. */
+/**
+ * Returns the number of key lookups that BY and GET need for a value with `count` members. `by` is
+ * the position of the BY pattern or 0, and `gets` lists those of the GET patterns. `isSorted` is
+ * false if BY has no `*`, which tells SORT not to sort.
+ */
 function lookUps(options: SortOptions, count: number): number {
   const weighed = options.isSorted && options.by > 0 ? count : 0;
   return weighed + options.gets.length * limited(options, count).count;
@@ -89,6 +93,7 @@ function sort(context: ReadContext, args: Args, reply: ReplySink, options: SortO
   const members = openMembers(context, args, reply, options);
   if (members === undefined) return;
   if (members === null) return reply.array(0);
+  // `patternAt` is 0 unless a BY or GET pattern may read other keys.
   const wanted = options.patternAt === 0 ? 0 : lookUps(options, members.collection.count);
   if (wanted > lookUpsMax && !context.isApplied) {
     return reply.error(
@@ -107,6 +112,7 @@ function sort(context: ReadContext, args: Args, reply: ReplySink, options: SortO
 /** SORT ... STORE writes the result to a list. */
 function sortAndStore(context: ApplyContext, args: Args, reply: ReplySink): void {
   const options = sortOptions(args, true) as SortOptions;
+  // `storeAt` is the position of the STORE destination, or 0 without one.
   if (options.storeAt === 0) return sort(context, args, reply, options);
   const members = openMembers(context, args, reply, options);
   if (members === undefined) return;

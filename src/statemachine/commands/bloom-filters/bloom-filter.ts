@@ -117,6 +117,7 @@ export class BloomFilter extends Collection implements Shape {
     const { item, tree } = this;
     this.view.setUint32(0, number);
     tree.seek(item, 0, numberBytes);
+    // holds() is true if the item that seek() moved to starts with these bytes.
     return tree.holds(item, 0, numberBytes);
   }
 
@@ -238,6 +239,7 @@ export class BloomFilter extends Collection implements Shape {
   /** Seeks to the first stored block at or after `number`. Returns how many items remain. */
   seekBlock(number: number): number {
     this.find(number);
+    // rank() is the number of items before the cursor.
     return this.tree.exists() ? this.count - this.tree.rank() : 0;
   }
 

@@ -145,6 +145,7 @@ function addItems(
     const isNew = !filter.has(args.bytes, args.start(at), args.end(at));
     const error = isNew ? makeSpace(context, filter) : null;
     if (error !== null) return [...results, error];
+    // This adds the member that has() has just failed to find.
     if (isNew) filter.addMissing();
     results.push(isNew);
   }

@@ -77,6 +77,7 @@ export function growthRefusal(
 ): string | null {
   const bytes = layers.reduce((sum, layer) => sum + layer.bytes, sumOf(filter, 'bytes'));
   if (bytes > agreedLimits.bloomBytesMax) return keyspace.budget.noteLimit(tooLarge);
+  // `protectedBytes` is the total charge of the keys that are never evicted.
   const { maxmemory, protectedBytes, policy } = keyspace;
   const more = layers.reduce((sum, layer) => sum + chargeOfLayer(layer), 0);
   if (maxmemory === 0 || more === 0) return null;

@@ -13,6 +13,7 @@ export class HeldBits {
 
   /** Preserves the blocks from `firstBlock` onward. Pass this object to replyPieces(). */
   constructor(keyspace: StreamedView, filter: BloomFilter, firstBlock: number) {
+    // seekBlock() moves to the first stored block from there on, and returns how many items remain.
     this.held = keyspace.holdTree(filter.tree, filter.seekBlock(firstBlock));
   }
 

@@ -33,6 +33,7 @@ export function makeExecSpec(commandOf: CommandOf): WriteSpec {
     },
   } as const;
   const apply: WriteSpec['apply'] = (context, args, reply) => {
+    // Abort if a key of WATCH has changed.
     if (!watchesHold(context, args)) return reply.nilArray();
     const elsewhere = refusalOfShard(context, args, commandOf);
     if (elsewhere !== null) return reply.error(elsewhere);
@@ -95,6 +96,7 @@ function refusalOfShard(
   commandOf: CommandOf,
 ): string | null {
   const { shard } = keyspace.slots;
+  // `shard` is null if the cluster isn't sharded.
   if (shard === null) return null;
   let slot = NO_SLOT;
   forEachQueued(args, (opcode, queued) => {

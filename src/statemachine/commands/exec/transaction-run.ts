@@ -57,6 +57,7 @@ export class TransactionRun {
   private runOneByOne(reply: ReplySink): void {
     const { args, context } = this;
     reply.array(args.count - 2);
+    // admitsQueued() sends an error instead once the transaction has used up its steps.
     while (this.next < args.count) {
       if (isLiteral(args, this.next) || context.keyspace.budget.admitsQueued(reply))
         this.runNext(reply);
@@ -89,6 +90,7 @@ export class TransactionRun {
    */
   private runOnTrial(tail: BoundedTail, reply: ReplySink): string | null {
     const { writes } = this;
+    // With `isUnread`, the client is on another node, so the replies are only measured.
     const held = new HeldReply({
       of: writes === null ? 'read' : 'write',
       isUnread: reply === nullSink,
@@ -131,6 +133,7 @@ export class TransactionRun {
   /** Runs the next command, and returns the error of a limit that has stopped it, or null. */
   private tryNext(held: HeldReply): string | null {
     const { budget } = this.context.keyspace;
+    // These record the next command's last error from one of our limits, and its last error reply.
     budget.limitError = held.lastError = null;
     try {
       return this.limitOf(this.runNext(held), held);
@@ -163,6 +166,7 @@ export class TransactionRun {
       const { keyspace } = writes;
       const { usedBytes } = keyspace;
       applyWrite(writes, spec, queued, reply);
+      // Charge the transaction for the data that the write has added or removed.
       keyspace.budget.visited(stepsOfChange(spec, keyspace.usedBytes - usedBytes));
     }
     return spec;

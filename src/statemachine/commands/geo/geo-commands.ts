@@ -160,6 +160,7 @@ function searchAndStore(form: SearchForm, event: string) {
     const opened = openSearch(context, args, reply, form);
     if (opened === null) return;
     const { set, options } = opened;
+    // `storeAt` is the position of the destination key, or 0 without one.
     if (options.storeAt === 0) {
       if (set === null) reply.array(0);
       else replyFound(context, set, options, reply);
@@ -199,6 +200,7 @@ const older = [
 
 function olderCommands(): readonly KeyspaceSpec[] {
   return older.flatMap(({ name, center, arity, from }, at) => {
+    // `source` is the position of the key to search, and `center` says how the centre is given.
     const form: SearchForm = { name, source: 1, center, mayStore: true };
     const what = center === 'member' ? 'a member' : 'a position';
     const summary = `Returns the members within a distance from ${what}.`;
@@ -224,6 +226,8 @@ function olderCommands(): readonly KeyspaceSpec[] {
         flags: ['denyoom', 'movablekeys'],
         keys: {
           ...withKeyUses(oneKey, 'RO access'),
+          // The destination key follows one of the options in `storedAfter`, and storedAt() finds
+          // it.
           storedAt,
           storedAfter: ['STORE', 'STOREDIST'],
         },

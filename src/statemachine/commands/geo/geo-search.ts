@@ -82,6 +82,7 @@ export class GeoSearch {
 
   private *find(): Generator<void, void> {
     const { count, takesAny, area } = this.options;
+    // With ANY, the search stops at the first `count` matches instead of finding the nearest.
     const most = takesAny ? count : Number.POSITIVE_INFINITY;
     const item = new MemberItem();
     const vertices = area!.polygon?.vertices.length ?? 0;
@@ -125,6 +126,7 @@ export class GeoSearch {
 
 /** The reply of a search that stores nothing. */
 export class FoundMembers implements StreamedReply {
+  /** The reply's total size in bytes, where 0 means that it isn't known in advance. */
   readonly length = 0;
   readonly mayFail = true;
   private readonly steps: Generator<void, void>;

@@ -40,6 +40,7 @@ const Result = { noField: -2, noDeadline: -1, unchanged: 0, done: 1, deleted: 2 
 
 type Condition = 'NX' | 'XX' | 'GT' | 'LT';
 
+/** The options start at argument `first`, and each field takes `step` arguments. */
 const form: OptionForm = { first: 3, words: ['NX', 'XX', 'GT', 'LT'], step: 1 };
 
 function conditionOf(args: Args): Condition | null {

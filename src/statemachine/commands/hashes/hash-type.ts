@@ -99,6 +99,7 @@ export const hashType: ValueType = {
   encodingOf,
   dump: (keyspace: StreamedView, record: number, reply: ReplySink) =>
     dumpHash(keyspace, open(keyspace, record), reply),
+  // Valkey has its own format for fields with deadlines. Null means that no conversion is needed.
   dumpForValkey: (payload) => (isTimed(payload) ? payloadForValkey(payload) : null),
   dumpKinds: Object.values(Kind),
   restore: (payload, keyspace) =>

@@ -77,6 +77,7 @@ export function changeHash(
   const changed: number[] = [];
   const afterEvent = (name: string) => {
     const fields = changed.map((at) => args.view(at));
+    // Tell the listener which fields the event affected.
     keyspace.listener?.fieldEvent?.(name, args.view(1), database, fields);
   };
   changeTree(context, args, reply, { ...kind, afterEvent }, hash, () => change(hash, changed));

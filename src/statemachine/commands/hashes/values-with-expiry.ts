@@ -40,6 +40,7 @@ const described = {
 } as const;
 
 const units = ['EX', 'PX', 'EXAT', 'PXAT'];
+/** The options start at argument `first`, and each field takes `step` arguments. */
 const setForm: OptionForm = {
   first: 2,
   words: [...units, 'KEEPTTL', 'FNX', 'FXX', 'NX', 'XX'],

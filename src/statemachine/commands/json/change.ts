@@ -59,8 +59,10 @@ export class Change {
     if (options.isSimple && fits) call.work.stepsMax = Number.POSITIVE_INFINITY;
     else if (opened !== null) {
       this.stored = tree.root;
+      // Switch to the draft. share() returns the root of a copy-on-write clone.
       tree.open(tree.share());
     }
+    // If links need to know which members change, collect the changed paths for them.
     const listener = keyspace.listener?.members;
     this.paths = listener === undefined ? null : new ChangedPaths(document, listener);
     const drop = (root: number, charge: number) => keyspace.dropNodes(root, charge);
@@ -158,6 +160,7 @@ export class Change {
       if (this.removesKey) keyspace.remove(record);
       else this.paths?.report();
     }
+    // `d` is Redis's class of keyspace notifications for module types.
     context.notify('d', event, args, key);
   }
 }

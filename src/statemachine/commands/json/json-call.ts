@@ -75,6 +75,7 @@ export function answering<Context extends ReadContext>(
       answer = command(call);
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
+      // Marking the error as one of our own limits rolls back an enclosing transaction.
       if (error instanceof LimitRefusal) context.keyspace.budget.noteLimit(error.message);
       answer = (sink) => sink.error(error.message);
     }
@@ -115,6 +116,7 @@ export class Call<Context extends ReadContext = ReadContext> {
   /** Returns the JSON of an argument as a packed value. */
   value(index: number): Uint8Array {
     const { args } = this;
+    // Parsing counts towards a calling script's steps, but not towards this command's limit.
     this.work.countBytes(args.length(index));
     this.context.keyspace.budget.noteGarbage(PARSED_COPIES * args.length(index));
     return parseJson(args.bytes, args.start(index), args.end(index));

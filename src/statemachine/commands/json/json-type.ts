@@ -73,6 +73,7 @@ function restore(payload: DumpReader, keyspace: MutableTrees & StreamedView): Ui
     value = packedIn(payload);
   } catch (error) {
     if (!(error instanceof Refusal)) throw error;
+    // RESTORE replies with `payload.refusal`, if it is set, instead of calling the payload damaged.
     if ([tooDeep, tooLarge, otherVersion].includes(error.message)) payload.refusal = error.message;
     return null;
   }
@@ -98,6 +99,7 @@ function refuseRounded(_name: string, value: unknown): unknown {
 
 /** A document is exported as text, because JavaScript values lose digits, `.0` and member order. */
 const json: JsonForm = {
+  // write() gets an imported value as it is, even if that text contains JSON.
   isText: true,
   read: (payload, toText) => toText(textIn(payload)),
   members: (payload, jsonOf) => [jsonOf(textIn(payload))],
@@ -116,16 +118,21 @@ const json: JsonForm = {
 export const jsonType: ValueType = {
   code: jsonCode,
   name,
+  // Redis implements this type in the module of that name.
   module: 'ReJSON',
   level: Level.json,
   commands: [...jsonWrites, ...jsonReads],
+  // Clients can't block on a document.
   isQueue: false,
+  // The pages are in document order, and not sorted by their bytes.
   hasOwnOrder: true,
+  // Equal documents can have different pages, so links compare their DUMP payloads instead.
   openMembers: null,
   json,
   memberCommands,
   encodingOf: () => 'raw',
   dump,
+  // The RDB type byte of the payloads, which all module types share.
   dumpKinds: [moduleKind],
   restore,
   // Estimate low: without quotes, commas and white space, a document can be far smaller.

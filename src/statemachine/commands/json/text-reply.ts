@@ -52,8 +52,10 @@ export function replyText(wanted: Text, reply: ReplySink): number {
   });
   // DUMP is never refused, because keys must be able to leave the cluster.
   const allowance = frame === undefined ? new Allowance(budget) : null;
+  // admits() replies with an error if the budget doesn't have that much memory.
   if (allowance !== null && !budget.admits(0, 3 * inlineBytes, reply)) return 0;
-  // Most pages are at least half full, and most values are longer as text.
+  // Most pages are at least half full, and most values are longer as text. defers() returns true
+  // if a reply of that size should be streamed, by passing it to late().
   if (weight > 0 && reply.defers((weight * PAGE_BYTES) / 2))
     return streamed(wanted, allowance, reply);
   const writer = new TextWriter(new Reader(document, new Work()), text.clear(), layout);
@@ -145,6 +147,7 @@ function streamed(
 }
 
 class TextReply implements StreamedReply {
+  /** The reply's total size in bytes, where 0 means that it isn't known in advance. */
   readonly length = 0;
   private reply!: ReplySink;
   private readonly steps = this.write();
@@ -161,6 +164,7 @@ class TextReply implements StreamedReply {
     private readonly allowance: Allowance | null,
   ) {}
 
+  /** True if the reply can still hit a limit, and become an error. */
   get mayFail(): boolean {
     return this.allowance !== null;
   }

@@ -86,6 +86,7 @@ export function takeElements(
 export const ends: Ends = ['LEFT', 'RIGHT'];
 
 export function lmpop(context: ApplyContext, args: Args, reply: ReplySink): void {
+  // `isFirst` is true if the command names the first of `ends`.
   const { key, isFirst: atStart, count } = multiplePopIn(context, args, ends);
   if (key === 0) return reply.nilArray();
   const take = (list: ListItems) => {

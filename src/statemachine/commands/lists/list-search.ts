@@ -88,6 +88,7 @@ const stepBytes = 16;
 const indexBytes = 8;
 
 class ElementSearch implements StreamedReply {
+  /** The reply's total size in bytes, where 0 means that it isn't known in advance. */
   readonly length = 0;
   readonly mayFail = true;
   private readonly found: number[] = [];

@@ -74,6 +74,7 @@ function srandmember(context: ReadContext, args: Args, reply: ReplySink): void {
 function sscan(context: ReadContext, args: Args, reply: ReplySink): void {
   replyScan(context, args, reply, () => {
     const set = openSet(context, args, reply);
+    // Redis returns all members of a compact encoding in one call, whatever COUNT is.
     const isCompact = set?.encoding !== SetEncoding.hashtable;
     return set && { items: set, tree: set.tree, strings: members(set), isCompact };
   });
@@ -89,6 +90,7 @@ function combine(operation: Operation): ReadSpec['read'] {
     if (sets === null) return;
     const { keyspace } = context;
     if (areLarge(operation, sets)) {
+      // `isHeld` reads frozen views of the sets, because other commands run between the steps.
       const merge = new SetMerge(keyspace, operation, sets, { isHeld: true });
       return sendStreamed(new MergedMembers(merge), true, reply);
     }

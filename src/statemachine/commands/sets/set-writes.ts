@@ -124,6 +124,7 @@ function store(operation: Operation): WriteSpec['apply'] {
     const sources = findSets(context, args, 2, args.count, reply, operation, true);
     if (sources === null) return;
     const result = keyspace.collection(SetItems);
+    // If one set is far larger than the rest, the result starts as a copy of it.
     const main = mainPart(operation, sources);
     if (main === null) result.create();
     if (main !== null) changeCopy(keyspace, operation, main, sources, result);
@@ -171,6 +172,7 @@ function createMerged(
   const { budget } = keyspace;
   const steps = stepsPerResult(budget, operation, sources);
   const countMax = budget.stepsLeft / steps;
+  // No other command runs during this merge, so it needs no frozen views (`isHeld`).
   const merge = new SetMerge(keyspace, operation, sources, { isHeld: false });
   const refusal =
     merge.visitAll(({ bytes, start, end }) => {

@@ -78,6 +78,7 @@ export class ScoredMembers {
       const members = (use: UseMember) => {
         for (let index = 0; index < count; index++) this.use(index, use);
       };
+      // Bulk loading needs the members twice: in hash order, and in score order.
       set.fill(members, sorted);
       set.encoding = Encoding.skiplist;
     } else {
@@ -102,6 +103,7 @@ const overheadBytes = 1000;
 
 /** The reply of ZUNION, ZINTER and ZDIFF. */
 export class MergedScores implements StreamedReply {
+  /** The reply's total size in bytes, where 0 means that it isn't known in advance. */
   readonly length = 0;
   readonly mayFail = true;
   private readonly result: ScoredMembers;

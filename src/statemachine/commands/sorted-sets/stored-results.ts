@@ -80,8 +80,9 @@ function openSources(
     const hasScores = record !== ABSENT && keyspace.typeOf(record) === sortedSetCode;
     return operandAt(keyspace, record, hasScores, options.weights[nth]!);
   });
+  // If one set is far larger than the rest, a stored result can start as a copy of it.
   const main = use === 'store' ? mainPart(operation, sources) : null;
-  // A copy keeps its scores, so it can only be used if they don't need adjusting.
+  // A copy keeps its scores, so it can't be used with a weight or AGGREGATE COUNT (`isCounted`).
   const copied = main?.hasScores && main.weight === 1 && !options.isCounted ? main : null;
   if (!admitsOperands(keyspace.budget, operation, sources, copied !== null, reply)) return null;
   return { sources, copied, options };
@@ -235,6 +236,7 @@ const storeKeys: KeySpec = {
   last: -1,
   step: 1,
   countAt: 2,
+  // Argument 1 is the destination key.
   storesFirst: true,
   uses: ['RO access'],
 };

@@ -55,6 +55,7 @@ function checkRead(args: Args, level: number): string | null {
 /** Never blocks, even with BLOCK. Waiting is done by the server, and only outside transactions. */
 function xreadgroup(context: ApplyContext, args: Args, reply: ReplySink): void {
   const options = readOptionsIn(args, true) as ReadOptions;
+  // `streams` is the number of keys. One ID per key follows them.
   const { keysAt, streams, groupAt } = options;
   const all: Wanted[] = [];
   for (let key = keysAt; key < keysAt + streams; key++) {
@@ -173,6 +174,7 @@ function claimAndDeliver(
 /** Returns up to `most` idle entries. Deleted ones stay pending, but leave the time index. */
 function idleEntries(stream: StreamItems, group: Group, untilMs: number, most: number): StreamId[] {
   const { groups } = stream;
+  // Build the group's time index, unless it already has one.
   groups.sortByTime(group);
   for (let [skipped, more] = [0, 0]; ; more = Math.max(skipped, pieceEntries)) {
     const found = stream.pick(groups.idleIds(group, untilMs, most + more));
@@ -197,6 +199,7 @@ function assignNew(
   const mayBePending = groups.pendingFrom(group, ids[0]!, 1).length > 0;
   const deliveredMs = storedMs(context);
   for (const id of ids) {
+    // Update `entries-read` for the delivery of this entry.
     group.read = readWith(context, stream, firstId, group, id);
     group.lastId = id;
     if (noAck) continue;
@@ -243,6 +246,7 @@ const reads: WaitingRead = {
     return args.text((readOptionsIn(args, true) as ReadOptions).groupAt);
   },
   claimMsIn: (args) => (readOptionsIn(args, true) as ReadOptions).claimMs,
+  /** Counts up to `most` entries that are new or idle. Returns null if there is no such group. */
   unread(keyspace, record, name, most, idleSinceMs) {
     const stream = keyspace.collection(StreamItems);
     keyspace.openTree(record, stream);
@@ -254,6 +258,10 @@ const reads: WaitingRead = {
     const idle = group.isTimed ? stream.groups.idleIds(group, idleSinceMs, most).length : 1;
     return Math.min(most, fresh + idle);
   },
+  /**
+   * Returns true if the command must run even without new entries: it would reply immediately, or
+   * its consumer is new or was last seen before `seenMs`.
+   */
   actsAtOnce(keyspace, args, database, seenMs) {
     const { keysAt, streams, groupAt } = readOptionsIn(args, true) as ReadOptions;
     const stream = keyspace.collection(StreamItems);
@@ -271,6 +279,10 @@ const reads: WaitingRead = {
   },
 };
 
+/**
+ * The keys are the first half of the arguments after STREAMS. The search for that keyword skips the
+ * two names after GROUP, because either could equal it.
+ */
 const keysOfGroupRead: KeySpec = {
   first: 4,
   last: -1,

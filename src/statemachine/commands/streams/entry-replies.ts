@@ -95,6 +95,7 @@ abstract class EntriesReply extends SteppedReply {
   /** Writes an entry of the current block. The caller adds `more` elements to its array. */
   protected *writeEntry(block: StreamBlock, entry: StreamEntry, more = 0): Generator<undefined> {
     const { held, reply } = this;
+    // These are the start and end offsets of each field name and value, relative to the block.
     const strings = block.stringsOf(entry, held.bytes, held.start);
     reply!.array(2 + more);
     reply!.text(entry.idText);

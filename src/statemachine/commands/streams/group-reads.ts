@@ -94,6 +94,7 @@ function replySummary(
   reply.text(textOfId(groups.pendingFrom(group, 0n, 1)[0]!.id));
   reply.text(textOfId(groups.lastPending(group)));
   keyspace.budget.visited(group.consumers * consumerSteps);
+  // These are the consumers that have pending entries.
   const busy = groups.busyConsumers(group);
   reply.array(busy.length);
   for (const { name, pending } of busy) {
@@ -119,8 +120,10 @@ function replyPending(
   if (first > last || (consumerAt > 0 && consumer === null)) return reply.array(0);
   const nowMs = Math.floor(context.clockMs);
   const untilMs = minIdleMs <= 0 ? Number.POSITIVE_INFINITY : nowMs - minIdleMs;
+  // Select entries that were last delivered by `untilMs`. Consumer 0 stands for all consumers.
   const filter: PendingFilter = { consumer: consumer?.number ?? 0, untilMs };
   const items = groups.pendingItems(group, first, last);
+  // This gives up and returns null if it has to check too many entries. The reply is then streamed.
   const found = groups.selectPending(group, items, filter, count, checkedAtOnce());
   if (found !== null) {
     const names = new Map<number, Uint8Array>();
@@ -268,6 +271,7 @@ function producerFacts(context: ReadContext, { producers }: StreamItems) {
   if (settings === null) return [];
   // Use `clockMs`, because the log's time stands still while nobody writes.
   const unixMs = Math.floor(context.clockMs + context.keyspace.wallAheadMs);
+  // Count the messages that are still remembered, and their producers.
   const counts = producers.countsFrom(oldestKept(settings, unixMs));
   return Object.entries({
     'idmp-duration': settings.seconds,

@@ -75,6 +75,7 @@ function create(context: ApplyContext, args: Args, reply: ReplySink): void {
       reply.error('BUSYGROUP Consumer Group name already exists');
       return null;
     }
+    // `groups.next` is the number that the new group would get.
     const most = agreedLimits.streamNumberMax;
     if (context.level >= Level.nodeCapacities && stream.groups.next > most) {
       const refusal = capacityText(`at most ${most} groups are ever created in one stream`);

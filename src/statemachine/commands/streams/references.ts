@@ -97,6 +97,7 @@ export function trimAcknowledged(
       if (pending !== undefined && pending.id < free) free = pending.id;
     }
     const isByLength = minId === undefined && stream.countBefore(free) > wanted;
+    // `isCoarse` would only remove whole blocks, as `~` does.
     const first = { isCoarse: false, most, ...(isByLength ? { maxLength } : { minId: free }) };
     removed = stream.trim(first, drop);
   }

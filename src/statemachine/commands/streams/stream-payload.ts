@@ -228,6 +228,7 @@ export function readEntries(payload: DumpReader, add: AddEntry): boolean {
 export function repeatedNameBytes(payload: DumpReader): number {
   let bytes = 0;
   for (let strings = 2 * payload.length(); strings > 0; strings--) {
+    // Skip a string as it is stored. `openedLength` is then its uncompressed length.
     if (payload.take(payload.openString()) === null) break;
     const length = payload.openedLength;
     bytes += (length / entryBytesMin) * Math.min(length / 4, BLOCK_BYTES_MAX);
@@ -344,6 +345,7 @@ function readGroup(
     Math.min(Math.max(0, Math.floor((timeMs ?? 0) - wallAheadMs)), 2 ** 48 - 1);
   const pending: PendingByName = new Map();
   const pendingCount = payload.length();
+  // This limit is the most entries that a JavaScript Map can hold.
   if (pendingCount > agreedLimits.restoredPendingMax) return false;
   for (let left = pendingCount; left !== 0; left--) {
     const id = left < 0 ? null : payload.take(idBytes);

@@ -62,12 +62,14 @@ function rangeIn(args: Args, isReversed: boolean): EntryRange | string {
 
 // XREAD
 
+/** The keys are the first half of the arguments after the keyword in `behind`. */
 const keysOfRead: KeySpec = { first: 1, last: -1, step: 1, behind: 'STREAMS' };
 
 /** Never blocks, even with BLOCK. Waiting is done by the server, and only outside transactions. */
 function xread(context: ReadContext, args: Args, reply: ReplySink): void {
   const options = readOptionsIn(args, false, levelOfRead(context));
   if (typeof options === 'string') return reply.error(options);
+  // `streams` is the number of keys. One ID per key follows them.
   const { keysAt, streams } = options;
   for (let key = keysAt; key < keysAt + streams; key++) {
     if (isFeed(args, key)) return reply.error(noFeeds);

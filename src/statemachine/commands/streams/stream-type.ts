@@ -69,6 +69,7 @@ const json: JsonForm = {
     const entries = entriesIn(value);
     const nodes = entries.flatMap(({ id, words }) => {
       const strings = words.map(bytesOf);
+      // With `isSame` false, the entry has its own field names instead of sharing its node's.
       return dumpedNode(id, [], [{ id, isSame: false, strings }]);
     });
     const ids = [entries.at(-1)!.id, entries[0]!.id, 0n].flatMap(dumpedId);
@@ -81,6 +82,7 @@ const json: JsonForm = {
 function* entriesInBlock(bytes: Uint8Array, start: number): Generator<Uint8Array> {
   const block = new StreamBlock(bytes, start);
   for (const entry of block.entries) {
+    // These are the start and end offsets of each field name and value, relative to the block.
     const strings = block.stringsOf(entry, bytes, start);
     const parts = [latin1Bytes(textOfId(entry.id))];
     for (let at = 0; at < strings.length; at += 2) {
@@ -200,11 +202,13 @@ export const streamType: ValueType = {
   name: 'stream',
   level: Level.streams,
   isQueue: true,
+  // Adjusts the groups' timestamps when the key moves to a shard with a different log time.
   shiftTimes: shiftGroupTimes,
   openMembers: (keyspace, record) => ({
     collection: open(keyspace, record),
     strings: new BlockNodes(),
     isOrdered: true,
+    // One item holds several entries, so links compare these instead of the items.
     membersIn: entriesInBlock,
   }),
   progress: (keyspace, record) => progressOf(keyspace, open(keyspace, record)),
@@ -223,6 +227,7 @@ export const streamType: ValueType = {
   memberCommands,
   encodingOf: () => 'stream',
   dump: (keyspace, record, reply) => dumpStream(keyspace, open(keyspace, record), reply),
+  // Converts a payload for servers that lack IDMP or XNACK.
   olderDump,
   dumpKinds: Object.values(Kind),
   restore: (payload, keyspace) =>
@@ -237,5 +242,6 @@ export const streamType: ValueType = {
       return isWhole && readFacts(payload, stream, estimate, keyspace.wallAheadMs);
     }),
   restoredBytes: (payload) => payload.byteLength,
+  // Bounds the extra memory for field names that RESTORE has to store in several blocks.
   repeatedBytes: repeatedNameBytes,
 };

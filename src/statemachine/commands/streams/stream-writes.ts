@@ -40,6 +40,7 @@ const notNewer = 'ERR The ID specified in XADD is equal or smaller than the targ
 function hasProducer(args: Args): boolean {
   // Most calls have no options, so skip parsing them again.
   const options = args.is(2, '*') ? '' : trimOptionsIn(args, true);
+  // `producerAt` is the position of IDMP or IDMPAUTO, or 0.
   return typeof options !== 'string' && options.producerAt > 0;
 }
 
@@ -56,6 +57,7 @@ function messageIn(args: Args, { producerAt, end }: TrimOptions) {
 function checkAdd(args: Args, level: number): string | null {
   const options = trimOptionsIn(args, true, level);
   if (typeof options === 'string') return options;
+  // `options.end` is the position of the ID, which the fields follow.
   const strings = args.count - options.end - 1;
   if (strings < 2 || strings % 2 !== 0) return "ERR wrong number of arguments for 'xadd' command";
   const { id, isPartial } = newIdAt(args, options.end)!;

@@ -77,6 +77,7 @@ function checkMsetEx(args: Args): string | null {
   if (endOfPairs(args) > args.count) return 'ERR wrong number of key-value pairs';
   const options = stringOptions(args, endOfPairs(args), 'msetex');
   if (options === null) return syntaxError;
+  // `unit` is EX, PX, EXAT, PXAT or null, and `expireAt` is the position of its time.
   const { unit, expireAt } = options;
   return unit === null ? null : checkExpire(args, expireAt, unit, 'msetex', true);
 }
@@ -142,6 +143,7 @@ export const conditionalCommands: readonly KeyspaceSpec[] = [
       keys: {
         ...withKeyUses(oneKey, 'RW access delete'),
         useOf: (args) => (args.count === 2 ? 'RM delete' : 'RW access delete'),
+        // COMMAND GETKEYSANDFLAGS shows Redis's flags, which don't require read permission.
         shownUseOf: (args) => (args.count === 2 ? 'RM delete' : 'RW delete'),
       },
       since: '8.4.0',

@@ -23,6 +23,8 @@ import { conditionAt, valueConditionHolds } from './value-condition.js';
 const setKeys: KeySpec = {
   ...withKeyUses(oneKey, 'RW access update'),
   useOf: (args) => (returnsOldValue(args) ? 'RW access update' : 'OW update'),
+  // `guardsAt` finds the GUARD keys, which are only compared. `shownUseOf` is the use that COMMAND
+  // GETKEYSANDFLAGS shows, which is Redis's and may need fewer permissions than `useOf`.
   guardsAt: (args) => (args.count < 8 ? null : (stringOptions(args, 3, 'set')?.guardsAt ?? null)),
   shownUseOf: (args) => {
     for (let at = 3; at < args.count; at++) if (args.is(at, 'GET')) return 'RW access update';
@@ -90,6 +92,7 @@ export function setExpiring(
   if (expired) context.notify('x', 'expired', args, key);
 }
 
+/** `positionAt` is the index of IFUNCHANGED's log position, or 0 without that option. */
 function levelOfOptions({ positionAt, noEvict }: StringOptions): number {
   return positionAt !== 0 || noEvict ? Level.guardedFills : firstLevel;
 }
@@ -161,7 +164,9 @@ function storeSet(context: ApplyContext, args: Args, options: StringOptions, rec
   if (unit !== null) {
     setExpiring(context, args, 1, 2, dueOf(context, args, expireAt, unit));
   } else setPair(context, args, 1, 2, keepTtl && record !== ABSENT ? keyspace.deadline(record) : 0);
+  // Tell the listener that a guarded fill has stored a missing key.
   if (options.positionAt !== 0 && record === ABSENT) keyspace.listener?.filled?.();
+  // NOEVICT protects the key from eviction until it expires.
   const stored = options.noEvict ? context.peek(args, 1) : ABSENT;
   if (stored !== ABSENT) keyspace.protectUntilDue(stored);
 }
