@@ -1,8 +1,7 @@
 /**
  * The replicated state machine. It applies entries in order and answers reads, and depends on
  * nothing but the log. For each entry, call beginEntry(), then applyNext() for each command, and
- * then endEntry(). An unknown entry or command throws, so that the node stops instead of diverging
- * (requirement 33).
+ * then endEntry(). An unknown entry or command throws, so that the node stops instead of diverging.
  */
 
 import { agreedLimits } from '../agreed-limits.js';
@@ -128,6 +127,8 @@ export class StateMachine {
     this.appliedIndex = appliedIndex;
     this.scripts = new Scripts(specByName, keyspace.budget);
     const { store } = this.scripts;
+    // A snapshot stores scripts among its settings. restore() takes those, and returns true for
+    // them.
     const own = settings.filter(([name, value]) => !store.restore(name, value));
     this.settings = new SharedSettingsMap(own);
     this.parts = new Parts({ keyspace, settings: this.settings }, partSource);
@@ -142,7 +143,7 @@ export class StateMachine {
     this.preparation = new Preparation(keyspace, (database) => this.presentContext(database));
     this.namedKeys = new NamedKeys(keyspace, this.args);
     this.useLevel(levelIn(this.settings.get(levelSetting)));
-    // A restored keyspace already reflects these settings, so set them without starting a sweep.
+    // A restored keyspace already reflects these settings, so don't recheck each key's protection.
     keyspace.names.usePrefixes(this.protectedPrefixes);
     keyspace.names.usePatterns(this.evictableQueues);
     this.useSettings();
@@ -160,7 +161,9 @@ export class StateMachine {
 
   /**
    * A running total of the background work, such as expiry and compaction, measured in commands. It
-   * counts toward `applyCommandsPerIterationMax`.
+   * counts toward `applyCommandsPerIterationMax`. `cowBytesTotal` is the data that was copied for
+   * open views, `Steps.move` is what compaction counts for moving one block, and `freeingEntries`
+   * counts the entries that had flushed keys to free.
    */
   get maintenanceWork(): number {
     const { expired, expiredMembers, evicted, cowBytesTotal, compactionSteps } =
@@ -249,6 +252,7 @@ export class StateMachine {
   beginEntry(index: number, data: Uint8Array): number {
     assertFollows(index, this.appliedIndex);
     const { reader } = this;
+    // Report a large entry as future garbage, so that the node can check its memory.
     if (data.length >= machineLimits.preparedBytesMin)
       this.keyspace.budget.noteGarbage(2 * data.length);
     reader.open(data);
@@ -257,6 +261,7 @@ export class StateMachine {
     this.announced = 0;
     this.command = null;
     this.prng.seed(reader.seed ^ index);
+    // Move the log's time forward, and do this entry's share of expiry, eviction and compaction.
     this.keyspace.advance(reader.stampMs, data.length);
     if (reader.kind !== PayloadKind.batch) {
       this.remaining = 0;
@@ -316,6 +321,7 @@ export class StateMachine {
     const { sessions, nowMs } = this;
     const known = sessions.find(attempt);
     if (known !== null) return replayAnswer(known, reply);
+    // True if the reply must be held until the client confirms it (see `heldRecorder`).
     const holds = isHeld(spec, this.level);
     if (holds && !sessions.makeRoomToHold(nowMs)) return reply.error(noSpaceToHold);
     const recorder = holds ? this.heldRecorder : this.recorder;
@@ -328,6 +334,7 @@ export class StateMachine {
       slotRefusal(this.keyspace, spec, this.args) === null;
     if (isRefused) recorder.error(fullMemory(spec, fullText(this.keyspace)));
     else this.carryOut(spec, recorder, watcher);
+    // Store the reply for retries. `shortAnswer` is an error instead if the reply is too long.
     sessions.keep(recorder.shortAnswer);
     if (holds) sessions.hold(recorder.answer, nowMs);
   }
@@ -363,6 +370,7 @@ export class StateMachine {
 
   private applied(index: number): void {
     this.appliedIndex = index;
+    // `history` remembers recent removals by log index, in order to refuse stale cache fills.
     if (this.level >= Level.guardedFills)
       this.keyspace.history.endEntry(index, this.keyspace.changes);
   }
@@ -379,6 +387,7 @@ export class StateMachine {
     hash = mix(hash, this.sessions.bytes);
     hash = mix(hash, this.handedOut.bytes);
     hash = mix(hash, this.scripts.store.bytes);
+    // `scriptTally` sums the steps and memory that scripts have counted since the last summary.
     hash = mix(hash, keyspace.budget.scriptTally);
     keyspace.budget.scriptTally = 0;
     return hash;
@@ -442,10 +451,12 @@ export class StateMachine {
 
   private applyOther(kind: number, body: Uint8Array): void {
     switch (kind) {
+      // These only advance the time. For a `check`, the node computes a digest elsewhere.
       case PayloadKind.pulse:
       case PayloadKind.check:
         return;
       case PayloadKind.touches: {
+        // `validAt` is the keyspace's change counter at the time when the reads were collected.
         const { records, validAt, missed = [] } = decodeTouches(body, 0, body.length);
         for (const hash of missed) this.keyspace.misses?.missed(hash);
         return this.keyspace.applyTouches(records, validAt);
@@ -457,6 +468,7 @@ export class StateMachine {
       case PayloadKind.level:
         return this.raiseLevel(decodeSettings(body));
       case PayloadKind.wallClock:
+        // The entry says how far the wall clock is ahead of the log's time.
         return this.keyspace.correctWall(decodeWallClock(body));
       default:
         throw new TgError('UNKNOWN_FORMAT', `an entry of kind ${kind}`);
@@ -500,6 +512,8 @@ export class StateMachine {
     if (policyNumbers[policy] === undefined) {
       throw new TgError('UNKNOWN_FORMAT', `the log asks for the policy ${policy}`);
     }
+    // limitOfKeys() subtracts the search indexes' share. `memoryCapacity` is the memory for data on
+    // the smallest voter, and `memoryHeadroom` is that voter's spare memory beyond it.
     this.keyspace.configure({
       maxmemory: this.indexes.limitOfKeys(number('maxmemory')),
       maxkeys: number('maxkeys'),
@@ -511,11 +525,13 @@ export class StateMachine {
       memoryHeadroom: number(memoryHeadroomSetting),
     });
     this.keyspace.protectPrefixes(this.protectedPrefixes);
+    // Queues that match `evictable-queues` lose their protection from eviction.
     this.keyspace.releaseQueues(this.evictableQueues);
     this.applyContext.defaultTtlMs = number('default-ttl') * 1000;
     this.applyContext.databaseCount = Number(this.settings.get('databases') ?? DATABASES_MAX);
     this.applyContext.maxTtlMs = number('max-ttl') * 1000;
     if (this.level < Level.commandBudgets) return;
+    // The memory per command that the leader has logged, which also bounds the compiled scripts.
     const planned = number(plannedMemorySetting);
     const isAuto = this.settings.get(memoryLimitSetting) === 'auto';
     const bytes = isAuto ? planned : number(memoryLimitSetting);

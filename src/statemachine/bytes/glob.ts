@@ -117,6 +117,8 @@ export class LimitedGlob {
    */
   finish(isStreamed = false): string | null {
     const steps = (this.given - this.left) / patternBytesPerStep;
+    // Depending on the level, an enclosing transaction counts either the work that every node does
+    // (visitedByAll) or all the work for the reply (visitedForReply). A script counts the latter.
     if (!isStreamed) this.budget.visitedByAll(steps);
     if (this.left < 0) return this.budget.refuseWork();
     this.budget.visitedForReply(steps);

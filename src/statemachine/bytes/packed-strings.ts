@@ -41,6 +41,7 @@ export class PackedStrings {
     const end = start + to - from;
     if (this.allowance !== null) this.charge(this.allowance, start, end);
     if (end > this.bytes.length) {
+      // This limit is about the maximum length of a byte array.
       const most = agreedLimits.collectedBytesMax;
       if (end > most) {
         const refusal = capacityText(`a result has at most ${most} bytes`);
@@ -59,6 +60,7 @@ export class PackedStrings {
 
   private charge(allowance: Allowance, start: number, end: number): void {
     const bytes = end - start + endBytes;
+    // `countsRealCost` is true since `Level.realCosts`. take() charges one string and its memory.
     if (!allowance.budget.countsRealCost) return allowance.take(growthCopies * bytes);
     const before = start + this.count * endBytes;
     allowance.take(counted(before + bytes) - counted(before));

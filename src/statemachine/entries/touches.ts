@@ -19,6 +19,7 @@ export interface TouchedKeyspace {
   readonly recordLimit: number;
   /** Returns true if a use of this key could affect eviction, and so is worth logging. */
   wantsTouch(record: number): boolean;
+  /** Returns a number that changes with every modification of the key. */
   version(record: number): number;
 }
 
@@ -104,7 +105,7 @@ export class MissCollector {
 }
 
 export interface TouchBatch {
-  /** The value of Keyspace.changes when the records were collected. */
+  /** The keyspace's count of modifications (`changes`) when the records were collected. */
   readonly validAt: number;
   readonly records: Int32Array;
   /** The hashes of missed keys, if there are any. */

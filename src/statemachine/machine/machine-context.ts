@@ -60,6 +60,10 @@ export class LocalReadContext implements ReadContext {
     return this.keyspace.nowMs;
   }
 
+  /**
+   * Returns the key's record or ABSENT, and counts a hit or miss. If `wantsValue` is false, as for
+   * TOUCH, eviction doesn't learn of a miss.
+   */
   find(args: Args, index: number, wantsValue = true): number {
     const record = this.peek(args, index);
     const isCounted = !isBookkeeping(args, index);
@@ -113,6 +117,9 @@ export class LogApplyContext implements ApplyContext {
     readonly parts: KnownParts,
   ) {}
 
+  /**
+   * Returns false if the bytes exceed `maxmemory`, or memory is full and nothing may be evicted.
+   */
   hasRoomFor(bytes: number): boolean {
     const { maxmemory } = this.keyspace;
     const fits = maxmemory === 0 || bytes + CHARGE_OVERHEAD_BYTES <= maxmemory;
@@ -145,6 +152,7 @@ export class LogApplyContext implements ApplyContext {
   missed(args: Args, index: number, wantsValue = true): void {
     const { keyspace } = this;
     if (wantsValue || this.level < Level.valueMissesOnly) {
+      // `misses` is null unless the eviction policy learns from misses.
       keyspace.misses?.missed(keyspace.hashOf(args, index, this.database));
     }
     this.notify('m', 'keymiss', args, index);
@@ -166,6 +174,7 @@ export class LogApplyContext implements ApplyContext {
     const start = args.start(index);
     const end = args.end(index);
     const record = this.keyspace.find(args.bytes, start, end, this.database);
+    // Tell the listener that a logged command found no such key, perhaps because it was evicted.
     if (record === ABSENT) this.keyspace.listener?.lacked?.(args.bytes, start, end, this.database);
     return record;
   }

@@ -23,7 +23,10 @@ export const allParts: readonly Part[] = [
   historyPart,
 ];
 
-/** The names and chunk kinds that identify the parts in a snapshot. */
+/**
+ * The names and chunk kinds that identify the parts in a snapshot. A part has no `stored` format if
+ * all its state is in the shared settings.
+ */
 const marks = allParts.flatMap(({ stored }) => (stored ? [stored.name, stored.chunkKind] : []));
 assert(new Set(marks).size === marks.length, 'two parts have the same name or kind of chunks');
 
@@ -72,6 +75,7 @@ export class Parts implements KnownParts {
     for (const watcher of this.watchers) watcher.swapped(one, other);
   }
 
+  /** Sets a savepoint, which keepChanges() or undoChanges() ends. */
   beginUndoable(): void {
     for (const watcher of this.watchers) watcher.beginUndoable();
   }
@@ -84,6 +88,7 @@ export class Parts implements KnownParts {
     for (const watcher of this.watchers) watcher.undoChanges();
   }
 
+  /** Tells the parts that this state, such as a restored backup, now starts a new cluster. */
   beginLog(): void {
     for (const [part, state] of this.states) part.beginLog?.(state);
   }

@@ -56,6 +56,7 @@ export class Preparation {
   /** Works for a few ms. Returns true once the entry can be applied. */
   prepare(data: Uint8Array): boolean {
     if (this.entry !== data) {
+      // A small entry only needs a scan if it could change an existing value that exceeds a page.
       if (data.length < machineLimits.preparedBytesMin && !this.keyspace.hasLargeValues)
         return true;
       this.entry = data;
@@ -76,6 +77,7 @@ export class Preparation {
     this.wanted.clear();
     this.wantedBytes = 0;
     this.keyspace.ready.clear();
+    // Release the prefaulted pages that the entry didn't use.
     this.keyspace.pages.endReady();
   }
 
@@ -96,6 +98,8 @@ export class Preparation {
 
   private command(spec: KeyspaceSpec, args: Args, database: number): void {
     if (spec.kind !== 'write') return;
+    // `resultBytes` and `treeBytes` predict the size of the value and of the added members. With
+    // `movesValue`, the second key gets the first key's value, as in RENAME.
     const { resultBytes, treeBytes, movesValue, keys } = spec;
     if (movesValue) {
       // The value needs new memory under its new name.
@@ -161,6 +165,7 @@ export class Preparation {
         : Math.min(machineLimits.readyBytesMax, maxmemory);
     if (this.wantedBytes + bytes > most) return false;
     // In a full cache, further values must use the memory of the keys that they evict.
+    // `overdraftBytes` is how far the data may exceed its memory until eviction catches up.
     const spare = capacity.freeMemoryBytes + capacity.overdraftBytes / 2;
     if (this.wantedBytes > 0 && this.wantedBytes + bytes > spare) return false;
     this.wantedBytes += bytes;

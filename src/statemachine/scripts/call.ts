@@ -130,7 +130,8 @@ function simpleOf(name: string, words: readonly string[], level: number): Simple
 }
 
 /**
- * Reports a command to MONITOR. Call it before the command runs, which may change its arguments.
+ * Reports a command to MONITOR, which is active if `host.isWatched` is true. Call it before the
+ * command runs, which may change its arguments.
  */
 function show(run: ScriptRun, name: string, args: Args): void {
   run.host.called(name, args, run.context.database, run.context.isApplied, run);
@@ -289,6 +290,7 @@ export function callCommand(
   if (spec.kind === 'read') {
     if (run.host.isWatched) show(run, fullName(spec), args);
     spec.read(run.context, args, reply);
+    // Tell the node that the script has read these keys.
     run.host.read(spec, args);
     return null;
   }

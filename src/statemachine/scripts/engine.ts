@@ -94,6 +94,7 @@ export class Engine {
     this.guard(globals);
     // The order of the globals must not depend on whether a script has run.
     this.releaseArguments();
+    // `environment.fixed` lists the standard libraries' tables.
     for (const table of [...this.environment.fixed, this.redis.table]) table.isFixed = true;
   }
 
@@ -143,12 +144,14 @@ export class Engine {
   run(name: string, running: ScriptRun | null, work: () => Value): Value | Failure {
     const { machine, redis, environment, budget } = this;
     machine.begin({ steps: agreedLimits.scriptStepsMax, bytes: agreedLimits.scriptMadeBytesMax });
+    // Reset the library settings that the previous script made, and seed the random numbers.
     environment.begin(running?.context.random() ?? 0);
     redis.begin();
     this.running = running;
     const places = machine.placeCount;
     const database = running?.context.database ?? 0;
     let replyBytes = 0;
+    // The running Lua function's frame, which must be restored after an error.
     const { frame } = machine;
     // Inside a transaction, it is the transaction that borrows spare memory, for all its replies.
     const borrows = this.level >= Level.realCosts && budget.isCommandAlone;
@@ -175,11 +178,15 @@ export class Engine {
       this.running = null;
       machine.frame = frame;
       this.memoryBytes = budget.bytes;
+      // Add a logged script's counts to the entry's summary, which nodes compare to find
+      // divergence.
       if (running !== null && running.writes !== null) budget.tallyScript(machine.stepsTaken);
       budget.endScript(machine.stepsTaken);
+      // An enclosing transaction keeps the reply in memory until it ends.
       budget.replied(replyBytes);
       // Chunks that the script compiled with load() are gone, so drop their source positions.
       machine.keepPlaces(places);
+      // A script that creates a coroutine changes how later chunks are compiled, so reset that.
       if (this.level >= Level.isolatedScripts) machine.hasCoroutines = false;
       // SELECT only applies until the end of the script.
       if (running !== null) running.context.database = database;

@@ -98,6 +98,7 @@ export class Functions {
     // Globals resolve to a minimal API during loading, and to the full one while a function runs.
     const globals = new Table();
     globals.meta = new Table();
+    // `index` reads a table's field as Lua does, including its metatable.
     const { index } = machine;
     globals.meta.set('__index', (_table, name) =>
       index.call(machine, this.registering === null ? engine.globals : loading, name),
@@ -202,6 +203,7 @@ export class Functions {
     engine.setArguments(null);
     machine.library = memory;
     const value = engine.run(name, running, () => {
+      // Charge what loading the library cost. keep() counts memory until the script ends.
       machine.bytesLeft -= cost.bytes;
       machine.took(cost.steps);
       machine.keep(cost.memoryBytes);
@@ -238,6 +240,7 @@ export class Functions {
       if (!isFailure(ended)) {
         const cost = engine.costOfRun();
         engine.keptBytes += cost.memoryBytes;
+        // This is the state to which the library is reset after each call.
         memory.loaded();
         return { library, compiled: { engine, main, loaded: { functions, memory, cost } } };
       }

@@ -185,6 +185,7 @@ export class RedisLibrary {
       throw this.failure('redis.call/pcall can only be called inside a script invocation');
     }
     const { costs, sink } = this;
+    // `site` is this call's position in the script, for error messages.
     const { site, budget } = machine;
     let reply: Value;
     let isError = true;
@@ -195,6 +196,7 @@ export class RedisLibrary {
         machine.steps -= callSteps;
         if (commands.level >= Level.stepsForArguments) machine.worked(length);
       }
+      // This is null unless the command needs the keyspace.
       const command = commands.sent(words);
       costs?.calling(command === null ? null : command.cost, words, length);
       // A command must not be interrupted by a stack overflow, so the space is checked before.
@@ -205,11 +207,13 @@ export class RedisLibrary {
       const value = sink.take();
       budget.need(sink.memoryBytes);
       budget.noteGarbage(length + sink.memoryBytes);
+      // This ends the script if the command hit a limit, or if undoing it needs too much memory.
       budget.called(undoMemoryOf(running));
       if (costs !== null) {
         if (running.effects.hasWritten) checkChanges(running);
         costs.called(sink, length);
       }
+      // `discardsResults` is true if the call is a statement, so that nothing keeps its reply.
       const isKept = sink.memoryBytes > 0 && !machine.discardsResults;
       machine.making(sink.bytes, isKept ? sink.memoryBytes : 0);
       if (costs === null) {
@@ -318,7 +322,10 @@ function lengthOf(words: readonly string[]): number {
   return length;
 }
 
-/** Returns the memory of the effects that are held back until the script has ended. */
+/**
+ * Returns the memory of the effects that are held back until the script has ended.
+ * `undoExcessBytes` is how far the data and the copies for undoing it exceed the memory for data.
+ */
 function undoMemoryOf({ writes, effects }: ScriptRun): number {
   return (
     effects.heldBytes +

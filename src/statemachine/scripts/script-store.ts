@@ -126,6 +126,7 @@ export class ScriptStore {
   /** Removes scripts other than `sha` until the rest fits. */
   private evict(sha: string, memoryBytes: number): void {
     const { scripts, cached } = this;
+    // `scriptBytesMax` limits the total length of the sources.
     const isWithin = (count: number, bytes: number, share = 1) =>
       bytes <= agreedLimits.scriptBytesMax * share &&
       bytes * storedCopies + count * storedOverheadBytes <= memoryBytes * share;

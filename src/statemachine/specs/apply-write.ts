@@ -24,6 +24,7 @@ export const largerThanMemory = `${outOfMemory}: it is larger by itself.`;
 /** Returns the error for a write that needs memory when no key may be evicted. */
 export function fullText(keyspace: StreamedView): string {
   const { protectedKeys, policy, level, capacity, budget } = keyspace;
+  // `capacity.refusal` is the error for a capacity that has been reached, or null.
   const refusal = level < Level.nodeCapacities ? null : capacity.refusal;
   if (refusal !== null) return budget.noteLimit(refusal);
   if (protectedKeys === 0 || policy === 'noeviction') return `${outOfMemory}.`;
@@ -67,6 +68,7 @@ function isHarmlessRename(context: ReadContext, { name }: WriteSpec, args: Args)
   // True if the new name is configured as a queue that may be evicted.
   const isReleased = keyspace.names.isEvictableQueue(args.bytes, args.start(2), args.end(2));
   if (keyspace.protection(record) === Protection.waitedFor && !isReleased) return true;
+  // A name with one of the `keep-prefixes` is protected too.
   if (keyspace.names.hasPrefix(args.bytes, args.start(2), args.end(2))) return true;
   return isTree(keyspace.typeOf(record)) && keyspace.charge(record) > maxmemory;
 }

@@ -22,7 +22,11 @@ const segmentElements = 4096;
 /** A larger reply is sent in pieces, so that it is never in memory twice. */
 const copiedBytesMax = 1024 * 1024;
 
-/** ReplySink's methods, grouped by whether they take a number, nothing or bytes. */
+/**
+ * ReplySink's methods, grouped by whether they take a number, nothing or bytes. `pairs` and
+ * `nestedMap` begin replies that RESP2 and RESP3 nest differently, and `pair` and `nested` begin
+ * one of their elements. `raw` writes bytes that are already encoded.
+ */
 type Counted = 'integer' | 'double' | 'array' | 'map' | 'set' | 'pairs' | 'nestedMap';
 type Bare = 'ok' | 'nil' | 'nilArray' | 'pair' | 'nested';
 type WithBytes = 'bulk' | 'raw' | 'simple' | 'error' | 'bigNumber' | 'verbatim';
@@ -33,6 +37,7 @@ class Segment {
   readonly calls: Call[] = [];
   readonly numbers: number[] = [];
   readonly bytes: Uint8Array;
+  /** The number of bytes in `bytes` that are filled. */
   used = 0;
   /** The next call to send, and the position of its bytes. */
   next = 0;
@@ -57,6 +62,7 @@ export interface HeldReplyOptions {
 }
 
 export class HeldReply implements ReplySink, StreamedReply {
+  /** The reply's total size in bytes, where 0 means that it isn't known in advance. */
   readonly length = 0;
   /** The memory charged so far. Above `bytesMax`, the reply is incomplete and must be closed. */
   bytes = 0;
@@ -179,6 +185,7 @@ export class HeldReply implements ReplySink, StreamedReply {
     for (let at = 0; at < length; at++) segment.bytes[start + at] = text.charCodeAt(at);
   }
 
+  /** True if even short values should be streamed from now on, instead of copied. */
   get isFull(): boolean {
     return this.options.of === 'read' && this.bytes > copiedBytesMax;
   }
@@ -216,6 +223,7 @@ export class HeldReply implements ReplySink, StreamedReply {
     this.addBytes('raw', bytes, 0, bytes.length);
   }
 
+  /** Records a reply whose shape depends on the protocol. Both shapes count towards the size. */
   byProtocol(write: (reply: ReplySink, protocol: 2 | 3) => void): void {
     const both = new HeldReply({ isUnread: true });
     write(both, 2);

@@ -16,6 +16,7 @@ import { hasOneKey, keyPositions } from './key-arguments.js';
 export function beginUses(context: ApplyContext, spec: WriteSpec, args: Args): number | null {
   if (context.level < Level.usesOfAllWrites || runsOtherCommands(spec)) return null;
   context.writeArgs = args;
+  // Until endCommand(), only the first change of each key counts as a use.
   return context.keyspace.beginCommand();
 }
 
@@ -36,6 +37,7 @@ export function endUses(context: ApplyContext, spec: WriteSpec, args: Args, befo
   context.writeArgs = null;
   keyspace.endCommand();
   if (isCancelled) return;
+  // If every key has changed, the keyspace has already counted their uses.
   if (hasOneKey(spec) ? keyspace.changes !== before : changesAllKeys(spec)) return;
   for (const key of keyPositions(spec, args)) {
     const record = keyspace.find(args.bytes, args.start(key), args.end(key), database);

@@ -14,7 +14,11 @@ import { cancelUses } from './key-uses.js';
 /** The name of the limit above which the result for one argument is streamed. */
 type PerArgument = 'streamedValueBytesMin' | 'streamedPieceBytes';
 
-/** Returns how much unused data memory a reply may borrow, on top of the per-command limit. */
+/**
+ * Returns how much unused data memory a reply may borrow, on top of the per-command limit.
+ * `spareBytes` is the memory that neither the data nor the undo log is using, and
+ * `borrowingBytesMax` caps the limit and the borrowed memory together.
+ */
 export function borrowedBytes({ budget, savepoints }: StreamedView): number {
   return Math.max(
     0,

@@ -58,6 +58,7 @@ const categoryOf: Partial<Record<CommandGroup, AclCategory>> = {
   bf: 'bloom',
 };
 
+/** Adds the fields that only writes have. The README explains each under "Fields of a spec". */
 interface DescribedWrite extends Described {
   readonly resultBytes?: ResultBytes;
   readonly treeBytes?: ResultBytes;

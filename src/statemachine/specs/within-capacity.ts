@@ -96,6 +96,7 @@ export function applyWithinCapacity(
 function memoryRefusal(context: ApplyContext, spec: WriteSpec, args: Args): string | null {
   const { keyspace } = context;
   const { capacity } = keyspace;
+  // `isOverdrawn` means that the data has used up the overdraft too.
   if (capacity.isOverdrawn && needsMemory(spec, args) && !keyspace.canEvict()) {
     // The writes of scripts are checked one by one.
     if (spec.group !== 'scripting') return memoryFullText;
@@ -112,7 +113,7 @@ function memoryRefusal(context: ApplyContext, spec: WriteSpec, args: Args): stri
 /**
  * Returns true if several writes, with `count` arguments and `bytes` bytes in total, fit within
  * every capacity. They must store nothing but their arguments. As for a single command, only the
- * state before them matters.
+ * state before them matters. `adds` is true if they may add keys or members.
  */
 export function admitsTogether(
   { keyspace }: ApplyContext,
@@ -124,9 +125,11 @@ export function admitsTogether(
   // Nodes that COPY has shared are copied when they change.
   const unshared = Math.min(count * MEMBER_CHANGE_BYTES, 2 * usedBytes);
   const needed = growthMax * (bytes + count * chargeOf(0)) + unshared;
+  // `pagesToGrow` is the number of new pages that writes which add data may still use.
   if (needed > (capacity.pagesToGrow - roundingPages) * SLAB_PAGE_BYTES) return false;
   if (!adds) return true;
   if (capacity.isOverdrawn && !keyspace.canEvict()) return false;
+  // Check the key count and the total charge. Below `fullTreeBytesMin`, no tree can be full.
   return capacity.hasRoomForBlocks(0) && usedBytes < capacity.limits.fullTreeBytesMin;
 }
 
@@ -203,6 +206,7 @@ function certainlyFits(context: ApplyContext, spec: WriteSpec, args: Args, free:
   if (group === 'json') return agreedLimits.jsonWriteBytesMax <= left;
   if (hasTrees(spec)) {
     if (growthMax * keyspace.usedBytes <= left) return true;
+    // A quick write allocates at most `quickWriteBytesMax` in addition to its arguments.
     if (agreedLimits.quickWriteBytesMax <= left && changesFewMembers(context, spec, args))
       return true;
   } else if (spec.movesValue === undefined && !needsMemory(spec, args)) {
@@ -211,6 +215,7 @@ function certainlyFits(context: ApplyContext, spec: WriteSpec, args: Args, free:
   } else if (group === 'scripting') return true;
   else if (group === 'cluster') return batchGrowthMax * ofArguments <= free;
   else if (spec.unpackedGrowth !== undefined) return left >= 0;
+  // SORT's patterns may read any keys, but `sortedBytesMax` limits how much they copy.
   const ofPatterns = spec.keys.patternAt === undefined ? 0 : 4 * agreedLimits.sortedBytesMax;
   // No key is larger than the whole keyspace, so this bound may save looking up the keys.
   if (growthMax * args.count * keyspace.usedBytes + ofPatterns <= left) return true;
@@ -238,6 +243,7 @@ function applyWithPages(
   reply: ReplySink,
 ): void {
   const { blocks } = context.keyspace.nodes;
+  // `blocks` is the slab. It throws once more than `pagesAllowed` of its pages would have memory.
   blocks.pagesAllowed = blocks.openPages + Math.max(0, pages);
   const isForMemory = pages < context.keyspace.capacity.pagesToGrow;
   // Large members are stored outside the pages, so limit them too. Strings were already checked.

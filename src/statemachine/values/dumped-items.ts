@@ -45,6 +45,7 @@ export function replyPayload(
 }
 
 class DumpedItems implements StreamedReply {
+  /** The reply's total size in bytes, where 0 means that it isn't known in advance. */
   readonly length = 0;
   /** The encoded strings, in parts of about one piece each. `part` is the one being filled. */
   private readonly parts: Uint8Array[] = [];

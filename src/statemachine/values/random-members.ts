@@ -121,6 +121,7 @@ export class LivePlaces {
     private readonly collection: Collection,
     private readonly isExpired: ExpiredTest | null,
   ) {
+    // livePlaces() lists the live members' tree indexes, or returns null if none has expired.
     if (choosesByVisit(context)) this.all = collection.livePlaces();
     this.count = collection.liveCount;
   }

@@ -22,7 +22,10 @@ export type KeyTest = (bytes: Uint8Array, start: number, end: number) => boolean
 export const lineEnd = latin1Bytes('\r\n');
 export const bulkHeader = (length: number) => latin1Bytes(`$${length}\r\n`);
 
-/** Sends the reply in pieces if `isLong` is true and the sink supports it. */
+/**
+ * Sends the reply in pieces if `isLong` is true and the sink supports it. A reply whose `mayWait`
+ * is false is always sent in one go.
+ */
 export function sendStreamed(
   late: StreamedReply & { readonly mayWait?: boolean },
   isLong: boolean,
@@ -69,6 +72,7 @@ export abstract class ReplyOfValue implements StreamedReply {
     return overheadBytes + this.value.heldBytes;
   }
 
+  /** Sets the watcher to notify if a write to the key forces a copy of the held value. */
   watchCopy(watcher: CopyWatcher | null): void {
     this.value.watcher = watcher;
   }
@@ -161,11 +165,13 @@ export function countKeys(
 }
 
 function giveKeys(late: OfKeys, keyspace: StreamedView, reply: ReplySink): void {
+  // A walk visits every record number below `recordLimit`.
   sendStreamed(late, keyspace.recordLimit > agreedLimits.streamedPieceKeys, reply);
 }
 
 /** The base class for streamed replies that walk over the keys of a database. */
 abstract class OfKeys implements StreamedReply {
+  /** The reply's total size in bytes, where 0 means that it isn't known in advance. */
   readonly length = 0;
   heldBytes = overheadBytes;
   protected count = 0;
@@ -177,7 +183,10 @@ abstract class OfKeys implements StreamedReply {
     });
   }
 
-  /** False if the reply must be finished before the keyspace changes. */
+  /**
+   * False if the reply must be finished before the keyspace changes. That happens if so many walks
+   * are open that this one isn't notified of changes.
+   */
   get mayWait(): boolean {
     return this.walk.isNotified;
   }
@@ -222,6 +231,7 @@ class KeysReply extends OfKeys {
   ) {
     super(keyspace, database, wants);
     this.budget = keyspace.budget;
+    // This memory check stays valid after other commands have started to use the budget.
     this.fits = keyspace.budget.fitsLater();
   }
 

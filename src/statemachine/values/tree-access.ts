@@ -90,6 +90,7 @@ export function changeTree<Opened extends Collection>(
     return reply.error(context.keyspace.budget.noteLimit(largerThanMemory));
   if (record === ABSENT) collection.create();
   else keyspace.openTree(record, collection);
+  // The listener, if there is one, receives the names of the members that change.
   collection.listener = keyspace.listener?.members ?? null;
   let names: ReturnType<typeof change>;
   try {

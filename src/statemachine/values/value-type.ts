@@ -50,7 +50,7 @@ export interface JsonForm {
   write(value: unknown, bytesOf: (text: string) => Uint8Array): Uint8Array;
 }
 
-/** A command with its arguments. */
+/** A command with its arguments. In `MemberCommands`, they omit the key. */
 export type Words = readonly (string | Uint8Array)[];
 
 /** The commands that links send for changed members, instead of a large value. */
@@ -78,6 +78,7 @@ export interface GroupProgress {
   /** Number of entries that are not delivered yet, or null if it is unknown. */
   readonly lag: number | null;
   readonly hasUndelivered: boolean;
+  /** The number of entries that were delivered but not yet acknowledged. */
   readonly pending: number;
   readonly consumers: number;
   /**
@@ -95,7 +96,8 @@ export interface StreamProgress {
   readonly oldestMs: number | null;
   readonly groupCount: number;
   /**
-   * Returns up to `most` groups after `name`, or from the start if it is null. Skips long names.
+   * Returns up to `most` groups whose names sort after `name`, or the first ones if it is null.
+   * Groups with names above about 1 KiB (`agreedLimits.waitedNameBytesMax`) are left out.
    */
   groupsAfter(name: string | null, most: number): readonly GroupProgress[];
 }
@@ -134,7 +136,11 @@ interface AnyType {
   restore(payload: DumpReader, keyspace: MutableTrees & StreamedView): Uint8Array | null;
   /** Returns the restored value's length, or a tree's total member length, without unpacking it. */
   restoredBytes(payload: DumpReader): number;
-  /** Returns an upper bound on the extra bytes, if RESTORE stores parts of a payload repeatedly. */
+  /**
+   * Returns an upper bound on the extra bytes that RESTORE stores by repeating parts of a payload.
+   * Only streams need this: a payload lists field names once for many entries, but we may spread
+   * those entries over several tree items, each with a copy of the names.
+   */
   repeatedBytes?(payload: DumpReader): number;
 }
 
@@ -157,7 +163,8 @@ export interface TreeType extends AnyType {
   readonly hasOwnOrder?: true;
   /**
    * Adds `ms` to the log timestamps in an item, when it moves to a shard whose log has a different
-   * time. `form` is the form of the tree's root. Omit this if items contain no such timestamps.
+   * time. `form` is a tag in the tree's root node that identifies the items' layout, which differs
+   * between small and large hashes. Omit this if items contain no such timestamps.
    */
   shiftTimes?(item: Uint8Array, ms: number, form: number): void;
   /** True if SORT refuses the type, although it has members. */
