@@ -18,18 +18,29 @@
  *   that was evicted from it.
  * - A touch records in the log that a key was read, for the eviction policy.
  * - A payload is a serialized value, as DUMP returns and RESTORE accepts.
+ * - An entry is a log entry. Background work, such as expiry, is spread over many entries.
+ * - A streamed reply is sent in pieces, with other commands running in between.
+ * - Compaction moves the remaining blocks together after deletions, so that pages can be released.
+ * - A value with members, such as a hash, is a tree of items. Once deleted, it waits in a list
+ *   until later entries have freed it.
  */
 import { assert } from './errors.js';
 import { KiB, MiB } from './limits.js';
 
 export const agreedLimits = {
-  /** The length of a read lease, for which the leader and the holder must count the same time. */
+  /**
+   * The length of a read lease, during which a node answers reads without asking the others. The
+   * leader and the lease's holder must count the same time.
+   */
   leaseMs: 400,
-  /** Size of the chunks of a snapshot. Its reader expects them, and the digest depends on them. */
+  /**
+   * The size of a snapshot's chunks. The code that loads a snapshot expects this size, and the hash
+   * by which nodes compare their states depends on it.
+   */
   snapshotChunkBytes: 1 * MiB,
   /**
-   * A large reply is streamed in pieces of this size, and each step visits at most this many keys.
-   * A session doesn't store a reply that takes several pieces or steps.
+   * A large reply is streamed in pieces of this size, and visits at most this many keys at a time.
+   * A session doesn't store a reply that exceeds either limit.
    */
   streamedPieceBytes: 256 * KiB,
   streamedPieceKeys: 2048,
@@ -62,9 +73,10 @@ export const agreedLimits = {
   onceAnswerBytesMax: 64 * KiB,
   onceBytesMax: 64 * MiB,
   /**
-   * Limits of the answers that sessions hold until their clients confirm them: approximate total
-   * size, length of one answer to a command that does not wait, and the time after which they are
-   * released if others need the space.
+   * A reply that may be the only copy of a queue's element, such as LPOP's, is held until its
+   * client confirms receiving it. These limit the approximate total size of those replies, the
+   * length of one reply to a non-blocking command, and how long a reply is held if others need the
+   * space.
    */
   onceHeldBytesMax: 256 * MiB,
   onceHeldAnswerBytesMax: 16 * MiB,
@@ -76,15 +88,17 @@ export const agreedLimits = {
   handedOutMax: 10_000,
   handedOutBytesMax: 64 * MiB,
   /**
-   * Limits on one reply to a blocked client. No more elements are added above the first, and the
-   * second is the longest string that all versions of Node.js support.
+   * Limits on one reply to a blocked client, such as BLMPOP's. The command stops popping elements
+   * once it reaches the first size. The second is a hard limit, the longest string that all
+   * versions of Node.js support.
    */
   handedAnswerBytes: 16 * MiB,
   handedAnswerBytesMax: 512 * MiB - 1 * KiB,
   /**
-   * Names of keys that clients have waited for, and that are therefore never evicted: maximum
-   * number, and maximum length. When there are too many, the name for which no client has waited
-   * for the longest time is forgotten. A key of this name stays as it is until it is removed.
+   * Keys that clients have blocked on, as with BLPOP, are probably job queues, so they are never
+   * evicted. These limit how many of their names are remembered, and the length of each. When there
+   * are too many, the least recently used name is forgotten, but an existing key with that name
+   * stays protected until it is removed.
    */
   waitedNamesMax: 10_000,
   waitedNameBytesMax: 1 * KiB,
@@ -107,8 +121,9 @@ export const agreedLimits = {
    */
   unpackedBytesMax: 1024 * MiB,
   /**
-   * A stream's payload lists each producer's name once, but restoring repeats it for each message.
-   * The repeated names may total this multiple of the payload's size, enough for names of 3 KB.
+   * A stream remembers the recent messages of each producer (XADD with IDMP). Its payload lists a
+   * producer's name once, but RESTORE stores it with each message. Those copies may total this
+   * multiple of the payload's size, which is enough for names of 3 KB.
    */
   producerRepeatsMax: 100,
   /** Maximum number of vertices of a polygon in GEOSEARCH. Each member is compared with all. */
@@ -122,8 +137,9 @@ export const agreedLimits = {
   bloomLayersMax: 1100,
   bloomHashesMax: 1100,
   /**
-   * Maximum number of bits at which one command looks: a base, more for each of its items, and a
-   * total. An item usually takes 10 to 30, but thousands in a filter with an extreme error rate.
+   * Limits how many Bloom filter bits one command checks: a base allowance, an extra allowance per
+   * item in its arguments, and an overall maximum. An item usually takes 10 to 30, but thousands in
+   * a filter with an extreme error rate.
    */
   bloomProbesBase: 2_000_000,
   bloomProbesPerItem: 64,
@@ -139,21 +155,21 @@ export const agreedLimits = {
   jsonBytesMax: 64 * MiB,
   jsonDepthMax: 127,
   /**
-   * Limits of a path in a document: its length, the levels of its filters, the parts of a regular
-   * expression, and the steps of one command (commands/json/work.ts). A read must finish well
-   * within an election timeout. A write may take longer, because the other nodes apply it too and
-   * allow for the delay.
+   * Limits on a JSONPath: its length, the nesting depth of its filters, the number of parts in a
+   * regular expression, and the steps of one command (commands/json/work.ts). A read must finish
+   * well within an election timeout. A write may take longer, because the other nodes apply it too
+   * and allow for the delay.
    */
   jsonPathBytesMax: 256 * KiB,
   jsonFilterDepthMax: 32,
   jsonRegexSizeMax: 10_000,
   jsonReadStepsMax: 6_000_000,
   jsonWriteStepsMax: 24_000_000,
-  /** Maximum size of the blocks that a command allocates with that many steps. */
+  /** The most that a JSON write can allocate in blocks within `jsonWriteStepsMax` steps. */
   jsonWriteBytesMax: 1024 * MiB,
   /**
-   * Maximum total size of the members that one command collects for its result, which is about the
-   * longest array of bytes, and maximum number of positions that one search finds.
+   * The maximum total size of the members that one command collects for its result, which is about
+   * the longest possible byte array, and the maximum number of locations that one geo search finds.
    */
   collectedBytesMax: 4095 * MiB,
   foundPositionsMax: 100_000_000,
@@ -165,37 +181,47 @@ export const agreedLimits = {
   /** The number of 1 MiB pages that a block's address can refer to. */
   slabPagesMax: 2 ** 15,
   /**
-   * Number of these pages that no command gets. They are for compaction, for the list of deleted
-   * values, and for elements that return to their queues.
+   * The number of those pages that clients' commands can't use. They are for compaction, for the
+   * list of deleted values, and for putting back elements that were popped for a client that has
+   * disappeared.
    */
   reservedPages: 512,
-  /** The number of further pages reserved for commands that are allowed while memory is full. */
+  /** The number of further pages that only commands that remove members may use. */
   removalPages: 512,
   /**
    * Maximum total size of the blocks in these pages. Above it keys are evicted, or writes refused.
    * The other quarter is for pages that are partly used.
    */
   blockBytesMax: 24 * 1024 * MiB,
-  /** Maximum size of the blocks that a quick command allocates in addition to its arguments. */
+  /**
+   * The most that a write to a few members of a value can allocate in blocks, in addition to its
+   * arguments. If this much is free, such a write certainly fits.
+   */
   quickWriteBytesMax: 512 * MiB,
   /**
-   * Maximum number of keys. Above it, keys are evicted or writes are refused. Each key may need two
-   * of the 2^30 records, one for itself and one for a timer.
+   * The maximum number of keys. Above it, keys are evicted or writes are refused. Each key may need
+   * two of the 2^30 records: one for itself, and one as a timer if its hash fields expire.
    */
   keysMax: 500_000_000,
-  /** Number of further keys for writes that were accepted already, and for running scripts. */
+  /** How far `keysMax` may be exceeded by writes already accepted, and by running scripts. */
   reservedKeys: 30_000_000,
-  /** Maximum sum of all charges, in which shared values count many times. It must stay exact. */
+  /**
+   * The maximum sum of all charges, which must stay exact as a double. It can exceed the real
+   * memory, because COPY shares a value's memory but each copy is charged in full.
+   */
   chargedBytesMax: 2 ** 52,
   /**
-   * A value with this many items or bytes accepts no further ones. Nodes count items in 31 bits,
-   * and the list of deleted values counts KiB in 31 bits.
+   * A value with this many items or bytes accepts no more. A tree counts its items in 31 bits, and
+   * the list of deleted values counts KiB in 31 bits.
    */
   treeItemsMax: 1_000_000_000,
   treeBytesMax: 2 ** 40,
-  /** The highest number of a group in a stream, and of a consumer in a group. */
+  /** A stream numbers its consumer groups, and each group its consumers, up to this limit. */
   streamNumberMax: 2 ** 32 - 2,
-  /** Time after which expired members are tried again if no page was free for their removal. */
+  /**
+   * Removing expired hash fields can need a new page. If none is free, it is retried this much
+   * later.
+   */
   expiryRetryMs: 1000,
   /** Maximum number of records that one SCAN visits, whatever COUNT says. */
   scanRecordsMax: 10_000,
@@ -216,12 +242,15 @@ export const agreedLimits = {
   bytesFreedPerEntry: 256 * KiB,
   pacedBytesMin: 64 * KiB,
   /**
-   * Below level 5, an entry frees this number of blocks instead, and one more for each of these
-   * bytes of the entry.
+   * Below level 5, an entry frees this many blocks instead, plus one for every
+   * `entryBytesPerFreedBlock` bytes of its own size.
    */
   blocksFreedPerEntry: 100,
   entryBytesPerFreedBlock: 256,
-  /** Maximum number of keys that one entry moves between the levels of the timing wheel. */
+  /**
+   * Keys with a TTL are in a timing wheel, and move to finer buckets as their expiry approaches.
+   * One entry moves at most this many.
+   */
   cascadePerEntryMax: 2000,
   /**
    * Maximum number of keys evicted for one write or at the start of one entry. Later entries
@@ -229,7 +258,8 @@ export const agreedLimits = {
    */
   evictPerWriteMax: 1024,
   /**
-   * Maximum number of keys that eviction spares for another round before it evicts one in any case.
+   * Eviction skips keys that have been used, at one step each. After this many steps, it takes a
+   * key even if it has been used.
    */
   evictionStepsMax: 256,
   /** Maximum number of unused steps that evictions save up, to get past a long run of used keys. */
@@ -240,35 +270,38 @@ export const agreedLimits = {
    */
   otherQueueSteps: 16,
   /**
-   * Work of compaction, in steps of about 15 ns (compaction/steps.ts): for each entry, for each ms
-   * of the log's time, for each KiB of an entry, and at most in one entry.
+   * An entry's budget for compaction, in steps of about 15 ns (compaction/steps.ts). It is a base
+   * amount, plus more per ms since the previous entry and per KiB of its size, up to a maximum.
    */
   compactionStepsPerEntry: 256,
   compactionStepsPerMs: 10_000,
   compactionStepsPerKiB: 512,
   compactionStepsMax: 128 * 1024,
-  /** Compaction begins only for at least this size of holes in pages, or of free records. */
+  /** Compaction only starts once freed blocks, or unused records, add up to at least this size. */
   compactionBytesMin: 4 * MiB,
   /** The number of buckets in a new hash table of keys. */
   firstBuckets: 1024,
-  /** Maximum number of buckets, or of ghosts, beyond twice as many as the keys need. */
+  /**
+   * The hash table of keys and the table of ghosts shrink once they have this many entries more
+   * than twice what the keys need.
+   */
   spareTableEntriesMax: 64 * 1024,
   /** Maximum number of blocks in a page. Real pages never reach it, but tests lower it. */
   pageBlocksMax: 128 * 1024,
-  /** Maximum number of keys that one entry moves into the order of a new eviction policy. */
+  /** After the eviction policy changes, one entry moves at most this many keys to its queues. */
   sweepPerEntryMax: 4096,
   /**
-   * After a correction of the wall clock: records that one entry searches for deadlines that follow
-   * the wall clock, and deadlines that it moves.
+   * When the wall clock is corrected, expiry times that were given as dates (EXPIREAT) have to
+   * move. These limit how many records one entry checks, and how many expiry times it moves.
    */
   deadlinesSeenPerEntryMax: 32_768,
   deadlinesMovedPerEntryMax: 2000,
   /**
-   * Maximum number of records in one batch of touches. Further touches in the same window are
-   * dropped.
+   * A node collects touches for a short time, and then logs them as a batch. This limits the
+   * records in a batch, and further touches are dropped.
    */
   touchRecordsMax: 32_768,
-  /** Maximum number of missed keys in one batch of touches. */
+  /** A batch of touches also reports up to this many evicted keys that reads have missed. */
   touchMissesMax: 8192,
   /**
    * In the time that it takes to replace all keys once, probation's share of the capacity is
@@ -281,14 +314,20 @@ export const agreedLimits = {
    * and that no client stored again.
    */
   probationKeysPerLoss: 16,
-  /** For this many missed keys that clients do store again, one that they don't is tolerated. */
+  /**
+   * Clients sometimes fail to reload a missed key. So for this many evicted keys that they do store
+   * again, one that they don't isn't counted as lost.
+   */
   probationLoadsPerFailure: 32,
-  /** The longest period in which writes to a new key count as part of its creation. */
+  /**
+   * Writes that build up a new key, such as EXPIRE after LPUSH, don't count as uses for eviction.
+   * That applies within a period of at most this length.
+   */
   creationPeriodMs: 1000,
   /**
-   * Flushed keys are freed gradually. Each entry has a budget of `flushedBytesPerEntry` for that.
-   * Visiting a record costs `flushedBytesPerRecord`, and freeing a key costs its charge, up to
-   * `flushedBytesPerKeyMax`.
+   * FLUSHDB ASYNC leaves its keys to be freed gradually. Each entry has a budget of
+   * `flushedBytesPerEntry` for that. Visiting a record costs `flushedBytesPerRecord`, and freeing a
+   * key costs its charge, up to `flushedBytesPerKeyMax`.
    */
   flushedBytesPerEntry: 256 * KiB,
   flushedBytesPerRecord: 8,
@@ -300,11 +339,15 @@ export const agreedLimits = {
    */
   shardMovesMax: 64,
   /**
-   * An epoch numbers the changes of a slot's owner. A repair skips this many, in case some were
-   * used but lost from every log. 64-bit tokens have space for 32,768 epochs.
+   * A hash slot's epoch increases whenever it moves to another shard, and is part of the fencing
+   * tokens that clients get. When shards have lost their logs, the repair skips this many epochs,
+   * in case they were used. A 64-bit token has space for 32,768 epochs.
    */
   shardEpochsSkipped: 256,
-  /** Records that one command checks for keys of other shards, and keys that it deletes. */
+  /**
+   * After a slot migration, a shard deletes the keys that it no longer owns in several commands.
+   * These limit how many records one command checks, and how many keys it deletes.
+   */
   shardSweepRecordsMax: 16_384,
   shardSweepKeysMax: 2048,
 } as const;
@@ -323,5 +366,5 @@ assert(
   'an answer that is recorded can be held',
 );
 
-/** The largest double below 2^63. Redis accepts no later times. */
+/** The latest expiry time, which is the largest double below 2^63. Redis accepts no later ones. */
 export const FAR_DUE_MAX_MS = 2 ** 63 - 1024;

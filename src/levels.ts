@@ -7,21 +7,31 @@
  * A release that changes what is logged, or the result of a logged command, adds entries with the
  * next number here. Its new commands, arguments and changed behavior refer to their entry
  * (statemachine/specs/command-spec.ts).
+ *
+ * Each comment below says what is true from that level on. They use these terms:
+ * - A logged command is one that goes through the Raft log, so that every node runs it.
+ * - A deadline is the time at which a key expires, and a key's version changes with each write.
+ * - A protected key is never evicted. Eviction counts each key's uses to choose among the others.
+ * - A step is a unit of counted work, which unlike time is the same on every node.
+ * - A shard is one of several clusters that divide the hash slots among themselves.
  */
 
 /** The entries are in the order of their levels. A released number never changes. */
 const table = {
-  /** A logged write whose result is above `maxmemory` is refused. */
+  /** A logged write whose result would be larger than `maxmemory` is refused. */
   refusalAboveMaxmemory: 2,
-  /** Deadlines can follow the wall clock when it is corrected. */
+  /** Deadlines that were given as a date, as with EXPIREAT, move when the clock is corrected. */
   wallClockDeadlines: 2,
-  /** Expiry times can lie beyond DUE_MAX_MS, the limit that applied before. */
+  /** Deadlines can be later than 2^50 ms after 1970, which was the limit before. */
   farDeadlines: 2,
-  /** A key records whether its value was changed in place. */
+  /** A key records whether its value was changed in place, as by APPEND or SETRANGE. */
   editMarks: 2,
 
   scripts: 3,
-  /** TGCACHE ONCE stores a write's reply in a session, so that a retry has no second effect. */
+  /**
+   * TGCACHE ONCE stores a write's reply in the client's session, so that a retry gets that reply
+   * instead of repeating the write.
+   */
   onceSessions: 3,
 
   hashes: 4,
@@ -30,90 +40,120 @@ const table = {
   sortedSets: 4,
   hyperLogLogs: 4,
   /**
-   * Links copy keys from other clusters. A key prefix's home is the cluster where it is written.
+   * Links copy keys from other clusters. Clients may only write a linked key prefix in one cluster,
+   * which is called its home.
    */
   links: 4,
   /** Snapshots list which regions (sections of the state) they contain. */
   snapshotRegions: 4,
-  /** Snapshots are stored in files. */
+  /** Snapshots are stored in files of their own. */
   snapshotFiles: 4,
   /** Lua functions with `...` have the variable `arg`. */
   luaArgTable: 4,
+  /** Scripts can call DEBUG PROTOCOL, which returns a sample of each type of reply. */
   debugProtocolInScripts: 4,
   /** Scripts see a later version of Redis in `redis.REDIS_VERSION`. */
   redisVersionInScripts: 4,
-  /** Scripts pass fractions to commands in their shortest form. */
+  /** A fractional number that a script passes to a command gets as few digits as possible. */
   shortFractionsFromScripts: 4,
   /** The length of the arguments that a script passes to commands counts toward its work limit. */
   stepsForArguments: 4,
 
   streams: 5,
   blockingCommands: 5,
-  /** The keys of `keep-prefixes` are never evicted. */
+  /** Keys under the prefixes in the setting `keep-prefixes` are never evicted. */
   protectedKeys: 5,
   /** Each write frees, expires and evicts at least as much as it allocates. */
   pacedReclaiming: 5,
-  /** A script that is ended by its limits leaves no changes. */
+  /** A script that exceeds its work or memory limit is rolled back. */
   scriptUndo: 5,
   /**
-   * Functions do not see KEYS and ARGV of the last EVAL, and a script costs the same after one that
-   * has used coroutines.
+   * A script can't affect later ones. Functions don't see the last EVAL's KEYS and ARGV, and a
+   * script's cost doesn't depend on whether an earlier one used coroutines.
    */
   isolatedScripts: 5,
+  /** Scripts can call `os.clock()`. */
   osClockInScripts: 5,
+  /** FUNCTION LIST ignores case when it matches library names. */
   functionListIgnoresCase: 5,
+  /** HSCAN has the option NOVALUES. */
   hscanNoValues: 5,
   /** SCAN, HSCAN, SSCAN and ZSCAN also end after a certain number of bytes. */
   scanByteLimit: 5,
-  /** A scan returns a collection at once only if it is compact in Redis. */
+  /**
+   * HSCAN, SSCAN and ZSCAN only return a whole value in one page if Redis would store it in a
+   * compact encoding, such as a listpack.
+   */
   pagedCollectionScans: 5,
   /** Logged commands choose random members without visiting all of them. */
   directRandomMembers: 5,
   /**
-   * RESTORE knows payloads of Valkey by their version, and accepts listpacks with the lengths that
-   * Redis has written since 2026.
+   * RESTORE recognizes Valkey's DUMP output by its version number. It also accepts listpacks
+   * (Redis's compact lists) with the length encoding that Redis has written since 2026.
    */
   valkeyPayloads: 5,
-  /** Nodes compare the sum of the hashes of their users, instead of one hash of all. */
+  /**
+   * To check that they have the same ACL users, nodes compare the sum of each user's hash, instead
+   * of one hash over all users.
+   */
   summedUserHashes: 5,
 
   json: 6,
   bloomFilters: 6,
+  /** A node can hold a lease, during which it answers reads without asking the other nodes. */
   readLeases: 6,
+  /** An operator can finish an upgrade immediately, with a command that raises the level. */
   raiseLevelCommand: 6,
   /** A cluster can look like a single server to its clients. */
   standaloneMode: 6,
-  /** Pages and tables are compacted, also in snapshots. */
+  /** After deletions, the remaining keys are packed together, so memory and snapshots shrink. */
   compaction: 6,
-  /** Older commands have the options and forms of Redis 8.8 and Valkey 9.1. */
+  /** Existing commands accept the options and syntax that Redis 8.8 and Valkey 9.1 added. */
   redis8Options: 6,
-  /** Streams remember their producers' messages, to detect duplicates. */
+  /** Streams remember their producers' message IDs (XADD with IDMP), to detect duplicates. */
   streamProducers: 6,
   /** XNACK releases a stream's pending entries. */
   releasedStreamEntries: 6,
   /** Scripts pass large whole numbers to commands without an exponent. */
   wholeNumbersFromScripts: 6,
-  /** A script that calls an unsupported command gets the reason. */
+  /** If a script calls a command that we don't support, the error says why we don't. */
   reasonsForMissingCommands: 6,
   /** In scripts, `server` is another name of `redis`, as in Valkey. */
   serverAliasInScripts: 6,
-  /** A name or a pattern is not taken for an option that is the same word. */
+  /**
+   * An argument that is spelled like an option, such as a MATCH pattern `count`, isn't mistaken for
+   * that option.
+   */
   exactOptionPositions: 6,
-  /** `entries-read` of a group includes trimmed entries, and is at most `entries-added`. */
+  /**
+   * A consumer group's `entries-read` in XINFO includes trimmed entries, and is at most the
+   * stream's `entries-added`.
+   */
   exactEntriesRead: 6,
   /**
-   * A blocked client's command runs even if its first key has no elements. Under TGCACHE ONCE, an
-   * error at its timeout isn't stored as nil.
+   * A blocked client's command, such as BLPOP on several keys, is retried if any of its keys has
+   * elements, not only the first. Under TGCACHE ONCE, an error on the last try is stored as the
+   * reply, instead of nil.
    */
   wholeBlockedCommands: 6,
-  /** TGCACHE ONCE keeps replies that may contain jobs until the client confirms receiving them. */
+  /**
+   * TGCACHE ONCE keeps replies that may be the only copy of a queue's element, such as LPOP's,
+   * until the client confirms receiving them.
+   */
   heldAnswers: 6,
-  /** Deadlines from `default-ttl` and `max-ttl` are marked, and protected keys get none. */
+  /**
+   * Deadlines that come from `default-ttl` or `max-ttl` are told apart from those that clients set,
+   * and protected keys don't get them.
+   */
   imposedDeadlines: 6,
+  /** Statistics count evicted keys that had no TTL, or that no link copies, separately. */
   evictionCountsByKind: 6,
   /** At a node's built-in limits, such as on key count, keys are evicted or writes are refused. */
   nodeCapacities: 6,
-  /** Keys that links copy carry marks, so that a new home protects the same keys from eviction. */
+  /**
+   * Links also copy whether a key is protected, so that it stays protected if its home moves to the
+   * other cluster.
+   */
   protectedCopies: 6,
   /** XREADGROUP is refused for streams whose home is another cluster. */
   groupReadsOnlyAtHome: 6,
@@ -121,17 +161,20 @@ const table = {
   shards: 7,
   searchIndexes: 7,
   /**
-   * Each home has a lineage, a random name for the history of its keys. Links can be pending until
-   * they learn the home, and a batch of copied keys is refused if the links have changed.
+   * Each home has a lineage, a random name for the history of its keys. A new link can wait until
+   * it has learned the home, and a batch of copied keys is refused if the links' settings have
+   * changed since it was received.
    */
   homeLineages: 7,
   /** The evictions that a write causes never take its own keys. */
   evictionSparesOwnKeys: 7,
+  /** A key or field that a command gives a deadline in the past counts as expired in statistics. */
   pastDeadlinesCountAsExpired: 7,
-  /** Refusals and rare results that differ in Redis 8.8 are as there. */
+  /** Error messages and edge cases that changed in Redis 8.8 match that version. */
   redis8Replies: 7,
   /** `notify-keyspace-events` has the letters a, o, c, S, T, I and V. */
   redis8KeyEvents: 7,
+  /** In scripts, a metatable can make `cjson` encode its table as an array, as in Redis 8. */
   cjsonArrayMetatables: 7,
 
   /** Search has GEO fields, INDEXEMPTY, INDEXMISSING, and other vectors than FLOAT32. */
@@ -141,13 +184,13 @@ const table = {
    * owners.
    */
   shardRepairs: 8,
-  /** A slot migration can evict, and carries the use counts of its keys. */
+  /** The target of a slot migration can evict keys to make space, and gets their use counts. */
   evictingMoves: 8,
-  /** Shards can share their users. */
+  /** All shards can have the same ACL users. */
   sharedUsers: 8,
-  /** Nodes can hold writes for a backup of all shards. */
+  /** Nodes can pause writes while a backup of all shards is taken. */
   writeHolds: 8,
-  /** The memory of the smallest voter limits the data. */
+  /** The data must fit into the memory of the voting member that has the least. */
   memoryCapacity: 8,
   /**
    * Log entries move to LevelDB without a sync per batch, and the journal file fills any gaps after
@@ -156,31 +199,42 @@ const table = {
   unsyncedLogDatabase: 8,
 
   /**
-   * The work and memory of one command or script are limited, and so are stored scripts. The heap
-   * of the smallest voter is logged, and limits of parent cgroups count.
+   * The work and memory of one command or script are limited, and so is the size of the stored
+   * scripts. The leader logs the smallest JavaScript heap among the voters, and a node's memory
+   * limit takes its parent cgroups into account.
    */
   commandBudgets: 9,
+  /** Nodes compare digests of their data, to find a replica that has diverged. */
   consistencyChecks: 9,
-  /** Nodes know the setting `restore-from`. */
+  /** Empty nodes can form their cluster from the backup in the setting `restore-from`. */
   restoreFrom: 9,
   /** Log positions in the HTTP API can end with a label that identifies their shard. */
   labelledPositions: 9,
-  /** An unexpected exception undoes its script, and has a fixed reply. */
+  /**
+   * If a bug throws an exception in a script, the script is rolled back, and all nodes give the
+   * same error.
+   */
   scriptUndoAfterException: 9,
-  /** In the log, EVAL_RO stores its script, and EVALSHA_RO finds only stored ones. */
+  /**
+   * If they are logged, as in a transaction, EVAL_RO adds its script to the replicated scripts, and
+   * EVALSHA_RO only finds those.
+   */
   storedScriptsInLoggedReads: 9,
 
-  /** Commands count the work that they do, and scripts the memory that they can reach. */
+  /**
+   * Commands are charged for the work that they do, instead of a coarse estimate. A script's memory
+   * limit only counts the values that it can still reach, and not its garbage.
+   */
   realCosts: 10,
-  /** A limit undoes the whole transaction. */
+  /** If a command hits a work, memory or capacity limit, its whole transaction is rolled back. */
   transactionUndo: 10,
   /** A write with too large a reply is refused. */
   writeReplyLimit: 10,
-  /** Lists of values and nested expressions in Lua are bounded. */
+  /** Lua limits the length of argument and result lists, and how deeply expressions nest. */
   boundedLua: 10,
-  /** Snapshots mark the scripts that only EVAL has stored. */
+  /** Snapshots record which scripts were only cached by EVAL, rather than by SCRIPT LOAD. */
   evalScriptMarks: 10,
-  /** No key gets the version 0, which stands for an absent one. */
+  /** No key gets version 0, which means that a key doesn't exist. */
   nonZeroVersions: 10,
   /**
    * A write can be refused if its key has changed since a log position (a guarded fill). This adds
@@ -191,22 +245,28 @@ const table = {
   /** Each write counts as one use of each of its keys, and so does any other change of a key. */
   usesOfAllWrites: 11,
   /**
-   * All new keys pass through probation, the eviction queue for unproven keys. Its share grows when
-   * reads miss evicted keys.
+   * All new keys pass through probation, the eviction queue for keys that haven't been used much
+   * yet. That queue gets more of the cache when reads miss evicted keys.
    */
   adaptiveProbation: 11,
   /**
-   * `allkeys-lru` and `volatile-lru` are separate policies, instead of aliases for the `tlru` ones.
+   * `allkeys-lru` and `volatile-lru` are separate policies, instead of aliases for our default
+   * algorithm, time-aware LRU (`allkeys-tlru` and `volatile-tlru`).
    */
   lruPolicies: 11,
-  /** RENAME and COPY count a collection and a longer name against `maxmemory`. */
+  /**
+   * When RENAME and COPY check whether their result fits in `maxmemory`, they include a
+   * collection's members and the growth of the key's name.
+   */
   chargedRenames: 11,
 
-  /** The commands that build a new key don't count as further uses of it. */
+  /** Commands that build up a new key, such as EXPIRE after LPUSH, don't count as further uses. */
   creationIsOneUse: 12,
-  /** Only a miss of a command that asks for the value can enlarge probation. */
+  /**
+   * A miss only enlarges probation if the command asks for the value, as GET does but TTL doesn't.
+   */
   valueMissesOnly: 12,
-  /** RENAME accepts keys that are larger than a lowered `maxmemory`. */
+  /** RENAME works on a key that no longer fits in `maxmemory`, because that was lowered. */
   oversizedRenames: 12,
   /** FLUSHDB ASYNC hides its keys immediately, and later entries free them. */
   asyncFlush: 12,
@@ -215,11 +275,14 @@ const table = {
   /** `volatile-ttl` evicts by TTL, instead of being another name for `volatile-tlru`. */
   ttlPolicy: 12,
 
-  /** The steps for sorting the targets of a JSON write don't depend on the comparisons. */
+  /**
+   * A JSON write sorts the values that its path matches. The steps charged for that don't depend on
+   * how many comparisons the sort makes, which differs between Node.js versions.
+   */
   fixedJsonSortCost: 13,
   /** Nodes report how many published messages they have yet to deliver. */
   messageBacklogReports: 13,
-  /** Blocking commands don't protect the keys that match `evictable-queues`. */
+  /** Blocking on a key, as with BLPOP, no longer protects it if it matches `evictable-queues`. */
   evictableQueues: 13,
 };
 

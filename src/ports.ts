@@ -26,8 +26,8 @@ export interface LogStore {
     onEntries?: (index: LogIndex, bytes: number) => void,
   ): Promise<RestoredLog>;
   /**
-   * The two halves of load(), for stores in which it writes: inspect() changes nothing, and
-   * accept() prepares the log for writes.
+   * For stores whose load() also writes to the disk, these split it in two: inspect() reads the log
+   * without changing anything, and accept() prepares it for writes.
    */
   inspect?: LogStore['load'];
   accept?(): Promise<void>;
@@ -38,9 +38,12 @@ export interface LogStore {
   useLevel?(level: number): void;
   /** Reports how much free disk space the rest of the node may need. */
   reserveSpace?(bytes: number): void;
-  /** The slow entry during which the previous process died, or 0. Read it before any is applied. */
+  /**
+   * The index of the entry that the previous process was applying when it died, or 0. Only entries
+   * that may take long are recorded. Read it before applying any.
+   */
   readonly applying?: LogIndex;
-  /** Records that this slow entry is being applied, or with 0 that it is done. */
+  /** Records that an entry that may take long is being applied. Pass 0 when it is done. */
   recordApplying?(index: LogIndex): void;
   /**
    * The store no longer refers to the memory of entries up to this index once their write has
@@ -75,7 +78,10 @@ export interface LogStore {
   close(): Promise<void>;
 }
 
-/** Receives the end of a log that has lost entries, and the end that it had promised. */
+/**
+ * Called if the log has lost entries. It receives the last index that the log still has, and the
+ * last one that it had reported as durable.
+ */
 export type OnShorterLog = (last: LogIndex, promised: LogIndex) => void;
 
 /**
@@ -97,8 +103,9 @@ export interface SnapshotStore {
    */
   read(meta: SnapshotMeta, reusesMemory?: boolean): AsyncIterable<Uint8Array>;
   /**
-   * Moves the newest snapshot to where stage() would write it at this level, for stores with
-   * several layouts. Rejects as stage() does; the snapshot then stays where it is.
+   * For stores whose way of storing snapshots depends on the level: moves the newest snapshot to
+   * where stage() would write it at this level. Rejects as stage() does, and the snapshot then
+   * stays where it is.
    */
   followLayout?(level: number): Promise<void>;
   checkFiles?: LogStore['checkFiles'];
@@ -127,16 +134,22 @@ export interface SnapshotWriter {
   abort(): Promise<void>;
 }
 
-/** What a node must remember about its state across a restart. An index of 0 means never. */
+/**
+ * Where a node's data came from, and whether it was ever found to be wrong. The node must remember
+ * this across a restart. An index of 0 means never.
+ */
 export interface Trust {
-  /** The last snapshot that it got from another node. */
+  /** The index of the last snapshot that it received from another node. */
   readonly copiedIndex: LogIndex;
   /**
    * That node's incarnation, the random ID of its data directory. Null until the snapshot is
    * loaded, or if it is not known.
    */
   readonly copiedFrom: string | null;
-  /** The last consistency check that found this node's data different from the majority's. */
+  /**
+   * The index of the last consistency check, in which nodes compare hashes of their data, that
+   * found this node different from the majority.
+   */
   readonly wrongIndex: LogIndex;
 }
 
@@ -146,7 +159,10 @@ export interface LogMoment {
   readonly unixMs: number;
 }
 
-/** A snapshot at `from`, and the entries after it up to `through`, which removed most keys. */
+/**
+ * Saved history from which an accidental mass deletion can be undone: a snapshot at `from`, and the
+ * entries after it up to `through`, which removed most keys.
+ */
 export interface UndoSpan {
   readonly from: LogMoment;
   readonly through: LogMoment;
@@ -184,7 +200,7 @@ export interface CommandMemory {
 export interface MessageMemory extends CommandMemory {
   /** Returns memory with unknown contents, or null if this size should get a buffer of its own. */
   take(bytes: number): Buffer | null;
-  /** Passes the bytes from which these messages were decoded to the log. */
+  /** Tells the log that these messages' entries lie in `bytes`, from which they were decoded. */
   placeMessages(bytes: Uint8Array, messages: readonly Message[]): void;
 }
 
@@ -205,14 +221,14 @@ export interface PeerHello {
   readonly configurationIndex: LogIndex;
   /** True while the node has no data yet and asks to join as a learner. */
   readonly joining: boolean;
-  /** True if the node was started with --spare. It then joins as a spare, without a vote. */
+  /** True if the node was started with --spare. It then joins without a vote, as a standby. */
   readonly isSpare: boolean;
   /**
    * Present if the node asks to join and was started with --learner. It then gets no vote until an
    * operator promotes it.
    */
   readonly joinsAsLearner?: true;
-  /** Present if the node was started with `restore-from`. */
+  /** Present if the node was started with `restore-from`, to form its cluster from a backup. */
   readonly restores?: true;
   /** Present while it stores or loads the first snapshot of a restored cluster. */
   readonly isFilling?: true;
