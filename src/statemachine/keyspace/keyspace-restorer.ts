@@ -28,6 +28,7 @@ import { policyName } from './state/policy-numbers.js';
 const TABLE_LENGTH_MAX = 2 ** 30;
 const SLAB_PAGES_MAX = 2 ** 15;
 
+/** The header fields that may be negative: two clock offsets, and two balances of compaction. */
 const signedNums: readonly number[] = [
   Num.wallAhead,
   Num.wallShift,
@@ -76,6 +77,7 @@ export class KeyspaceRestorer {
     fillUp(regions[Kind.own]!, header.ints[Int.largeLimit]!);
     this.state.blocks.recount();
     this.countTimers(this.state);
+    // Format versions from before FLUSHDB ASYNC don't store the charges per database.
     if (this.version < Version.withFlushes) countCharges(this.state);
     // The snapshot does not say whether timers were postponed just before it was taken.
     this.state.postponeTimers();

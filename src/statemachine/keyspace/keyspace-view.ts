@@ -112,6 +112,7 @@ export interface StreamedView extends KeyspaceView {
   readonly maxkeys: number;
   readonly policy: PolicyName;
   readonly capacity: Capacity;
+  /** `spareBytes` is the memory for data that neither the data nor undo copies are using. */
   readonly savepoints: Pick<Savepoints, 'spareBytes'>;
   /** The work and memory that the running command may still use. */
   readonly budget: Budget;

@@ -267,6 +267,7 @@ export class SpaceReclaimer {
     const { probation, main, heap, ownKeys } = this.state;
     const inRow = ++this.nums[Num.postponedInRow]!;
     this.policy.postpone(record, inRow);
+    // After this many skips in a row, the policy has certainly offered every key.
     if (inRow <= postponementsMax(probation.count + main.count + heap.count)) return Step.postponed;
     this.nums[Num.postponedInRow] = 0;
     // After a change of policy, other keys may not be in a queue yet.
@@ -282,6 +283,7 @@ export class SpaceReclaimer {
     if (this.names.hasWaitedFor && (!records.hasDue(record) || records.isDueImposed(record))) {
       nums[Num.evictedWithoutTtl] = nums[Num.evictedWithoutTtl]! + 1;
     }
+    // A key is shared if a link copies it to or from another cluster.
     if (!this.entries.isShared(record)) nums[Num.evictedUnlinked] = nums[Num.evictedUnlinked]! + 1;
   }
 
@@ -292,10 +294,12 @@ export class SpaceReclaimer {
     let moves = Math.max(most, agreedLimits.cascadePerEntryMax);
     for (let left = most; left > 0; ) {
       const record = wheel.nextDue(nowMs, moves);
+      // `stepsTaken` is how many keys that call moved between the wheel's levels.
       moves -= wheel.stepsTaken;
       if (record === ABSENT) break;
       left -= this.expireDue(record, left);
     }
+    // If no key is due, move the wheel's position to the present.
     if (!wheel.owed(nowMs)) wheel.catchUp(nowMs);
   }
 

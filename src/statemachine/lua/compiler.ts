@@ -166,6 +166,10 @@ export function compileChunk(source: string, options: CompilerOptions): Compiled
   return cells.includes(true) ? new Compiler(source, options, cells).compile() : compiled;
 }
 
+/**
+ * `scope` tracks the function that is being compiled. takeSlot() returns code for its next free
+ * frame slot, such as `F[3]`, and `top` is that slot's number, so lowering `top` frees slots.
+ */
 class Compiler {
   private readonly lexer: Lexer;
   private token: Token;
@@ -220,6 +224,7 @@ class Compiler {
     return this.ahead;
   }
 
+  /** A token's `mark` is its text if it is a keyword or symbol, and is otherwise empty. */
   private is(text: string): boolean {
     return this.token.mark === text;
   }
@@ -231,6 +236,7 @@ class Compiler {
   }
 
   private fail(what: string): never {
+    // `near` is the token's source text.
     throw new SyntaxFault(what, this.token.line, this.token.near);
   }
 

@@ -169,6 +169,7 @@ export class Machine {
 
   /** Counts a list of values that was just made, and returns it. */
   listed<List extends readonly Held[]>(values: List): List {
+    // Lists of up to `shortListMax` values are covered by an operation's fixed cost.
     if (values.length <= shortListMax || !this.isBounded) return values;
     const { frame, budget } = this;
     this.hold(values);
@@ -752,6 +753,7 @@ function callsOf(V: Machine): Operations {
 /** The operations don't share a factory, as V8 optimizes all closures of a function together. */
 function arithmeticOf(V: Machine): Operations {
   const power = (a: number, b: number) => {
+    // Squares, square roots and integer powers of integers cost no extra steps.
     if (!isQuickPower(a, b)) V.took(elementarySteps);
     return pow(a, b);
   };
@@ -836,6 +838,7 @@ function operationsOf(V: Machine): Operations {
       if (list.length > shortListMax && V.isBounded) {
         V.budget.work(list.length / copiedValuesPerStep);
       }
+      // adopt() takes over a short array of distinct names and their values, or else returns false.
       if (pairs.length === 0 || table.adopt(pairs)) return table;
       const { frame } = V;
       V.hold(table);

@@ -72,6 +72,7 @@ export class BlockCompaction {
   private beginPass(): void {
     const { nums } = this;
     const { blocks } = this.state;
+    // `gainBytes` is the size of the holes that emptying these pages would remove.
     const { pages, gainBytes } = sparsePages(blocks);
     this.budget.left -= blocks.openPages * Steps.read;
     nums[Num.settledHoleBytes] = blocks.holeBytes;
@@ -116,6 +117,7 @@ export class BlockCompaction {
       blocks.guard(address, isLarge, keyLength, keyLength + 4);
       setRootIn(blocks.buffer(address, isLarge), handleAt, root);
     }
+    // This returns the item at which to resume if the steps run out, or null when it is done.
     const next = mover.moveBelow(root, nums[Num.movingItem]!);
     nums[Num.movingItem] = next ?? 0;
     return next === null;

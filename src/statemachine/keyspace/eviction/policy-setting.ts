@@ -8,6 +8,7 @@ import { firstLevel, Level } from '../../../levels.js';
 
 export const policySetting = 'maxmemory-policy';
 
+/** `stored` is the older policy's name, `flag` the extra setting, and `since` the level needed. */
 const newerPolicies = [
   { name: 'allkeys-lru', stored: 'allkeys-tlru', flag: 'evicts-by-lru', since: Level.lruPolicies },
   {

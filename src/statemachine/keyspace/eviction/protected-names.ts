@@ -11,7 +11,7 @@ import { decodePrefix, startsWith } from '../../bytes/prefixes.js';
 import { hashBytes } from '../records/key-hash.js';
 
 export class ProtectedNames {
-  /** The value of `keep-prefixes`: space-separated prefixes, encoded for decodePrefix(). */
+  /** The value of `keep-prefixes`: percent-encoded prefixes, separated by spaces. */
   text = '';
   prefixes: readonly Uint8Array[] = [];
   /** The value of `evictable-queues`, in the same format. */

@@ -123,6 +123,7 @@ export class ProtectingPolicy implements EvictionPolicy {
     if (names.size > 0) {
       const { bytes, start } = state.valueAt(record);
       const from = start - records.keyLength(record);
+      // The stored hash includes a seed per database. Names apply to all databases, so remove it.
       const seed = state.databases.seed(records.database(record));
       const hash = hashOfName(records.get(record, Field.hash), seed);
       if (names.isWaitedFor(bytes, from, start, hash)) return Protection.waitedFor;
@@ -130,6 +131,7 @@ export class ProtectingPolicy implements EvictionPolicy {
     }
     if (!isTree(records.typeOf(record))) return Protection.none;
     const { bytes, start } = state.valueAt(record);
+    // Values with members are trees, and a flag in the key's value marks a stream with groups.
     return isProtectedIn(bytes, start) ? Protection.byValue : Protection.none;
   }
 }

@@ -52,6 +52,7 @@ export class TlruPolicy implements EvictionPolicy, MissObserver {
     const { state } = this;
     const { records, duel } = state;
     const hash = records.get(record, Field.hash);
+    // This returns true if the key is to be inserted in thrash mode.
     const isInLoop = duel.countInsert(hash);
     const ghost = this.takeGhost(hash);
     // During a loop, isLucky() picks one new key in 32 (rule 6).

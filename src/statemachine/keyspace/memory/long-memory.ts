@@ -24,6 +24,7 @@ export class LongMemory {
 
   /** Returns memory filled with zeros. */
   take(length: number): Uint8Array {
+    // Pooled pages are sometimes moved, which would take too long above `pooledValueBytesMax`.
     const fitsPool = length > POOLED_BYTES_MIN && length <= machineLimits.pooledValueBytesMax;
     if (fitsPool && this.aloneBytes + length > this.aloneBytesMax()) {
       const pool = this.poolFor(length);
@@ -35,6 +36,7 @@ export class LongMemory {
 
   private poolFor(length: number): PageMemory {
     const size = roundedBytes(length);
+    // From `unsharedPageBytesMin` on, each page gets an arena to itself.
     const { unsharedPageBytesMin, pageArenaBytes } = machineLimits;
     const arenaBytes = size >= unsharedPageBytesMin ? size : pageArenaBytes;
     const pool = this.pools.get(size) ?? new PageMemory(size, 0, arenaBytes);

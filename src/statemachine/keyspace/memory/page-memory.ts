@@ -98,7 +98,10 @@ export class PageMemory {
     return copy;
   }
 
-  /** Prepares a page in advance, so that a later take() is cheap. */
+  /**
+   * Prepares a page in advance, so that a later take() is cheap. It touches the page, so that the
+   * system backs it with memory.
+   */
   makeReady(): void {
     const page = this.takeReleased() ?? this.takeNew();
     prefault(page, 0, page.length);
@@ -166,6 +169,7 @@ export class PageMemory {
   /** True if so many pages of arenas are unused that some should be returned. */
   get hasSurplus(): boolean {
     const unused = this.allocatedBytes - this.usedBytes - this.spare.length * this.pageBytes;
+    // `sparePagesBytes` of unused pages are tolerated however few are in use.
     const most = Math.max(machineLimits.sparePagesBytes, this.usedBytes * spareShare);
     return this.leaving !== null || unused > (this.taken === 0 ? 0 : most);
   }

@@ -58,6 +58,7 @@ class Copies {
   private makeRoom(bytes: number): void {
     if (this.used + bytes > this.buffer.maxByteLength) this.nextBuffer(bytes);
     const { maxByteLength } = this.buffer;
+    // The buffer grows by at least `snapshotCopiesStepBytes` at a time.
     const step = Math.max(bytes, machineLimits.snapshotCopiesStepBytes);
     this.buffer.resize(Math.min(this.used + step, maxByteLength));
   }
@@ -229,7 +230,10 @@ export class PagedRegion {
     return [this.memory, ...this.long.pools.values()];
   }
 
-  /** Returns one of PageMemory's size statistics, summed over all of this region's memory. */
+  /**
+   * Returns one of PageMemory's size statistics, summed over all of this region's memory.
+   * `untouchedBytes` is the part of the arenas that has no physical memory yet.
+   */
   total(size: MemorySize): number {
     let sum = this.memory[size] + (size === 'untouchedBytes' ? 0 : this.long.aloneBytes);
     for (const pool of this.long.pools.values()) sum += pool[size];
@@ -293,6 +297,7 @@ export class PagedRegion {
   dropPage(page: number): void {
     const bytes = this.bytes[page]!;
     if (this.views.active) this.saveAll(page, !this.mayLend(page));
+    // keepPage() returns true if the undo log takes over the memory, which then can't be reused.
     if (!this.undo.keepPage(page)) this.release(bytes);
     if (bytes.length > this.pageBytes) this.longPages--;
     this.bytes[page] = NO_BYTES;

@@ -61,7 +61,7 @@ export class BlockStore {
   newLongBytes = 0;
   /** Total size of everything that was freed since this object was created. */
   freedBytes = 0;
-  /** A write that needs more open pages is interrupted (within-capacity.ts). */
+  /** A write that needs more open pages than this throws CapacityError, and is rolled back. */
   pagesAllowed = Number.POSITIVE_INFINITY;
   /** Likewise, a write is interrupted if it allocates more than this in separate buffers. */
   longBytesAllowed = Number.POSITIVE_INFINITY;
@@ -116,7 +116,8 @@ export class BlockStore {
 
   /**
    * Returns the address of a block for `length` bytes. Its content is arbitrary, but the same on
-   * all replicas.
+   * all replicas. Pass `growing` if the value is being extended, so that a separate buffer gets
+   * spare capacity.
    */
   allocate(length: number, growing: boolean): number {
     if (!this.isLarge(length)) return this.allocateBlock(sizeClassOf(length));
@@ -149,8 +150,9 @@ export class BlockStore {
   }
 
   /**
-   * Call before changing bytes from..to of the block. Pass `writesAll` if you will overwrite that
-   * entire range, so that its old contents needn't be carried over to new memory.
+   * Call before changing bytes from..to of the block. If a snapshot view or the undo log keeps a
+   * large value's buffer, the value gets a new buffer with a copy of its bytes. Pass `writesAll` if
+   * you will overwrite the entire range, so that it is left out of that copy.
    */
   guard(address: number, large: boolean, from: number, to: number, writesAll = false): void {
     if (large) {

@@ -50,6 +50,8 @@ export class CreationPeriod {
    */
   includes(record: number, isChange: boolean): boolean {
     const { records } = this;
+    // These hold the newest key version when the current period began, and when the previous one
+    // did.
     const mark = isChange ? Num.creationAfter : Num.lastCreationAfter;
     if (!this.hasChangedSince(record, mark)) return false;
     if (records.queue(record) !== Queue.probation) return records.isPersistent(record);

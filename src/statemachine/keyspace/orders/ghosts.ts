@@ -106,6 +106,7 @@ export class GhostTable {
   /** Call for each evicted key. It advances the clock of the ghosts. */
   countEviction(): void {
     const { ints } = this;
+    // `ghostTickLeft` is the number of evictions until the next tick.
     const left = ints[Int.ghostTickLeft]! - 1;
     ints[Int.ghostTickLeft] = left;
     if (left > 0) return;
@@ -181,6 +182,7 @@ export class GhostTable {
     }
     for (let step = 0; step < GROWTH_STEPS && ints[Int.ghostSets]! < wanted; step++) {
       const added = ints[Int.ghostSets]!;
+      // This is the set that linear hashing splits to make the new one.
       const parent = linearParent(added) * WAYS;
       table.reserve((added + 1) * WAYS);
       for (let way = 0; way < WAYS; way++) table.set(added * WAYS + way, table.get(parent + way));
@@ -194,6 +196,7 @@ export class GhostTable {
    */
   private scrub(): void {
     const { ints, table } = this;
+    // `ghostScrub` is the next set to check.
     const set = ints[Int.ghostScrub]! % ints[Int.ghostSets]!;
     ints[Int.ghostScrub] = set + 1;
     for (let way = set * WAYS; way < (set + 1) * WAYS; way++) {

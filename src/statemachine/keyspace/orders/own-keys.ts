@@ -37,6 +37,7 @@ export class OwnKeys {
     if (areEvictionsOwed && nums[Num.ownReleaseStep] !== 0) return;
     nums[Num.ownAfter] = changes;
     nums[Num.ownReleaseStep] = 1;
+    // This counts the protected keys that eviction has skipped in a row.
     nums[Num.postponedInRow] = 0;
   }
 

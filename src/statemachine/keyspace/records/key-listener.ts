@@ -92,7 +92,10 @@ export interface KeyListener {
   servedSlotsChanged?(left: Uint8Array, arrived: Uint8Array): void;
   /** The key is never evicted from now on, although it has not changed. */
   becameProtected?(bytes: Uint8Array, start: number, end: number): void;
-  /** A node was found to have wrong data, so consumers of these changes must start over. */
+  /**
+   * A consistency check has found that a node's data was wrong, so consumers of these changes must
+   * start over.
+   */
   distrusted?(): void;
   /** The whole state was replaced by a snapshot. Called after flushed(). */
   replaced?(): void;

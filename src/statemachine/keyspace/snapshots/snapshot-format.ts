@@ -55,7 +55,10 @@ export function versionAt(level: number): number {
   return level >= Level.snapshotRegions ? Version.withRegions : Version.first;
 }
 
-/** Returns how many of the header's `nums` a snapshot of this version has. */
+/**
+ * Returns how many of the header's `nums` a snapshot of this version has. Each version appends
+ * fields, so an older one stores a shorter prefix of the array.
+ */
 export function numCountOf(version: number): number {
   if (version >= Version.withFlushes) return NUM_COUNT;
   if (version >= Version.withShare) return SHARE_NUM_COUNT;

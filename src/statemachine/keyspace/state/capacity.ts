@@ -13,6 +13,7 @@ import { chargeOf } from '../trees/item-tree.js';
 import type { LazyFreeList } from '../trees/lazy-free-list.js';
 
 export const memoryCapacitySetting = 'memory-capacity';
+/** The headroom is the smallest voter's spare memory beyond its capacity for data. */
 export const memoryHeadroomSetting = 'memory-headroom';
 
 /** A key's memory in addition to its block: its record, and its share of the index and ghosts. */
@@ -54,7 +55,12 @@ export function isLimited({ nums }: Header): boolean {
   return nums[Num.maxmemory]! > 0 || nums[Num.maxkeys]! > 0;
 }
 
-/** Copies the limits that every write checks, as a small object is several times faster to read. */
+/**
+ * Copies the limits that every write checks, as a small object is several times faster to read. Of
+ * the `slabPagesMax` pages, `reservedPages` are kept for internal work, and `removalPages` for
+ * writes that remove members. `blockBytesMax` limits the blocks in use, and `chargedBytesMax` the
+ * total charge. Writes that were already accepted may exceed `keysMax` by `reservedKeys`.
+ */
 function limitsOfWrites() {
   const { slabPagesMax, reservedPages, removalPages, blockBytesMax, chargedBytesMax } =
     agreedLimits;

@@ -66,6 +66,7 @@ export class Entries {
     assert(keyLength <= KEY_BYTES_MAX, 'a key is longer than the server lets through');
     if (this.state.level >= Level.creationIsOneUse) this.state.creation.countKey();
     const record = records.allocate();
+    // Streamed replies that are listing the keys must skip this new one.
     if (this.state.late.active) this.state.late.keyComes(record);
     const address = blocks.allocate(keyLength + valueLength, false);
     const large = blocks.isLarge(keyLength + valueLength);
@@ -153,6 +154,7 @@ export class Entries {
     const address = records.get(record, Field.address);
     const capacity = blocks.capacity(address, records.isLarge(record));
     const needed = records.keyLength(record) + length;
+    // longest() adds the spare capacity that a growing value gets.
     if (!staysIn(capacity, needed)) return blocks.longest(needed);
     // Replies and snapshots that still read the value keep its memory, unless it's in a pool.
     const isRead = state.views.active || state.late.holds(record);
@@ -196,6 +198,7 @@ export class Entries {
     const { records, wheel, header, databases } = this.state;
     if (deadline === 0 && !records.hasDue(record)) return;
     const byWall = isByWall(deadline);
+    // If a clock correction has yet to reach this record, add the shift that it will subtract.
     const dueMs = Math.ceil(deadline) + (byWall ? this.state.owedShiftMs(record) : 0);
     const due = deadline === 0 ? 0 : Math.min(Math.max(1, dueMs), DUE_MAX_MS);
     const before = records.dueMs(record);
@@ -324,6 +327,7 @@ export class Entries {
   rehome(record: number, hash: number, internal: number): void {
     const { records, state } = this;
     const { databases, index, late, timers } = state;
+    // Streamed replies that are listing the keys must visit this one before it leaves.
     if (late.active) late.keyGoes(record);
     this.history.removed(records.get(record, Field.hash));
     const before = records.database(record);

@@ -19,6 +19,7 @@ export interface Fence {
   readonly prefix: Uint8Array;
 }
 
+/** How many recent log entries, removed keys and fences the history remembers. */
 type HistoryLimits = Readonly<
   Record<'historyEntriesMax' | 'historyRemovalsMax' | 'historyFencesMax', number>
 >;

@@ -43,7 +43,10 @@ export class Savepoints {
   beginUndoable(): void {
     const { listener, history } = this.options;
     const state = this.options.state();
+    // Tell the listener that the changes from here on may be undone.
     listener()?.undoable?.(this.open.length);
+    // `untouchedMemoryBytes` is the free memory for data, counting holes and unfreed values as
+    // used. It is negative above the capacity.
     if (!this.isUndoable) this.excessBefore = Math.max(0, -state.capacity.untouchedMemoryBytes);
     const { newBytes, newLongBytes } = state.blocks;
     this.open.push({ state, newBytes, newLongBytes });

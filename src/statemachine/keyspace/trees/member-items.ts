@@ -227,6 +227,7 @@ export class MemberItems extends Collection {
    * visited in a single call unless `isPaged` is true.
    */
   scan(cursor: number, count: number, visit: () => boolean, isPaged: boolean): number {
+    // scanSmall() pages through a small hash in the order that a large one would have.
     if (this.isPlain && isPaged) return scanSmall(this, 0, cursor, count, visit);
     const { tree, nodes, item } = this;
     writeHash(item, this.isPlain ? 0 : cursor);

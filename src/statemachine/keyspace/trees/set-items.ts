@@ -9,6 +9,10 @@ import { HASH_BYTES, MemberItems } from './member-items.js';
 /** The values of Collection.encoding for sets. `intsN` is an intset with N bytes per integer. */
 export const SetEncoding = { ints2: 0, ints4: 1, ints8: 2, listpack: 3, hashtable: 4 } as const;
 
+/**
+ * The base class builds the member to look up in the scratch buffer `item`: space for a hash code,
+ * the length, and then the member, which ends at `fieldEnd`. reserve() grows that buffer.
+ */
 export class SetItems extends MemberItems {
   get hasInts(): boolean {
     return this.encoding <= SetEncoding.ints8;

@@ -55,7 +55,10 @@ export const noConsumer = 0;
  */
 export const releasedConsumer = latin1Bytes('released');
 
-/** Describes the stream state that older servers can't store, keyed by the command that sets it. */
+/**
+ * Describes the stream state that older Redis servers can't store, keyed by the command that sets
+ * it. IDMP is the option of XADD that detects duplicate messages.
+ */
 export const newerParts = {
   xidmprecord: 'the messages that it remembers for IDMP',
   xcfgset: 'its settings of XCFGSET',
@@ -737,6 +740,7 @@ function readPending(bytes: Uint8Array, idAt: number): Pending {
   };
 }
 
+/** Decodes a pending entry for a reply, avoiding BigInts where possible. */
 export function showPending(bytes: Uint8Array, idAt: number): ShownPending {
   const consumerAt = idEnd(bytes, idAt);
   const timeAt = consumerAt + lengthBytes(bytes[consumerAt]!);

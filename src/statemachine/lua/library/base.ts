@@ -202,6 +202,7 @@ function rawFunctions(machine: Machine): Functions {
 function walkFunctions(machine: Machine, globals: Table): Functions {
   const next = native((...values) => {
     const table = new Arguments(machine, values).table(1);
+    // This is the place after the given key, or -1 if the table doesn't have that key.
     const from = table.placeAfter(values[1]);
     if (from < 0) throw machine.fault("invalid key to 'next'");
     const place = machine.nextPlace(table, from);
@@ -232,6 +233,7 @@ function loadText(machine: Machine, globals: Table, source: string, name: string
   const chunk = chunkName(named, nameBytes.running);
   machine.took(loadSteps + 10 * source.length);
   machine.takeRoom(loadBytes);
+  // Compiled code counts toward the script's memory until the script ends.
   machine.keep(sizeOfSource(source));
   if (source.startsWith('\x1b')) return [undefined, `${chunk}: bad header in precompiled chunk`];
   try {

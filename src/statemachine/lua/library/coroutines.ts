@@ -31,6 +31,7 @@ function create(given: Arguments): Coroutine {
   }
   machine.took(createSteps);
   machine.budget.allocate(sizes.routine);
+  // Chunks that are compiled from now on must be able to pause.
   machine.hasCoroutines = true;
   return new Coroutine(main);
 }
@@ -42,6 +43,7 @@ function coroutineIn(given: Arguments): Coroutine {
 }
 
 function resume(machine: Machine, coroutine: Coroutine, given: readonly Value[]): Results {
+  // `heldBytes` is the stack space of the coroutine's paused functions.
   const { status, heldBytes } = coroutine;
   if (status !== 'suspended') throw new LuaError(`cannot resume ${status} coroutine`);
   machine.took(resumeSteps + Math.floor(heldBytes / heldBytesPerStep));

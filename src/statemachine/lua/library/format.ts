@@ -68,6 +68,7 @@ function real(value: number, kind: string, shape: Shape): string {
   const sign = signOf(isNegative, shape.flags);
   let made: string;
   if (Number.isFinite(size)) {
+    // These format a number like %e, %f and %g.
     const write = { e: scientific, f: fixed, g: general }[kind.toLowerCase() as 'e' | 'f' | 'g'];
     const text = write(size, shape.precision ?? 6, shape.flags.includes('#'));
     made = padded(text, sign, shape, true);
@@ -115,6 +116,7 @@ export function format(given: Arguments): Results {
         )[0]!;
       case 'd':
       case 'i':
+        // wholeOf() converts to a 64-bit integer, as a cast in C does.
         return integer(wholeOf(given.number(at)), shape);
       case 'o':
       case 'u':

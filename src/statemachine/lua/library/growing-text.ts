@@ -18,6 +18,7 @@ export class GrowingText {
     this.bytes += sizes.string + 2 * part.length;
     this.machine.budget.need(this.bytes);
     this.machine.checkLength(this.bytes / 2);
+    // The part is temporary, so it is recorded as garbage rather than as memory that stays.
     this.machine.budget.noteGarbage(sizes.string + part.length);
     return part;
   }

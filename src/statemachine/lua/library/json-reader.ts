@@ -149,6 +149,7 @@ export class JsonReader {
       this.at += plain.length;
       return this.found('T_NUMBER', Number(plain));
     }
+    // numeralAt() parses a number like C's strtod(), and returns its value and its end.
     const found = isTaken ? numeralAt(this.text, this.at) : null;
     if (found === null) return this.wrong('invalid number');
     this.at = found.end;

@@ -58,6 +58,7 @@ function random(given: Arguments, generator: RandomGenerator): Results {
 function frexp(value: number): Results {
   if (value === 0 || !Number.isFinite(value)) return [value, 0];
   let power = Math.max(-1022, Math.floor(Math.log2(Math.abs(value))) + 1);
+  // scaledBy(x, n) is x * 2^n.
   let part = scaledBy(value, -power);
   for (; Math.abs(part) >= 1; part /= 2) power++;
   for (; Math.abs(part) < 0.5; part *= 2) power--;
@@ -74,6 +75,7 @@ export const mathConstants = { pi: Math.PI, huge: Number.POSITIVE_INFINITY } as 
 
 export function mathFunctions(generator: RandomGenerator): Functions {
   const of = (compute: (value: number) => number) => (given: Arguments) => compute(given.number(1));
+  /** Wraps a function such as exp() or log(), which is slow and so costs `elementarySteps`. */
   const elementary = (compute: (value: number) => number) => (given: Arguments) => {
     given.machine.took(elementarySteps);
     return compute(given.number(1));

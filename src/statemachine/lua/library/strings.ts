@@ -67,6 +67,8 @@ function find(given: Arguments, isFind: boolean): Results {
   const matcher = new Matcher(given.machine, text, pattern);
   const isAnchored = pattern[0] === '^';
   for (let at = start; at <= text.length; at++) {
+    // match() takes offsets in the text and the pattern, and returns the match's end or -1. found()
+    // returns the captures, or with `true`, the whole match if there are none.
     const end = matcher.match(at, isAnchored ? 1 : 0);
     if (end >= 0) {
       return isFind
@@ -82,6 +84,7 @@ function eachMatch(given: Arguments): Results {
   const [text, pattern] = [given.string(1), given.string(2)];
   // The iterator must not keep further arguments alive.
   const { machine } = given;
+  // An iterator's position can't be reset, so a library that keeps one must be loaded again.
   machine.library?.createdIterator();
   machine.budget.allocate(sizes.routine);
   let from = 0;

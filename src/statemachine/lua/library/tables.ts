@@ -92,6 +92,7 @@ function sort(given: Arguments): Results {
     const [left, right] = [typeof a, typeof b];
     const isPlain = left === right && (left === 'number' || left === 'string');
     machine.comparing(a);
+    // isLess() tries the `__lt` metamethod. The site -1 leaves the position out of its errors.
     return isPlain ? (a as number) < (b as number) : machine.isLess(a, b, -1);
   };
   // merged() is recursive.

@@ -139,6 +139,7 @@ function answerOnce(context: ApplyContext, args: Args, spec: WriteSpec): string 
     found === null || (isError(found) && context.level < Level.wholeBlockedCommands);
   const isOver = args.is(3, Wait.ends) && isNothing;
   const answer = isOver ? nilAnswer : found;
+  // This stores the reply under the attempt that find() has just looked up.
   if (answer !== null) sessions.keep(answer);
   if (answer !== null && holds) sessions.hold(answer, context.nowMs);
   return answer;
@@ -170,6 +171,7 @@ function wakesUp(context: ApplyContext, args: Args, spec: WriteSpec): boolean {
 function answerOf(context: ApplyContext, args: Args, spec: WriteSpec): string | null {
   const { keyspace } = context;
   const command = args.from(commandAt);
+  // A shard refuses the command unless it serves its keys' hash slot.
   const refusal = slotRefusal(keyspace, spec, command);
   if (refusal !== null) return `-${refusal}\r\n`;
   if (!wakesUp(context, args, spec)) return null;
@@ -180,6 +182,7 @@ function answerOf(context: ApplyContext, args: Args, spec: WriteSpec): string | 
   context.answerBytes = agreedLimits.handedAnswerBytes;
   applyWrite(context, spec, command, recorder);
   context.answerBytes = Number.POSITIVE_INFINITY;
+  // Find the keys as every member does at this level, so that all protect the same ones.
   const keys = keyPositions(withKeysOfLevel(spec, context.level), command);
   // Keys that clients block on are likely to be job queues, so they are never evicted.
   for (const key of keys) keyspace.protectWaitedFor(command.view(key));
@@ -238,6 +241,7 @@ function putBack(context: ApplyContext, handed: Handed): void {
   if (undo === 'zadd') elements.unshift('NX');
   const argsWith = (name: string) => new ScriptArgs().of([undo, name, ...elements]);
   const renamed = (name: string) => returnedName(context, name);
+  // A part only refuses this write if the key's home is another cluster.
   const isElsewhere = context.parts.refusal(spec, argsWith(key!), context.level) !== null;
   const recorder = new AnswerRecorder();
   context.database = database;

@@ -88,6 +88,8 @@ export function levelOfCopied(args: Args, at: number): number {
 
 function deadlineOf({ keyspace }: ApplyContext, wallMs: number, marks: readonly string[]): number {
   if (wallMs === 0) return 0;
+  // Convert the Unix time to the log's clock. byWall() marks a deadline that follows the wall
+  // clock.
   const exact = deadlineAtWall(keyspace, wallMs);
   // A deadline's fraction encodes its kind, so round up any fraction that came from the message.
   const due = Number.isInteger(exact) ? exact : byWall(Math.ceil(exact));
@@ -122,6 +124,7 @@ function putCopy(
 ): void {
   const name = new ByteRange(args.bytes, args.start(key), args.end(key));
   context.keyspace.put(name, new ByteRange(value), due, context.database, type);
+  // `g` and `$` are Redis's classes for generic and string keyspace events.
   context.notify(isTree(type) ? 'g' : '$', isTree(type) ? 'restore' : 'set', args, key);
 }
 

@@ -53,12 +53,14 @@ function writtenOf(
 ): LinkedPrefix | undefined {
   if (prefixes.length === 0 || wholeDatabases.has(spec.name)) return prefixes[0];
   // A script's commands are checked individually as it runs them.
+  // `keys.first` is 0 for a command without keys.
   if (spec.group === 'scripting' || spec.keys.first === 0) return undefined;
   // XREADGROUP changes its consumer group, although its key is declared read-only, as in Redis.
   const changesGroup =
     level >= Level.groupReadsOnlyAtHome &&
     (spec as Partial<WriteSpec>).waiting?.reads !== undefined;
   for (const [nth, index] of keyPositions(spec, args).entries()) {
+    // Skip keys that the command only reads.
     if (!changesGroup && useOfKey(spec, args, nth).startsWith('RO')) continue;
     const [start, end] = [args.start(index), args.end(index)];
     const found = prefixes.find(({ prefix }) => startsWith(args.bytes, start, end, prefix));

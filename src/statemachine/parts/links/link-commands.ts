@@ -105,6 +105,7 @@ function apply(context: ApplyContext, args: Args, reply: ReplySink): void {
   // A full copy doesn't report the source's deletions of keys that we don't have. So fence the
   // history of removals, which refuses the guarded fills that are in progress.
   if (next.copies !== null && next.copies !== 'keep') keyspace.history.fence();
+  // `changes` counts all modifications of keys, so it tells which keys are written after this.
   const since = keyspace.changes;
   const missing: number[] = [];
   for (let key = firstKey; key < args.count; key += argumentsOfKey) {
@@ -176,6 +177,7 @@ function applyHomes(
     const next = homeText(hasLines ? { ...found, line: sent.line } : found);
     if (next !== text) links.set(setting, next);
     if (hasLines) links.set(versionSetting, nextVersion(links.get(versionSetting)));
+    // Protect the key names and prefixes that the previous home protected.
     if (takesOver) keepAsLastHome(context, prefix, (sent as { kept?: unknown }).kept);
   }
 }

@@ -19,7 +19,10 @@ export interface ProtectedAtHome {
 
 const setting = 'keep-prefixes';
 
-/** Returns what this cluster protects under a linked prefix. */
+/**
+ * Returns what this cluster protects under a linked prefix. `kept.allWaitedFor` has the names that
+ * clients have blocked on.
+ */
 export function protectedUnder(prefix: string, kept: ProtectedNames): ProtectedAtHome {
   const isUnder = (text: string) => text.startsWith(prefix);
   const names = kept.allWaitedFor.map((name) => encodePrefix(latin1Bytes(name)));

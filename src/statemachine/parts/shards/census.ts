@@ -108,7 +108,10 @@ function wasTaken(census: Census, { id, giving }: ShardNews): boolean {
   return target.taking[id]?.step === giving.step && target.taking[id].phase === 'taken';
 }
 
-/** A rule that the shard `at` must apply. */
+/**
+ * A rule that the shard `at` must apply. With `settle`, a target refuses an open step. With
+ * `close`, a source records its step's outcome.
+ */
 export type StepEnding = { readonly at: string } & (
   | { readonly rule: 'settle'; readonly details: StepName }
   | { readonly rule: 'close'; readonly details: Closing }

@@ -111,6 +111,7 @@ export class MovedKeys {
       const root = this.rootOf(record);
       const form = nodes.form(root);
       this.number(form);
+      // The leaf size is what the root needs if it is the only node, and otherwise a full node's.
       this.number(nodes.level(root) === 0 ? nodes.needed(root) : nodes.bytesMax);
       for (const leaf of leavesOf(nodes, root)) {
         const count = nodes.count(leaf);
@@ -238,6 +239,7 @@ export class MovedKeys {
     this.text(nodes.bytes, nodes.start, nodes.end, 1);
     if (this.shiftMs !== 0) {
       const item = this.bytes.subarray(this.length - length, this.length);
+      // Only types whose items contain log times, such as hashes with field TTLs, have this method.
       typeOfCode(type).shiftTimes?.(item, this.shiftMs, form);
     }
     return length;

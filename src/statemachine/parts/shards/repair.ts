@@ -46,6 +46,7 @@ export function reclaim(before: ShardState, census: Census, facts: RuleFacts): R
   const { id, isRestored } = before;
   const wait = (why: string): Ruling => [before, `TRYAGAIN ${why}`];
   const counted = census.all.find((news) => news.id === id)!;
+  // Check that this shard's slots and open step haven't changed since the census.
   if (ownershipOf(counted) !== ownershipOf(before)) return wait('slots have moved meanwhile');
   if (stepEndings(census).length > 0) return wait('a step with a restored or lost shard is open');
   if (!isRestored && ownShard(before).isRemoved) return [before, Answer.ok];
@@ -80,6 +81,8 @@ export function reclaim(before: ShardState, census: Census, facts: RuleFacts): R
  */
 function changedOwners({ id, owners, isRestored }: ShardState, census: Census): Owners {
   const fresh = freshEpoch(census);
+  // A verdict gives some slots' owner, and the reason: an intact shard has `claimed` them, a
+  // `restored` one gets them back, or the heir has `inherited` them.
   return verdicts(census).flatMap(({ run, reason }): Run[] => {
     const [first, last, , owner] = run;
     const newest = newestRun(census, first);

@@ -10,22 +10,28 @@ import type { RuleFacts, Ruling, ShardState } from './shard-state.js';
 import { expect, ready, settle, take } from './taking.js';
 
 export const rules = {
+  // The source of a migration (giving.ts).
   plan,
   begin,
   give,
   abandon,
   close,
   stop,
+  // The target of a migration (taking.ts).
   expect,
   ready,
   take,
   settle,
+  // Which shards exist, and what they know of each other (membership.ts).
   describe,
   learn,
   leave,
   meet,
+  // Applies a repair (repair.ts).
   reclaim,
+  // Starts sharing users with the other shards (membership.ts).
   share,
+  // The older repair rules, which logs may still contain (level-7-repair.ts).
   repair,
   giveUp,
   inherit,

@@ -34,6 +34,7 @@ export function storeMovedKeys(keyspace: Keyspace, bytes: Uint8Array, mayEvict =
   const { maxmemory, maxkeys, protectedBytes, protectedKeys, usedBytes, size } = keyspace;
   const fits = (charge: number, keys: number) =>
     (maxmemory === 0 || charge <= maxmemory) && (maxkeys === 0 || keys <= maxkeys);
+  // canMakeRoom() is false if the cache is full and has no key that it may evict.
   return keyspace.canMakeRoom() ? fits(protectedBytes, protectedKeys) : fits(usedBytes, size);
 }
 
@@ -70,6 +71,7 @@ class BatchReader {
     else if (kind === RecordKind.openMarked) this.openMarked();
     else if (kind === RecordKind.gone) this.remove();
     else {
+      // findStored() also finds the keys that are still hidden from clients.
       const record = this.keyspace.findStored(this.key, this.database);
       if (record === ABSENT) return this.mayEvict && this.skip(kind);
       if (kind === RecordKind.range) this.range(record);
@@ -220,9 +222,11 @@ class BatchReader {
 
   /** Gives the key the protection, edited flag and use count that its marks describe. */
   private mark(record: number): void {
+    // `kept` means that the key is never evicted. `untilDueMarks` limits that to its TTL.
     if ((this.marks & untilDueMarks) === untilDueMarks) this.keyspace.protectUntilDue(record);
     else if (this.marks & KeyMark.kept) this.keyspace.protectKey(record);
     if (this.marks & KeyMark.edited) this.keyspace.markEdited(record);
+    // Restore the key's use count, and whether it had reached the main eviction queue (`proven`).
     if (this.marks & KeyMark.counted && this.keyspace.level >= Level.evictingMoves) {
       this.keyspace.setUses(record, this.marks >>> USES_SHIFT, (this.marks & KeyMark.proven) !== 0);
     }
@@ -236,6 +240,7 @@ class BatchReader {
     return this.view.getFloat64(this.at - 8, true);
   }
 
+  /** `hasOwnOrder` is true for types whose items aren't sorted by their bytes, such as lists. */
   private itemsOf(type: number): BareItems {
     return typeOfCode(type).hasOwnOrder ? this.unsorted : this.sorted;
   }
