@@ -50,7 +50,8 @@ export interface SlowCommandRow {
   readonly command: string;
   /**
    * The arguments, percent-encoded and truncated. Null if the user isn't allowed to run this
-   * command, and so isn't allowed to see its keys.
+   * command, and so isn't allowed to see its keys. Also null if the arguments were truncated,
+   * because they then can't be checked. A user who may read all keys always sees them.
    */
   readonly words: readonly string[] | null;
   /** The number of arguments that are not in `words`. */
