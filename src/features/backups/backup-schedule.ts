@@ -175,6 +175,7 @@ export class BackupSchedule {
   private async checkSpace(bytes: number): Promise<void> {
     const { dataDir } = this.options;
     const sharesDisk = (await stat(this.dir)).dev === (await stat(dataDir)).dev;
+    // `journalBytesMax` is the largest size that the log's journal can reach.
     const needed = sharesDisk ? 3 * bytes + storageLimits.journalBytesMax : bytes;
     const missing = await missingSpace(this.dir, needed);
     if (missing !== null) throw new Error(`no space left: ${missing}`);

@@ -45,6 +45,7 @@ function create({ server, config, logger }: FeatureHost): BackupParts {
     findings: () => findings(server, schedule),
     checks: [() => backups.tick()],
     forget: (client) => backups.forget(client),
+    // This is called once the node has locked its data directory.
     openFiles: () => schedule.start(),
     stop: () => schedule.stop(),
   };
@@ -81,6 +82,7 @@ function metrics(server: Server, schedule: BackupSchedule): Metric[] {
     gauge(
       'backup_age_seconds',
       'Age of the newest backup of the cluster. +Inf if there is none.',
+      // `ofState` omits the value until the node has caught up after its start.
       ofState(server, backupAgeMs(sharedSettings, clock.wallMs()) / 1000),
     ),
     gauge(

@@ -130,6 +130,7 @@ export class ChangeFeed implements KeyListener {
   /** Keeps recording changes on behalf of another node, which has readers. */
   holdForOthers(withValues: boolean): void {
     this.hold(withValues);
+    // A node with readers repeats its request every `changesAskedAgainMs`.
     this.othersReadUntilMs = this.parts.clock.monotonicMs() + 2 * changeLimits.changesAskedAgainMs;
     this.othersRead = true;
   }
@@ -138,6 +139,7 @@ export class ChangeFeed implements KeyListener {
   hold(withValues = false): void {
     const { clock, listeners } = this.parts;
     const { changesPieceBytes: pieceBytes, changesHeldMs } = changeLimits;
+    // Recording continues for `changesHeldMs` after the last call.
     this.heldUntilMs = clock.monotonicMs() + changesHeldMs;
     if (this.ring === null) {
       this.ring = new ChangeRing({ pieceBytes, from: this.now }, changeLimits.changesBytesMax);
@@ -146,6 +148,7 @@ export class ChangeFeed implements KeyListener {
     }
     if (!withValues) return;
     this.valuesUntilMs = this.heldUntilMs;
+    // The ring stores the values of the changes after `valuesFloor`.
     this.ring.valuesFloor ??= this.now;
     this.ring.bytesMax = changeLimits.changesWithValuesBytesMax;
   }
@@ -234,6 +237,7 @@ export class ChangeFeed implements KeyListener {
       return isSure ? 'too-old' : 'not-now';
     }
     const now = wanted.newest === null ? ring.end() : ring.begin();
+    // `behind` returns a cursor for the changes after a position, or null if some are gone.
     const cursor = after === null ? now : ring.behind(after);
     if (cursor === null) return 'too-old';
     const readable = new ReadableKeys(user, table.named('type')!);
@@ -349,6 +353,7 @@ export class ChangeFeed implements KeyListener {
     workLeft -= this.followers?.run(this.waiting.size > 0 ? workLeft / 2 : workLeft) ?? 0;
     for (const reader of this.waiting) {
       this.waiting.delete(reader);
+      // Skip a reader that has nothing to do.
       if (!reader.continues) continue;
       try {
         workLeft -= reader.step(workLeft);
@@ -360,6 +365,7 @@ export class ChangeFeed implements KeyListener {
       if (workLeft <= 0) break;
     }
     const nowMs = clock.monotonicMs();
+    // Pause for `changesRestShare` times as long as this run took, up to a limit.
     const pauseMs = Math.min(
       (nowMs - begunMs) * changeLimits.changesRestShare,
       changeLimits.changesRestMsMax,
@@ -542,6 +548,7 @@ export class ChangeFeed implements KeyListener {
     if (!group.isLeader) return;
     this.sentNewEntries = 'once';
     clock.endOfIteration(() => group.replicateNow());
+    // `changesHurryMs` is the minimum interval between these extra replication rounds.
     clock.after(changeLimits.changesHurryMs, () => {
       const hasMore = this.sentNewEntries === 'again';
       this.sentNewEntries = 'no';

@@ -118,6 +118,8 @@ export class FeedFollowers {
 
   /** Marks a read as ready to be answered, unless all its changes can still be delayed. */
   private check(read: FeedRead, { released }: Watched): void {
+    // `hasNews` means that the read has a change that must not wait, and `firstDelayed` is the
+    // position of the first one that may.
     const { hasNews, firstDelayed, byteLength } = read;
     const isReleased = firstDelayed !== null && !isAfter(firstDelayed, released);
     const isLarge = byteLength * this.reads.size > changeLimits.delayedBytesMax;
@@ -135,6 +137,7 @@ export class FeedFollowers {
 
   /** Returns null if there are too many prefixes, or this one is too long. */
   private watch({ database, prefix }: FeedWanted): Watched | null {
+    // `nearTextBytesMax` limits the prefixes and other texts that we keep for near caches.
     if (prefix.length > changeLimits.nearTextBytesMax) return null;
     this.databases[database] ??= new PrefixIndex();
     const index = this.databases[database];
@@ -179,6 +182,7 @@ export class FeedFollowers {
 
   /** Returns true if the read is one of these and must be answered in the next run. */
   resume(reader: Reader): boolean {
+    // An urgent read must be answered without waiting for more changes.
     if (!reader.isUrgent || !this.reads.has(reader as FeedRead)) return false;
     this.ready.add(reader as FeedRead);
     return true;

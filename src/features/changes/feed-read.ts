@@ -99,6 +99,7 @@ export class FeedRead implements Reader {
   ) {
     const { from, group } = parts;
     this.last = from;
+    // While existing keys remain to be sent, `from.due` is the next record plus 1.
     this.record = isLoading(from) ? from.due - 1 : null;
     this.isDue = this.record !== null;
     this.begunIndex = from === fromBegin ? group.appliedIndex : from.index;
@@ -132,6 +133,7 @@ export class FeedRead implements Reader {
   }
 
   get refusal(): Ending | null {
+    // `changedIndex` is the last log entry that changed the user's permissions.
     return this.parts.readable.user.changedIndex > this.begunIndex ? 'too-old' : null;
   }
 

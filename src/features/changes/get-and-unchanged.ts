@@ -26,6 +26,7 @@ export function getCommand({ group }: PositionParts): SessionReadSpec {
   const label = new ShardLabel(group);
   return {
     kind: 'session-read',
+    // The read always needs a ReadIndex round, whatever the settings say.
     isAlwaysConfirmed: true,
     name: 'get',
     container: 'tgcache',
@@ -44,8 +45,10 @@ export function getCommand({ group }: PositionParts): SessionReadSpec {
       const position = positionText({ index: group.appliedIndex, place: Number.POSITIVE_INFINITY });
       replyStrings(context, args, 2, reply, (sink) => {
         sink.array(args.count - 1);
+        // The suffix identifies the shard whose log the position belongs to.
         sink.text(position + label.suffixFor(args, 2));
       });
+      // Record the keys for CLIENT TRACKING, if the client uses it.
       origin.tracker?.read(this, args);
     },
   };
@@ -92,6 +95,7 @@ function lowLevelError({ group, sharedSettings }: PositionParts): string {
     group
       .nodes()
       .every(({ self, connected, level }) => self || (connected && (level ?? 0) >= needed));
+  // A missing eviction policy setting also counts as a cluster that is still forming.
   return isAboutToRise || sharedSettings.clusterSetting(policySetting) === null
     ? 'TRYAGAIN the cluster is still forming'
     : `ERR guarded fills need level ${needed}: upgrade all nodes, and send TGCACHE RAISE-LEVEL`;

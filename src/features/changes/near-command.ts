@@ -30,6 +30,7 @@ export function nearCommand({ feedReaders }: NearCommandParts): LocalSpec {
       ruledAs: 'xread',
       // The reply doesn't depend on the client's pending commands, so it needn't wait for them.
       anytime: true,
+      // A provisional login may send reports too.
       allowsProvisional: () => true,
       since: '7.2.4',
       summary: 'Reports statistics of the near cache or replica that uses this connection.',

@@ -77,6 +77,7 @@ class EventStream implements ChangeConsumer {
     beginStream(response, 'text/event-stream');
     response.on('drain', () => this.feed.resume(reader));
     this.sendPosition(positionText(from));
+    // Send something regularly, so that proxies don't close the connection.
     this.every(aliveMs, () => this.sendPosition());
     if (this.newest !== null) this.every(newestIntervalMs, () => this.sendKept());
   }
@@ -219,6 +220,7 @@ export const changeRoutes: readonly Route<Parts>[] = [
     access: 'user',
     // Readers get changes of the keys on which they may run TYPE.
     rights: ['scan', 'type'],
+    // The request gets its own client, instead of sharing its connection's.
     hasOwnClient: true,
     headers: [
       {
@@ -227,6 +229,7 @@ export const changeRoutes: readonly Route<Parts>[] = [
         about: 'Like `after`, which takes precedence if both are given.',
       },
     ],
+    // `gives` describes the response, and `answers` the meaning of each status.
     gives: { type: 'text/event-stream' },
     parameters: [
       { name: 'db', type: 'integer', about: 'Only changes in this database.' },

@@ -71,7 +71,7 @@ export function feedXread(parts: XreadParts): CommandVariant {
   return {
     of: spec.name,
     applies: (args) => keyPositions(spec, args).some((key) => isFeed(args, key)),
-    // A feed contains only keys that the user may read.
+    // A feed contains only keys that the user may read, so its own name is exempt from ACL checks.
     isFreeKey: isFeed,
     run: (client, args, reply) => xread(parts, client, args, reply),
   };
@@ -81,6 +81,7 @@ function xread(parts: XreadParts, client: Client, args: Args, reply: ReplySink):
   const asked = askedIn(args, client.database);
   if (typeof asked === 'string') return reply.error(asked);
   if (asked.wanted.hasValues) {
+    // A feed with values also requires permission to run GET.
     const refusal = parts.acl.refusalOfOther(client, parts.table.named('get')!);
     if (refusal !== null) return reply.error(refusal);
   }
@@ -98,6 +99,7 @@ function askedIn(args: Args, database: number): Asked | string {
   const { keysAt, streams, most: countMax, blockMs } = options;
   if (streams > 1) return onlyOneFeed;
   const [stream, id] = [args.text(keysAt), args.text(keysAt + 1)];
+  // `begin` is the part of the stream's name before the key prefix.
   const [begin, hasValues] = feedOf(stream) ?? ['', true];
   if (delaysFills && hasValues) return onlyChangedKeys;
   const prefix = latin1Bytes(stream.slice(begin.length));
@@ -141,6 +143,7 @@ async function readFeed(parts: XreadParts, client: Client, asked: Asked): Promis
     wait.onEnd(endRead);
     const why = await read.ended;
     reader?.answered(why === null ? read : null);
+    // `hasFailed` writes the error if CLIENT UNBLOCK has ended the wait with one.
     if (wait.hasFailed(client.reply)) read.entries.drop();
     else if (why !== null) client.reply.error(refusals[why]);
     else if (client.isAuthenticated) give(client, asked, read);

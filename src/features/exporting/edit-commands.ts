@@ -61,8 +61,10 @@ function valueCommands(
   if (write === null) return null;
   const name = write.spec.container ?? write.spec.name;
   const differs = differsBetweenServers(name, write.args) || mayFailInRedis(name, write.args);
+  // `repeatableAsSent` lists the commands that can be replayed exactly as the client sent them.
   if (repeatableAsSent.has(name) && !differs) return [asSent(write)];
   if (ofListEnds.test(name)) return listEnds(keyspace, record, key, events);
+  // This turns changed members into commands. It is missing if the type's members have no names.
   const type = typeOfValue(keyspace, record).memberCommands;
   if (type === undefined || members === null) return null;
   const isNamed = (event: string) => afterMembers.test(event) && !ofWhole.test(event);
@@ -95,6 +97,7 @@ function listEnds(
   const { count, tree } = list;
   const commands: Words[] = [];
   for (const push of ['lpush', 'rpush'].filter((event) => events.has(event))) {
+    // Seek to the pushed element and read it. `tree.nodes` then holds its byte range.
     list.at(push === 'lpush' ? 0 : count - 1);
     tree.read();
     commands.push([push, key, tree.nodes.bytes.slice(tree.nodes.start, tree.nodes.end)]);

@@ -78,6 +78,8 @@ export class EditLog implements KeyListener {
   /** Begins to record. That ends unless this is called again regularly. */
   hold(): void {
     const { clock, listeners } = this.parts;
+    // Recording continues for `changesHeldMs`, and is renewed on other nodes every
+    // `changesAskedAgainMs`.
     this.heldUntilMs = clock.monotonicMs() + changeLimits.changesHeldMs;
     if (this.ring !== null) return;
     const options = { pieceBytes: exportLimits.editsPieceBytes, from: this.now };
@@ -136,6 +138,7 @@ export class EditLog implements KeyListener {
     end: number,
     database: number,
   ): void {
+    // The event class `m` is a miss, which changes nothing.
     if (kind !== 'm') this.note(name, bytes, start, end, database);
   }
 

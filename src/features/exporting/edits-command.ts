@@ -53,6 +53,7 @@ export function editsCommand(parts: EditsParts): LocalSpec {
       const after = log === '$' ? undefined : positionIn(text);
       const wanted = keysIn(args);
       if (after === null || wanted === null) return reply.error(wrongArguments);
+      // A position starts with a number that identifies the cluster's log.
       const isOurs = after === undefined || Number(log) === logNumber(parts.report.clusterId);
       return isOurs ? read(parts, client, after, wanted) : reply.error(tooOld);
     },
@@ -116,6 +117,7 @@ class EditBatch {
   ) {}
 
   get isFull(): boolean {
+    // These limit the number of changes in one reply, and its size.
     return this.checked >= limits.editsAtOnceMax || this.bytes >= changeLimits.feedBytesMax;
   }
 

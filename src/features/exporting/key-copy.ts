@@ -66,6 +66,7 @@ export class KeyCopy implements KeyListener {
   private dumpNext(): void {
     this.isLast = this.changedCount <= exportLimits.syncKeysAtOnce;
     // The copy must be quicker than the writes.
+    // `syncKeysAtOnce` is the number of keys per step if nothing changes.
     const keys = exportLimits.syncKeysAtOnce + 2 * this.changedSinceStep;
     const keysMax = Math.min(keys, 16 * exportLimits.syncKeysAtOnce);
     this.changedSinceStep = 0;

@@ -140,6 +140,7 @@ export class SyncCommands {
     };
     const hasKeys = !this.withoutKeys.has(client);
     const rounds = hasKeys ? await this.copyKeys(client, spool, onMoment) : new Uint8Array(0);
+    // `kindMax` is the highest RDB type code among the values, which determines the RDB version.
     const head = Buffer.concat([headerFor(spool.kindMax), ...libraryParts(libraries)]);
     async function* parts(): AsyncGenerator<Uint8Array, void, void> {
       yield head;
@@ -200,6 +201,7 @@ export class SyncCommands {
   /** Waits until the client has read most of what it got before. */
   private async send(client: Client, bytes: Uint8Array): Promise<void> {
     const { clock } = this.parts;
+    // As with a backup, the client has this long to continue reading.
     const untilMs = clock.monotonicMs() + limits.backupSilenceMsMax;
     while (client.outputBytes > exportLimits.syncPieceBytes && !client.closed) {
       if (clock.monotonicMs() > untilMs) throw new Error('the client does not read');

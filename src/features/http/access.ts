@@ -95,6 +95,7 @@ export class Access {
     // The connection may have served a request of another user before.
     // So reset it to the state of a new connection.
     acl.letInNobody(caller.client);
+    // This is the page's origin if another member's console sent the request, and otherwise null.
     const member = memberOriginOf(this.server, request);
     if (scheme?.toLowerCase() === 'basic') {
       refuseForeignPage(request, allowedOrigin(this.server, request));
@@ -129,6 +130,7 @@ export class Access {
     }
     // `defaultIsOpen` means that the default user needs no password.
     if (!acl.defaultIsOpen) throw unknown('a user and a password are needed');
+    // Other machines are accepted without protected mode, or with a client certificate.
     const mayBeOther = !live.protectedMode || isCertified(request.socket);
     if (!mayBeOther && !isFromHere(request)) throw onlyLocal();
     refuseForeign();

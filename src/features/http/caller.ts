@@ -90,6 +90,7 @@ export class Caller implements ClientLink {
       this.forwarded === null ? input : this.forwarded.sender.isRouted ? ofShards : passingOn;
     this.memory = new RequestMemory(pool, this, server.group);
     this.client = server.connections.admit(this, ends);
+    // Limit each piece to the unread output that one client may currently have.
     this.piece.allowedBytes = server.budget.unreadBytesMax;
   }
 
@@ -190,6 +191,7 @@ export class Caller implements ClientLink {
     if (pieces === null ? !this.mayRead(late.length) : pieces.isFull) return false;
     // A client that reads a long reply slowly is not idle.
     client.markActive();
+    // Reset the count of consecutive checks that found unread output.
     client.memory.unreadChecks = 0;
     const isWhole = late.next(piece);
     const made = piece.takeParts();

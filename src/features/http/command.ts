@@ -104,6 +104,7 @@ export class Bodies {
     if (announced > most) throw tooLong(most);
     const args = new Args();
     const [first, last] = [before.map(bytesOf), after.map(bytesOf)];
+    // `gapBytes` leaves space between the arguments, where a log entry stores their lengths.
     const around = [...first, ...last].reduce((sum, part) => sum + part.length + gapBytes, 0);
     // `takenRoomBytes` is free space before the command, so that it can be logged without a copy.
     const front = limits.takenRoomBytes + around;

@@ -46,6 +46,7 @@ export function withParts<Parts>(exchange: Exchange, parts: Parts): Exchange<Par
  * 400 for anything else.
  */
 export async function parseJsonObject(exchange: Exchange): Promise<Record<string, unknown>> {
+  // We reuse Redis's limit for a request line as the limit for the body.
   const text = Buffer.from(await exchange.bodies.read(exchange, limits.inlineBytesMax)).toString();
   try {
     const body = text === '' ? {} : JSON.parse(text);

@@ -211,6 +211,7 @@ export class HttpListener implements ClientListener {
       if (connection.hasServed) return connection.finish();
       silent ??= socket;
     }
+    // `httpSpareConnections` are accepted above `maxclients`, so that `/livez` still works.
     if (silent === null || this.server.connections.surplus <= limits.httpSpareConnections) return;
     this.server.stats.rejectedConnections++;
     writeFinalError(silent, busy(fullText));

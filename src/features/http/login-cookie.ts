@@ -115,6 +115,7 @@ async function keyOf({ acl, random, sharedSettings }: LoginParts): Promise<strin
   const known = keyNow();
   if (known !== null) return known;
   const newKey = [keyName, random.bytes(32).toString('base64url')] as const;
+  // `share` changes shared settings without a permission check.
   await acl.share(() => (keyNow() === null ? [newKey] : []));
   // Another node may have stored its key first.
   const made = keyNow();
@@ -165,6 +166,7 @@ async function forget(server: LoginParts, cookie: Cookie): Promise<boolean> {
   const { seal, untilMs } = cookie;
   const add = () => acl.logouts.add(seal, untilMs, clock.wallMs(), keyName);
   if ((await acl.share(add)) !== null) return false;
+  // Pass the logout on to the other shards, if there are any.
   await acl.logouts.spread?.();
   return true;
 }

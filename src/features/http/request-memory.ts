@@ -38,10 +38,12 @@ export class RequestMemory implements AccountOwner {
   }
 
   get isWaitingForNode(): boolean {
+    // True while the node, and not the client, is the reason why there is no progress.
     return this.caller.client.isWaitingForNode;
   }
 
   get isWaiting(): boolean {
+    // `wanted` is the size of the reservation that the account is waiting for, or 0.
     return this.account.wanted > 0;
   }
 

@@ -142,6 +142,7 @@ function fits(client: Client, match: string): boolean {
 function rowOf({ client, perSecond }: Rated, parts: Parts): OwnClient {
   const { tracking, feedReaders, waitedKeys } = parts;
   const { id, address, session, subscriptions, openedAtMs } = client;
+  // `shards` are the channels of SSUBSCRIBE.
   const { channels, patterns, shards } = subscriptions;
   return {
     id,
@@ -167,6 +168,8 @@ export interface BusiestClientsParts extends Parts {
 }
 
 function memoryOf({ budget, stats }: BusiestClientsParts): ClientsMemory {
+  // `waitingCount` clients are paused until there is memory, and `largest` lists those that use
+  // most.
   const { bytesMax, usedBytes, waitingCount, largest } = budget;
   return { bytesMax, usedBytes, waiting: waitingCount, evicted: stats.evictedClients, largest };
 }

@@ -94,6 +94,7 @@ export class KeyUses implements CommandSampler {
       if (spec.keys.isFree?.(args, positions[nth]!)) continue;
       // Skip the keys that tgcache's client library uses internally.
       if (isLibraryKey(args, positions[nth]!)) continue;
+      // `RO` is Redis's flag for a key that the command only reads.
       const isRead = useOfKey(spec, args, nth).startsWith('RO');
       // The console reads keys to show them, which does not make them busy.
       if (isRead && origin.isOfConsole === true) continue;

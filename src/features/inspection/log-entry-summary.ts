@@ -94,6 +94,7 @@ export class CommandSearch {
     const { mayRead, pattern } = this.filter;
     if (spec === undefined) return null;
     const name = spec.name.toUpperCase();
+    // The command has no keys.
     if (spec.keys.first === 0) {
       return pattern === null ? { name, key: null, isCut: false, moreKeys: 0, db } : null;
     }
@@ -193,6 +194,7 @@ type Part = 'votes' | 'learns' | 'left';
 
 function partOf(configuration: Configuration | null, id: string): Part {
   if (configuration === null) return 'left';
+  // `outgoing` lists the old voters during a membership change (joint consensus).
   const { voters, outgoing, learners } = configuration;
   if (voters.includes(id) || outgoing.includes(id)) return 'votes';
   return learners.includes(id) ? 'learns' : 'left';
@@ -211,5 +213,6 @@ function changesOf(before: Configuration | null, after: Configuration): MemberCh
 }
 
 function hasMoved(before: Member | undefined, { peerAddress, incarnation }: Member): boolean {
+  // A member's incarnation is the random ID of its data directory.
   return before?.peerAddress !== peerAddress || before.incarnation !== incarnation;
 }

@@ -212,6 +212,7 @@ export async function nearCachesFor(parts: Parts, userName: string): Promise<rea
   if (user === null || !(parts.tracking.clientCount > 0 || parts.feedReaders.any)) return [];
   const mayRead = readingOf(parts, user);
   const [byClient, all] = await talliesOf(parts, mayRead);
+  // Sample at most `nearKeysMax` keys, so that each one stands for this many.
   const stands = Math.max(1, Math.ceil(parts.tracking.keyCount / inspectionLimits.nearKeysMax));
   await walk(parts, stands, (key, holders) => {
     const end = key.indexOf(':') + 1;
@@ -299,6 +300,7 @@ async function walk(
   stands: number,
   visit: (key: string, holders: Iterable<number>) => void,
 ): Promise<void> {
+  // `held` iterates over the tracked keys, each with the IDs of the clients that may cache it.
   const held = tracking.held;
   for (let nth = 1; ; nth++) {
     const next = held.next();

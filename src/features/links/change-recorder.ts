@@ -105,6 +105,7 @@ export class ChangeRecorder implements KeyListener {
    */
   replaced(): void {
     const { keyLog, group } = this.parts;
+    // `through` is the Raft index up to which the key log is complete.
     if (keyLog.through < group.appliedIndex) keyLog.restart(endOf(group.appliedIndex));
     this.notifyWaiting();
   }
@@ -156,6 +157,7 @@ export class ChangeRecorder implements KeyListener {
     database: number,
   ): void {
     if (ignored.has(kind) || name === fieldsExpired) return;
+    // The event class `e` is an eviction.
     if (kind === 'e' && !this.moving.some((prefix) => startsWith(bytes, start, end, prefix)))
       return;
     // A command that needs space may evict a key, or delete a hash whose last fields have expired,

@@ -95,6 +95,7 @@ function create({ server, machine, logger }: FeatureHost): LinkParts {
     notices: () => linkNotices(sharedSettings),
     checks: [() => changeRecorder.tick()],
     forget: (client) => linkReaders.forget(client),
+    // This is called once the node has locked its data directory.
     openFiles: () => keyLog.open(),
     stop: () => linkClients.stop(),
   };

@@ -315,6 +315,8 @@ export class LinkClient {
     { asked: prefixes, known: homes, continued }: LinkHomes,
   ): Promise<Opened | null> {
     const { sharedSettings } = this.parts;
+    // `at` is the source's cluster ID and a position in its key log. `copy` describes the full copy
+    // in progress, and `position.prefixes` are those that are complete.
     const { at, copy } = this.position;
     const [cluster, place] = at.split(' ') as [string, string?];
     const copies = (copy?.prefixes ?? []).filter((prefix) => continued.has(prefix));
@@ -327,6 +329,7 @@ export class LinkClient {
       has,
       copies,
       from: place === undefined ? null : { cluster, at: place },
+      // Accept a full copy once no source node has the changes after our position.
       copiesAgain: this.tooOldCount >= this.servers.length,
       bytesPerSecond: this.definition.bytesPerSecond,
       homes: Object.fromEntries(
@@ -338,6 +341,7 @@ export class LinkClient {
       // A full copy that has begun must be completed, because its end deletes the keys that it
       // didn't send.
       lastHomeOf: prefixes.filter((each) => homes.get(each)?.isLast && !copies.includes(each)),
+      // We understand an answer that lists refused prefixes.
       takesRefused: true,
     };
     const reply = await connection.ask('TGCACHE', 'LINK-READ', 'OPEN', JSON.stringify(request));
@@ -384,6 +388,7 @@ export class LinkClient {
     const request = (index: number) => {
       const lacking = this.lacking.ask(linkLimits.linkBatchKeysMax);
       const { evictedLinked } = this.parts.group.keyspace().stats;
+      // Older sources reject the count of evicted keys.
       const evicted = session.takesEvicted ? ['EVICTED', String(evictedLinked)] : [];
       const words = [...evicted, ...lacking.flatMap(({ words }) => words)];
       const reply = connection.ask('TGCACHE', 'LINK-READ', 'NEXT', String(index), ...words);
@@ -419,6 +424,8 @@ export class LinkClient {
   ): Promise<void> {
     if (this.deletesUntil !== null) return this.onlyDelete(this.deletesUntil, batch, words);
     const { clock, logger } = this.parts;
+    // `copying` lists the prefixes of a full copy, and `isFirst` marks its first batch.
+    // `batch.behind` is the number of entries in the source's log after this batch.
     const { copying, isFirst } = batch;
     const at = `${cluster} ${batch.at}`;
     const isEnd = this.position.copy !== null && copying.length === 0;
@@ -430,6 +437,8 @@ export class LinkClient {
     // Store what the batch says about the homes before its keys.
     await linkHomes.hear(batch.homes, served);
     if (isEnd) await this.removeOthers();
+    // Offers are homes that the source has reported, but that can only be stored with all their
+    // keys.
     const hasHomes = copying.length === 0 && linkHomes.hasOffers;
     // `grants` are the homes that are moving to this cluster, which are logged with the last keys.
     const homes = hasHomes && this.lacking.isEmpty ? linkHomes.grants() : {};
@@ -505,6 +514,7 @@ export class LinkClient {
     this.position = positionOf(this.parts.sharedSettings, this.name) ?? noPosition;
     this.storedMs = this.parts.clock.monotonicMs();
     const before = Array.isArray(next.copies) ? '' : this.reached;
+    // The reply lists the keys whose changed members couldn't be applied, because we lack them.
     for (const nth of reply as readonly Reply[]) {
       const [form, key] = words.slice(3 * Number(nth)) as [Buffer, Buffer];
       this.lacking.add(String(form).split(' ')[1]!, key, before);
@@ -516,6 +526,7 @@ export class LinkClient {
    * Ends a full copy by deleting the keys that it didn't touch, since the source doesn't have them.
    */
   private async removeOthers(): Promise<void> {
+    // `since` is the keyspace's change count when the full copy began.
     const { prefixes, since } = this.position.copy!;
     let found: Buffer[] = [];
     const remove = async () => {

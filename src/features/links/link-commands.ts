@@ -42,6 +42,7 @@ export function linkCommands(parts: LinkCommandParts): LocalSpec[] {
         acl: ['admin', 'slow', 'dangerous'],
         flags: ['admin', 'noscript', 'no_multi'],
         allowsProvisional: (args) => args.is(2, 'LIST'),
+        // The password is a secret, so it is hidden wherever arguments are shown.
         isSecret: (args, at) => at >= 4 && args.is(at - 1, 'PASSWORD'),
         summary: 'Manages links, which copy keys from other clusters.',
         syntax:
@@ -280,6 +281,7 @@ async function open(parts: LinkCommandParts, client: Client, text: string): Prom
   if (typeof reader === 'string') return client.reply.error(reader);
   const { group, report } = parts;
   const opened = { cluster: report.clusterId, isLeader: group.isLeader, ...reader.offer };
+  // `takesEvicted` tells the reader that NEXT may include its count of evicted keys.
   client.reply.text(JSON.stringify({ ...opened, takesEvicted: true }));
 }
 

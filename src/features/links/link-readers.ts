@@ -112,6 +112,8 @@ export class LinkReaders {
     const prefixStateOf = prefixStatesIn(sharedSettings, asked.source);
     const line = linkChanges.newLine();
     const all = new Set([...asked.linked, ...Object.keys(known?.prefixes ?? {})]);
+    // `called` registers the reader unless it is refused, and `settled` updates the home of a
+    // prefix that the reader no longer links.
     const next = [...all].map((prefix) => {
       const state = prefixStateOf(prefix);
       const others = state.readers.filter((name) => name !== asked.reader);

@@ -186,6 +186,7 @@ export class Links {
     if (outdated !== null) return outdated;
     const prefixStateOf = prefixStatesIn(this.parts.sharedSettings);
     const homes = prefixes.flatMap((prefix) => {
+      // `past` is what this cluster remembers about a prefix whose links and readers are gone.
       const { home, past } = prefixStateOf(prefix);
       const known = home ?? past.home;
       return known === undefined ? [] : [[prefix, known] as const];
@@ -431,6 +432,7 @@ export class Links {
     const untilMs = clock.monotonicMs() + copiedWithinMs;
     const evicted = await this.waitForChanges(to, untilMs);
     if (typeof evicted === 'string') return evicted;
+    // `makeEqual` requires the level `protectedCopies`.
     const mayDiffer = isIncomplete || group.keyspace().level < Level.protectedCopies;
     const error = mayDiffer ? null : await this.makeEqual(prefix, to, evicted, untilMs);
     if (error !== null) return error;
@@ -486,6 +488,7 @@ export class Links {
       const { epoch } = homesIn(sharedSettings).get(prefix)!;
       return [
         [movePrefix + prefix, jsonText({ to, epoch, evicted })],
+        // No position can reach this index, which forces a full copy.
         [readerPrefix + to, jsonText({ ...prefixes, [prefix]: Number.MAX_SAFE_INTEGER })],
       ];
     });

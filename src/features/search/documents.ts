@@ -195,6 +195,7 @@ class HashReader extends BoundedReader implements KeyReader {
 
   *copyAll(charge: Charge): Steps<Content> {
     const content: Content = [];
+    // This locates both the name and the value within a stored field.
     const strings = new HashStrings(this.open(), 'both');
     for (let place = 0, { count } = this.open(); place < count; place++) {
       const name = yield* copyPieces(() => this.itemAt(place, strings, 0), charge);
@@ -221,6 +222,7 @@ class HashReader extends BoundedReader implements KeyReader {
     const hash = this.open();
     if (!hash.find(name, 0, name.length)) return null;
     hash.readValue();
+    // After a read, `nodes` holds the value's byte range.
     return hash.tree.nodes;
   }
 
@@ -246,6 +248,7 @@ const kindsByType = {
 
 class JsonReader extends BoundedReader implements KeyReader {
   readonly fieldDueMs = 0;
+  // `Work` counts the steps of evaluating paths, and throws a Refusal above its limit.
   private readonly reader = new Reader(this, new Work(PATH_STEPS_MAX));
 
   get workBytes(): number {
@@ -274,6 +277,7 @@ class JsonReader extends BoundedReader implements KeyReader {
       if (!kindsByType[type].includes(kind)) this.isWrong = true;
       else if (type === 'numbers') values.push(String(numberAt(place.bytes, place.at)));
       else {
+        // `compact` is the JSON format without whitespace.
         const bytes = kind === 'string' ? reader.string(place) : textOf(reader, place, compact);
         const text = this.text(bytes, 0, bytes.length, from);
         if (text !== null) values.push(text);

@@ -49,10 +49,12 @@ function create({ server, logger }: FeatureHost): Search {
   };
   return {
     indexes,
+    // MODULE LIST shows this name, because clients look for it.
     module: 'search',
     commands: commands.map((command) => specOf(parts, command)),
     info: [{ section: 'Modules', fields }],
     usedBytes: () => indexes.bytes,
+    // Slot migrations use these sizes to check that a slot fits into its target.
     slotBytes: () =>
       indexes.all.map(({ name, index }) => ({
         slot: slotOfIndex(name),
@@ -60,10 +62,12 @@ function create({ server, logger }: FeatureHost): Search {
         // An index is "walking" while it scans all keys to build itself.
         isComplete: !index.isWalking,
       })),
+    // SHARD-CHECK reports these indexes, which wouldn't work with shards.
     indexesAcrossSlots: () =>
       indexes.all
         .filter(({ name, index }) => !isInOneSlot(name, index.definition))
         .map(({ name }) => name),
+    // This work runs periodically.
     checks: [() => indexes.check(), warnOfSlowVectors],
     start: () => indexes.followDefinitions(),
     stop: () => indexes.stop(),

@@ -133,6 +133,7 @@ function create(host: FeatureHost): ShardParts {
     checks: [check, () => checks.endAbandoned(), forwarding.check],
     notices: () => shardName.notices(server.nodeId),
     findings: () => shardFindings(log, news),
+    // A stopping node waits for these clients' next command, which is the receipt.
     awaitsCommand: (client) => forwarding.receiver.awaitsReceipt(client),
     forget: forwarding.forget,
     stop() {

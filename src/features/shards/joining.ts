@@ -209,6 +209,8 @@ async function newShard(parts: JoiningParts, name: string, isFirst: boolean): Pr
   await checkBeginning(parts, isFirst);
   shardName.check(name);
   const id = random.bytes(8).toString('hex');
+  // `repairs` grows whenever a restored cluster takes this shard's place, and `version` with each
+  // change to its facts.
   return { id, name, repairs: 0, version: 1, isRemoved: false, ...facts.present() };
 }
 
@@ -222,6 +224,8 @@ async function checkBeginning({ log, group, live }: JoiningParts, mayHaveKeys: b
 async function begin(parts: JoiningParts, beginning: Beginning): Promise<string> {
   const { log, random, store } = parts;
   await store.forget();
+  // Starting as a restored shard or with shared users needs a level above 7. The extra argument
+  // makes the command require that level.
   const isLevel7 = beginning.held === undefined && beginning.isShared === undefined;
   const nonce = isLevel7 ? [] : [random.bytes(4).toString('hex')];
   return log.write(shardBeginSpec, jsonText(beginning), ...nonce);

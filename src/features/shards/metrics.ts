@@ -66,6 +66,7 @@ export function shardMetrics(
     gauge(
       'shard_slots_to_move',
       'Hash slots still to be migrated to other shards.',
+      // A move `isOver` once its last step is closed and the migrated keys have been deleted here.
       of(asLeader, ({ moves }) =>
         countSlots(moves.flatMap(({ isOver, left }) => (isOver ? [] : left))),
       ),

@@ -60,6 +60,7 @@ export interface PlannedRepair extends Omit<RepairResult, 'waitsFor'> {
 }
 
 function changesOf(before: ShardNews, slots: SlotRanges) {
+  // These are the slots for which the shard has a complete set of keys, even if they are stale.
   const had = heldSlots(before);
   return { emptySlots: subtract(slots, had), droppedSlots: subtract(had, slots) };
 }
@@ -89,6 +90,8 @@ export class Repairs {
     const taker = new CensusTaker(this.parts, request);
     const census = await this.checkedCensus(taker);
     const hasOldUsers = await this.parts.orders.checkRepair(census, taker.places);
+    // `verdicts` decides who will own each slot, and `lastOwners` says who was last known to own
+    // it.
     const [owners, last] = [verdicts(census).map(({ run }) => run), lastOwners(census)];
     const shards = census.all.map((news): PlannedRepair => {
       const { id, name } = ownShard(news);

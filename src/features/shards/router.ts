@@ -80,6 +80,7 @@ export class Router implements ShardRouter {
     if (slot === NO_SLOT) return refuse(unsupported(spec, args));
     const refusal = refusalOfSlot(shard, slot);
     if (refusal === null || slot < 0) return refuse(refusal);
+    // A client that `hasLeft` has closed its side of the connection, so its command isn't held.
     if (this.held[slot] === 1 && !client.hasLeft) return this.hold(client);
     // A command that may be a retry (`TGCACHE ONCE`) must go through the log, which may hold the
     // reply to an earlier attempt. If it doesn't, MOVED is stored as the reply.
@@ -95,6 +96,7 @@ export class Router implements ShardRouter {
     const { clock, clientScheduler } = this.parts;
     const sinceMs = Math.max(...this.handOvers.values());
     if (clock.monotonicMs() - sinceMs > shardLimits.heldCommandMsMax) return refuse(heldTooLong);
+    // A parked client's command is tried again when the state changes.
     clientScheduler.park(client);
     return wait;
   }
@@ -110,6 +112,8 @@ export class Router implements ShardRouter {
  * abort or must check its watched keys first.
  */
 function slotOfTransaction({ session }: Client, { attempt }: Args): number {
+  // `dirty` means that a command couldn't be queued, and `isRedirected` that one got MOVED.
+  // `attempt` is only set for TGCACHE ONCE.
   const { queued, dirty, isRedirected, watchCount } = session;
   if (queued === null || dirty || watchCount > 0) return NO_SLOT;
   if (isRedirected && attempt === null) return NO_SLOT;

@@ -34,6 +34,7 @@ export function shardCommand(parts: CommandParts): LocalSpec {
       acl: ['admin', 'slow', 'dangerous'],
       flags: ['admin', 'noscript', 'no_multi'],
       allowsProvisional: (args) => args.is(2, 'STATUS'),
+      // An invitation contains the shards' key, so it is hidden wherever arguments are shown.
       isSecret: (args, at) => at >= 3 && (args.is(2, 'JOIN') || args.is(2, 'REJOIN')),
       summary: 'Manages shards, which divide the keys among several clusters.',
       syntax:

@@ -110,6 +110,7 @@ export class ShardName implements ShardRouter {
     if (sharedSettings.settingsKnown === 'current') return refuse(this.mapRefusal);
     // This node hasn't caught up, so the shard state may still arrive from its disk or the leader.
     const refusal = sharedSettings.settingsKnown === 'loading' ? 'loading' : 'no-leader';
+    // If the refusal is likely to clear up soon, the command waits and is run again.
     if (dispatcher.mayWait(client, refusal)) return wait;
     return refuse(refusalText(refusal, group, spec, args));
   }

@@ -78,6 +78,7 @@ export async function ownReport(parts: StatusParts): Promise<ShardMethods['repor
       .map(([id]) => id),
     // The other shards that this one knows, and the target of an open step.
     knows: [...new Set([...otherShards(state).map(({ id }) => id), ...awaited])],
+    // True until this shard has received the shared users.
     awaitsUsers: parts.store.isShared && parts.store.sharing.isJoining,
     moves: ofLeader ?? mover.statuses(state),
   };

@@ -36,6 +36,7 @@ export async function reserveName(
   claim: Claim,
 ): Promise<boolean> {
   let isFree = false;
+  // `share` changes shared settings without a permission check.
   const outcome = await acl.share(() => {
     const [state, nowMs] = [log.known(), clock.wallMs()];
     const stored: (Claim & { untilMs: number })[] = JSON.parse(

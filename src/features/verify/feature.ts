@@ -97,6 +97,7 @@ async function runCheck(
     const answer = await peerRpc.callLeader('check-request', request);
     if (answer?.result) {
       const { result, after } = answer;
+      // `clearedIndex` is the index of the last check with which an operator cleared a dispute.
       if (clears && (result.clearedIndex ?? 0) <= after) return client.reply.error(notCleared);
       return writeValue(client.reply, rowsOf(result, after));
     }
@@ -175,6 +176,7 @@ function* disputeFindings(server: Server): Iterable<Finding> {
     const remedy = 'Once you trust the data, run cluster verify --clear.';
     yield { ...finding('disputed-data', null, cause), remedy };
   }
+  // `disputedIndexes` has the last log index of each disputed state that this node kept a copy of.
   const moments = report.snapshotInfo().disputedIndexes.map((index) => index + 1);
   if (moments.length === 0) return;
   const cause = `${nodeId} has kept a copy of its disputed data from before it was replaced.`;

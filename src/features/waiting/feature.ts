@@ -54,7 +54,9 @@ function create({ server }: FeatureHost): Waiting {
   return {
     waitedKeys,
     waitingClients,
+    // The server passes commands such as BLPOP to this object.
     blockingWrites: waitingClients,
+    // A variant replaces a command's implementation for some arguments, here XREAD with BLOCK.
     variants: [blockingXread({ group, clock, keyWaits, waitedKeys })],
     rpcHandlers: {
       'waiting-clients': (changes) => waitingClients.queue.change(changes),

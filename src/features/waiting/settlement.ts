@@ -87,6 +87,8 @@ export class Settlement implements KeyListener {
       const hasLeft = client.unreadBytes === 0 && this.unread.get(client)?.wait === wait;
       if (hasLeft && !this.returnsOnReset) this.release(client);
     };
+    // `waitingBytes` are replies that the connection hasn't taken yet, and `unreadBytes`
+    // are those that it has taken but the client hasn't read.
     const check = () => {
       const isSending = !client.closed && client.waitingBytes > 0;
       // The client may take long to read earlier replies.
@@ -174,6 +176,7 @@ export class Settlement implements KeyListener {
     }
     for (const handed of this.restored.splice(0)) {
       if (lostOutcome(this.parts.settings) === 'done') continue;
+      // `due` is the key's deadline at the time of the pop, or 0.
       const { owner, wait, database, undo, due, answer } = handed;
       const words = [owner, String(wait), String(database), undo!, String(due)];
       const isLogged = await this.log('restore', ...words, Buffer.from(answer, 'latin1'));

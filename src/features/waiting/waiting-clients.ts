@@ -188,6 +188,7 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
     const run: LocalSpec['run'] = (client, args) => this.wait(client, spec, args);
     // The slow log gets the command when it has found something.
     const flags = [...spec.flags, 'skip_slowlog'] as const;
+    // `takesAttempt` lets TGCACHE ONCE contain the command.
     const local: LocalSpec = { ...described, flags, kind: 'local', takesAttempt: true, run };
     this.specs.set(spec, local);
     return local;
@@ -226,6 +227,8 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
       wait.onEnd(() => {
         // A wait that is cut short may only get nil if it has a timeout and isn't numbered, since
         // the session would store that nil permanently.
+        // A wait is cut short if the client should leave this node, and `isLimited` if it has a
+        // timeout.
         const mayBeNil = !wait.isCutShort || (wait.isLimited && !isNumbered(waiting));
         if (client.isGone || !mayBeNil) this.withdraw(waiting);
         else this.timeOut(waiting);
@@ -381,6 +384,7 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
 
   /** The client may have waited at another node before, and its command may have an answer. */
   private findAnswer(waiting: WaitingClient): void {
+    // An attempt is open as long as its session has no reply for it.
     const isOpen = this.parts.group.state.sessions.isOpen(commandOfAll(waiting.attempt));
     // This node's state may be out of date, so get the reply through the log.
     if (!isOpen) void this.logCommand(waiting, Wait.new);

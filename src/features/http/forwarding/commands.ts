@@ -183,6 +183,7 @@ export class RoutedCommands {
         return { at: each.at, unit: rebuilt(each.unit), shard };
       });
       open = await Promise.all(next);
+      // Stop following MOVED after this many attempts.
       if (tries === httpLimits.forwardTriesMax) break;
     }
     return replies;

@@ -38,6 +38,8 @@ export function delivered(exchange: Exchange): Promise<boolean> {
     return socket.delivered(clock);
   }
   return new Promise((resolve) => {
+    // If the response is still open after this long, its replies count as delivered as long as the
+    // client is connected.
     const cancel = clock.after(httpLimits.undeliveredMsMax, () => resolve(socket.writable));
     onAnswerEnd(exchange, (isSent) => {
       cancel();

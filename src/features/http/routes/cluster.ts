@@ -11,6 +11,7 @@ import type { Parameter, Route } from '../route.js';
 import type { ClosestMember, ClusterMember, ClusterShape } from '../shapes/cluster.js';
 
 function memberOf(node: ClusterNode): ClusterMember {
+  // `offset` is the index of the newest log entry that the member is known to have.
   const { id, role, connected, zone, location, offset, httpAddress, port } = node;
   const clientAddress = port === 0 ? null : formatHostPort(node);
   return { id, role, connected, zone, location, offset, clientAddress, httpAddress };

@@ -46,8 +46,10 @@ async function importKeys(exchange: Exchange): Promise<void> {
     await importFile(parts, sender, {
       valueBytesMax: server.live.bulkBytesMax,
       onGrow,
+      // Keys of database 0 in the file go to the request's database.
       databaseOf: (found) => found || database,
       isWanted: () => true,
+      // Import the file's function libraries too.
       takesFunctions: true,
       nowMs: () => server.clock.wallMs(),
     });

@@ -34,6 +34,7 @@ async function tryAt(
   order: MemberRequest,
 ): Promise<HttpError | null> {
   const { caller, request, server } = exchange;
+  // The leader has to confirm a provisional login before it changes anything.
   const refusal = await confirmAt(exchange, leader.id, commandFor(order));
   if (refusal !== null) return refusal;
   const outcome = await sendMemberRequest(

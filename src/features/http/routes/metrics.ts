@@ -58,6 +58,7 @@ function counter(name: string, help: string, read: Reader): Family {
   return (server) => metric.counter(name, help, read(server));
 }
 
+// Each family is one metric. Its help text also explains the fields that it reads.
 const families: readonly Family[] = [
   gauge('build_info', "Always 1. The label is this node's tgcache version.", () => [
     [1, { version }],

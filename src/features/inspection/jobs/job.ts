@@ -211,6 +211,7 @@ export class Job {
       await this.change(found, false);
       found = [];
       bytes = 0;
+      // Don't let keys with an unknown outcome pile up.
       if (this.open.length > inspectionLimits.jobKeysOpenMax) await this.changeOpen();
     }
   }
@@ -246,6 +247,8 @@ export class Job {
       const begunMs = clock.monotonicMs();
       const ending = await changeKeys(this.worker, left, action, ttlMs);
       this.state = ending.kind === 'later' ? 'waits' : 'works';
+      // `outdated` means that a key has changed since the scan, `later` that the cluster can't take
+      // the batch now, and `not-known` that the leader was lost.
       if (ending.kind === 'done') {
         this.done += ending.changed;
         this.already += left.length - ending.changed;

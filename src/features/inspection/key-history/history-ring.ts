@@ -94,6 +94,7 @@ export class HistoryRing {
     if (this.count < this.capacity) return true;
     const entry = this.changes[(this.count & this.mask) * wordsPerChange + Word.entry]!;
     const oldestMs = this.entries[(entry & this.mask) * 2 + 1]!;
+    // `keyHistorySpanMs` is the age that a change must reach before it may be overwritten.
     if (nowMs - oldestMs >= inspectionLimits.keyHistorySpanMs) return true;
     this.beganMs = nowMs;
     return false;

@@ -292,6 +292,7 @@ export class KeyHistory implements HandOutListener {
     newest.isNew = false;
     newest.event = this.events.numberOf(name);
     // `command` is null when hash fields expire, since that happens between commands.
+    // `applyingOrigin` is the client whose command is being applied, if it is on this node.
     const { command, sender } = this.served ?? {
       command: group.state.command,
       sender: group.hooks.applyingOrigin?.sender ?? 0,

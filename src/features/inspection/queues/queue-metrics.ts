@@ -84,6 +84,7 @@ const queueGauges: readonly Gauge[] = [
     'queue_length',
     'Length of a stream, or of a list or sorted set used as a queue.',
     (report) => {
+      // `report.all` has every queue, whereas `rows` only has those that get their own series.
       const total = sumOf(report.all.map(({ backlog }) => backlog.jobs));
       return withRest(
         report,
@@ -145,6 +146,7 @@ export async function queueMetrics(exchange: Exchange<QueueParts>): Promise<Metr
   // The sum of the other queues would fall when one is forgotten, so there is no such series.
   const returned = ofQueues(report, (row) => row.returned);
   return [
+    // `ofState` omits the samples until the node has caught up after its start.
     ...queueGauges.map(([name, help, read]) => gauge(name, help, ofState(server, read(report)))),
     counter(
       'queue_returned_jobs',

@@ -225,6 +225,7 @@ export class QueueWatch implements HandOutListener {
     const nowMs = clock.monotonicMs();
     const found = this.find(queue);
     const length = found?.type.openMembers?.(keyspace, found.record).collection.count ?? 0;
+    // Only types with consumer groups report their `progress`.
     const progress = found?.type.progress?.(keyspace, found.record);
     queue.backlog.measured(length, nowMs);
     if (length === 0) queue.backlog.activeMs = nowMs;
@@ -270,6 +271,7 @@ export class QueueWatch implements HandOutListener {
 
   private measureGroup(groups: Map<string, WatchedGroup>, progress: GroupProgress): void {
     const nowMs = this.parts.clock.monotonicMs();
+    // `lag` counts the undelivered entries, and `pending` the delivered but unacknowledged ones.
     const { name, lag, pending, lastId, hasUndelivered } = progress;
     let group = groups.get(name);
     if (group === undefined) {
@@ -329,5 +331,6 @@ function isQueue(keyspace: StreamedView, record: number): boolean {
     return false;
   if (keyspace.keyLength(record) > agreedLimits.waitedNameBytesMax) return false;
   if (kept === Protection.waitedFor) return typeOfValue(keyspace, record).isQueue === true;
+  // Otherwise, it is a queue if its value protects it, as a stream with consumer groups does.
   return isProtectedIn(keyspace.valueBuffer(record), keyspace.valueStart(record));
 }

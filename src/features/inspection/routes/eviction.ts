@@ -32,10 +32,15 @@ const recentRows = 60_000 / rowMs;
  * `probation`, and move to `main` if they are used. `heap` orders keys by their expiry time.
  */
 const fromOf: Readonly<Partial<Record<EvictionRow['why'], Eviction['nextFrom']>>> = {
+  // The key wasn't used twice.
   unproven: 'probation',
+  // It has too few uses for another round through the queue.
   unpaid: 'main',
+  // It has enough uses, but this eviction has already spared as many keys as it may.
   'rounds-given': 'main',
+  // No other key expires sooner.
   'ends-first': 'heap',
+  // No key has a TTL, and this one is the least recently used.
   'idle-longest': 'main',
   'least-recent': 'main',
 };
@@ -145,6 +150,7 @@ async function giveEviction(exchange: Exchange<Parts>): Promise<void> {
       prefixes: server.sharedSettings.clusterSetting('keep-prefixes') ?? '',
     },
     evictedWithoutTtlMsAgo: parts.evictedJobs.msAgo,
+    // The fraction of the memory or key limit that keys on probation may take up.
     probationShare: evictionPreview.probationShare,
     nextFrom: nextToLeave && (fromOf[nextToLeave.why] ?? null),
     // True if clients are cycling through more keys than fit in memory.

@@ -52,6 +52,7 @@ async function countKeys(exchange: Exchange<Parts>): Promise<void> {
   await select(exchange);
   const fenced = exchange.query.flag('fence') ? { whyNotFenced: await fence(exchange) } : {};
   const figures = new KeyStats(server.random);
+  // An export would omit keys that need DUMP, unless the user may run it.
   const isLeftOut = undumpable(exchange);
   let [until, notExportable]: [string | null, number] = [null, 0];
   const counted = await runKeyScan(exchange, (keyspace, record) => {

@@ -111,6 +111,7 @@ class Lines {
     const row = { key, fields: { keyEncoding: 'percent', type, ttlMs } };
     if (isTree(keyspace.typeOf(record))) return this.addCollection(row, keyspace, record);
     if (keyspace.valueLength(record) > pieceBytes) {
+      // A held value stays readable until it is released, even if the key changes.
       return this.addLong(row, piecesOf(keyspace.holdValue(record)));
     }
     const bytes = valueAt(keyspace, record);
@@ -140,6 +141,7 @@ class Lines {
       return false;
     }
     this.text += `${JSON.stringify({ key: encodePart(key), ...fields, ...content })}\n`;
+    // Keep collecting lines until there is enough text for one write.
     return this.text.length < sentAtOnceMin;
   }
 
@@ -198,6 +200,7 @@ async function exportKeys(exchange: Exchange<ScanParts>): Promise<void> {
   const { caller, request, response, server, parts } = exchange;
   await select(exchange);
   const { user } = caller.client;
+  // `changedIndex` is the last log entry that changed the user's permissions.
   const { changedIndex } = user;
   if (!(await canExportAll(exchange))) return;
   const lines = new Lines(response, server);

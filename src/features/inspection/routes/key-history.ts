@@ -85,6 +85,7 @@ function merge(all: readonly PastChanges[], count: number): PastChanges {
     changed: earliest('changed'),
   };
   const shown = newest.slice(0, count);
+  // `since` is the time from which each kind of change is complete, and 0 means from the start.
   const isWhole = since.changed === 0 && shown.length < count;
   return { changes: withoutOtherFlushes(shown, !isWhole), since };
 }

@@ -69,6 +69,7 @@ function patternIn({ query }: Exchange, kind: Kind | null): Buffer | null {
 
 function readableKeys({ caller, server }: Exchange): KeyFilter['mayRead'] {
   const { user, isProvisional } = caller.client.session;
+  // While `logins` is `local`, provisional logins may still read this node's data.
   if (isProvisional && server.group.status.logins !== 'local') return () => false;
   const reading = server.table.named('type')!;
   const key = new Args();
@@ -82,6 +83,8 @@ function readableKeys({ caller, server }: Exchange): KeyFilter['mayRead'] {
 /** Builds an entry's row. `at` is its Unix time in ms, and `did` summarizes what it did. */
 function seen(log: LogReport, entry: Entry, at: number | null, did: LogEntrySummary): Seen {
   const { index, term, data } = entry;
+  // The notes count the keys that expired or were evicted while the entry was applied. They only
+  // exist for entries that were applied while the log was being watched.
   const notes = log.notesOf(index);
   const { expired = null, evicted = null } = notes ?? {};
   return { index, term, at, did, bytes: data.length, expired, evicted };
@@ -217,6 +220,7 @@ function latelyOf(log: LogReport, last: LogIndex, nowMs: number, leaders: Leader
       if (stampMs !== null) return stampMs;
     }
   };
+  // "Recent" means within the last `logLatelyMs`.
   let [before, through] = [log.firstIndex - 1, last];
   while (before < through) {
     const middle = Math.ceil((before + through) / 2);
@@ -256,6 +260,7 @@ async function giveLog(exchange: Exchange): Promise<void> {
   const { status } = log;
   const { term, leader, lastLogIndex } = status;
   const { entries, lookedTo } = await lookAt(exchange, log, lastLogIndex);
+  // The leader knows each node's progress, and how long each entry took to commit (`tookMs`).
   const leaders = await askLeadersLog(
     server,
     entries.map(({ index }) => index),

@@ -30,6 +30,7 @@ async function giveNodes({ response, server }: Exchange): Promise<void> {
   const leads = newest(standings.filter(({ role }) => role === 'leader'));
   const newestSaid = newest(standings);
   const known = new Map(server.group.nodes().map((node) => [node.id, node]));
+  // `true` returns what this node knows, even if it isn't the leader.
   const rows = server.membership.list(true);
   const now = server.clock.wallMs();
   const shape: ClusterNodes = {
@@ -78,6 +79,8 @@ function rowOf(
   leads: MemberStatus | undefined,
   indexBytes: number,
 ): Omit<NodeRow, 'silentSince'> {
+  // `staysLearner` marks a learner that is never promoted automatically. A spare is a node that
+  // stands by to replace a lost member.
   const { id, staysLearner, isSpare, peerAddress, clientAddress } = row;
   const says = said.get(id) ?? null;
   const role = leads?.leader === id ? 'leader' : row.role === 'learner' ? 'learner' : 'follower';
@@ -110,6 +113,7 @@ function lastContact(
   now: number,
 ): number {
   if (node === undefined) return 0;
+  // Each node reports the last leader that it `heard` from, and a leader reports its followers.
   const heard = standings.flatMap(({ heard: leader, followers, lastIndex }) => [
     ...(leader?.node === id ? [now - leader.msAgo] : []),
     // For a follower that has confirmed no entry, a leader reports the time of its own election.

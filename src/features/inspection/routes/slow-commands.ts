@@ -20,6 +20,7 @@ const longBytes = 1024 * 1024;
 const manyArguments = 1000;
 
 function reasonOf({ cause }: SlowCommand): SlowReason | null {
+  // `valueBytes` is the length of the first key's value after the command.
   const { command, argumentCount, longestArgumentBytes, valueBytes } = cause;
   if (command === 'keys') return { kind: 'every-key' };
   if (longestArgumentBytes >= longBytes) {

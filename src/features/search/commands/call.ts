@@ -74,6 +74,7 @@ export class Call {
 
   /** In a sharded cluster, throws unless this shard owns the index and all of its keys. */
   checkShard(definition?: Definition): void {
+    // `shard` is null unless this cluster is a shard.
     const { shard } = this.parts.group.keyspace().slots;
     if (shard === null) return;
     const refusal = refusalOfSlot(shard, slotOfIndex(this.name));
@@ -96,6 +97,7 @@ export class Call {
 
   refusalText(refusal: Refusal, level = Level.searchIndexes): string {
     const spec = { ...this.spec, level };
+    // `seenBy` gives the nodes' addresses that this client can use, such as their TLS ports.
     return refusalText(refusal, seenBy(this.client, this.parts.group), spec, noArguments);
   }
 }
@@ -171,11 +173,13 @@ export function specOf(parts: CommandParts, command: SearchCommand): LocalSpec {
       client.parkedUntilMs = 0;
       return answer(command, call, barrier);
     }
+    // If the refusal is likely to clear up soon, the command waits and is run again.
     if (parts.dispatcher.mayWait(client, refusal)) return 'wait';
     return reply.error(call.refusalText(refusal));
   });
   const read: SessionReadSpec = {
     ...spec,
+    // A write's barrier always needs a ReadIndex round, whatever the settings say.
     ...(access === 'write' && { isAlwaysConfirmed: true }),
     kind: 'session-read',
     run() {},

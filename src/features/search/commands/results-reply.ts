@@ -35,6 +35,7 @@ export function numberText(number: number): string {
 
 /** Returns a range of a table's rows, without keeping the other rows in memory. */
 export function resultsOf(table: Table, from = 0, to = table.rows.length): Results {
+  // `showsNull` is set after GROUPBY, when missing values are returned as null, not omitted.
   const { names, total, showsNull } = table;
   const rows = table.rows.slice(from, to);
   const entryAt = (nth: number): Entry => {
@@ -55,6 +56,8 @@ export function replyResults(results: Results, reply: ReplySink, protocol: 2 | 3
 }
 
 class ResultsReply implements StreamedReply {
+  // `length` is a streamed reply's size if that is known in advance. `heldBytes` is the memory that
+  // only this reply uses.
   readonly length = 0;
   readonly heldBytes: number;
   private readonly steps: Steps;

@@ -82,6 +82,7 @@ export class GeoField extends Field<readonly Position[]> {
       at.latitude >= low &&
       at.latitude <= high &&
       (angle >= 180 || distanceBetween(center, at) <= metres);
+    // `fitsFirst` tests a row's first position, and `fitsAny` reads all positions from its key.
     return new Range(latitudes, this.mark, {
       low,
       high,

@@ -63,6 +63,7 @@ export class NumericField extends Field<readonly number[]> {
     const fits = (number: number) =>
       (excludesLow ? number > low : number >= low) &&
       (excludesHigh ? number < high : number <= high);
+    // `fitsFirst` tests a row's first number, and `fitsAny` reads all numbers from its key.
     return new Range(this.numbers, this.mark, {
       low,
       high,

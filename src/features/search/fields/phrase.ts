@@ -69,6 +69,7 @@ export class Phrase implements Condition {
       const more = key.values(at, 'texts', start);
       texts = texts.length === 0 ? more : texts.concat(more);
     }
+    // `workBytes` is the cost of reading the key, as an equivalent number of bytes.
     this.leftBytes -= key.workBytes;
     return texts;
   }

@@ -67,6 +67,7 @@ class Affix implements Condition {
   *match(index: IndexView, among: RowSet): Steps<RowSet> {
     const { begin, end } = this;
     const { dictionary } = index.rows.postings;
+    // Term numbers are below `dictionary.limit`, and `has` is false for unused ones.
     const fits = (term: number) => dictionary.has(term) && dictionary.fits(term, begin, end);
     if (isFewRows(index, among, dictionary.limit)) return yield* byTermsOfRows(index, among, fits);
     const found = new RowSet(index.rows.count);

@@ -77,6 +77,7 @@ export class TextScope {
     const word = lowerCase(scanner.resolved(found[2]!));
     const affix = affixOf(fields, word, found);
     const isLeftOut = this.stopWords.has(word) && !found[2]!.startsWith('$');
+    // With VERBATIM, a word doesn't match other words with the same stem.
     if (affix === null && !isLeftOut) return this.word(word, scanner.options.isVerbatim);
     scanner.countTerms(fields.length);
     return affix;

@@ -71,6 +71,7 @@ export class Indexes implements KeyListener {
     this.cursors = new Cursors(parts.clock, parts.random, () => this.bytesMax.copied / 2);
     parts.sharedSettings.onSettings((changed) => {
       if (changed === null) return this.followDefinitions();
+      // A definition is only new if the node isn't still catching up after its start.
       const isNew = parts.sharedSettings.settingsKnown === 'current';
       for (const setting of changed) {
         if (!setting.startsWith(indexPrefix)) continue;
@@ -255,7 +256,9 @@ export class Indexes implements KeyListener {
     const { clock, group } = this.parts;
     this.isScheduled = false;
     if (group.keyspace().isReleased) return;
+    // A queue `isAwaited` if a connected client is waiting for one of its searches.
     if (this.isStopped && !this.isAnyBusy(({ queue }) => queue.isAwaited)) return;
+    // Indexing gets a longer time slice while changed keys are waiting.
     const isHurried = this.isAnyBusy(({ index }) => index.records.markedCount > 0);
     const turnMs = isHurried ? searchLimits.searchHurriedTurnMs : searchLimits.searchTurnMs;
     const beganMs = clock.monotonicMs();

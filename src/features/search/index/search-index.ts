@@ -204,6 +204,7 @@ export class SearchIndex {
     const key = this.covers(keyspace, record) ? openKey(keyspace, record) : null;
     const values = key && rows.read(key);
     const before = records.rowOf(record);
+    // FAILED takes the place of a row if the key has an invalid value.
     if (before === FAILED) this.failures--;
     if (key === null || values === null) {
       if (key !== null) this.failures++;

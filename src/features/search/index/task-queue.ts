@@ -59,6 +59,7 @@ export class TaskQueue {
   }
 
   get hasWork(): boolean {
+    // A stalled index can't make progress until memory is freed.
     return (this.tasks.length > 0 || this.index.isBehind) && !this.index.isStalled;
   }
 
@@ -121,6 +122,7 @@ export class TaskQueue {
     const untilMs = this.choosingMs ?? nowMs;
     this.choosingMs = null;
     let best = tasks[0]!;
+    // Searches run in arrival order until one has waited for `searchInOrderMs`.
     if (tasks.length === 1 || nowMs - best.sinceMs < searchLimits.searchInOrderMs) return best;
     const urgency = ({ sinceMs, work }: Task) => (nowMs - sinceMs + 1) / (work! + LEAST_WORK);
     for (const task of tasks) {

@@ -71,6 +71,7 @@ export function* estimateWork(index: SearchIndex, plan: Plan<unknown>): Steps<nu
   const { query, limit } = plan;
   yield* index.catchUp();
   const { rows, work } = yield* query.condition.estimate(index, index.rows.count);
+  // `width` is the number of bytes in a quantized vector, and KEY_WORK the cost of reading a key.
   const perRow = query.nears.reduce((sum, { field }) => sum + field.vectors.width / 16, 4);
   const ranked = Math.min(rows, query.nears[0]?.count ?? rows);
   const keys = (sortsByKeys(plan) ? ranked : 0) + 4 * Math.min(ranked, limit);
@@ -190,6 +191,7 @@ class Attempt<Loaded> {
     const readsKeys = neighbours.length > 0 || sortsByKeys(this.plan);
     for (const batch of readsKeys ? rows.batches(1) : rows.batches()) {
       for (let nth = 0; nth < batch.length; nth++) this.offer(batch[nth]!);
+      // Once enough offered matches have piled up, `settle` merges them into the ranking.
       if (ranking.isCrowded) yield* ranking.settle();
       yield;
     }

@@ -85,6 +85,8 @@ export class Postings {
 
   /** Calls `visit` for each row in `among` that contains the term. */
   *eachRow(term: number, among: RowSet, visit: (row: number, times: number) => void): Steps {
+    // A run is RUN_PAIRS contiguous pairs. `locate` returns a pair's offset, and sets `page` to the
+    // array that holds it.
     for (let first = 0; first < this.countRows(term); first += RUN_PAIRS) {
       const start = this.byTerm.locate(term, first);
       visitRun(this.byTerm.page, start, this.endOfRun(term, first, start), among, visit);

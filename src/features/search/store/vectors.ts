@@ -147,6 +147,8 @@ export class Vectors {
     to: number,
     out: BoundsReceiver,
   ) {
+    // The kernel computes each vector's dot product with the query, and stores it at the vector's
+    // start. `products` and `doubles` are views of the kernel's memory.
     const { multiply, products, doubles } = loadKernel();
     const { width, stride } = this;
     const isL2 = this.metric === 'L2';

@@ -98,6 +98,7 @@ export class Checks {
     };
     check.untilMs = clock.monotonicMs() + shardLimits.checkLeaseMs;
     this.running.set(data.id, check);
+    // The observer gets the commands that MONITOR would show.
     monitors.observe(this.observer);
     if (data.isLast) this.end(data.id);
     // `isCut` means that a limit was reached, so the lists are incomplete.

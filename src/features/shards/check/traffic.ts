@@ -141,6 +141,7 @@ export class Traffic implements CommandObserver {
   private countProgram(client: Client): void {
     // Only count clients that would need cluster mode. HTTP requests are forwarded between shards,
     // and tgcache's own client finds the shards by itself.
+    // Both kinds have `goesToLeader`, which makes a node forward their writes.
     if (client.goesToLeader) return;
     const program = programOf(client);
     const count = this.programs.get(program) ?? 0;

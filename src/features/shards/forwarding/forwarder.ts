@@ -115,6 +115,7 @@ export class Forwarder implements OtherShards {
     this.requests.set(shard.id, count + 1);
     try {
       const kept = this.takeIdle(shard);
+      // `mayRepeat` means that a 503 proves that nothing was done.
       if (kept !== null && (yield* this.exchange(shard, kept, request, request.mayRepeat))) return;
       const connection = await this.peers.connect(shard).catch((error) => {
         throw new NoAnswer(expected(error).reason, false);
@@ -195,6 +196,7 @@ export class Forwarder implements OtherShards {
     if (this.stoppedAtMs === null && !request.isWanted()) {
       throw new NoAnswer('the node has closed the client', true);
     }
+    // The other shard puts the element back after `receiptMsMax`, so we stop at half of that.
     if (this.clock.elapsedMs() - askedMs <= shardLimits.receiptMsMax / 2) return;
     throw new NoAnswer(`the answer of the shard ${name} came too late`, true);
   }

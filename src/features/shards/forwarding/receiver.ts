@@ -86,8 +86,10 @@ export class Receiver {
 
   private replyWithPiece(client: Client, socket: ForwardedSocket): Promise<void> {
     const { clock } = this;
+    // Reply after `forwardedPulseMs` at the latest, to show that this node is alive.
     return whileWaiting(client, { clock, ms: shardLimits.forwardedPulseMs }, async (wait) => {
       socket.onChange = () => wait.end();
+      // The socket has news if there are bytes to take, or if it has closed.
       if (!socket.hasNews) await new Promise<void>((resolve) => wait.onEnd(resolve));
       // The sender has given up, so stop any blocking command before it pops an element.
       if (client.isGone) socket.destroy();

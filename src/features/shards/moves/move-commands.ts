@@ -153,6 +153,7 @@ function checkFit(
   space: Space,
 ): void {
   const target = shardOf(state, to)!;
+  // A move has no `outcome` as long as further steps may begin.
   const open = state.moves.filter((move) => move.outcome === null && move.to === to);
   const slots = unite(...open.map(({ left }) => left));
   for (const [unit, counts, free, limit] of [

@@ -52,6 +52,8 @@ export class Mover {
     return state.moves.map((move) => {
       const { name, slots, left, createdMs, bytes } = move;
       const driver = this.driver?.giving.move === name ? this.driver : null;
+      // `progressMs` is the time at which the target last stored a batch, or 0. `task.problem` is
+      // the reason why the last attempt failed.
       const problem = driver?.progressMs ? '' : this.task.problem;
       const copied = move.movedBytes + (driver?.copiedBytes ?? 0);
       return {

@@ -55,6 +55,7 @@ export class SlotCopy implements KeyListener, CopyTools {
     this.trees = new TreeChanges(keyspace.nodes);
     this.endRecord = keyspace.recordLimit;
     listeners.use(this, true);
+    // `trees` has to see changes to trees, so that it can find the items that differ from the copy.
     const endWatch = keyspace.watchTrees(this.trees);
     this.close = () => {
       listeners.use(this, false);

@@ -104,6 +104,7 @@ export class StepDriver {
     this.phase = 'copying';
     const facts = await checkTarget(this.parts, this.target, this.mayEvict);
     if (facts.level < group.level) await matchLevel(this.parts, this.target);
+    // The target's clock is at most `behindMs` behind ours.
     const { wallAheadMs, behindMs, batchBytesMax } = facts;
     this.batchBytesMax = batchBytesMax;
     this.checkOpen();
@@ -164,6 +165,7 @@ export class StepDriver {
    */
   private async catchUp(copy: SlotCopy): Promise<void> {
     const { catchUpBatchesMax, moveBatchBytes } = shardLimits;
+    // The copy is falling behind once its backlog of changed keys is over half its limit.
     for (let [hadAll, rounds] = [false, 0]; !copy.isFallingBehind; ) {
       const hasAll = await this.sendSome(copy);
       if (hasAll && hadAll) return;
@@ -208,6 +210,8 @@ export class StepDriver {
       // `expiryOwed` means that some expired keys may not have been removed yet.
       const mayRevive = copy.keyspace.expiryOwed && passedMs <= behindMs;
       copy.fill();
+      // `isEqual` means that this batch brings the target up to date, and `seal` then completes the
+      // values that were sent in pieces.
       const isLast = copy.isEqual && !mayReturn && !mayRevive;
       if (isLast) copy.seal();
       this.sendBatch(copy);
@@ -281,6 +285,7 @@ export class StepDriver {
   /** Returns the popped elements that may still be put back into keys of the migrating slots. */
   private handedOut(): readonly Handed[] {
     const { all } = this.parts.group.state.handedOut;
+    // `answer` is the reply with the elements, and `undo` is the command that would put them back.
     return all.filter(({ undo, answer }) => undo && this.isMoving[slotOfElements(answer)] === 1);
   }
 

@@ -90,6 +90,7 @@ export class PeerCommands {
     this.login ??= acl.loginOfShards();
     session.begin(this.login);
     session.confirmed();
+    // Other shards don't follow redirects, so their writes are forwarded to our leader.
     session.goesToLeader = true;
     // Other shards' requests have their own memory pool.
     client.memory.useInput(this.parts.budget.ofShards);

@@ -110,6 +110,7 @@ function planFor({ store, facts }: FirstSharingParts, { name }: Shard, other: Un
     );
   }
   const had = new Set(other.settings.flatMap(([setting, value]) => (value ? [setting] : [])));
+  // Leave out the settings that only record users' earlier rules and histories.
   const changes = changesBetween(other.settings, store.settings).filter(
     ([setting]) => !setting.startsWith(lastRulesPrefix) && !setting.startsWith(historyPrefix),
   );

@@ -89,6 +89,8 @@ export class OrderedChanges implements ChangeRoute {
       const stamp = await store.write((own) => {
         const changes = changesToOrder(store.pairsOf(pairs.map(([name]) => name)), pairs);
         const names = changes.map(([name]) => name);
+        // This is the next state, or null unless we are the ordering shard and our stamp is
+        // `basis`.
         const next = ordered(own, basis, names);
         isOutdated = next === null;
         return next === null ? [own.sharing] : [next, changes];

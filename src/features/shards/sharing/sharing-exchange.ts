@@ -124,6 +124,7 @@ export class SharingExchange {
     places: ReadonlyMap<string, Destination> = new Map(),
   ): Promise<void> {
     const { store, peers, log } = this.parts;
+    // This is the ordering shard's ID if it answered and can start the next epoch, or else null.
     const active = activeOrderer(store.sharing, answers);
     if (active === null) await store.write((own) => [appointed(own, to, store.unixMs)]);
     else {

@@ -78,6 +78,7 @@ export class SharingOrders {
     // The block may not have reached this shard yet, so sync with the others first.
     if (takesPart && !blockedUsers(store.sharing).includes(user))
       await exchange.confirm(() => true);
+    // The mark is the marker that blocking raises. 0 means that the user has none.
     if (acl.find(user) === null && markOf(store.sharing, user) === 0) {
       throw new ShardError('ERR there is no user with this name');
     }

@@ -25,6 +25,7 @@ export function createSharing(server: Server, given: Given) {
   const exchange = new SharingExchange({ ...server, ...given, store });
   const parts = { ...server, ...given, store, exchange };
   const changes = new OrderedChanges(parts);
+  // From now on, the ACL stores all its changes through this object.
   server.acl.route = changes;
   const logouts = new LogoutExchange(parts);
   // The ACL calls this after a logout, to pass it on to the other shards.
