@@ -1,7 +1,8 @@
 /**
  * The replicated state machine. It applies entries in order and answers reads, and depends on
  * nothing but the log. For each entry, call beginEntry(), then applyNext() for each command, and
- * then endEntry(). An unknown entry or command throws, so that the node stops instead of diverging.
+ * then endEntry(). An unknown entry or command throws, so that the node stops instead of diverging
+ * (requirement 33 in src/raft/REQUIREMENTS.md).
  */
 
 import { agreedLimits } from '../agreed-limits.js';
