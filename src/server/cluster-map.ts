@@ -123,6 +123,7 @@ function allShards(
         ...(isEncrypted ? withTls(node) : node),
         role: nth === 0 ? 'leader' : 'follower',
         self: false,
+        // These details are unknown for other shards' nodes. `lostAt` is when a connection ended.
         location: null,
         lostAt: null,
         level: null,

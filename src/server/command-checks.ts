@@ -24,6 +24,7 @@ export function unknownCommand(args: Args): string {
     shown += `'${args.printed(index, shownMax - shown.length)}' `;
   }
   const name = args.printed(0, shownMax);
+  // For a known Redis command that tgcache lacks, this explains why.
   const why = whyLacking(name);
   if (why !== null) return `ERR unknown command '${name}': ${why}`;
   return `ERR unknown command '${name}', with args beginning with: ${shown}`;
@@ -37,6 +38,7 @@ export function resolve(spec: AnySpec, args: Args, isQueued: boolean): AnySpec |
   if (!arityFits(spec.arity, args.count)) return wrongArity(spec.name);
   if (spec.kind !== 'local') return spec;
   if (spec.subcommands === undefined || args.count < 2) {
+    // With some arguments, a local command is replaced by a command that runs on the keyspace.
     return spec.keyspaceSpec?.(args, isQueued) ?? spec;
   }
   const given = args.text(1, shownMax);

@@ -17,6 +17,7 @@ export function withVariants(
   if (variants.length === 0) return spec;
   const variantFor = (args: Args, isQueued: boolean) =>
     variants.find((variant) => variant.applies(args, isQueued));
+  // A free key is one that is exempt from ACL checks.
   const isFree = (args: Args, key: number) =>
     variants.some(({ isFreeKey }) => isFreeKey?.(args, key) === true);
   const { name, arity, flags, acl, keys, group, since, summary, complexity, syntax } = spec;

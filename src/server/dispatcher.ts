@@ -144,6 +144,7 @@ export class Dispatcher {
     if (!client.isAuthenticated && !spec.flags.includes('no_auth')) {
       return this.refuse(client, noAuth, spec);
     }
+    // A login is confirmed once it has been checked against users that are known to be current.
     if (!client.session.isConfirmed && this.parts.acl.mustConfirm(client, spec)) return 'wait';
     if (hasLongKey(spec, args)) return this.refuse(client, keyTooLong, spec);
     if (!client.session.user.unrestricted) {
@@ -204,6 +205,7 @@ export class Dispatcher {
   private refuseProvisional(client: Client, spec: AnySpec, args: Args, why: Refusal): Stall | null {
     // Some clients exit if a subscription is refused, but all resubscribe on a new connection.
     const subscribes = spec.name.endsWith('subscribe');
+    // True if this node is stuck or has wrong data, so that the client should look for another.
     if (redirectsClient(why)) {
       if (!subscribes) return this.sendAway(client, spec, args, why);
       client.finish();
@@ -253,6 +255,8 @@ export class Dispatcher {
       const fault = attempt === null ? null : attemptFault(client.session.user, attempt);
       const error = fault ?? this.checkArguments(spec, args);
       if (error !== null) return this.fail(client, error, spec);
+      // Only commands that can block have `waiting`. Those that also have `waiting.reads` only
+      // block if their arguments give a timeout.
       const { waiting } = spec;
       const blocks = waiting !== undefined && waiting.reads?.timeoutMs(args) !== null;
       const writes = blocks ? this.parts.extensions.blockingWrites : null;
@@ -336,6 +340,7 @@ export class Dispatcher {
   }
 
   private textOf(refusal: Refusal, client: Client, spec: AnySpec, args: Args): string {
+    // This closes a client that keeps sending commands here instead of following MOVED.
     if (refusal === 'not-leader') client.redirected(this.parts.clock.monotonicMs());
     return refusalText(refusal, seenBy(client, this.parts.group), spec, args);
   }

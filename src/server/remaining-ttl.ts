@@ -9,6 +9,7 @@ export function remainingTtlMs(
   group: Pick<Group, 'keyspace' | 'clockMs'>,
   record: number,
 ): number | null {
+  // `dueMs` is the expiry time, or 0 for none, and `clockMs` is the log's current time.
   const dueMs = group.keyspace().dueMs(record);
   return dueMs === 0 ? null : Math.max(1, Math.round(dueMs - group.clockMs));
 }

@@ -336,6 +336,7 @@ function createMetrics(
     stats,
     onWarning,
   });
+  // Resizes the pools of client memory whenever the settings are reread.
   live.onRefresh(() => budget.divide());
   return {
     stats,
@@ -358,6 +359,7 @@ function createPushes(
   const { group, clock, broadcast, clusterListeners } = options;
   const pubsub = new PubSub(broadcast, clusterListeners, deliveries);
   const publishers = new HeldPublishers({ clock, broadcast, deliveries, budget, pubsub });
+  // Called when other nodes can take more published messages again.
   broadcast.onRelief(() => publishers.wakeSoon());
   deliveries.onProgress = () => publishers.wakeSoon();
   const listeners = new KeyListeners(group);

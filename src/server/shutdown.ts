@@ -81,9 +81,11 @@ export async function shutDown(parts: ShutdownParts, drainMs: number): Promise<v
   });
   await closed;
   cancel();
+  // Records in the log whether the replies to blocking commands were delivered.
   await blockingWrites?.settleAll(drainMs);
   // The checks had to run until now, because they end waits and retry failed log writes.
   parts.checks.stop();
+  // Stops measuring the event loop's delay.
   parts.stats.loopDelay.watch(false);
 }
 

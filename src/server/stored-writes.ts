@@ -62,6 +62,7 @@ class AtLeader implements StoredWrites {
     const { clock, group } = this.parts;
     await new Promise<void>((resolve) => {
       clock.after(checkEveryMs, resolve);
+      // This sends the followers their missing entries, and resolves when any of them responds.
       if (nth < quickChecksMax) void group.replicaAnswer().then(resolve);
     });
     return group.isLeader;

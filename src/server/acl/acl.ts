@@ -63,6 +63,7 @@ export interface AclParts {
   readonly sharedSettings: SharedSettings;
   readonly live: {
     readonly requirepassHash: string | null;
+    /** The part of a client certificate that names the user (`tls-auth-clients-user`). */
     readonly certificateUserPart: string;
     readonly aclLogMax: number;
     onRefresh(run: () => void): void;
@@ -196,6 +197,7 @@ export class Acl {
     const user = this.find(name);
     if (user === null) return null;
     const hash = hashPassword(password);
+    // takes() checks whether the user can log in with this password.
     const holds = () => user.takes(hash, this.passwordsOf(user));
     return holds() ? { user, isOpen: false, holds } : null;
   }
@@ -281,6 +283,8 @@ export class Acl {
    * up with the leader, unless its lease proves that it is already up to date.
    */
   private retriesLogin(client: AclClient): boolean {
+    // `secondCheck` is `none` before the refresh and `asked` during it. Afterward it is `sure` if
+    // this node caught up, or `unsure` if not.
     if (client.session.secondCheck === 'asked') return true;
     if (client.session.secondCheck !== 'none') return false;
     if (this.parts.group.hasLeasedSettings) {
@@ -451,6 +455,7 @@ export class Acl {
   ): Promise<AclOutcome> {
     return this.change(client, args, () => {
       const known = this.users.get(name);
+      // A digest of the user's last rules, which detects a command that is repeated on each shard.
       const last = this.parts.sharedSettings.clusterSetting(lastRulesSetting(name));
       const isShared = this.reachesOtherShards;
       if (isShared && known && last === digestOfRules(rules, storedRules(known))) return [];
@@ -612,6 +617,8 @@ export class Acl {
    */
   endLoggedOut(): void {
     for (const client of [...this.parts.clients.values()]) {
+      // `listens` means that the client waits for events. Its `stall` is `busy` during a local
+      // command, and `wait` while it needs a leader or capacity.
       const { session, listens, stall } = client;
       // A client without a login may still log in. A command that waits is refused when it is
       // dispatched again.

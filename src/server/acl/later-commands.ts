@@ -92,6 +92,7 @@ export const lackingCommands = byName([
     'slow scripting': 'script|show',
     slow: 'cluster|slot-stats commandlog commandlog|help hotkeys hotkeys|help',
   }),
+  // Data types that tgcache lacks, with the commands that read and write them after a name prefix.
   ...lackingTypes.flatMap(({ category, prefix, reads, writes }) =>
     Object.entries({ read: reads, write: writes }).map(
       ([kind, names]) =>

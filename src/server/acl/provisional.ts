@@ -73,6 +73,8 @@ function isAllowed(spec: Command, args: Args, node: Node): boolean {
 /** Returns null if a provisional login may run the command now. */
 export function provisionalRefusal(spec: Command, args: Args, node: Node): Refusal | null {
   if (isAllowed(spec, args, node)) return null;
+  // `writes` is why this node refuses writes, or null. redirectsClient() is true for reasons that
+  // should make the client look for another node.
   const { writes, logins } = node.status;
   const isOfApplications = spec.kind === 'write' || spec.flags.includes('pubsub');
   if (isOfApplications && (redirectsClient(writes) || writes === 'hung-disk')) return writes;

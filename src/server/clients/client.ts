@@ -369,6 +369,7 @@ export class Client implements Origin, Subscriber, Recipient {
       // Turns replies back on after CLIENT REPLY SKIP.
       replies.turn(true);
     }
+    // After CLIENT REPLY SKIP, `skips` says whether the `next` command or `this` one gets no reply.
     const { skips } = replies;
     const stall = this.parts.dispatcher.dispatch(this, args);
     this.stall = stall;
@@ -393,9 +394,11 @@ export class Client implements Origin, Subscriber, Recipient {
   submit(spec: KeyspaceSpec | SessionReadSpec, args: Args): Refusal | null {
     const { group } = this.parts;
     const { session } = this;
+    // `caching` says whether CLIENT CACHING applies to the `next` operation or the `pending` one.
     const isCaching = session.caching === 'next';
     if (isCaching) session.caching = 'pending';
     if (session.execution !== null) this.awaitOutcome(session.execution);
+    // Bookings are the pending commands that may be slow, which count toward the time budget.
     if (this.pending === 0) this.time.clearBookings();
     const refusal =
       spec.kind === 'write' ? group.write(this, spec, args) : group.read(this, spec, args);
@@ -532,6 +535,7 @@ export class Client implements Origin, Subscriber, Recipient {
    */
   private get replyBytesMax(): number {
     const { group } = this.parts;
+    // This `budget` is the limit on one command's memory (`command-memory-limit`).
     const { budget, level } = group.keyspace();
     // Feeds, links and exports read through XREAD and TGCACHE, and bound their batches themselves.
     const isUnchecked = this.isReplyLocal
@@ -577,6 +581,7 @@ export class Client implements Origin, Subscriber, Recipient {
    */
   endLocalReply(): void {
     this.isReplyLocal = false;
+    // `later` holds a local reply that must follow the replies to pending commands.
     const bytes = this.replies.later.take();
     if (bytes !== null) {
       this.parts.group.defer(this, bytes);
@@ -627,6 +632,7 @@ export class Client implements Origin, Subscriber, Recipient {
 
   /** Whether the client reads so slowly that commands with more replies should wait. */
   get isBehind(): boolean {
+    // Output `isUnmeasured` while it has a streamed reply whose length is still unknown.
     const unread = this.replies.unreadLength;
     const isLong =
       unread > budgetLimits.unreadBytesMin &&

@@ -94,6 +94,7 @@ export class Connections {
 
   /** Called by a listener when it has accepted a connection. */
   accepted(): void {
+    // HTTP connections may exceed `maxclients` by this many before idle ones are closed.
     if (this.surplus <= limits.httpSpareConnections) return;
     for (const listener of this.listeners) listener.makeRoom();
   }
@@ -125,6 +126,7 @@ export class Connections {
     this.parts.activeClients.add(client);
     // Makes the client the default user, or the user that its certificate names.
     acl.letInNobody(client);
+    // The periodic checks run less often while there are no clients.
     if (clients.size === 1) checks.speedUp();
     return client;
   }
@@ -137,6 +139,7 @@ export class Connections {
   /** Called periodically. */
   check(): void {
     if (this.parts.live.idleMsMax > 0) this.closeIdle();
+    // A node is stalled if there is no point in waiting for it to apply log entries.
     if (this.parts.group.status.isStalled) this.closeStalled();
     for (const listener of this.listeners) listener.check();
   }
@@ -153,6 +156,7 @@ export class Connections {
       const { session, subscriptions } = client;
       const isBlocked = session.blocked !== null || session.follows || subscriptions.any;
       const waits = client.isWaitingForNode || client.stall === 'busy';
+      // `closes` says which clients the node's status disconnects: `none`, `waiting` or `all`.
       if ((isBlocked && group.status.closes !== 'none') || (client.hasLeft && waits && isScarce))
         client.close();
     }

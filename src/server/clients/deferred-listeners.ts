@@ -40,6 +40,7 @@ export class DeferredListeners {
     if (!this.isClosed) return null;
     const { nodeId, group, report } = this.parts;
     const info = report.loadingInfo();
+    // The bytes received of a snapshot from the leader. `restoredBytes()` have also been loaded.
     const received = report.receivedBytes();
     return {
       node: nodeId,
@@ -55,6 +56,7 @@ export class DeferredListeners {
     this.isClosed = true;
     this.progressedAtMs = clock.monotonicMs();
     this.stopChecking = clock.every(checkIntervalMs, () => {
+      // These are the readiness checks that fail. The list is empty once the node is ready.
       const { failedChecks } = group.status;
       if (failedChecks.length > 0) {
         if (!this.isStuck()) return;

@@ -56,6 +56,8 @@ export function describeClient(client: Client, tracking: TrackingModes, nowMs: n
     ['multi-mem', session.queuedBytes],
     ['rbs', 0],
     ['rbp', 0],
+    // `waitingBytes` are replies that the link hasn't taken yet, and `unreadBytes` those that it
+    // has.
     ['obl', client.waitingBytes],
     ['oll', 0],
     ['omem', unreadBytes],

@@ -75,6 +75,7 @@ export class LargeWrites {
   }
 
   private fits(bytes: number): boolean {
+    // Up to `largeWritesBytesMin` may always be in flight, however little has completed recently.
     const total = this.inFlightBytes + bytes;
     if (this.inFlightBytes === 0 || total <= serverLimits.largeWritesBytesMin) return true;
     return total <= this.recentBytes();

@@ -108,6 +108,7 @@ export class Maintenance {
    */
   forwardsToLeader(client: Client): boolean {
     if (client.session.maintenance === null) return false;
+    // `movesClients` is the `maint-notifications` setting.
     if (this.parts.live.movesClients) this.leaving.add(client);
     return true;
   }

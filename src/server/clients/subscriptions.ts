@@ -49,6 +49,7 @@ export class Subscriptions {
   areAllowed(changed: ReadonlySet<User>): boolean {
     if (!this.any) return true;
     const { channels, patterns, shards } = this;
+    // mayHear() checks whether the user may subscribe to a channel or pattern.
     const mayKeep =
       (isPattern: boolean) =>
       ([name, user]: readonly [string, User]) =>

@@ -81,6 +81,7 @@ function subcommands(parts: ClusterCommandParts): LocalSpec[] {
     local(name, 2, { ...shared, summary }, (_client, _args, reply) => run(reply));
   const map = (name: string, summary: string, write: typeof shards) =>
     local(name, 2, { ...shared, summary }, (client, _args, reply) => {
+      // Remembers that this client's program runs in cluster mode.
       parts.clusterMap.readers.add(client);
       write(parts, seenBy(client, parts.group), reply);
     });
@@ -144,6 +145,7 @@ const nodesOf = ({ master, replicas }: Shard) => [master, ...replicas];
 
 function info(parts: ClusterCommandParts, reply: ReplySink): void {
   const { state } = parts.group.state.shards;
+  // `refusal` is the error for clients while the slot map is unknown.
   const hasMap = parts.clusterMap.refusal === null;
   // As without cluster-require-full-coverage in Redis, other shards do not change the state.
   const serves = leaderNode(parts.group) !== null && hasMap;

@@ -152,6 +152,7 @@ function keySpecs(spec: AnySpec): readonly FieldValue[] {
     fieldsOf({ flags: statuses(use.split(' ')), ...places });
   const channels = shardChannelsOf(spec);
   if (channels !== undefined) return [keySpec('not_key', keyPlaces(channels, 0, true))];
+  // `useOf` is set if the way in which a key is used depends on the other arguments.
   const { first, useOf, storesFirst = false } = spec.keys;
   if (first === 0) return [];
   const uses = usesOf(spec);
@@ -319,6 +320,7 @@ function getKeysAndFlags(parts: CommandCommandParts, given: Args, reply: ReplySi
   for (const [nth, index] of keys.entries()) {
     reply.array(2);
     reply.bulk(args.bytes, args.start(index), args.end(index));
+    // `shownUseOf` overrides the flags that are reported for the command's keys.
     const use = spec.keys.shownUseOf?.(args) ?? useOfKey(spec, args, nth);
     writeValue(reply, statuses(use.split(' ')));
   }

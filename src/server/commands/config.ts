@@ -202,6 +202,7 @@ function set(parts: ConfigCommandParts, client: Client, args: Args, reply: Reply
 
 /** Returns whether the setting is stored in the log and has one value for all nodes. */
 function isShared({ acl, settings }: ConfigCommandParts, name: string): boolean {
+  // `logsRequirepass` is true if the default user's password is stored in the log.
   if (name === 'requirepass') return acl.logsRequirepass;
   return name === keyEventsSetting || settings.isClusterWide(name);
 }
@@ -227,6 +228,7 @@ function change(
     revert(parts, changes.slice(0, at));
     return reply.error(failed(name, error));
   }
+  // An error text if the new settings don't work together, or null.
   const conflict = settings.conflict();
   if (conflict !== null) {
     revert(parts, changes);
@@ -313,6 +315,7 @@ function maxmemoryError(
 
 /** Returns the setting whose new value needs the highest level. */
 function highestLevelOf(values: ReadonlyMap<string, string>): { name: string; level: number } {
+  // `evictableQueues` and the items of `commandLimits` are names of settings.
   if (values.get(evictableQueues)) return { name: evictableQueues, level: Level.evictableQueues };
   const limit = commandLimits.find((name) => (values.get(name) ?? '0') !== '0');
   if (limit !== undefined) return { name: limit, level: Level.commandBudgets };

@@ -295,6 +295,7 @@ function scripting({ report }: InfoCommandParts): Fields {
  */
 function memory(parts: InfoCommandParts): Fields {
   const measured = memoryStats(parts);
+  // `protectedBytes` is the size of the keys that are never evicted.
   const { usedBytes, unfreedBytes, allocatedBytes, protectedBytes, keys } =
     parts.report.keyspaceInfo();
   const used = usedBytes + unfreedBytes + parts.extensions.usedBytes;
@@ -306,6 +307,7 @@ function memory(parts: InfoCommandParts): Fields {
   const { stats } = parts;
   const peak = Math.max(stats.peakDatasetBytes, used);
   const overhead = keys * keyOverheadBytes;
+  // The replies that TGCACHE ONCE stores for retried writes.
   const once = parts.report.onceInfo();
   return [
     ...sized('used_memory', used),
@@ -507,6 +509,7 @@ function stats(parts: InfoCommandParts): Fields {
   const { denied } = parts.acl.log;
   const ofKeys = report.keyspaceInfo();
   const { evicted, evictedWithoutTtl, hits, misses } = ofKeys;
+  // How late the event loop runs its timers, in milliseconds.
   const delay = counted.loopDelay.late;
   return [
     ['total_connections_received', counted.connections],
@@ -578,6 +581,7 @@ function replication(parts: InfoCommandParts, client: Client): Fields {
   const leaderId = group.leader()?.id;
   const leader = nodes.find(({ id }) => id === leaderId);
   const offset = nodes.find(({ self }) => self)?.offset ?? 0;
+  // The bytes received of a snapshot from the leader, or null if it isn't sending one.
   const received = report.receivedBytes();
   const fields: [string, string | number][] = [['role', isMaster ? 'master' : 'slave']];
   if (!isMaster) {

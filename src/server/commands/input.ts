@@ -50,6 +50,7 @@ export function inputCommand({ clients, senders, clock }: InputCommandParts): Lo
 /** `busy` means that the node itself is the reason why nothing is read or answered. */
 function stateOf(client: Client): 'busy' | 'partial' | 'idle' {
   const { pending, isReady, memory, unreadBytes, isLastInPipeline } = client;
+  // The client is waiting for memory, or has used up its share of the clients' budget.
   const isHeldBack = memory.isWaiting || !memory.hasSpace;
   if (pending > 0 || !isReady || isHeldBack || unreadBytes > 0) return 'busy';
   return isLastInPipeline ? 'idle' : 'partial';

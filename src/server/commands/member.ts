@@ -96,6 +96,7 @@ function list(parts: MemberCommandParts, client: Client, args: Args, reply: Repl
 
 /** Returns how a learner becomes a voter. A spare only does so to replace a lost member. */
 function promotionOf({ role, staysLearner, isSpare }: MemberRow): string {
+  // With `staysLearner`, only an operator promotes the learner.
   if (role !== 'learner') return '';
   if (isSpare) return 'spare';
   return staysLearner ? 'manual' : 'automatic';

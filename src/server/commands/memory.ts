@@ -41,6 +41,7 @@ export function memoryCommands(parts: MemoryCommandParts): LocalSpec[] {
 }
 
 function stats(parts: MemoryCommandParts, reply: ReplySink): void {
+  // `used` is the heap and external arrays, and `reserved` is what the system has assigned to them.
   const memory = memoryStats(parts);
   const { keys } = parts.report.keyspaceInfo();
   const share = (part: number, whole: number) => (whole === 0 ? 0 : (part * 100) / whole);

@@ -116,6 +116,7 @@ function confirm(
   reply: ReplySink,
 ): void {
   const { subscriptions, session, protocol } = client;
+  // True while the next confirmation is the reply. `isSilent` means that replies are turned off.
   let answers = session.queued !== null && !client.replies.isSilent;
   for (const channel of channels) {
     if (channel !== null) change(channel);

@@ -75,6 +75,7 @@ function get(parts: SlowLogCommandParts, user: User, args: Args, reply: ReplySin
   }
   const rows = slowLog.newest(count).map((entry) => {
     const { id, atSeconds, microseconds, address, clientName } = entry;
+    // Whether this user may see the command's arguments.
     const isSeen = maySeeWords(parts, user, entry);
     const texts = isSeen ? entry.args : withoutArguments(entry.cause.command, entry.args);
     return [id, atSeconds, microseconds, texts, address, clientName];

@@ -43,6 +43,7 @@ export function tokenCommands(parts: TokenCommandParts): readonly LocalSpec[] {
  * as its user, so this requires permission to change passwords (ACL SETUSER).
  */
 function refusalOfOthers({ acl, table }: TokenCommandParts, client: Client): string | null {
+  // Checks the permission for a command other than the one that the client is running.
   return acl.refusalOfOther(client, table.named('acl|setuser')!);
 }
 

@@ -116,6 +116,7 @@ function discard(client: Client, _args: Args, reply: ReplySink): void {
 function watchSpec(parts: TransactionCommandParts): SessionReadSpec {
   return {
     kind: 'session-read',
+    // The read is routed like the write that will follow it, so that both reach the same node.
     beforeWrite: true,
     name: 'watch',
     arity: -2,
@@ -135,6 +136,7 @@ function watchSpec(parts: TransactionCommandParts): SessionReadSpec {
         const key = new Uint8Array(args.view(index));
         const version = watchVersion(context, args, index);
         origin.session.watch(key, version);
+        // Version 0 means that the key doesn't exist, so EXEC must fail if it is created.
         if (version === 0 && !origin.closed) parts.missingWatches.add(origin.session, key);
       }
       reply.ok();

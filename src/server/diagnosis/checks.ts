@@ -61,6 +61,7 @@ function service({ nodeId, group }: CheckedParts): Finding[] {
 function leadership({ nodeId, group, report }: CheckedParts): Finding[] {
   if (group.status.failedChecks[0] !== 'leader-known') return [];
   const noLeader = finding('no-leader', nodeId, `${nodeId} can't reach a leader.`);
+  // The voters that restarted with an empty data directory, if the rest can't form a majority.
   const emptied = report.emptiedMajority().join(', ');
   if (emptied === '') return [noLeader];
   const cause = `No leader can be elected, because these voters have lost their data: ${emptied}.`;

@@ -40,6 +40,8 @@ function* ignoredSettings(parts: NoticeParts): Iterable<Notice> {
 
 /** Reports a Redis policy that tgcache lacks, or that needs a higher cluster level. */
 function* replacedPolicy({ nodeId, settings, sharedSettings }: NoticeParts): Iterable<Notice> {
+  // `requested` is the policy as the operator wrote it, and `known` is what this release maps it
+  // to.
   const requested = settings.requested(policySetting)?.trim().toLowerCase();
   const known = settings.redisValue(policySetting)!;
   const used = effectiveValue(sharedSettings, policySetting, known);
@@ -114,6 +116,7 @@ function* movableNodeRedis({ nodeId, settings, clients }: NoticeParts): Iterable
 /** Returns no notices until the node knows its cluster's current settings. */
 export function findNotices(parts: NoticeParts): Notice[] {
   const { sharedSettings } = parts;
+  // A cluster is formed once its first leader has logged the shared settings.
   if (sharedSettings.settingsKnown !== 'current' || !isFormed(sharedSettings)) return [];
   return [
     ...ignoredSettings(parts),

@@ -57,6 +57,7 @@ function shown(spec: SpecBase, args: Args, at: number, bytesMax: number): string
  * of the user.
  */
 export function countSent(spec: SpecBase, args: Args): number {
+  // scriptAsUser() returns the variant of a script command that has that extra argument.
   return scriptAsUser(spec) === spec ? args.count - 1 : args.count;
 }
 

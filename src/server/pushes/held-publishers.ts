@@ -30,6 +30,7 @@ export class HeldPublishers {
   holds(client: Client, { name }: SpecBase, args: Args): boolean {
     if (name !== 'publish' && name !== 'spublish') return false;
     const { broadcast, deliveries, budget, clock } = this.parts;
+    // Another node, this node's writes to subscribers, or the clients' memory budget can't keep up.
     const mayHold = broadcast.isCongested || deliveries.isBehind || budget.eviction.holdsPublishers;
     const kind = name === 'publish' ? 'channel' : 'shard';
     if (mayHold && this.mustWait(client, { kind, channel: args.text(1) })) {
@@ -46,6 +47,7 @@ export class HeldPublishers {
     if (budget.eviction.holdsPublishers && pubsub.hasSlowSubscriber(message)) return true;
     const sinceMs = this.waiting.get(client) ?? Number.POSITIVE_INFINITY;
     const isOverdue = clock.monotonicMs() - sinceMs >= serverLimits.deliveryWaitMsMax;
+    // isBackedUp() is true if a subscriber's earlier messages should be written first.
     return !isOverdue && pubsub.isBackedUp(message);
   }
 

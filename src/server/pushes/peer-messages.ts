@@ -50,6 +50,7 @@ export class PeerMessages {
   receive(sender: string, message: PublishedMessage): void {
     const { pubsub } = this.parts;
     if (message.kind === 'channel' && !pubsub.hasListeners) return;
+    // isBackedUp() is true if a subscriber's earlier messages should be written first.
     if (this.hasBudget && !this.queues.has(sender) && !pubsub.isBackedUp(message)) {
       this.deliver(message);
     } else if (!this.hasBudget || this.hasSubscribers(message)) {

@@ -33,6 +33,7 @@ export class PubSub {
     private readonly cluster: ClusterSubscribers,
     private readonly deliveries: { readonly isBehind: boolean },
   ) {
+    // Lets the exchange with other nodes read this node's subscriptions.
     cluster.own = this;
   }
 
@@ -65,6 +66,7 @@ export class PubSub {
     return () => {
       this.forget(subscriber);
       for (const { kind, name, user } of saved) {
+        // mayHear() checks whether the user may subscribe to a channel or pattern.
         if (user.mayHear(name, kind === 'patterns')) this.subscribe(subscriber, kind, name, user);
       }
     };
@@ -99,6 +101,7 @@ export class PubSub {
   publish(message: PublishedMessage): number {
     if (this.withheld !== null) {
       this.withheld.push(message);
+      // reached() counts the other nodes' subscribers that would receive the message.
       return this.countHere(message) + this.cluster.reached(message);
     }
     if (message.kind !== 'shard') this.toOtherShards?.(message);

@@ -221,6 +221,7 @@ export class Tracking implements KeyListener {
 
   /** Registers keys that the client has just read, or invalidates them if the client is leaving. */
   remember(client: Client, keys: readonly string[]): void {
+    // `isMoving` means that the client has been told to move to another node.
     if (this.isStopping || client.session.isMoving) {
       if (keys.length > 0) this.notify(client, keys, 'forgotten');
     } else if (this.modeOf(client)?.broadcast === false) {
@@ -414,6 +415,7 @@ class ClientTracker implements ReadTracker {
     // An invalidation may have closed the client while its script runs.
     if (mode === null) return false;
     const { optIn, optOut } = mode;
+    // `pending` means that CLIENT CACHING was sent just before the current operation.
     const isChosen = this.client.session.caching === 'pending';
     return optIn ? isChosen : !(optOut && isChosen);
   }

@@ -168,6 +168,7 @@ export class RespConnection implements ClientLink {
     stats.reads++;
     client.markActive();
     if (client.isEnding) return;
+    // New input gets a new deadline for waiting for a leader or for capacity.
     if (client.stall === null) client.parkedUntilMs = 0;
     const isNext = this.needsInput && !this.inputPaused && this.held.byteLength === 0;
     if (!isNext || !client.isReady) return this.hold(bytes);
@@ -228,6 +229,7 @@ export class RespConnection implements ClientLink {
       return false;
     }
     if (!memory.reserveCommand(bytes, session.queuedBytes + held)) return false;
+    // Tells the I/O process how many more bytes of this command it may read.
     this.remote?.expect(memory.hasReserved ? expected - held : 0);
     return true;
   }
@@ -262,6 +264,7 @@ export class RespConnection implements ClientLink {
     // Don't read ahead for a stalled client. A throttled publisher's input, for example, would take
     // memory from its subscribers.
     const mayReadAhead = this.wasPreempted && stall === null && bytes < preemptedInputBytesMax;
+    // The backlog is the held input. reserveSpare() only reserves memory for it if there is plenty.
     let isFull: boolean;
     if (stall === 'unread') isFull = !this.hasInputRoom || !memory.reserveBacklog(bytes);
     else if (mayReadAhead && memory.reserveSpare(bytes)) {
@@ -373,6 +376,7 @@ export class RespConnection implements ClientLink {
       made.push(...output.takeParts());
     }
     this.write(this.writeLent(made, piece));
+    // The client is reading, so reset the count of periodic checks that found unread output.
     client.memory.unreadChecks = 0;
     client.measure();
   }
@@ -420,6 +424,7 @@ export class RespConnection implements ClientLink {
   private onDrain(): void {
     const { client } = this;
     client.markActive();
+    // Subscribers share a time budget for their writes.
     if (client.subscriptions.any) client.flushInTurn();
     else client.scheduleFlush();
   }

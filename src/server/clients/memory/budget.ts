@@ -18,6 +18,7 @@ const largestMax = 3;
 /** A client as the budget sees it. */
 interface BudgetedClient extends EvictableClient {
   readonly totalBytes: number;
+  /** Measures what the client holds, and updates its accounts in the pools. */
   checkMemory(): void;
 }
 
@@ -27,6 +28,7 @@ export interface BudgetParts extends EvictionParts {
   readonly report: Pick<GroupReport, 'snapshotInfo'>;
   readonly clients: ReadonlyMap<number, BudgetedClient>;
   readonly activeClients: { values(): Iterable<BudgetedClient> };
+  /** The size of the budget, and the part of it that commands in flight may take. */
   readonly live: { readonly clientsBytesMax: number; readonly inputBytesMax: number };
 }
 
@@ -46,6 +48,8 @@ export class ClientsBudget {
 
   constructor(private readonly parts: BudgetParts) {
     const soon = (run: () => void) => parts.clock.endOfIteration(run);
+    // A pool's first argument is how many checks a client's turn lasts: `commandTurnChecksMax` for
+    // a large command, and `backlogTurnChecksMax` for commands queued behind unread replies.
     const inputPool = () =>
       new Pool(budgetLimits.commandTurnChecksMax, soon, (bytes) => this.waitsForSnapshot(bytes));
     [this.input, this.passingOn, this.ofShards] = [inputPool(), inputPool(), inputPool()];
@@ -62,6 +66,7 @@ export class ClientsBudget {
   private waitsForSnapshot(commandBytes: number): boolean {
     // Entries above this size stay in the journal until a snapshot covers them.
     const isLong = commandBytes > limits.movedEntryBytesMax;
+    // `isOvertaken` means that the log is too far ahead of the snapshot in progress.
     return isLong && this.bytesMax > 0 && this.parts.report.snapshotInfo().isOvertaken;
   }
 
@@ -79,6 +84,7 @@ export class ClientsBudget {
   get usedBytes(): number {
     const { inputs, output, pushes } = this;
     const pooled = inputs.reduce((sum, { used }) => sum + used, output.used);
+    // `forwardedBytes` is the size of the followers' writes that this leader hasn't applied yet.
     return pooled + pushes.bytes + this.parts.group.forwardedBytes;
   }
 
@@ -97,7 +103,7 @@ export class ClientsBudget {
     return large.sort((a, b) => b.bytes - a.bytes).slice(0, largestMax);
   }
 
-  /** Returns how much unread output one client may currently have. */
+  /** Returns how much unread output one client may have: a fixed minimum, plus the free memory. */
   readonly unreadBytesMax = (): number => budgetLimits.unreadBytesMin + this.output.free;
 
   /** Called periodically. */
@@ -117,6 +123,8 @@ export class ClientsBudget {
   divide(): void {
     const { group } = this.parts;
     const least = this.size * poolShareMin;
+    // `limitedBytes` is the size of the queued pushes without the largest, which is always
+    // admitted.
     const half = (this.size - this.pushes.limitedBytes) / 2;
     // The leader holds everything that its followers forward, so they split one pool's size.
     const input = group.isLeader

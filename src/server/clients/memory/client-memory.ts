@@ -118,6 +118,7 @@ export class ClientMemory {
 
   /** Whether reading from the client is paused until a reservation is granted. */
   get isWaiting(): boolean {
+    // `wanted` is the size of the reservation that an account is waiting for.
     return this.input.wanted > 0 || this.output.wanted > 0;
   }
 
@@ -213,6 +214,7 @@ export class ClientMemory {
    * Reserves memory for the backlog: commands that are queued until the client reads its replies.
    */
   reserveBacklog(bytes: number): boolean {
+    // The reservation includes space for one more read from the socket (`clientReadBytes`).
     if (bytes >= budgetLimits.allowanceBytes) {
       return this.pools.output.reserve(this.output, bytes + limits.clientReadBytes, bytes);
     }

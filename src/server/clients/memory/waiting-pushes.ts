@@ -27,6 +27,8 @@ export class PushMemory {
 
   hold(push: Push): void {
     this.bytes += referenceBytes;
+    // `holders` counts the lists that refer to the message. Only the first is charged for its
+    // bytes.
     if (push.holders++ > 0) return;
     this.bytes += push.length + messageOverheadBytes;
     if (push.length >= (this.longest?.length ?? 0)) this.longest = push;
@@ -47,6 +49,7 @@ export class PushMemory {
 export class WaitingPushes implements StreamedReply {
   /** A placeholder: a streamed reply's length must be fixed, and 0 would mean that it's unknown. */
   readonly length = 1;
+  /** Always 0, because PushMemory counts the messages' memory. */
   readonly heldBytes = 0;
   /** The number of bytes that remain to be sent. */
   bytes = 0;
