@@ -43,6 +43,7 @@ export class CommandSender {
     };
     this.identity =
       (driver.identity as ClusterIdentity | undefined) ?? identityAt(() => nodes.given, access);
+    // A safe driver is a `connect()` client, which already executes each write once.
     this.router = driver.isSafe ? null : routerOver(driver, nodes, access, this.identity);
     const ask = async () => shardsIn(await driver.send(listShards));
     this.directory = this.router?.directory ?? new ShardDirectory(ask);
@@ -69,8 +70,10 @@ export class CommandSender {
     const { driver, router } = this;
     // A closed client rejects the command with its own error.
     if (router === null || !driver.isOpen) return driver.send(command);
+    // `repeat` says how to resend it: `again` as it is, or `once` with the same number.
     const kind = { name: String(command[0]).toLowerCase(), repeat, mayBlock: false };
     const deadlineMs = monotonicMs() + timeoutMsOf(driver);
+    // Calls back once, or once per shard for a cluster-wide command such as DBSIZE.
     const reply = router.spread(command, (words, to) => {
       // For a write, `attempt` is the `TGCACHE ONCE` prefix with its session and number.
       const send: Operation['send'] = (connection, attempt) =>

@@ -56,6 +56,7 @@ export function unpack(
     let bits = 0;
     for (let each = start; each < end; each++) bits |= changes[each]!;
     const key = bits < 128 ? text.slice(start, end) : changes.toString('utf8', start, end);
+    // The remainder of `nth` modulo `logs` identifies the cluster's log, so it is carried over.
     const position = {
       index: index + changes.readUInt32LE(at),
       nth: changes.readUInt32LE(at + 4) * logs + (nth % logs),

@@ -262,6 +262,7 @@ export class FeedReader {
     const { driver, identity, silenceMs } = this.options;
     this.second = driver.open(address, Math.ceil(silenceMs));
     const node = await identityIn(this.ask(this.second, identityCommand));
+    // This rejects if the node isn't part of our cluster.
     await identity.admit(address, node);
     return node.startedAtMs > this.knownAtMs ? null : this.second;
   }
@@ -393,6 +394,7 @@ export class FeedReader {
    * cluster.
    */
   private measureLag(received: readonly FeedEntry[]): void {
+    // Packed entries hold fills and evictions that the node delayed on purpose, so skip them.
     const [first, last] = [received.find(({ packed }) => packed === null)!, received.at(-1)!];
     if (first === last || first.timeMs === null || last.timeMs === null) return;
     const ms = Math.max(0, last.timeMs - first.timeMs);

@@ -120,6 +120,7 @@ export class TagVersions {
     const found = await keyspace
       .write(['SET', keyspace.fullKey(key), made, ...expiry, ...protection, 'NX', 'GET'])
       .catch((error: unknown) => {
+        // After some errors, this checks again whether NOEVICT and guarded fills are available.
         if (protection.length > 0) keyspace.fills.failed(error);
         throw error;
       });

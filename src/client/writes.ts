@@ -93,6 +93,7 @@ export class Writes<T> {
     return async (turn) => {
       // `isSure` is true if the versions were just read from the cluster, so they need no check.
       let { versions, isSure } = await first;
+      // They may have changed while this write was waiting for earlier ones.
       isSure &&= !turn.hasWaited;
       for (;;) {
         // Cached versions are checked in parallel with the write.
@@ -100,6 +101,7 @@ export class Writes<T> {
         // A later write that overwrites the key may begin now. If one does, this one isn't retried.
         turn.offer();
         if ((await sent)[1]) return;
+        // `overwrittenBy` is the promise of that later write, or null if none has begun.
         if (turn.overwrittenBy === null) ({ versions, isSure } = await this.tags.of(tags, ttlMs));
         if (turn.overwrittenBy !== null) break;
       }
@@ -151,6 +153,7 @@ export class Writes<T> {
    * with each batch of deleted keys.
    */
   async clear(start: string, deleted: (keys: readonly string[]) => void): Promise<void> {
+    // Waits for this process's earlier writes to those keys first.
     await this.order.runAfterKeys(start, () => this.clearShards(start, deleted));
   }
 
@@ -180,6 +183,7 @@ export class Writes<T> {
     const hashTags = directory.shards.flatMap(({ slots }) =>
       slots.slice(0, 1).map((slot) => hashTagFor(slot)),
     );
+    // isAvailableFor() checks whether a key's shard allows guarded fills, and so also fences.
     const answers = ['', ...hashTags].map((tag) => fills.isAvailableFor(prefix + guardKeys + tag));
     if ((await Promise.all(answers)).includes(false)) return false;
     const notes = start === '' ? [] : [loadKey(start), ...(directory.isSharded ? ['\0{'] : [])];

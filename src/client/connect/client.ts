@@ -161,6 +161,8 @@ class SafeClient {
     const close = () => this.close();
     const destroy = () => this.destroy(this.closedError('DisconnectsClientError'));
     return {
+      // These tell near caches and replicas that this client executes each write once by itself,
+      // and let them share its decision about which nodes belong to the cluster.
       [isSafe]: true,
       [identityOfClient]: this.parts.identity,
       connect: () => this.connect(),

@@ -125,6 +125,7 @@ function createClientFactory(
 ): NewClient {
   const known = { RESP, modules, functions, scripts, maintNotifications: 'disabled' };
   const seed = createClient(known as redis.RedisClientOptions);
+  // Ends the client without connecting it. It can still be duplicated.
   discard(seed);
   return (options) => seed.duplicate(options) as unknown as AnyClient;
 }
@@ -181,6 +182,8 @@ function clientFor(makers: Makers, options: ConnectOptions): AnyClient {
         timeoutError,
       });
       const newSubscriptions = () => {
+        // Subscriptions use the default pipeline's map of nodes. The router is told their route, so
+        // that it can move them if that shard is removed.
         const { map } = router.pipelines.home.route;
         const subscriptions = new Subscriptions(
           { ...route, map, notify: () => {} },
@@ -190,6 +193,7 @@ function clientFor(makers: Makers, options: ConnectOptions): AnyClient {
         router.pipelines.subscriber = subscriptions.route;
         return subscriptions;
       };
+      // `kinds` classifies commands by whether they can be resent.
       const kinds = await (waitForCluster ? start : startInBackground)(router, exactlyOnce);
       return { router, kinds, newSubscriptions };
     },

@@ -152,6 +152,7 @@ function lookUp({ args, blockTime, reading }: Pop, { noOp }: JobCommand): Send {
         // The user may be allowed to run nothing but the pop itself.
         return connection.send([...attempt, ...(blockTime?.command ?? args)], decoding);
       });
+    // `exactReading` decodes the reply without loss, so that the job can be put back unchanged.
     const exact = await ask(exactReading);
     return hasJobs(exact) ? { exact, reply: await ask(reading) } : null;
   };

@@ -46,6 +46,7 @@ export class Prober {
    */
   async probe(connection: Connection, suspicion: Suspicion, isFragile: boolean): Promise<void> {
     if (this.probed !== null) return;
+    // An exclusive probe serves one connection, instead of all of the node's clients.
     if (this.shared?.isExclusive !== isFragile) this.reset();
     this.probed = connection;
     clearTimeout(this.unused);

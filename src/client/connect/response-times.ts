@@ -37,6 +37,7 @@ export class ResponseTimes {
   async update(current: Connection): Promise<void> {
     const { bestNodes: equals } = this.map;
     const [first] = equals;
+    // Round trips of up to `sameTimeMs` are too short for another node to be noticeably faster.
     const isNearLeader =
       first?.isLeader === true &&
       nameOf(first.address) === nameOf(current.address) &&

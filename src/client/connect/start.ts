@@ -54,6 +54,7 @@ export function startInBackground(router: Router, exactlyOnce: boolean): Command
 async function learnKinds(router: Router, kinds: CommandKinds): Promise<void> {
   const pipeline = router.pipelines.home;
   const { route } = pipeline;
+  // While it is starting, the pipeline only sends the library's own commands.
   pipeline.isStarting = true;
   const warning = warnLater(pipeline);
   await route.connect();

@@ -35,6 +35,8 @@ export class GuardedAccess implements Access {
   constructor(private readonly plain: PlainAccess) {}
 
   async get(key: string): Promise<string | undefined> {
+    // `inner` has the near cache's internal parts. staleWhileDisconnected() returns an outdated
+    // entry during an outage, if `whenDisconnected` allows it.
     const { store, counts, staleWhileDisconnected } = this.plain.inner;
     const fresh = store.fresh(key);
     const text = (fresh ?? staleWhileDisconnected(key))?.value as string | undefined;
@@ -134,6 +136,7 @@ export class GuardedAccess implements Access {
   }
 
   private missesOf(key: string): Misses {
+    // Misses `areOld` after `missMsMax`, when their `set` calls are no longer expected.
     const misses = this.misses.get(key) ?? new Misses();
     // Keep the map ordered by latest miss, so that a busy key isn't dropped in an overflow.
     this.misses.delete(key);

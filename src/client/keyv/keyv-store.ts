@@ -138,6 +138,7 @@ export class KeyvStore extends EventEmitter {
     }
     this.newCache = () => {
       const cache = nearCache(client, { ...others, prefix, codec });
+      // Restricts `clear` to the keys of this store's namespace.
       NearCache.internalsOf(cache).writes.mayClear = (name) => this.names.owns(name);
       return cache;
     };

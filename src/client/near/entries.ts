@@ -98,6 +98,7 @@ export class Entries {
   private insert(entry: Entry): void {
     const { entriesMax, bytesMax } = this.bounds;
     if (this.size > entriesMax * fullShare || this.bytes > bytesMax * fullShare) {
+      // `entryBytes` is the smallest possible size of an entry.
       this.ghosts ??= new Ghosts(Math.min(entriesMax, bytesMax / entryBytes));
     }
     const hash = this.ghosts === null ? 0 : hashOf(entry.key);

@@ -441,6 +441,7 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     this.closedBy = new TgcacheError('CLOSED', 'the cache was closed');
     const lastWork = Promise.all([
       this.loads.close(this.closedBy),
+      // Resolves when this cache's unfinished writes have completed.
       this.writes.order.ended(),
       this.pending.close(),
       this.store.agreement?.close(),

@@ -324,6 +324,8 @@ export class NearStore<T> implements FeedsUser {
     for (;;) {
       const keys = [key, ...Array.from(asked, tagKey), ...notes, ...(wanted.libraryKeys ?? [])];
       watch.add(keys);
+      // This counts the retried invalidations that have succeeded. If it changes during the read,
+      // the value may be outdated.
       const { acknowledged } = pending;
       const reading = this.reads.read(keys);
       const [answer, dueMs] = wanted.withExpiry
@@ -338,6 +340,7 @@ export class NearStore<T> implements FeedsUser {
         for (const tag of others) asked.add(tag);
         continue;
       }
+      // covers() is true if a failed invalidation of this key or its tags is waiting for a retry.
       const isValid = stored !== null && haveTagsOf(answer, tags) && !pending.covers(key, tags);
       if (
         stored !== null &&
@@ -527,6 +530,8 @@ export class NearStore<T> implements FeedsUser {
     this.errors.recovered();
     for (const each of received) {
       const { event, key, position } = each;
+      // A `packed` entry holds several fills and evictions. An entry without a key is a flush,
+      // unless it is a `place`.
       if (event === 'mark') this.settle(position, sentAtMs);
       else if (event === 'packed') unpack(each, this.keyspace.prefixBytes, this.takePacked);
       else if (key !== null) this.takeChange(this.keyspace.keyOf(key), event, position);

@@ -119,6 +119,7 @@ export class Updates<T> {
         : await this.currentVersions(newTags, keepsTtl ? leftMs : newTtlMs),
     );
     const [, , reply] = await Promise.all([
+      // Deletes the key's miss note.
       this.writes.forgetMiss(key),
       newTags === null && !keepsTtl ? this.tags.extendAll(versions, newTtlMs) : null,
       keyspace.write([
@@ -134,6 +135,7 @@ export class Updates<T> {
 
   private async currentVersions(tags: readonly string[], ttlMs: number | null): Promise<Versions> {
     for (;;) {
+      // `isSure` is false if the versions may be outdated, so that they need checking.
       const { versions, isSure } = await this.tags.of(tags, ttlMs);
       if (isSure || (await this.tags.areCurrent(versions))) return versions;
     }

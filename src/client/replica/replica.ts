@@ -128,6 +128,7 @@ export class Replica<T>
 
   /** The number of keys. */
   get size(): number {
+    // `shown` has the keys and values. It throws if they aren't loaded, or the replica has stopped.
     return this.state.shown.size;
   }
 
@@ -275,6 +276,7 @@ export class Replica<T>
     this.errors.report(error);
     // Callers are waiting for the initial load, so fail it if a retry can't help.
     const isPermanent = isPermissionDenied(error) || refusesLogin(error) || isUnsupported(error);
+    // `wasWhole` is true once the initial load has completed.
     if (!isPermanent || this.state.wasWhole) return;
     this.reader.close();
     this.state.fail(error);

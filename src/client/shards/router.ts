@@ -37,6 +37,7 @@ export class Router {
   /** Slot owners learned from MOVED replies since the directory reached `version`. */
   private readonly moved = new Map<number, string>();
   private version = 0;
+  /** The number of operations submitted so far, which gives each its `sequence`. */
   private count = 0;
   /** The number of commands that wait for the list of shards. */
   private lookups = 0;

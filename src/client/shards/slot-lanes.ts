@@ -51,6 +51,7 @@ export class SlotLanes {
   takeBack(operation: Operation, slot: number): void {
     const [from, to] = [operation.lane && this.laneOf(operation.lane.slot), this.laneOf(slot)];
     operation.lane = null;
+    // A write's session and number only apply to one shard, so it gets new ones.
     operation.attempt = null;
     operation.mayHaveExecuted = false;
     to.waiting.push(operation);
@@ -62,6 +63,7 @@ export class SlotLanes {
   private advance(lane: Lane): void {
     const pipeline = this.pipelineFor(lane.slot);
     if (lane.sent === 0 && (lane.hasReturns || lane.pipeline !== pipeline)) {
+      // `sequence` is the order in which the operations were submitted.
       lane.waiting.sort((one, other) => one.sequence - other.sequence);
       Object.assign(lane, { pipeline, isConfirmed: false, hasReturns: false });
     }

@@ -183,6 +183,7 @@ export class Agreement {
 
   /** True if the feeds that carry the relay's messages have replied recently. */
   private get isFollowing(): boolean {
+    // `echoMsMax` is how long a relay waits for its own message to appear in the feeds.
     return elapsedMs() - this.proofs.followedAtMs < echoMsMax;
   }
 

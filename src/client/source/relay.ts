@@ -80,6 +80,7 @@ export class Relay {
   async keepLease(): Promise<void> {
     if (elapsedMs() - this.leasedAtMs < 0.6 * this.parts.records.leaseMs) return;
     this.leasedAtMs = elapsedMs();
+    // hold() renews the lease.
     await this.parts.records.hold();
   }
 
@@ -142,6 +143,7 @@ export class Relay {
     const cluster = node === undefined ? '' : `cluster at ${nameOf(node)}, `;
     const holder = `${cluster}begun by process ${process.pid}`;
     const cursor = await this.outbox.claim({ receipt, ownReceipts, holder });
+    // Records that the proofs are now about this database, and revokes those about any other.
     if (outbox.origin) await records.adopt(placesIn(keyspace), pass, outbox.origin.database);
     await this.apply([['clear', '']]);
     return { receipt, cursor };

@@ -40,6 +40,7 @@ export class Verifier {
   private checkError: Error | null = null;
   private retryAfterMs = retryMs.min;
   private recheckAfterMs = firstRecheckMs();
+  /** True if the last proof that was compared with a check's result wasn't accepted. */
   private isRefusing = false;
   /** Only the newest proof waits for its turn. */
   private waiting: Candidate | null = null;
@@ -87,6 +88,8 @@ export class Verifier {
     // True if this process has called `watch()`.
     const hasRequests = this.check.revision > 0;
     if (origin === null && !hasRequests) return accept();
+    // A subject identifies what a check applies to: the proof's origin, or its series of passes if
+    // it has none.
     const subject = origin === null ? await this.findSeries(pass) : this.subjectOf(origin);
     if (!this.isChecked(subject)) await this.running;
     if (!this.isChecked(subject)) {
@@ -108,6 +111,7 @@ export class Verifier {
     this.isRefusing = true;
     if (finding === null) throw this.checkError;
     if (origin !== null && origin.database !== finding.database) throw new Error(otherDatabase);
+    // `missing` describes a watch whose templates aren't installed.
     if (finding.missing !== null) throw new Error(missingTemplates(finding.missing));
     // The templates may have come back after this pass, and only the next one clears the cache.
     const isCovered =

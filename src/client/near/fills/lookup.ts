@@ -107,6 +107,7 @@ export class Lookup<T> {
     // The guard that all loads without a lease share.
     const common = keyspace.guardKeyOf(key);
     const isGuarded = await keyspace.fills.isAvailableFor(keyspace.fullKey(common));
+    // `keepsLeases` is the `leases` option, with which every load takes a lease.
     if (!isGuarded || settings.keepsLeases) this.lease ??= new Lease(keyspace, key);
     const guardKey = this.lease === null ? common : loadKey(key);
     const [tags, withExpiry] = [settings.tags, settings.staleMs > 0];
@@ -134,6 +135,7 @@ export class Lookup<T> {
     if (read.lacksVersions) return this.write(() => read.createVersions());
     if (lease === null) return 'ready';
     const holder = read.textOf(loadKey(this.target.key));
+    // The lease's key holds `noValueMarker` if it is a miss note.
     if (holder === null || holder === noValueMarker) {
       return this.write(() => lease.take(holder !== null));
     }

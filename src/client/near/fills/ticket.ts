@@ -122,6 +122,7 @@ export class Ticket<T> {
   private ask(send: () => Promise<boolean>): Promise<boolean | null> {
     const { store, key } = this.read.target;
     const explain = (error: unknown): never => {
+      // After some errors, this checks again whether guarded fills are available.
       store.keyspace.fills.failed(error);
       if (codeOf(error) !== 'WRONGTYPE') throw error;
       const name = store.keyspace.fullKey(key);

@@ -113,6 +113,7 @@ export class Load<T> {
       return isAnswer(found, settings) || (found.value !== undefined && parts.hasJustFailed(key));
     };
     this.lookup = new Lookup({ store: parts.store, key, settings }, { accepts, stop: this.stop });
+    // A batch loader isn't called until each load that is `preparing` has reported `prepared`.
     source.preparing?.(this);
     this.result = this.run(flight);
     const release = () => this.lookup.close();
@@ -260,6 +261,7 @@ export class Load<T> {
       return undefined;
     }
     const ttlMs = isMiss(given, settings) ? missMs : storedMsFor(settings, settings.staleMs, given);
+    // The shield uses recent TTLs to choose the TTL of running loads' tags.
     if (typeof settings.ttl === 'function') parts.store.shield.computed(ttlMs);
     let bytes: Buffer;
     try {
@@ -268,6 +270,7 @@ export class Load<T> {
       if (!(error instanceof TooLargeError)) throw error;
       parts.store.counts.fillsFailed++;
       parts.store.onError(error);
+      // The value's uncompressed bytes, if the codec can decode it from them.
       const readable = error.readableBytes();
       return this.storeNothing(readable === null ? given : parts.store.decode(key, readable));
     }

@@ -70,8 +70,10 @@ export class Loads<T> {
     // The result must reflect all invalidations that were acknowledged by `sinceMs`. A load that
     // couldn't read from the cluster has to meet `directSinceMs` instead.
     const sinceMs = Math.max(nowMs - maxStalenessMs, caughtUpAtMs);
+    // Without a proof, a call may share a loader that began after `agreement.sharedSinceMs`.
     const sharedSinceMs = Math.max(agreement?.sharedSinceMs ?? sinceMs, caughtUpAtMs);
     const directSinceMs = Math.min(sinceMs, sharedSinceMs);
+    // The loader that is making this call, if any. It is tracked to prevent deadlocks.
     const caller = LoaderNode.current();
     const call = {
       key,
