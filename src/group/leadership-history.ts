@@ -48,6 +48,7 @@ export function countUncertainWrites(
   answers: ReadonlyMap<string, unknown>,
 ): number | null {
   // Another node led in between, too briefly to record it.
+  // `why.node` is the leader that the next one replaced.
   if ('node' in next.why && next.why.node !== leader) return null;
   const itself = answers.get(leader);
   if (!isUncertainWrites(itself) || itself.afterTerm >= term) return null;

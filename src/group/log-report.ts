@@ -103,11 +103,13 @@ export function leadersLog({ report }: LeadersLogParts, indexes: unknown): Leade
       ...peers.map((peer) => ({
         node: peer.id,
         // The index is 0 until a new leader has received a reply of this node.
+        // `recentlyActive` means that it has replied within an election timeout.
         through: peer.matchIndex || null,
         answers: peer.recentlyActive,
       })),
     ],
     tookMs: indexes
+      // One page of the view shows at most this many entries and milestones.
       .slice(0, limits.logPageMax + limits.logMilestonesMax)
       .map((index) => rounded(log.notesOf(index)?.tookMs ?? null)),
     slowestMs: rounded(log.slowestMs),

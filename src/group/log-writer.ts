@@ -15,6 +15,11 @@ import { isTransient } from './refusals.js';
 const retryMs = 20;
 const errorStart = '-'.charCodeAt(0);
 
+/**
+ * Stands in for a client. The group maintains `pending`, the number of unanswered commands, and
+ * `lastWrite`, the batch with the newest write. `seenIndex`, `tracker` and `stale` only affect
+ * reads, and `protocol` is the RESP version of the replies.
+ */
 export class LogWriter implements Origin {
   pending = 0;
   lastWrite = 0;

@@ -98,6 +98,7 @@ export function refusalText(
       return tooNew(spec, args, `use level ${neededLevel(spec, args)}`, heldLevel);
     case 'unknown-member':
       return unknownMembers(group);
+    // fullMemory() adds the prefix that Redis uses if the command is EXEC.
     case 'out-of-memory':
       return fullMemory(spec, outOfMemory(group.keyspace()));
     case 'too-large':
@@ -109,11 +110,13 @@ export function refusalText(
 
 /** Returns the error for an oversized value, which blames `memory-limit` or `maxmemory`. */
 function tooLarge({ capacity, maxmemory }: StreamedView, { byteLength }: Args): string {
+  // `capacity` holds the limits that follow from the nodes' `memory-limit`.
   const isOfLimit = maxmemory === 0 || (byteLength < maxmemory && capacity.isTooLarge(byteLength));
   return isOfLimit ? valueTooLargeText(capacity.valueBytesMax) : largerThanMemory;
 }
 
 function outOfMemory(keyspace: StreamedView): string {
+  // Below this level, the leader checks the capacity before logging, and has its own error.
   const early = keyspace.level < Level.nodeCapacities ? keyspace.capacity.earlyRefusal : null;
   return early ?? fullText(keyspace);
 }
@@ -172,6 +175,7 @@ const heldLevel = 'auto-raise-level is no, so send TGCACHE RAISE-LEVEL to end th
  */
 function tooNew(spec: Partial<SpecBase>, args: Args, need: string, reason: string): string {
   const { container, name } = args.attempt === null ? spec : onceName;
+  // `container` is the command of which this one is a subcommand.
   const full = container === undefined ? name : `${container}|${name}`;
   return `ERR '${full}' is for clusters whose nodes all ${need}: ${reason}`;
 }
@@ -195,6 +199,7 @@ const slotOfNoKey = 0;
 
 /** Returns the slot of the first key. */
 function slotOfCommand(spec: Pick<SpecBase, 'keys'>, args: Args): number {
+  // `first` is the position of the first key among the arguments, or 0 if there is none.
   const { first } = spec.keys;
   if (first === 0 || first >= args.count) return slotOfNoKey;
   return slotOf(args.bytes, args.start(first), args.end(first));

@@ -31,6 +31,8 @@ export function isFormed(shared: Shared): boolean {
 
 /** Returns null if the cluster has no value, so that each node uses its own. */
 export function sharedValue(shared: Shared, name: string): string | null {
+  // A newer eviction policy is stored as an older one plus a flag, which only takes effect from the
+  // level that introduced it.
   if (name === policySetting) return policyInForce(shared, levelOf(shared));
   const value = shared.clusterSetting(name);
   if (commandLimits.includes(name) && isFormed(shared)) return value ?? '0';

@@ -131,6 +131,7 @@ export class LogRunner {
       applier: this.makeApplier(replayThrough, loadedThrough),
       arrivals,
       configuration: log.snapshot?.configuration ?? emptyConfiguration,
+      // The lowest index that a new read must wait for, so that it can't see an expired key.
       readFloor: () => parts.readTime.floor(),
       wake: options.wake,
       onRole: (change) => this.roleChanged(change),
@@ -163,10 +164,12 @@ export class LogRunner {
     parts.lost.afterTerm = log.hardState.term;
     this.recorder = this.makeRecorder();
     parts.snapshotter = this.snapshotter;
+    // Reads report the keys that they found and missed to the eviction policy.
     state.onTouch = this.touches.note;
     state.onMiss = this.touches.noteMiss;
     state.replace(recovered.machine);
     this.undo.snapshotLoaded();
+    // The stored time is only a lower bound on the log's time now.
     logClock.replayed(recovered.machine.nowMs);
     consensus.driver = this.driver;
     if (this.driver.core.lastApplied >= loadedThrough) state.loaded();
@@ -200,6 +203,7 @@ export class LogRunner {
       openView: () => state.machine.openSnapshot(),
       stateBytes: () => state.machine.keyspace.usedBytes,
       keyspace: () => state.machine.keyspace,
+      // The most memory that a snapshot's copy-on-write view may use.
       cowBytesMax: () => memory.cowBytesMax,
       level: () => state.machine.level,
       changes: () => state.changingWrites,
@@ -283,6 +287,8 @@ export class LogRunner {
         this.releaseEntries();
       },
       onCheck: () => this.verifier.checkApplied(),
+      // Entries wait while the copy-on-write view of a snapshot or a digest is using too much
+      // memory.
       isHeld: () => this.snapshotter.holdsEntries || this.verifier.digest.view?.isBehind === true,
       replayThrough,
       loadedThrough,
@@ -301,6 +307,7 @@ export class LogRunner {
     // While other nodes may be busy with a long entry, their silence does not count.
     if (!this.driver.core.peersMayBeBusy) sharedSettings.changes.tick();
     received.resume();
+    // `lags` means that the applied state may be more than an election timeout old.
     proposer.tick(parts.lags || this.driver.core.peersMayBeBusy);
     this.writeFirstSettings();
     this.ticks++;
@@ -311,6 +318,8 @@ export class LogRunner {
       parts.lastLeader.check(this.driver.core, this.options.clock.wallMs());
       this.recorder.check(this.driver.core);
       this.raiseLevel();
+      // Tell the store which releases must be able to open the log, and how much disk space to
+      // leave for undo copies.
       this.options.logStore.useLevel?.(parts.state.machine.level);
       this.options.logStore.reserveSpace?.(this.undo.neededBytes);
       this.capacity.check();
@@ -325,6 +334,7 @@ export class LogRunner {
   private releaseEntries(): void {
     const { parts, logStore, clock } = this.options;
     const { firstIndexInMemory, lastApplied } = this.driver.core;
+    // The store no longer refers to the memory of entries up to `copiedThrough`.
     const through = Math.min(firstIndexInMemory - 1, lastApplied, logStore.copiedThrough);
     if (this.isReleasing || !parts.entryMemory.canRelease(through)) return;
     this.isReleasing = true;
@@ -373,6 +383,7 @@ export class LogRunner {
   }
 
   peerUp(): void {
+    // If no leader is known, start an election without waiting for the whole timeout.
     this.driver.act((core) => core.campaignSoon());
   }
 
@@ -401,6 +412,7 @@ export class LogRunner {
     const { parts, onRole } = this.options;
     if (change.role === 'leader') {
       const { core } = this.driver;
+      // `before` is the previous leader, or null if this process hasn't known one.
       if ((core.status().election?.before ?? null) === null)
         parts.hooks.electedFirst(core.lastLogIndex);
       // Find out whether any unapplied entries may still change the users.
@@ -426,6 +438,7 @@ export class LogRunner {
     const startsClock = !consensus.hasTime && consensus.isLeader && this.driver.core.term === term;
     if (startsClock) {
       // Any of these entries may have corrected the wall clock.
+      // Start the log's clock from the applied time and the voters' clocks.
       clockStarter.lead(state.machine.keyspace);
       // Reads that are waiting on any node may run just before the first write. Log the current
       // time ahead of it, so that they don't see expired keys.
@@ -447,6 +460,7 @@ export class LogRunner {
       });
     // The level is logged directly after the settings, before any client's write is accepted
     // (operations/admission.ts).
+    // `lowest` is the highest level that all members support.
     parts.consensus.raiseLevel(level.lowest);
   }
 
@@ -475,7 +489,8 @@ export class LogRunner {
     const { consensus, sharedSettings, group } = parts;
     if (!consensus.isLeader) return;
     if (due !== null) consensus.raiseLevel(due);
-    // If this change is lost, the next call repeats it.
+    // Correct the level that the first leader recorded, if an older member has turned up since. If
+    // this change is lost, the next call repeats it.
     if (level.isFormedTooHigh && group.hasAppliedSettings && !group.isHeld && sharedSettings.isIdle)
       void sharedSettings.propose(level.formedSettings);
   }
@@ -521,6 +536,8 @@ function raftConfig(options: LogRunnerOptions, firstSnapshot: FirstSnapshotSende
       logClock.isRunning
         ? Math.max(logClock.now(), consensus.lastStampMs, state.machine.nowMs)
         : Number.MAX_SAFE_INTEGER,
+    // An election waits for members that still lack a restored cluster's first snapshot, for
+    // missing clock readings, and for healthier nodes to go first.
     mayLead: () => !firstSnapshot?.awaited().length && clockStarter.mayLead() && health.mayLead,
     electionTicks,
     heartbeatTicks,

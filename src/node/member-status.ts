@@ -46,6 +46,7 @@ function followerOf(
   peer: PeerStatus,
   roundTrips: ReadonlyMap<NodeId, number>,
 ): Follower {
+  // `entryBytes` is the average size of an entry, so `lacksBytes` is an estimate.
   const lacksEntries = lastLogIndex - peer.matchIndex;
   return {
     node: peer.id,

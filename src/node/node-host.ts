@@ -111,6 +111,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     this.directory = directory;
     this.transport = adapters.transport;
     this.loadBackup = adapters.loadBackup;
+    // `hardBytes` is the memory that the container or the machine really allows this node.
     this.realLimit = new RealLimit(adapters.detectedMemory.hardBytes, settings, hooks.logger);
     this.wallClocks = new WallClocks(this.clockOptions());
     this.logClock = this.makeLogClock();
@@ -148,6 +149,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       clock,
       logger: hooks.logger,
       peerRpc: this.peerRpc,
+      // The peer has reported that its process keeps being paused.
       isPausing: (peer) => this.parts.health.of(peer).ailment === 'pauses',
       peers: () => this.peerManager.peers().flatMap((peer) => (peer.id === id ? [] : [peer.id])),
       send: sendApplication,
@@ -306,6 +308,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       const nowMs = this.wallClocks.nowMs(elapsedMs);
       return nowMs === null ? null : nowMs - keyspace().wallAheadMs;
     };
+    // The clock only drifts toward the wall clock while the difference is within this limit.
     return new LogClock(this.clock, wallMs, () => clockSlewMaxMs(keyspace().level));
   }
 
@@ -335,6 +338,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     const fromMs = this.clock.monotonicMs();
     this.governor = this.makeGovernor();
     this.realLimit.checkSetting();
+    // The time at which the previous process last had a leader, for the leadership history.
     const lastLeaderMs = await directory.lastLeaderMs(theGroupId);
     this.parts.lastLeader.restore(lastLeaderMs, () => directory.recordLeader(theGroupId));
     // By default, clients get LOADING instead of a refused connection.
@@ -390,6 +394,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     const { clock, hooks, server } = this;
     const { memory, state } = this.parts;
     const { logger, heap = null } = hooks;
+    // The size of data that is derived from the keys, such as search indexes.
     const derivedBytes = () => server.derivedBytes();
     const { entryMemory } = this.parts;
     return new Governor({ clock, logger, memory, entryMemory, state, heap, derivedBytes });
@@ -489,6 +494,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
   /** Gives up this node's read lease, so that writes don't have to wait until it expires. */
   private async giveUpLeases(driver: RaftDriver): Promise<void> {
     const { clock, parts } = this;
+    // The leader may count a follower that has recently asked for a lease as a holder.
     const isAwaited = parts.leaseReads.hasAskedRecently && !parts.consensus.isLeader;
     driver.act((core) => core.giveUpLeases());
     if (!isAwaited) return;
@@ -518,6 +524,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     this.runner?.tick();
     this.governor?.tick();
     if (this.core === null) return;
+    // A joining node adopts the member list as soon as its own admission is committed.
     if (this.peerManager.followAdmission(this.core)) this.configured();
     if (!this.removalDetector.tick(this.core)) return;
     this.fail(new TgError('REMOVED', 'this node was removed from the cluster'));
@@ -563,6 +570,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
         settings.get('read-consistency') === 'local' || settings.get('replica-reads') === 'local',
       firstSettings: () => clusterSettings(config),
       onConfiguration: (configuration, index) => {
+        // The result is false for a configuration that is older than the known one.
         if (this.peerManager.committed(configuration, index)) this.configured();
       },
       onRole: (change) => roleLog.changed(change, this.runner!.driver),

@@ -117,6 +117,9 @@ export class NodeParts {
     this.logWatch = new LogWatch({ clock, consensus, state });
     this.readTime = new ReadTime({ state, consensus, clock, logClock });
     const lastApplied = () => consensus.core?.lastApplied ?? 0;
+    // A contact is what this node knows of the cluster's commit index, from which Freshness bounds
+    // the age of the applied state. The quick kind skips a round trip to the majority, and serves
+    // staleness limits that are too short for the full proof.
     const quickContact = () => consensus.core?.quickContact ?? null;
     this.freshness = new Freshness({
       clock,
@@ -136,6 +139,7 @@ export class NodeParts {
       onRelease: () => this.signal.changed(),
     });
     this.executor = new ReadExecutor({ state, hooks, clock, logClock, randomU32 });
+    // `answer` runs a waiting read, and `prefetch` loads the next reads' keys into the CPU cache.
     const { answer, prefetch } = this.executor;
     const later = (run: () => void) => clock.nextIteration(run);
     this.queue = new OperationQueue(new BatchWriter(), answer, prefetch, later);
@@ -178,6 +182,7 @@ export class NodeParts {
       freshness: this.freshness,
       electionTimeoutMs: settings.number('election-timeout-ms'),
       status: () => this.group.status,
+      // `currentMs` is how long the snapshot in progress has taken, or -1 if there is none.
       isWritingSnapshot: () => (this.snapshotter?.info().currentMs ?? -1) >= 0,
       onChange: () => this.signal.changed(),
     });
@@ -275,6 +280,7 @@ export class NodeParts {
       state,
       users,
       // A new leader will be ready soon. Its own clients wait too.
+      // A brief gate is a feature's short pause of writes, which followers' batches wait out.
       isHeld: () =>
         group.isHeld || (group.isLeader && (!group.hasAppliedSettings || group.hooks.hasBriefGate)),
       refusal: () => group.batchRefusal,

@@ -76,6 +76,11 @@ export interface NodeAdapters<Server extends ClientServer = ClientServer> {
   readonly level: number;
   /** Peers of a lower level are refused. */
   readonly oldestPeer: Release;
+  /**
+   * The data directory. `leasePromiseMs` is how long release 0.4.0 promised not to vote against its
+   * leader, and `endLeasePromise` deletes that promise. `recordLeader` notes that the node has a
+   * leader now, and `lastLeaderMs` returns when the previous process last did so.
+   */
   readonly directory: Pick<
     DataDirectory,
     | 'identity'

@@ -98,6 +98,7 @@ export class PeerEvents implements TransportHandler {
     (this.runner ?? this.options.opener).peerDown(peer);
   }
 
+  /** Called when a peer shows that it is alive while a long message delays its heartbeats. */
   onPeerAlive(peer: NodeId): void {
     this.runner?.peerAlive(peer);
   }
@@ -117,6 +118,7 @@ export class PeerEvents implements TransportHandler {
     switch (kind) {
       case ApplicationKind.publish:
         return server.deliver(from, broadcast.decode(reader));
+      // The peer reports which channels have subscribers there.
       case ApplicationKind.listeners:
         return broadcast.exchange.received(from, reader);
       case ApplicationKind.rpcRequest:

@@ -59,6 +59,7 @@ export interface StateReportOptions {
   readonly logWatch: LogWatch;
   readonly memory: MemoryReport;
   readonly leases: () => LeaseReport;
+  /** Returns the last file damage that this process has found, or null. */
   readonly damage: () => DamageReport | null;
   /** Returns null until the node has a log. */
   readonly snapshotter: () => Snapshotter | null;
@@ -155,6 +156,12 @@ export class StateReport implements GroupReport {
     return consensus.core === null ? null : logWatch;
   }
 
+  /**
+   * `unfreedBytes` counts deleted values that haven't been freed yet, and `untouchedBytes` is
+   * buffer capacity that has no physical memory yet. Protected keys are never evicted. Members are
+   * hash fields, and `activelyExpired` counts keys that expired in the background rather than in a
+   * command.
+   */
   keyspaceInfo(): KeyspaceInfo {
     const { machine } = this.options.state;
     const { keyspace } = machine;
@@ -203,6 +210,9 @@ export class StateReport implements GroupReport {
     this.options.state.machine.resetHitCounts();
   }
 
+  /**
+   * Reports on TGCACHE ONCE, whose sessions store replies so that a retried write only runs once.
+   */
   onceInfo(): OnceInfo {
     const { count: sessions, bytes } = this.options.state.machine.sessions;
     return { sessions, bytes };
@@ -213,14 +223,17 @@ export class StateReport implements GroupReport {
     return loading ? loadingProgress.info() : null;
   }
 
+  /** Returns how much of the leader's snapshot has arrived, or null if none is being sent. */
   receivedBytes(): number | null {
     return this.options.state.receivedBytes;
   }
 
+  /** Returns how much of a snapshot has been loaded into memory so far. */
   restoredBytes(): number {
     return this.options.state.loadingProgress.restoredBytes;
   }
 
+  /** Returns the voters that have lost their data, if the rest can't form a majority. */
   emptiedMajority(): readonly string[] {
     return this.options.view.emptiedMajority();
   }
@@ -249,6 +262,7 @@ export class StateReport implements GroupReport {
     return openBackup(snapshotter, { self, clusterId, clock });
   }
 
+  /** Postpones automatic snapshots, so that a backup can begin without waiting for one. */
   reserveBackup(): BackupReservation | null {
     const { self, clock } = this.options;
     const snapshotter = this.options.snapshotter();
@@ -261,6 +275,7 @@ export class StateReport implements GroupReport {
     return digestOf(this.options.state, this.options.clock);
   }
 
+  /** Serializes the state and loads it again, as a restart would. */
   reload(): void {
     const { state } = this.options;
     // If the keys have been released, a snapshot is already replacing the state.

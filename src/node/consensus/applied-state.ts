@@ -115,6 +115,7 @@ export class AppliedState {
     machine.onMiss = this.onMiss;
     machine.keyspace.listen(this.listener);
     if (this.scriptHost !== null) machine.scripts.host = this.scriptHost;
+    // Tell the listener that all old keys are gone, and that new ones have appeared without events.
     this.listener?.flushed?.();
     this.listener?.replaced?.();
     for (const run of [...this.watchers, ...this.keyWaits.splice(0)]) run();

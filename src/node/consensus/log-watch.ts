@@ -233,6 +233,7 @@ export class LogWatch implements LogReport {
   }
 
   get slowestMs(): number | null {
+    // `logLatelyMs` is the period that the report covers.
     const sinceMs = this.options.clock.elapsedMs() - limits.logLatelyMs;
     return this.notes?.slowestMs(sinceMs) ?? null;
   }

@@ -194,6 +194,7 @@ export class RaftDriver {
     });
   }
 
+  /** How long a commit may take before the remaining followers get the entries too. */
   private get stallMs(): number {
     return Math.max(stallMsMin, stallFactor * this.times.usualCommitMs);
   }
@@ -295,6 +296,8 @@ export class RaftDriver {
     try {
       const verdict = this.core.snapshotReceived(from, term, meta);
       if (verdict.action === 'ignore') return false;
+      // The log is kept if it already contains the snapshot's last entry. during() watches the
+      // write for a hung disk.
       if (!verdict.keepsLog) await this.options.disk.during(this.options.logStore.reset(meta));
       this.dropCommitted();
       return true;
@@ -341,6 +344,8 @@ export class RaftDriver {
     const last = effects.committed.at(-1);
     if (last !== undefined) this.times.committed(last.index);
     this.takeCommitted(effects);
+    // `oldEntries` are entries that a follower needs, and `committedWanted` are entries that this
+    // node must apply. Both have left memory, so they are read from the disk.
     for (const wanted of effects.oldEntries) this.readOld(wanted.to, wanted.from, wanted.maxBytes);
     for (const to of effects.snapshots) this.options.sendSnapshot(to);
     if (effects.committedWanted !== null) this.readCommitted(effects.committedWanted);

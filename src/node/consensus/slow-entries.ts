@@ -67,6 +67,8 @@ export class SlowEntries {
   endEntry(): void {
     if (this.begunMs === null) return;
     const tookMs = this.options.clock.monotonicMs() - this.begunMs;
+    // An entry is allowed one ms per `usualEntryBytesPerMs` of its size, and any more counts as
+    // slow. The allowed time only counts with the small weight `usualTimeWeight`.
     const leftMs = this.spareMs + this.entryBytes / nodeLimits.usualEntryBytesPerMs - tookMs;
     const slowMs = Math.max(0, -leftMs);
     this.totalMs += slowMs + (tookMs - slowMs) * nodeLimits.usualTimeWeight;

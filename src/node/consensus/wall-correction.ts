@@ -57,6 +57,7 @@ export class WallCorrection {
     if (nowMs - this.wanted.sinceMs < stableOffsetMs) return;
     // Wait until earlier proposals are applied, so that only one correction is in flight.
     if (consensus.isAhead) return;
+    // laterStamp() keeps `isAhead` true until this entry has been applied.
     consensus.log((stamp, seed) => encodeWallClock(stamp, seed, aheadMs), consensus.laterStamp());
   }
 

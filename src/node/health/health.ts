@@ -22,7 +22,9 @@ import { PauseWatch } from './pause-watch.js';
 export interface HealthOptions {
   readonly clock: Pick<Clock, 'monotonicMs' | 'cpuMs'>;
   readonly electionTimeoutMs: number;
+  /** `isWrong` is true if a consistency check found that this node's data differs. */
   readonly state: { readonly isWrong: boolean };
+  /** `isWithin` returns true if the applied state was up to date at most `ms` ago. */
   readonly freshness: { readonly freshAtMs: number; isWithin(ms: number): boolean };
   readonly status: () => NodeStatus;
   readonly isWritingSnapshot: () => boolean;
@@ -149,6 +151,7 @@ export class Health implements OwnHealth {
 
   get own(): NodeHealth {
     const { ailment, disk, pauses } = this;
+    // `closes` says which client connections the node is closing.
     const isStuck = this.options.status().closes !== 'none';
     const isResting = this.options.clock.monotonicMs() < this.restsUntilMs;
     return {
@@ -233,6 +236,7 @@ export class Health implements OwnHealth {
     }
     if (waitedMs >= longHangTimeouts * timeoutMs) bits |= bit.stuck;
     if (this.staleMs >= Math.max(lagTimeouts * timeoutMs, hangMs)) bits |= bit.lagging;
+    // `stalled` means that entries are waiting but none is being applied.
     if (this.stalledMs >= hangMs) bits |= bit.stalled;
     return bits;
   }
@@ -302,6 +306,7 @@ export class Health implements OwnHealth {
   }
 
   peerUp({ nodeId, messageKinds }: Pick<PeerHello, 'nodeId' | 'messageKinds'>): void {
+    // `messageKinds` is the newest kind of message that the peer's release understands.
     if (messageKinds >= ApplicationKind.health) this.sent.set(nodeId, null);
     else this.reports.delete(nodeId);
   }

@@ -90,10 +90,12 @@ export class Broadcast implements MessageBroadcast {
     const bytes = encodePublished({ isShard: kind === 'shard', channel, payload });
     let reached = 0;
     for (const peer of peers) {
+      // The number of that peer's clients that would receive the message.
       const subscribers = this.exchange.listeners.reachedAt(peer, message);
       const backlog = this.backlogs.get(peer);
       if (subscribers === 0 && this.maySkip(peer, backlog, channel)) continue;
       if (this.options.send(peer, bytes)) {
+        // The cost is the message's size plus a fixed overhead.
         backlog?.sent(messageCost(message), subscribers > 0);
         reached += subscribers;
       } else if (subscribers > 0) this.drop(peer, 1);
@@ -114,7 +116,8 @@ export class Broadcast implements MessageBroadcast {
    * Returns whether a message can be skipped for a peer with no known subscribers to it. A peer
    * normally gets every message, because notice of a new subscription may be on its way. But
    * publishers never wait for messages without subscribers, so under a backlog those messages must
-   * not crowd out the others.
+   * not crowd out the others. Skipping only applies once the peer has reported its subscribers
+   * (`knows`), and not to channels whose names are too long to be reported.
    */
   private maySkip(peer: NodeId, backlog: MessageBacklog | undefined, channel: string): boolean {
     return (

@@ -152,12 +152,14 @@ export class ClusterView {
       self,
       hasNoCluster: self && !this.hasCluster(),
       connected: this.isConnected(id),
+      // With `listen-when-ready`, a peer keeps its client ports closed until it is ready.
       isPortClosed: this.peers.get(id)?.hello.isPortClosed === true,
       lostAt: this.peers.get(id)?.lostAt ?? null,
       level: this.level(id),
       httpAddress: self ? this.ownHttpAddress : (this.peers.get(id)?.hello.httpAddress ?? null),
       location: self ? this.config.location : (this.peers.get(id)?.hello.location ?? null),
       zone: this.zone(id),
+      // The replication offset that Redis clients see is a log index.
       offset: self ? (core?.lastApplied ?? 0) : (matchIndex ?? core?.commitIndex ?? 0),
     };
   }

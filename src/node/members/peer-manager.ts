@@ -224,6 +224,7 @@ export class PeerManager {
       leaseMs: 0,
       level: this.options.level.own,
       clusterLevel: this.options.level.logged,
+      // The newest kind of non-Raft message that this release understands.
       messageKinds: newestApplicationKind,
       memory: this.options.memory(),
     };

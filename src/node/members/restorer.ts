@@ -49,6 +49,7 @@ export class Restorer {
     // Links copy keys from other clusters. They are paused, as this may only be a test copy.
     const links = pauseLinks(machine);
     const meta = this.firstMeta(head, configuration);
+    // End the old cluster's sessions, and skip the key versions that it may have used since.
     machine.beginLog(meta.lastIncludedIndex);
     const goesOn = () => !isStopped() && isWanted();
     const isStored = await writeState(snapshotStore, meta, machine, goesOn);
@@ -87,7 +88,9 @@ export class Restorer {
     const failed = (error: unknown): never => {
       throw storageFault(error, 'the restored data could not be written');
     };
+    // A staged snapshot is invisible until it is committed.
     const writer = await this.options.snapshotStore.stage(meta).catch(failed);
+    // In `check` mode, the chunks are verified without loading the keys.
     const checker = new StateMachineRestorer('check');
     try {
       for await (const chunk of chunks) {

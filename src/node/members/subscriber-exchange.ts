@@ -47,6 +47,7 @@ export class SubscriberExchange {
 
   /** Called when a peer connects, and again whenever it sends a new hello. */
   peerUp(nodeId: NodeId): void {
+    // `own` holds this node's subscriptions, and is null if it doesn't serve clients.
     if (this.listeners.own === null) return;
     this.peers.add(nodeId);
     if (!this.sent.has(nodeId)) this.sendAll(nodeId);
@@ -65,6 +66,7 @@ export class SubscriberExchange {
     this.checkedAtMs = nowMs;
     for (const id of this.peers) {
       if (!this.sent.has(id)) this.sendAll(id);
+      // Ask a peer that hasn't begun to report its subscriptions.
       if (!this.listeners.knows(id)) this.options.send(id, new SubscribersWriter(what.ask).take());
     }
   }

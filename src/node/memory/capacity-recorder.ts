@@ -20,7 +20,10 @@ export interface CapacityRecorderOptions {
    */
   readonly level: Pick<ClusterLevel, 'reachable' | 'lowestKnown' | 'logged'>;
   readonly sharedSettings: Pick<ReplicatedSettings, 'isIdle' | 'propose'>;
-  /** `isHeld` is true while writes must wait, such as during a leadership transfer. */
+  /**
+   * `isHeld` is true while writes must wait, such as during a leadership transfer.
+   * `hasAppliedSettings` is true once this leader has applied its predecessors' settings.
+   */
   readonly group: { readonly hasAppliedSettings: boolean; readonly isHeld: boolean };
 }
 
@@ -35,11 +38,14 @@ export class CapacityRecorder {
     const isCurrent = level.lowestKnown >= Level.commandBudgets;
     const maxmemory = memory.settingsFor(new Map(given).get('maxmemory')!, level.lowestKnown);
     const all = new Map([...given, ...maxmemory]);
+    // A new cluster goes by the hard limits. The two settings below limit the work and the memory
+    // of a single command.
     if (isCurrent) all.set(hardLimitsSetting, 'yes');
     // With an older member, omit these limits, or they would start refusing commands once it
     // upgrades.
     else for (const name of [workLimitSetting, memoryLimitSetting]) all.delete(name);
     if (level.lowestKnown < Level.memoryCapacity) return [...all];
+    // Make detected limits binding.
     all.set(detectsSetting, 'yes');
     const voters = memory.voters.map((each) => (each && isCurrent ? withHardLimit(each) : each));
     return [...all, ...dueSettings(voters, (name) => all.get(name) ?? null, level.lowestKnown)];

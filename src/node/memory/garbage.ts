@@ -97,6 +97,7 @@ export class Garbage {
     );
     this.flushed = new FlushedKeys(() => void this.growth.collectShrunk(), heap.trimAllocator);
     this.gaps = new GapLimit(heap.trimAllocator);
+    // Under heavy load, glibc is told to keep freed buffers for reuse, which avoids page faults.
     this.load = new HeavyLoad(heap.keepReleasedMemory);
     this.endChecks = clock.every(checkMs, () => this.check());
   }
@@ -137,6 +138,7 @@ export class Garbage {
   private checkResident(shares: MemoryShares, comingBytes = 0): void {
     const bytes = this.heap.residentBytes();
     this.leastResidentBytes = Math.min(this.leastResidentBytes, bytes);
+    // usefulBytes() is the planned resident size without garbage and searches.
     const bytesMax = Math.max(
       usefulBytes(shares) + shares.unused,
       this.leastResidentBytes + shares.garbage * oldBuffersPart,
@@ -189,6 +191,7 @@ export class Garbage {
     this.isIdle = isIdle;
     heap.letBuffersGrow(isLoading);
     // Page faults during loading come from filling the keyspace, so they don't indicate heavy load.
+    // The garbage share must also have room for the freed memory that glibc would then keep.
     if (!isLoading && shares.garbage >= allocatorBytes) this.load.check(heap.pageFaults());
     this.growth.check(isIdle, owner.heldBytes(), shares.garbage * oldPart);
     this.shrinking.check(isIdle && !this.isMarking);

@@ -49,9 +49,12 @@ export class Governor {
       new Garbage(clock, heap, {
         shares: () => this.shares,
         isLoading: () => state.loading,
+        // `restoredBytes` is the part of a snapshot that has been loaded but isn't in use yet.
         heldBytes: () =>
           keyspace().stats.allocatedBytes + state.loadingProgress.restoredBytes + derivedBytes(),
         flushedBytes: () => keyspace().stats.flushedBytes,
+        // `untouchedBytes` is buffer capacity without physical memory, and `cowBytesInUse` is the
+        // size of the views' copies. A collection wouldn't free either.
         uncollectedBytes: () =>
           keyspace().stats.untouchedBytes +
           (heap.countsResizableBuffers ? keyspace().stats.cowBytesInUse : 0),
@@ -59,6 +62,7 @@ export class Governor {
     this.surplus = new SurplusMemory(clock, keyspace, allocatedBytesMax, this.garbage?.free);
     state.onKeysReleased = (bytes) => this.garbage?.keysReleased(bytes);
     const watchCommands = () => {
+      // Commands call this after every few MiB of possible garbage, as no timer can run meanwhile.
       keyspace().budget.onGarbage = this.garbage?.checkWithinCommand ?? null;
     };
     watchCommands();

@@ -103,6 +103,7 @@ export class NodeMemory implements MemoryReport {
     return isAuto(this.shared);
   }
 
+  /** Returns the shared settings to log for a value of `maxmemory`. */
   settingsFor(maxmemory: string, level = this.options.state.machine.level): SettingPairs {
     const known = this.voters.filter((each) => each !== null);
     const limits = known.length > 0 ? known : [this.limit];
@@ -144,6 +145,10 @@ export class NodeMemory implements MemoryReport {
     return cowBytesMax(this.shares, allocatedBytes + Number(this.shared(indexBytesSetting)));
   }
 
+  /**
+   * The limit on the data's counted size: `maxmemory`, or less if the capacity is lower. 0 means
+   * unlimited.
+   */
   get usedBytesMax(): number {
     const { maxmemory } = this;
     if (this.options.state.machine.level < Level.memoryCapacity) return maxmemory;
@@ -171,6 +176,7 @@ export class NodeMemory implements MemoryReport {
     return isPlanned ? this.shares.clients : this.wantedClientsBytes;
   }
 
+  /** The most that commands in flight may take of the clients' budget. */
   get inputBytesMax(): number {
     return this.areClientsPlanned ? inputBytesMax(this.shares) : Number.POSITIVE_INFINITY;
   }

@@ -78,6 +78,7 @@ export class SurplusMemory {
     this.isHurried = false;
     const keyspace = this.keyspace();
     const before = keyspace.stats.allocatedBytes;
+    // Each call returns a little memory, and the result is false once too little is left.
     let hasMore = keyspace.returnMemory(this.free);
     for (let steps = 1; hasMore && steps < hurriedStepsMax; steps++) {
       if (keyspace.stats.allocatedBytes <= this.allowedBytes) break;

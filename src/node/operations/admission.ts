@@ -64,11 +64,14 @@ export class Admission {
     // A TGCACHE ONCE write may be a retry of one that succeeded. It then needs no memory, and
     // refusing it would wrongly report that nothing happened. Only applying it can tell.
     if (args.attempt !== null) return null;
+    // Below this level, members don't check the capacity when they apply a write, so the leader
+    // must refuse it early.
     const isFull =
       !keyspace.canMakeRoom() ||
       (keyspace.level < Level.nodeCapacities && keyspace.capacity.earlyRefusal !== null);
     if ((!isFull && keyspace.maxmemory === 0) || !mayGrow(spec, args)) return null;
     if (isFull) return 'out-of-memory';
+    // Each key is charged a fixed overhead in addition to its name and value.
     const size = args.end(args.count - 1) - args.start(0) + CHARGE_OVERHEAD_BYTES;
     const fits = size <= keyspace.maxmemory && this.resultFits(spec, args, database);
     return fits ? null : 'too-large';
@@ -77,7 +80,9 @@ export class Admission {
   /** Checks the result's size, because a short command can create a value that is too large. */
   private resultFits(spec: SpecBase, args: Args, database: number): boolean {
     const { machine } = this.options.state;
+    // presentContext() inspects the current state without counting as a use of its keys.
     if (spec !== execSpec) return resultFits(machine.presentContext(database), spec, args);
+    // Only decode a transaction if a command in it can create a value larger than its arguments.
     if (!hasQueued(args, (opcode) => mayExceedArguments(specByOpcode(opcode)))) return true;
     let fits = true;
     forEachQueued(args, (opcode, queued, of) => {

@@ -116,6 +116,7 @@ export class Applier implements EntryApplier {
   private applyPayload(entry: Entry): number | null {
     const { state, slowEntries, keyLosses, isHeld } = this.options;
     try {
+      // prepare() faults in memory for large values a little at a time, and returns true when done.
       if (isHeld() || !state.machine.prepare(entry.data)) return null;
       slowEntries.beginEntry(entry);
       keyLosses.beginEntry(entry);
@@ -178,6 +179,10 @@ export class Applier implements EntryApplier {
     const cameMs = arrivals.take(entry.index);
     logWatch.applied(entry, cameMs, isReplay);
     if (entry.kind !== 'command') return;
+    // The stamp is fresh if this node has caught up and the entry is from the current term. It only
+    // starts a stopped clock if the leader's release is too old to answer clock requests.
+    // replayed() takes a stamp as a lower bound, while led() and observed() take it as the current
+    // time.
     const isCurrent =
       !isReplay &&
       entry.term === consensus.core!.term &&

@@ -62,6 +62,8 @@ export class LeaseReads {
     const ageMs = this.ageOf(lease, nowMs);
     if (ageMs > renewedShare * agreedLimits.leaseMs) this.ask(nowMs);
     if (lease === null || !this.isValid(ageMs) || !this.hasApplied(lease, core)) return false;
+    // A leader checks that it holds no expired key, and a follower that no unapplied entry can
+    // affect the read.
     const mayRun =
       core.role === 'leader'
         ? this.options.readTime.isTimeCurrentAt(nowMs)
@@ -92,6 +94,7 @@ export class LeaseReads {
    */
   private ageOf(lease: Lease | null, nowMs: number): number {
     const aheadMs = this.options.clock.wallMs() - nowMs;
+    // A shift of up to `clockJumpMs` is just rounding.
     if (Math.abs(aheadMs - this.wallAheadMs) > clockJumpMs) {
       this.wallAheadMs = aheadMs;
       this.endedThroughMs = this.askedMs;
@@ -135,6 +138,7 @@ export class LeaseReads {
     const { consensus, clock } = this.options;
     const { core } = consensus;
     const lease = core?.lease ?? null;
+    // How long this node's commits have waited for each lease holder.
     const waits = [...(core?.leaseWaitsMs ?? [])];
     return {
       isHeld: this.isValid(this.ageOf(lease, clock.elapsedMs())),

@@ -89,6 +89,7 @@ export class Proposer {
 
   /** Adds writes of another node's clients. */
   writeReceived(commands: ReceivedCommands, bytes: Uint8Array): void {
+    // Reads that were collected for prefetching arrived earlier, so they run first.
     this.reads.readBatch.run();
     this.queue.pushReceived(commands, bytes, this.options.entryMemory);
     const { triggers } = this.options.hooks;
@@ -98,6 +99,7 @@ export class Proposer {
       const take = (opcode: number, args: Args, database: number) => {
         for (const trigger of triggers) trigger.afterWrite(specByOpcode(opcode), args, database);
       };
+      // This only serves to decode each command and pass it to the triggers.
       new PayloadReader().countCommands(bytes, () => true, take);
     }
     this.scheduleIterationEnd();
@@ -199,6 +201,7 @@ export class Proposer {
     this.reads.clear();
     this.queue.failWrites(
       lostReplies,
+      // A requeued read waits until everything that its client has seen is applied here.
       (origin) => this.reads.mustSee(origin),
       (term) => this.options.lost.note(term, 1),
     );

@@ -35,6 +35,7 @@ export class ReadExecutor {
     const origin = ops.originAt(at);
     const spec = ops.specAt(at);
     origin.pending--;
+    // The client's permissions may have changed while the read waited.
     const denied = spec === null ? null : (origin.denied?.(spec, args) ?? null);
     if (spec === null) origin.reply.raw(args.view(0));
     else if (denied !== null) origin.reply.error(denied);
@@ -47,6 +48,8 @@ export class ReadExecutor {
     // may have failed a consistency check or been released for a snapshot.
     const { keyspace } = this.options.state.machine;
     if (this.options.state.isWrong) return origin.reply.error(wrongDataError);
+    // `readText` is a TRYAGAIN error. A shard also refuses keys in hash slots that it doesn't
+    // serve.
     const refusal = keyspace.isReleased ? readText : slotRefusal(keyspace, spec, args);
     if (refusal !== null) return origin.reply.error(refusal);
     const { hooks } = this.options;
@@ -82,8 +85,10 @@ export class ReadExecutor {
         origin.tracker?.read(spec, args);
       }
     }
+    // Tell the keyspace's listener that this command is complete.
     machine.keyspace.settled();
     meter?.end(origin, spec, args, begun);
+    // Remove the command from the statistics again.
     if (isSilent) meter?.undoBegin();
   }
 

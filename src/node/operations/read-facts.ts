@@ -62,10 +62,12 @@ export class CurrentReadFacts implements ReadFacts {
   }
 
   get acceptsStale(): boolean {
+    // `stale` is true after the client has sent READONLY.
     if (!this.origin.stale || this.isAlwaysConfirmed) return false;
     return this.options.replicaReads() === 'local';
   }
 
+  /** True if the read needs a ReadIndex round regardless of the settings. */
   private get isAlwaysConfirmed(): boolean {
     return this.spec.kind === 'session-read' && this.spec.isAlwaysConfirmed === true;
   }
@@ -74,6 +76,7 @@ export class CurrentReadFacts implements ReadFacts {
     return this.options.freshness.isWithin(Number(this.options.maxStalenessMs()));
   }
 
+  /** True for WATCH, because a write that depends on it will follow. */
   get precedesWrite(): boolean {
     return this.spec.kind === 'session-read' && this.spec.beforeWrite === true;
   }
@@ -82,6 +85,7 @@ export class CurrentReadFacts implements ReadFacts {
     return this.options.forwards(this.origin);
   }
 
+  /** The refusal if some member's release may not know the command, otherwise null. */
   get levelRefusal(): Refusal | null {
     const { state, level } = this.options;
     return state.machine.level === level.own ? null : level.refusal(this.spec, this.args);

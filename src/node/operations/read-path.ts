@@ -6,10 +6,15 @@
 import type { Refusal } from '../../group/group.js';
 import type { NodeStatus } from '../../group/node-status.js';
 
+/**
+ * The setting `read-consistency`. `lease` lets the leader read under a lease, and `lease-all` any
+ * node. `local` reads the applied state, which may be stale.
+ */
 export type ReadConsistency = 'linearizable' | 'lease' | 'lease-all' | 'local';
 
 /** Facts are read one by one and only when needed, because some are expensive. */
 export interface ReadFacts {
+  /** The node's reasons to refuse confirmed reads and possibly stale ones. Null allows them. */
   readonly status: Pick<NodeStatus, 'reads' | 'localReads'>;
   readonly isLeader: boolean;
   readonly consistency: ReadConsistency;

@@ -96,6 +96,7 @@ export class ReceivedBatches {
     const { error, ...examined } = this.examine(bytes);
     if (error !== null) return refuse(error);
     const { sender, message } = head;
+    // The follower's clients wait for this entry, so it gets the entry and its commit right away.
     const logged = (index: LogIndex) =>
       consensus.driver!.act((core) => core.awaitedBy(from, index));
     const refused = () => refuse(isInTerm() ? overloadedText : null);
@@ -111,6 +112,7 @@ export class ReceivedBatches {
     const { state, group } = this.options;
     const isUpgrading = !group.isNewestLevel;
     const examined = { count: 0, mayTakeLong: false, error: null as string | null };
+    // Returns whether to decode a command, or null if its opcode is unknown.
     const wants = (opcode: number, count: number) => {
       const spec = findSpec(opcode);
       return spec === undefined ? null : isUpgrading || !isAlwaysQuick(spec, count + 1);

@@ -218,6 +218,7 @@ export class ReplicatedGroup implements Group {
     const raisesLevel = !this.isNewestLevel && this.levelFor(spec, args) > this.level;
     // A leader of an earlier release cannot log the level.
     if (raisesLevel && view.level(leader) !== level.own) return 'not-leader';
+    // The reason why this node can't forward writes now, or null.
     const { forwarding } = this.status;
     if (forwarding !== null) return forwarding;
     // Check the level here, or the leader would refuse the whole batch, including others' commands.
@@ -235,6 +236,7 @@ export class ReplicatedGroup implements Group {
     return this.currentStatus.get().batches ?? this.admission.batch();
   }
 
+  /** Queues an encoded reply behind the origin's pending operations. */
   defer(origin: Origin, bytes: Uint8Array): void {
     const { queue, reads, proposer } = this.options;
     reads.readBatch.run();
@@ -243,6 +245,10 @@ export class ReplicatedGroup implements Group {
     proposer.scheduleIterationEnd();
   }
 
+  /**
+   * Resolves to true once everything that was acknowledged before the call is applied here, or to
+   * false if that can't be confirmed.
+   */
   catchUp(): Promise<boolean> {
     const { consensus, state, queue, reads } = this.options;
     if (consensus.driver === null || state.loading || state.isWrong || queue.isFull)
@@ -257,6 +263,8 @@ export class ReplicatedGroup implements Group {
   /** True if a lease proves that every acknowledged change of users or settings is applied here. */
   get hasLeasedSettings(): boolean {
     if (!allowsLease(this.readConsistency(), this.isLeader)) return false;
+    // `reads` and `localReads` are null unless the node refuses such reads. Logins are `confirmed`
+    // while it can check them against the leader's users.
     const { reads, localReads, logins } = this.currentStatus.get();
     const isServing = reads === null && localReads === null && logins === 'confirmed';
     return isServing && this.options.leaseReads.coversSettings();
@@ -298,6 +306,7 @@ export class ReplicatedGroup implements Group {
     return this.options.consensus.isLeader;
   }
 
+  /** The memory into which large commands are read, so that the log needn't copy them. */
   get commandMemory(): CommandMemory {
     return this.options.commandMemory;
   }
@@ -330,6 +339,7 @@ export class ReplicatedGroup implements Group {
     this.options.consensus.driver?.act((core) => core.replicateNow());
   }
 
+  /** Sends the followers their missing entries now, and resolves when any peer has responded. */
   replicaAnswer(): Promise<void> {
     this.replicateNow();
     return new Promise((resolve) => {

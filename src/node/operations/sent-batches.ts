@@ -184,6 +184,7 @@ export class SentBatches {
   private send(): void {
     const { consensus, state, isConnected } = this.options;
     const { core, leader } = consensus;
+    // `receivedBytes` is null unless a snapshot is being received.
     if (this.isEmpty || core === null || leader === null || state.receivedBytes !== null) return;
     if (!this.hasSent) this.endDoubt();
     if (this.isInDoubt || (this.hasSent && this.term !== core.term)) return;
@@ -211,6 +212,7 @@ export class SentBatches {
     const waiting = this.batches.filter(({ message, hasWaited }) => message === 0 && hasWaited);
     for (const batch of waiting) {
       const origins = batch.segment.origins.filter((origin) => origin !== null);
+      // `isGone` means that the client has closed its connection.
       const gone = origins.filter(({ isGone }) => isGone === true);
       if (batch.raisesLevel || gone.length === origins.length) {
         this.options.queue.batchFailed(batch.segment, unsent);
@@ -229,6 +231,7 @@ export class SentBatches {
     if (mark === users.mark) return;
     this.refuseWrites(
       batch,
+      // Returns an error if the write is no longer allowed after the user changes since `index`.
       (origin, spec, args) => origin.deniedSince?.(index, spec, args) ?? null,
     );
     batch.users = users;

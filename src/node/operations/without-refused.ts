@@ -34,6 +34,7 @@ export function withoutRefused(
   reader.open(payload);
   writer.begin();
   for (const [at, mark] of marks.entries()) {
+    // The batch has one mark per operation, and only this mark stands for a client's write.
     if (mark !== commandMark) continue;
     const code = reader.next(args);
     const error = check(origins[at]!, specByOpcode(opcodeOf(code)), args);

@@ -23,6 +23,7 @@ import { tickMs } from '../time/ticker.js';
 import type { ReplicatedSettings } from './replicated-settings.js';
 
 export interface LeadershipRecorderOptions {
+  /** `of` returns a peer's last health report, whose `ailment` says why it is unhealthy. */
   readonly health: Pick<Health, 'of'>;
   readonly clock: Pick<Clock, 'wallMs'>;
   readonly state: Pick<AppliedState, 'machine'>;
@@ -72,6 +73,7 @@ export class LeadershipRecorder {
    */
   check(core: RaftCore): void {
     if (this.checksLeft === 0 || !isCurrent(core)) return;
+    // Wait until the cluster's first leader has logged its settings.
     if (!this.options.state.machine.settingsInitialised) return;
     this.checksLeft--;
     // Ask once more, because a node that was paused may answer now.
@@ -122,6 +124,7 @@ export class LeadershipRecorder {
   private withoutWritesMs(core: RaftCore, why: LeaderReason): number | null {
     if (why.kind === 'handed-over') return this.heldBy(why.node);
     if (why.kind === 'restarted') return this.downMs(core);
+    // `leaderlessTicks` runs from the last contact with the old leader to the first new commit.
     const ticks = core.status().election?.leaderlessTicks ?? null;
     return ticks === null ? null : ticks * tickMs;
   }
@@ -141,6 +144,7 @@ export class LeadershipRecorder {
    */
   private heldBy(node: NodeId): number | null {
     const heldMs = this.answers.get(node)?.heldMs;
+    // `worstDiskMs` is the duration of that node's slowest recent log write.
     const hungMs = this.previous?.ailment === 'hung-disk' ? this.previous.worstDiskMs : 0;
     return typeof heldMs === 'number' ? Math.round(heldMs + hungMs) : null;
   }
@@ -156,6 +160,8 @@ export class LeadershipRecorder {
   ): LeaderReason {
     if (before === undefined && this.options.isFirst()) return { kind: 'first' };
     if (election === null) return { kind: 'unknown' };
+    // `before` is the previous leader, and `silentTicks` is how long it had been silent when the
+    // election began. `isHandOver` means that it asked for the election.
     const { before: node, silentTicks, isHandOver } = election;
     if (node === null || silentTicks === null) return { kind: 'restarted' };
     if (isHandOver) {

@@ -89,6 +89,10 @@ export class ReplicatedSettings implements SharedSettings {
     this.watchers.push(run);
   }
 
+  /**
+   * How current the settings are: `loading` while the node reads its disk, `recovered` once it has
+   * the state from before its restart, and `current` once it has caught up with a leader.
+   */
   get settingsKnown(): SharedSettings['settingsKnown'] {
     const { state, freshness } = this.options;
     if (state.loading) return 'loading';

@@ -72,6 +72,7 @@ export class SharedChanges {
   async change(pairs: SettingPairs, fromKnown: boolean): Promise<SettingOutcome> {
     const { clock } = this.options;
     const basis = fromKnown ? pairs.map(([name]) => this.textOf(name)) : null;
+    // `waitMsMax` is how long any command may wait before it is refused.
     const untilMs = clock.monotonicMs() + limits.waitMsMax;
     for (;;) {
       const outcome = await this.attempt(pairs, basis);

@@ -67,6 +67,7 @@ async function* paced(
 ): AsyncGenerator<Uint8Array, void, void> {
   let fromMs = clock.monotonicMs();
   for await (const piece of pieces) {
+    // Pause for a multiple of the time that the piece took, up to a limit.
     const restMs = (clock.monotonicMs() - fromMs) * nodeLimits.snapshotPauseFactor;
     yield piece;
     await new Promise<void>((resolve) =>

@@ -36,6 +36,7 @@ export async function recover(
 ): Promise<Recovered> {
   const found = await inspect(logStore, snapshots, loading, onSizes);
   // This comes first, because it may free the space that the log needs.
+  // accept() allows a store to change its files, and deletes what a crash has left.
   await snapshots.accept?.();
   await logStore.accept?.();
   if (found.replacing === null) return found;
@@ -58,6 +59,7 @@ export async function inspect(
   let log = await read(nodeLimits.logWindowBytesMax, (index, bytes) => {
     const isApplied = index > (latest?.lastIncludedIndex ?? 0);
     if (isApplied) logBytes += bytes;
+    // An entry after the snapshot counts twice toward the progress: to read it, and to apply it.
     loading.expect(isApplied ? 2 * bytes : bytes);
     loading.addLoaded(bytes);
   });
@@ -89,6 +91,8 @@ function checkBase(log: RestoredLog, latest: SnapshotMeta | null): void {
 /** Returns true if the log contains the last entry of the snapshot or starts right after it. */
 function matches(log: RestoredLog, snapshot: SnapshotMeta): boolean {
   const { lastIncludedIndex: index, lastIncludedTerm: term } = snapshot;
+  // `log.entries` only holds the newest entries. `beforeIndex` and `beforeTerm` describe the one
+  // just before them, and `firstIndex` is the oldest on disk.
   if (index === log.beforeIndex) return log.beforeTerm === term;
   const entry = log.entries[index - log.beforeIndex - 1];
   if (entry !== undefined) return entry.term === term;

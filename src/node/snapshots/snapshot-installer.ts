@@ -65,6 +65,7 @@ export class SnapshotInstaller {
   private async store(meta: SnapshotMeta, chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const { state, driver, undo, disk } = this.options;
     const writer = await disk.during(undo.stage(meta, 0, state.machine.level));
+    // In `check` mode, the chunks are verified without loading the keys.
     const checker = new StateMachineRestorer('check');
     let bytes = 0;
     try {

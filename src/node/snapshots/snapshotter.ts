@@ -167,8 +167,11 @@ export class Snapshotter {
       taken: this.snapshotsTaken,
       changes: this.options.changes() - this.changesAtSnapshot,
       failed: this.lastFailed,
+      // The last index of each disputed state that has a copy, and the oldest point in the log that
+      // can be recovered.
       disputedIndexes: this.options.undo.disputedIndexes,
       earliest: this.options.undo.earliest,
+      // Very large commands wait while this is true.
       isOvertaken: this.saving && this.appliedBytes - this.bytesAtSnapshot > this.leadBytesMax,
     };
   }
@@ -239,6 +242,7 @@ export class Snapshotter {
    * The log's size since the last snapshot. Large values count less, because they replay quickly.
    */
   private get weightedLogBytes(): number {
+    // Large values count with `longValueWeight`, and `uncountedLogBytesMax` caps the discount.
     const { longValueWeight, uncountedLogBytesMax } = nodeLimits;
     const most = Math.min(2 * this.lastSnapshotBytes, uncountedLogBytesMax);
     const uncounted = Math.min(most, this.longValueBytes * (1 - longValueWeight));
@@ -253,6 +257,7 @@ export class Snapshotter {
     const { slowMs, stateBytes } = this.options;
     const ms = slowMs() - this.slowMsAtSnapshot;
     if (ms < nodeLimits.slowLogMsMin) return 0;
+    // The larger the state, the more time slow entries must take to be worth a snapshot.
     const dueMs = Math.max(nodeLimits.slowLogMsMin, stateBytes() / nodeLimits.slowLogBytesPerMs);
     return this.due * (ms / dueMs);
   }
@@ -507,6 +512,7 @@ export class Snapshotter {
     const through = Math.min(meta.lastIncludedIndex, ...kept);
     await logStore.compact(through, meta);
     driver.act((core) => core.snapshotSaved(meta, through + 1));
+    // Remove the compacted entries from the files now, rather than when enough have built up.
     if (this.replacesLog) await logStore.reclaim?.();
   }
 
@@ -540,6 +546,7 @@ export class Snapshotter {
   private heldFrom(): LogIndex {
     const status = this.options.driver.core.status();
     const { logHeldBytesMin, logHeldSnapshots } = nodeLimits;
+    // Keep at most a multiple of the snapshot's size, or `logHeldBytesMin` if that is more.
     const heldBytesMax = Math.max(logHeldBytesMin, logHeldSnapshots * this.lastSnapshotBytes);
     let from = Number.POSITIVE_INFINITY;
     for (const [to, hold] of this.holds) {

@@ -40,12 +40,15 @@ export class SpooledView {
 
   constructor(private readonly options: SpooledViewOptions) {
     const { changedBytesMax: most, viewBytes } = options;
+    // How much data may change while the spool is being filled. That happens at least
+    // `spoolSpeedMin` times as fast as the data changes.
     const meanwhile = Math.min(most / 2, viewBytes / nodeLimits.spoolSpeedMin);
     this.spoolFromBytes = viewBytes > most ? most - meanwhile : Number.POSITIVE_INFINITY;
   }
 
   /** True while data has changed faster than the spool could follow. */
   get isBehind(): boolean {
+    // The spool may lag by `spoolLeadBytesMax` of changed data.
     return this.speed > 0 && this.owedBytes > this.speed * nodeLimits.spoolLeadBytesMax;
   }
 

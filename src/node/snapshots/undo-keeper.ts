@@ -36,6 +36,7 @@ export interface UndoKeeperOptions {
   readonly logStore: Pick<LogStore, 'read'>;
   readonly snapshotStore: SnapshotStore;
   readonly undoStore: UndoStore;
+  /** `progressed` reports a finished write, so that a busy disk isn't mistaken for a hung one. */
   readonly disk: Pick<DiskWatch, 'progressed'>;
   readonly clock: Pick<Clock, 'wallMs' | 'every' | 'after'>;
   readonly logger: Pick<Logger, 'info' | 'warn'>;
@@ -309,6 +310,7 @@ export class UndoKeeper {
   }
 
   private get reservedBytes(): number {
+    // `undoSpareBytes` is a fixed margin of free disk space.
     return 2 * this.options.state.machine.keyspace.usedBytes + nodeLimits.undoSpareBytes;
   }
 

@@ -142,6 +142,7 @@ export class ClockStarter {
     const leader = this.options.leader();
     const reading = leader === null ? null : this.readingOf(leader);
     if (reading === null || reading.log === null || !reading.isPrompt) return false;
+    // Handle the leader's time like a fresh stamp, which starts the clock.
     logClock.observed(reading.log + clock.elapsedMs());
     return true;
   }
@@ -210,6 +211,7 @@ export class ClockStarter {
   private readingOf(id: NodeId): Reading | null {
     const { self, wallClocks } = this.options;
     const answer = this.answers.get(id);
+    // An answer expires after `reportValidMs`, like the peers' periodic clock reports.
     if (answer !== undefined && this.askingMs - answer.askingMs <= reportValidMs) return answer;
     const wall = wallClocks.offsetOf(id);
     // An older release doesn't answer clock requests, so its periodic reports have to be trusted.

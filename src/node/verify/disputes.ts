@@ -26,6 +26,8 @@ export function trackDispute(
     if (report === undefined) return true;
     return typeof report.found !== 'string' && report.found.copiedIndex > disputedIndex;
   };
+  // `overwritten` lists the nodes whose disputed data has been replaced. `clearedIndex` is the
+  // check with which an operator last ended a dispute.
   const lost = last?.nodes.filter(hasLostData).map(({ id }) => id) ?? [];
   const overwritten = [...new Set([...(last?.overwritten ?? []), ...lost])].slice(
     0,

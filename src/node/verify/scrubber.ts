@@ -14,6 +14,7 @@ import { readLog } from '../snapshots/stored-log.js';
 
 export interface ScrubberOptions {
   readonly driver: RaftDriver;
+  /** `replaceFiles` writes a new snapshot, and deletes all of the log before it. */
   readonly snapshotter: Pick<Snapshotter, 'replaceFiles' | 'isSaving'>;
   readonly logStore: LogStore;
   readonly snapshotStore: SnapshotStore;

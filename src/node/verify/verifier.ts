@@ -155,6 +155,8 @@ export class Verifier {
       return own !== undefined && openDisputeOf(result!, own) > copiedIndex;
     };
     if (!state.machine.settingsInitialised) return;
+    // Save a copy on disk, labeled with the reason. `outvoted` means that the state was found
+    // wrong.
     if (isDisputed(this.result) || isDisputed(newest)) await undo.keepReplaced('disputed');
     else if (state.isWrong || isNodeOut(newest, incarnation, wrongIndex))
       await undo.keepReplaced('outvoted');
@@ -316,6 +318,7 @@ export class Verifier {
     const isWanted = this.requested.other >= checkedIndex || this.isMismatchDue;
     if (isWanted && nowMs >= this.restsUntilMs) return true;
     const intervalMs = verifyIntervalMs();
+    // A process that has just started waits up to `firstCheckMs` before a periodic check.
     const isSettled = nowMs - this.startedMs >= Math.min(intervalMs, nodeLimits.firstCheckMs);
     const ageMs = Math.abs(clock.wallMs() - (this.result?.atMs ?? 0));
     return intervalMs > 0 && isSettled && ageMs >= intervalMs;
@@ -343,6 +346,7 @@ export class Verifier {
       if ((await sharedSettings.propose([[verificationSetting, JSON.stringify(result)]])) === null)
         logger.info({ index: result.index, results }, 'finished a consistency check');
       const nowMs = clock.monotonicMs();
+      // The longer a check takes, the longer the leader rests before the next requested one.
       const restMs = nodeLimits.checkPauseFactor * (nowMs - fromMs);
       this.restsUntilMs = nowMs + Math.max(nodeLimits.checkGapMs, restMs);
     }
