@@ -186,6 +186,8 @@ export class EntryMemory implements MessageMemory {
 
   /** Small entries only get pages under load. If they are rare, each could pin a whole page. */
   private isWorthPage(bytes: number): boolean {
+    // Tiny entries never get a page. Other small ones do once they total `unpagedBytesMax` since
+    // the node was last idle.
     if (bytes >= codecLimits.pagedEntryBytesMin) return true;
     if (bytes < codecLimits.smallEntryBytesMin) return false;
     this.smallBytes += bytes;
@@ -212,6 +214,7 @@ export class EntryMemory implements MessageMemory {
 
   private reuse({ bytes, usedBytes, isKept }: Page): void {
     if (isKept) return;
+    // `entryPoisonBytes` is 0 except in tests.
     bytes.fill(poison, 0, Math.min(usedBytes, codecLimits.entryPoisonBytes));
     this.spare.give(bytes);
   }

@@ -46,7 +46,8 @@ const headBytes = 4 + 2 + 1 + 4;
  * The fields in the `place` string. `restores` means that the node has `restore-from`, and
  * `isFilling` that it is storing or loading a restored cluster's first snapshot. `isSpare` marks a
  * non-voting node that can replace a lost member, and `messageKinds` is the newest kind in
- * application.ts that the node knows.
+ * application.ts that the node knows. `level` is the node's level and `clusterLevel` the cluster's.
+ * `isPortClosed` means that its client ports aren't open yet.
  */
 type HelloExtensions = Pick<
   PeerHello,
@@ -78,6 +79,7 @@ const fields = new Layout<
   httpAddress: 'textOrNull',
   zone: 'textOrNull',
   place: 'textOrNull',
+  // How long the node promises not to vote against its leader. Releases after 0.4.0 send 0.
   leaseMs: 'u32',
   configurationIndex: 'integer',
   joining: 'flag',
@@ -116,6 +118,11 @@ function encodeExtensions(
   return `${location ?? ''};${numbers}${flags}${memoryOf(hello)}`;
 }
 
+/**
+ * Encodes the node's memory limit. `isSet` means that the operator set it, and `ioProcesses` is the
+ * number of helper processes that share it. `hardBytes` is the lowest limit among the node's cgroup
+ * and its parents, and `heapBytes` is the limit of V8's heap.
+ */
 function memoryOf({ memory }: HelloExtensions): string {
   if (memory === undefined) return '';
   const { limitBytes, isSet, ioProcesses, hardBytes, heapBytes } = memory;

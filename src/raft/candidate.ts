@@ -37,6 +37,7 @@ export class Candidate {
   written(): void {
     const { state, votes, preVote } = this;
     if (preVote || !state.voteIsDurable || votes.has(state.id)) return;
+    // If quick retries are due, the next attempt is scheduled from how long this write took.
     state.timer.ownVoteStored();
     this.count(state.id, true);
   }
@@ -80,6 +81,7 @@ export class Candidate {
     if (outcome === 'lost') this.roles.becomeFollower(this.state.term, null);
     if (outcome !== 'won') return;
     if (!this.preVote) this.roles.becomeLeader();
+    // The driver may postpone the election, for example while this node is unhealthy.
     else if (this.state.config.mayLead()) this.roles.becomeCandidate(false);
   }
 

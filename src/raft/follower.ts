@@ -132,6 +132,7 @@ export class Follower {
   private heartbeat(message: HeartbeatRequest): void {
     const { state } = this;
     state.leaderStatus = message;
+    // Track the newest answer of this node after which a majority still followed the leader.
     state.confirmedAnswers.record(message);
     // The leader received an answer that this node gave after its long work, so it is no longer
     // busy either.

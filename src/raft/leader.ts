@@ -87,6 +87,7 @@ export class Leader {
 
   tick(): void {
     const { timer, config, log } = this.state;
+    // The result is true if some followers' entries were waiting for this tick.
     if (this.replicator.tick()) this.flushWanted = true;
     this.announceCommit(log.applied);
     this.transfer.tick();
@@ -119,6 +120,7 @@ export class Leader {
   /** Ticks until the next heartbeat, or 1 if anything waits for the next tick. */
   get nextWork(): number {
     const { timer, config, log } = this.state;
+    // `isSettled` means that all reachable followers have every entry and the commit index.
     const isAnnounced = this.commitDue >= log.committed && this.replicator.isSettled;
     const canSkipTicks =
       isAnnounced &&
@@ -158,6 +160,7 @@ export class Leader {
     const progress = this.replicator.peers.get(to);
     if (progress === undefined || !isVoter(state.configurations.latest, to)) return false;
     if (!this.transfer.start(to)) return false;
+    // Ask the target to start its election if it already has the whole log.
     this.transfer.progressed(progress);
     progress.isDue = true;
     this.flushWanted = true;
@@ -171,6 +174,7 @@ export class Leader {
       this.answerRead(token, from, -1);
       return;
     }
+    // Early reads wait until this leader has committed an entry of its own term.
     if (!this.readyToServe) reads.addEarly(token, from, readFloor);
     else reads.add(token, from, Math.max(state.log.committed, readFloor));
     this.flushWanted = true;
@@ -182,6 +186,8 @@ export class Leader {
     if (!this.readyToServe || !this.latestIsCommitted || reads.full) return;
     const { holder, askedMs } = request;
     if (from !== null) {
+      // A removed peer is `leaving` while it still gets messages. give() begins the promise, or
+      // returns false if the peer must not get a lease now.
       const progress = replicator.isLeaving(from) ? undefined : replicator.peers.get(from);
       if (progress === undefined || !this.promises.give(progress, holder)) return;
     }
@@ -289,6 +295,7 @@ export class Leader {
     if (!this.reads.isEmpty) this.confirmReads();
     const heartbeats = this.heartbeatWanted || this.roundDue ? this.nextHeartbeatRound() : null;
     this.heartbeatWanted = false;
+    // Lease holders get new entries immediately, because commits wait for them.
     this.promises.markDue();
     this.replicator.flush(heartbeats, commitMax);
   }
@@ -313,6 +320,7 @@ export class Leader {
 
   unreachable(peer: NodeId): void {
     const progress = this.replicator.peers.get(peer);
+    // `true` pauses appends until the peer responds again.
     if (progress?.state === 'replicate') progress.becomeProbe(progress.matchIndex + 1, true);
     this.replicator.resetEagerFollowers();
     this.flushWanted = true;
@@ -405,6 +413,7 @@ export class Leader {
 
   private advanceCommit(): void {
     const { log, configurations, term } = this.state;
+    // A majority must have stored an entry, and so must every lease holder.
     const index = this.promises.commitMax(quorumValue(configurations.latest, this.matchIndexOf));
     if (index <= log.committed || log.termAt(index) !== term) return;
     this.releaseBytes(log.committed + 1, index);

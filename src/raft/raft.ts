@@ -180,6 +180,9 @@ export class RaftCore {
     const { id, term, leaderStatus, answeredRound, confirmedAnswers, configurations } = this.state;
     if (leader !== null) return { term, ...leader.contact };
     if (leaderStatus === null || !this.recentLeaderContact) return null;
+    // `answered` is the newest round that the leader has acknowledged. Unless the two nodes are a
+    // majority, it only counts once a majority has followed the leader after it
+    // (`confirmedAnswers`).
     const { from, committed, answered } = leaderStatus;
     const isMajority = areMajority(configurations.latest, id, from);
     return {

@@ -156,10 +156,12 @@ export class Replicator {
 
   /**
    * Sends entries, heartbeats and commit indexes. A commit index above `commitMax` is sent only
-   * with another message.
+   * with another message. The exception is an entry that a follower's clients are waiting for
+   * (`awaited`).
    */
   flush(heartbeats: HeartbeatRound | null, commitMax: LogIndex): void {
     const { log, configurations } = this.state;
+    // The eager followers can wait if enough others are getting the entries now for a commit.
     const usesEager = !this.eager.areReplaced;
     for (const progress of this.peers.values()) {
       const maySend = this.maySendNow(progress) || (usesEager && this.eager.has(progress.id));
@@ -367,6 +369,7 @@ export class Replicator {
     const alive =
       progress.hasAnswered && timer.now - progress.lastContactTick < config.electionTicks;
     if (!alive) {
+      // Pause appends until the peer responds again.
       progress.becomeProbe(progress.nextIndex, true);
       return;
     }

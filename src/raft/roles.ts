@@ -31,6 +31,7 @@ export class Roles implements Transitions {
     if (leader !== state.leader) state.timer.endGracePeriod();
     state.leader = leader;
     state.lastLeader = leader ?? state.lastLeader;
+    // Forget what the last leader's heartbeats said, and which of its rounds this node answered.
     state.leaderStatus = null;
     state.answeredRound = 0;
     state.confirmedAnswers.clear();
@@ -38,6 +39,7 @@ export class Roles implements Transitions {
     state.role = state.restingRole;
     if (!wasLeader) return;
     state.timer.reset();
+    // Drop the requests for old entries and snapshots, which only a leader may make.
     state.clearRequests();
   }
 

@@ -43,11 +43,13 @@ export function answerVoteRequest(state: CoreState, request: VoteRequest): void 
     requestTerm: requestedTerm(request),
     ...(leaseMs === 0 ? {} : { leaseMs }),
   };
+  // hold() keeps the response back until the vote is on disk.
   if (cast && !state.voteIsDurable) state.durability.hold(response);
   else state.send(response);
 }
 
 function grantsPreVote(state: CoreState, request: VoteRequest): boolean {
+  // A node that is new or has lost its data directory may not vote.
   if (!state.mayVote || requestedTerm(request) <= state.term) return false;
   return isUpToDate(state, request) && !goesFirst(state, request);
 }

@@ -94,6 +94,7 @@ async function lock(
     if (isNew && !(await log.isEmpty())) throw lostIdentity(dir);
     const identity = await openIdentity(dir, options);
     snapshots = await LevelDb.open(snapshotDirectory, !hasStores, onChecked);
+    // Delete the trial directories that killed processes have left behind.
     for (const database of [log, snapshots]) await database.removeOtherTrials();
     await changeLayout(dir, identity, options.layout ?? identity.layout);
     return { identity, log, snapshots };

@@ -150,6 +150,8 @@ export class JournalMover {
   }
 
   private async extendFor(entries: readonly Entry[]): Promise<boolean> {
+    // Records over `movedRecordBytesMax` are too large to move. Smaller ones with large entries
+    // stay until `unmovedBytesMax` is waiting.
     const { movedRecordBytesMax, unmovedBytesMax } = storageLimits;
     const mustStay = this.options.isBuffer && this.beginsTooLong;
     // Doubling a journal that already holds this much would ignore the limit on its disk space.
@@ -175,6 +177,8 @@ export class JournalMover {
     if (this.mode !== 'normal' || this.options.isBuffer) {
       return this.isMoveDue() ? this.moveWhile(() => this.isMoveDue()) : null;
     }
+    // `usedShare` is the used fraction of the ring. `beginsLong` means that its oldest record is so
+    // large that we'd rather not move it.
     if (journal.usedShare < (journal.canGrow ? growsFrom : movesFrom)) return null;
     if (journal.canGrow) return journal.size.grow();
     return this.moveWhile(
@@ -183,6 +187,7 @@ export class JournalMover {
   }
 
   private get wantedLength(): number {
+    // `holdStepBytes` is the step in which the journal is extended.
     return this.journal.keptBytes * slack + storageLimits.holdStepBytes;
   }
 
@@ -296,6 +301,7 @@ export class JournalMover {
   private chooseMode(space: Space): void {
     const { journal } = this;
     const { heldJournalBytesMax, holdStepBytes } = storageLimits;
+    // `capacity` is the ring's normal length, and `borrowedBytes` is the disk space used beyond it.
     const borrowable = borrowableBytes(space, journal.size.borrowedBytes);
     this.lengthMax = Math.min(heldJournalBytesMax, journal.size.capacity + borrowable);
     const isWorthwhile = this.load.isHeavy && borrowable >= holdStepBytes;
@@ -306,6 +312,7 @@ export class JournalMover {
     const mayStay = isWorthwhile && journal.size.borrowedBytes <= borrowable * slack;
     if (mayStay || !this.mayDrain(space)) return;
     this.mode = 'draining';
+    // Make the extension permanent, as far as the layout lets the ring grow.
     if (!this.load.isHeavy) journal.size.keepGrowth();
   }
 

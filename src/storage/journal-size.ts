@@ -88,6 +88,7 @@ export class JournalSize {
     const { capacity, options } = this;
     // A full-grown ring has space for many long records, and must not grow further for each.
     const isGrowing = capacity < options.capacityMax;
+    // `journalMoveBytes` is the size of one batch that moves to LevelDB.
     const most = isGrowing ? 0 : Math.max(capacity / 4, storageLimits.journalMoveBytes);
     return bytes > Math.max(most, storageLimits.journalMoveBytes / 2);
   }

@@ -106,6 +106,7 @@ export class Journal {
       this.kept.push({ ...record, durable: true, released: false });
       this.keptBytes += record.bytes;
       this.head = endOf(record);
+      // Keep the ring extended as far as the recovered records reach.
       this.size.recovered(this.head);
       for (const span of spans) found.push(...within(span, through, record.lastIndex));
       through = record.lastIndex;

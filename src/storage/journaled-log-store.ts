@@ -109,6 +109,7 @@ export class JournaledLogStore implements LogStore {
     if (this.isAccepted) return;
     await this.options.database.endTrial();
     await this.options.identity.saveLayout();
+    // Keep the last process's extension if its records don't fit the normal ring.
     this.journal!.size.holdBacklog(this.journal!.keptBytes);
     await this.journal!.size.accept();
     await this.log.removeAfterGap();
@@ -161,6 +162,7 @@ export class JournaledLogStore implements LogStore {
       const superfluous = await this.log.compact(through, snapshot, termOf);
       this.journal!.release(this.log.last);
       this.outline!.forget(this.log.first - 1);
+      // Start any move or growth of the journal that is due.
       this.mover!.keepRoom();
       return superfluous;
     });
@@ -218,6 +220,8 @@ export class JournaledLogStore implements LogStore {
     if (!appends) return false;
     if (entries.length === 0) return true;
     const journal = this.journal!;
+    // The outline must already list the entries' term, and the ring must be large enough to take
+    // such a record and have space for it now.
     return this.outline!.covers(entries) && journal.takes(entries) && journal.hasRoom(entries);
   }
 

@@ -67,6 +67,7 @@ export class FrameSocket {
     this.#reader = new FrameReader({
       frameBytesMax: helloBytesMax,
       messageBytesMax: helloBytesMax,
+      // A set that starts with one large entry reveals its size in its first bytes.
       announced: (type, begin) =>
         type === frameType.messages || type === frameType.bulk ? announcedBytes(begin) : 0,
       memoryFor: (type, bytes, isWhole) => this.#memoryFor(type, bytes, isWhole),
@@ -162,6 +163,7 @@ export class FrameSocket {
   #sendCollected(): void {
     const parts = this.#collected;
     if (parts.length === 0) return;
+    // This sends as much as the kernel accepts, or nothing with TLS or behind queued bytes.
     const sent = writeNow(this.#socket, parts);
     const isAll = sent === this.#collectedBytes;
     this.#bytesSentNow += sent;

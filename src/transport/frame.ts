@@ -98,6 +98,7 @@ export function frame(type: number, parts: readonly Uint8Array[], bytes: number)
   if (bytes <= joinedBytesMax) return [joinedFrame(type, parts, bytes)];
   const header = Buffer.allocUnsafe(frameHeaderBytes);
   let sum = writeHeaderFields(header, type, bytes);
+  // A large entry's checksum is cached, so that its bytes aren't read again for each peer.
   for (const part of parts) sum = sharedCrc32(part, sum);
   header.writeUInt32BE(sum, sumAt);
   return [header, ...parts];
@@ -248,6 +249,7 @@ export class FrameReader {
     const estimate = said >= needed ? said : Math.ceil(needed * estimateGrowth);
     const memory = this.#options.memoryFor?.(type, estimate, false);
     if (memory != null) return this.#continued.borrow(memory);
+    // A payload of unknown length only gets a block of the maximum size once it is this large.
     if (said === 0 && bytes < limits.wholeRoomFromBytes) return;
     this.#measured = true;
     const max = this.#messageBytesMax;

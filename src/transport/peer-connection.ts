@@ -109,6 +109,7 @@ export class PeerConnection {
     this.bulk = new BulkLane(this.frames);
     this.#cancelTimeout = clock.after(helloTimeoutMs, () => {
       const host = socket.connecting ? readHostPort(dialed?.address ?? '')?.host : undefined;
+      // If a slow DNS lookup is the cause, report that instead.
       const delay = host === undefined ? null : nameLookups.delayOf(host);
       if (!this.#open)
         this.frames.close(delay ?? "the handshake timed out; is this a node's peer port?");
@@ -153,6 +154,7 @@ export class PeerConnection {
   /** The IP address of the other side, or undefined if it was never connected. */
   get address(): string | undefined {
     const { remoteAddress } = this.#options.socket;
+    // Report an IPv4-mapped IPv6 address as IPv4.
     return remoteAddress && withoutMapping(remoteAddress);
   }
 
@@ -203,11 +205,13 @@ export class PeerConnection {
     const proof = this.#proof;
     if (proof === null) return this.frames.refuse(hasNoSecret);
     if (this.dialed) {
+      // The result is this node's proof, or null if the acceptor doesn't know the secret.
       const own = proof.conclude(payload);
       if (own === null) return this.frames.refuse(otherSecret);
       this.frames.write(frameType.proof, [own]);
       this.#sayHello();
     } else {
+      // The result is this node's nonce and proof, or null if the challenge is malformed.
       const answer = proof.answer(payload);
       if (answer === null) return this.frames.refuse(otherSecret);
       this.frames.write(frameType.challenge, answer);

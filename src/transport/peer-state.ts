@@ -188,6 +188,7 @@ export class PeerState {
     const ahead = this.#applicationBytes + connection.bulk.bytesOf(frameType.application);
     if (connection.frames.outputBytes + ahead >= this.#outputBytesMax) return false;
     const bytes = payload.reduce((sum, part) => sum + part.length, 0);
+    // The group's ID precedes the payload.
     if (groupBytes + bytes > transportLimits.peerMessageBytesMax) return false;
     this.#applications.push(encodeForGroup(group, payload));
     this.#applicationBytes += bytes;

@@ -20,6 +20,7 @@ export interface PeerTlsOptions {
   readonly allowsPlainText: boolean;
   /** The setting `tls-peer-names`, which says what name a node's certificate must have. */
   readonly peerNames: string;
+  /** Logs the connections that were refused. */
   readonly refusals: Pick<RefusalLog, 'refused'>;
 }
 

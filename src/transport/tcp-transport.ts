@@ -217,6 +217,8 @@ export class TcpTransport implements Transport {
       try {
         return await this.#introduceOnce(address);
       } catch (error) {
+        // Try again if the peer may not speak TLS. After enough attempts, it is dialed in plain
+        // text.
         if (!usesTls || !tls.suspects(address)) throw error;
       }
     }
@@ -337,6 +339,7 @@ export class TcpTransport implements Transport {
   #setLink(peer: PeerState, link: PeerLink | null): void {
     peer.setLink(link);
     if (this.#handler !== null) link?.dial();
+    // An idle peer has neither a link nor a connection.
     if (peer.idle) this.#peers.delete(peer.id);
   }
 
@@ -460,6 +463,8 @@ export class TcpTransport implements Transport {
     if (receiver !== undefined) receiver.onFrame(type, payload);
     else if (type === frameType.messages || type === frameType.bulk) {
       const messages = decodeMessages(payload, from, this.#settings.nodeId);
+      // Tell the pool which entries this memory holds, so that it isn't reused before they are
+      // done.
       this.#live().entryMemory?.placeMessages(payload, messages);
       this.#live().onMessages(from, messages);
     } else if (type === frameType.application) this.#takeApplication(connection, payload);
