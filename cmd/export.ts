@@ -37,6 +37,7 @@ export async function exportFile(file: string, options: ExportOptions): Promise<
   const shard = await shardNameAt(nodesOf(options));
   if (shard !== null)
     say(`This export only covers shard ${shard}. To export all shards, use --all-shards`);
+  // `isListed` keeps the error from repeating the losses, which have already been printed.
   verdict.check(`${lostKeysText(verdict) || 'indexes were left out'}; see the list above`, {
     isListed: true,
   });

@@ -48,6 +48,7 @@ export async function checkFile(name: string, options: ImportOptions): Promise<v
     throw new CommandError(`'import check' needs an RDB file, and ${file.name} is not one`, 2);
   }
   print(`The file is ${verdict.isEmpty ? 'complete and ' : ''}undamaged.`);
+  // `isAll` is true without --match and --db. Only then are functions imported.
   printContent(content, choice.isAll);
   verdict.check('an import would skip the items listed above', { isListed: true });
 }

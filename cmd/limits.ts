@@ -10,6 +10,8 @@ export const processLimits = {
   filesKeptFromClients: 128,
 } as const;
 
+// `peerHandshakesMax` limits the peer connections that haven't completed their handshake, and
+// `httpSpareConnections` the HTTP connections that are accepted above `maxclients`.
 assert(
   processLimits.filesKeptFromClients >= limits.peerHandshakesMax + limits.httpSpareConnections + 48,
   "unauthenticated peer and HTTP connections must not use up the node's file descriptors",

@@ -120,6 +120,7 @@ async function add(given: string, options: JsonOptions & LinkOptions): Promise<v
     linkPassword: password,
   });
   if (options.json) return print(JSON.stringify(row));
+  // A link `waits` if it isn't connected or has an error. `server` is null unless it is connected.
   if (row.state === 'waits') {
     const why = row.error === null ? '' : `: ${asTyped(row.error)}`;
     print(

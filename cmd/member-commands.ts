@@ -55,6 +55,7 @@ async function change(options: JsonOptions, words: readonly string[]): Promise<v
   print(options.json ? JSON.stringify({ ok: true, message }) : message);
 }
 
+/** `promotion` is how a learner becomes a voter: `automatic`, `manual` or as a `spare`. */
 const columns: Columns<MemberRow> = [
   ['node', ({ id }) => id],
   ['role', ({ role }) => role],

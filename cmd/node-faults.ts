@@ -40,6 +40,7 @@ export function commandErrorOf(error: TgError, config: NodeConfig): CommandError
     case 'INVARIANT':
       if (isFailedAllocation(error.cause))
         return say('The system ran out of memory: give the node more, then start it again.');
+      // An EntryError means that applying the log entry at `error.index` failed.
       if (error instanceof EntryError) {
         return say(
           `This is a bug: keep the log and ${dataDir} for the report. If the other nodes ` +
@@ -54,6 +55,7 @@ export function commandErrorOf(error: TgError, config: NodeConfig): CommandError
           `${dataDir} and start it with --join, or run 'tgcache-node member add' and start it ` +
           'with its existing data.',
       );
+    // A restore or a recovery of this directory was interrupted.
     case 'UNFINISHED':
       return new CommandError(oneLine(error.message));
     case 'DIRECTORY_LOCKED':

@@ -17,6 +17,8 @@ import { say } from './terminal.js';
 export async function recover(options: OfflineOptions): Promise<void> {
   const config = await offlineConfig(options, "a node's data directory");
   const shorterLog = new ShorterLog(options);
+  // `replayHost` gives the log's scripts the same permissions as on a running node. With
+  // --accept-shorter-log, `accept` allows a log that has lost its last entries.
   const survivor = await openSurvivor(config, replayHost, shorterLog.accept);
   try {
     const others = survivor.members.filter(({ id }) => id !== config.id);
@@ -29,6 +31,7 @@ export async function recover(options: OfflineOptions): Promise<void> {
     await refuseLiving(survivor, config);
     await survivor.recover();
     say(nextSteps(config, options.config));
+    // `shards.state` is null unless the cluster is a shard, which needs a repair before it serves.
     if (survivor.machine.shards.state !== null) say(repairNote);
     if (names !== '') {
       say(`Delete the data directories of the former members (${names}) before they start again`);
@@ -40,6 +43,7 @@ export async function recover(options: OfflineOptions): Promise<void> {
 
 /** Throws CommandError if any other member of the old cluster may still be running. */
 async function refuseLiving(survivor: OpenSurvivor, config: NodeConfig): Promise<void> {
+  // This tries the other members' peer ports, and returns a message for each one that may be alive.
   const living = await survivor.living(await loneTransport(config));
   if (living.length === 0) return;
   throw new CommandError(

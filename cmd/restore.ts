@@ -46,6 +46,7 @@ export async function restore(name: string, options: RestoreOptions): Promise<vo
   // Nothing is deleted until the whole backup has been read and verified.
   const input = inputOf(part === null ? file : path.join(file, part.entry.file));
   const backup = await readBackup(input.name, input.open(), progress('read', say));
+  // This throws unless the file is the one that the directory's manifest lists for the shard.
   if (part !== null) checkEntry(part.entry, backup.head.index, backup.digest);
   const address = formatHostPort(config.peerAdvertise);
   const pausedLinks = await restoreInto(directoryToRestore(config), backup, address);
@@ -53,6 +54,7 @@ export async function restore(name: string, options: RestoreOptions): Promise<vo
   const time = new Date(takenAtMs).toISOString();
   say(`Restored the backup from ${time} to ${dataDir} (${sizeText(bytes)}, log index ${index})`);
   say(nextSteps(config, options.config));
+  // `shards.state` is null unless the backup is of a shard, which needs a repair before it serves.
   if (part !== null) say(afterAllNote(part.manifest, part.entry));
   else if (backup.machine.shards.state !== null) say(repairNote);
   if (pausedLinks.length > 0) {

@@ -33,6 +33,7 @@ export function addCheckCommand(command: Command): void {
       print(options.json ? JSON.stringify(report, null, 2) : reportText(report));
       // Remarks are about commands that keep working with shards, so they don't fail the check.
       const count = report.findings.filter((finding) => !isRemark(finding)).length;
+      // `isCut` means that a node reached its limit and dropped some of what it observed.
       const problems = [
         count > 0 && `${count} of the findings would stop working with shards`,
         report.isCut &&

@@ -114,6 +114,7 @@ function report(options: JsonOptions, result: object, text: string): void {
 async function status(options: JsonOptions): Promise<void> {
   const found = await shardStatus(anyShardOf(options));
   print(options.json ? JSON.stringify(found, null, 2) : shardsTable(found.shards));
+  // These lines describe shared users, nodes that lack `shard-name`, and settings that differ.
   const remarks = [
     ...sharingLines(found),
     ...missingNames(found.shards),
@@ -168,6 +169,7 @@ async function repair(options: JsonOptions & RepairOptions): Promise<void> {
         if (slots.length > 0) print(`${name} ${what}: ${slotsText(slots)}`);
       }
     }
+    // `hasOldUsers` means that the shared users had to be taken from a backup.
     if (shards.some(({ hasOldUsers }) => hasOldUsers)) print(oldUsersText);
     print(
       `Shards that were asked: ${shards

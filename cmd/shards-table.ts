@@ -4,6 +4,7 @@ import { findProblem, runningMoves, type ShardRow } from '../src/admin/shards/sh
 import { eachSlot, slotsText } from '../src/admin/shards/slot-lists.js';
 import { type Columns, decimalSize, layTable } from './table.js';
 
+/** A row's `report` is what the shard says about itself, or null if it couldn't be asked. */
 const columns: Columns<ShardRow> = [
   ['shard', ({ name }) => name],
   ['state', stateOf],

@@ -110,6 +110,7 @@ async function run(config: NodeConfig, configFile: string | null): Promise<void>
 
 /** Runs the node until a stop is requested. Rejects with the error if it is unsafe to continue. */
 async function serve(config: NodeConfig, logger: Logger, configFile: string | null): Promise<void> {
+  // This and tuneForServing() adjust V8's settings for each phase.
   tuneForLoading();
   const stop = new StopSignals(sameSignalMs, (why) =>
     logger.info(`${why}: draining, then stopping; send a second signal to stop immediately`),
@@ -137,6 +138,7 @@ async function serve(config: NodeConfig, logger: Logger, configFile: string | nu
   const shared = config.settings.describe(true);
   if (Object.keys(shared).length > 0)
     logger.info({ settings: shared }, 'shared settings, which apply only to a new cluster');
+  // `failed` resolves with the error that makes the node stop.
   const fault = await Promise.race([node.failed, stop.promise]);
   // A removed node can still answer its pending requests.
   if (fault === undefined || fault.code === 'REMOVED') await stopInTime(node);

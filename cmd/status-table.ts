@@ -2,6 +2,11 @@
 import type { NodeStatus } from '../src/admin/client/status.js';
 import { type Colour, type Columns, hasColours, layTable } from './table.js';
 
+/**
+ * `commit` and `applied` are log indexes, and `lag` counts the committed entries that the node
+ * hasn't applied. `loading` is the progress in percent while a node loads its data, and otherwise
+ * null.
+ */
 const columns: Columns<NodeStatus> = [
   ['node', (node) => node.node],
   ['role', ({ role, loading }) => (loading === null ? role : `loading ${Math.floor(loading)} %`)],

@@ -102,6 +102,8 @@ export function traceStrings(states: StateTable, prefix: Prefix, traces: Traces)
   const texts = [...needed].map((id) => states.stringOf(id)).filter((text) => text !== null);
   for (const text of texts.sort()) {
     const ways = assembly.countWays(text);
+    // `possible` is false if no order can explain the results. `exact` collects the states whose
+    // origin is known, and tie() fixes the states before and after an append.
     if (ways === 0) traces.possible = false;
     if (ways !== 1) continue;
     for (let end = text.length; ; ) {

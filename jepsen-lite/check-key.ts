@@ -30,11 +30,13 @@ export interface KeyAnswer {
 /** Prepares a search of the history up to the return of its first `count` known operations. */
 function searchOf(states: StateTable, history: KeyHistory, count: number, budget: Budget) {
   const prefix = prefixOf(states, history, count);
+  // `Demand` tracks which states the remaining steps need, so the search sees dead ends early.
   return new Search(states, prefix, budget, new Demand(states, prefix));
 }
 
 export function checkKey(states: StateTable, history: KeyHistory, budget: Budget): KeyAnswer {
   const search = searchOf(states, history, history.known.length, budget);
+  // `deepest` is the largest number of returns for which the search found a valid order.
   return { history, answer: search.run(), explained: search.deepest };
 }
 

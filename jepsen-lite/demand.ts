@@ -34,6 +34,8 @@ export class Demand implements Lookahead<Step> {
 
   constructor(states: StateTable, prefix: Prefix) {
     const traces: Traces = { exact: new Set(), possible: true };
+    // Tracing works out from the reads which state each append was applied to, and "ties" it to
+    // that state. `traces.exact` collects the states whose origin is then known.
     traceLists(states, prefix, traces);
     traceStrings(states, prefix, traces);
     const steps = [...prefix.known, ...prefix.unknown];

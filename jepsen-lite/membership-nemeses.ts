@@ -114,6 +114,7 @@ async function remove(harm: FaultTargets, id: string, via: readonly string[]): P
 
 /** Waits for a removed node to exit, which it must do with code 1, and makes it a spare again. */
 async function leaves({ cluster, surprises }: FaultTargets, id: string): Promise<void> {
+  // ending() waits until the process exits by itself, and returns its exit code.
   const code = await cluster.ending(id);
   if (code !== 1) surprises.push(`${id} ended with ${code} when it was removed`);
   await cluster.drop(id);

@@ -76,6 +76,7 @@ function drawBar(drawing: Drawing, operation: Operation): string {
 }
 
 function drawFailure(failure: Failure): string {
+  // `explained` is an order that explains all operations except the offending one.
   const { prefix, explained } = failure;
   const all = [...prefix.known, ...prefix.unknown].map(({ operation }) => operation);
   const drawn = all.sort((a, b) => a.call - b.call).slice(-drawnMax);

@@ -54,6 +54,7 @@ class Queues implements Workload {
       ...this.producers.map((client) => () => this.push(client)),
       ...this.workers.map((client) => () => this.work(client)),
     ];
+    // The harness calls this when a node is lost, paused or cut off.
     cluster.onDisturbed = (id) => {
       if (!this.disturbedMs.has(id)) this.disturbedMs.set(id, performance.now());
     };

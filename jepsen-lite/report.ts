@@ -21,6 +21,7 @@ function seconds(ms: number): string {
 export function phaseLine(phase: PhaseSummary): string {
   const { nemesis, nodes, kind, gapMs, gapMsMax, agreeMs, elections, problems } = phase;
   const bound = gapMsMax === null ? 'no bound' : `at most ${seconds(gapMsMax)}`;
+  // `isFine` means that no violation was found, and `undecided` that the checker hit a limit.
   const verdict = phase.isFine ? (phase.undecided ? 'UNDECIDED' : 'ok') : 'VIOLATION';
   const measured = [
     `no write for ${seconds(gapMs)} (${bound})`,

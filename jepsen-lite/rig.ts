@@ -115,7 +115,9 @@ export async function startRig(options: RigOptions): Promise<Rig> {
   };
   try {
     const cluster = await NodeCluster.start(own);
+    // spare() prepares a node that doesn't belong to the cluster yet.
     for (const id of ids.slice(nodes)) await cluster.spare(id);
+    // Tell the workloads whenever a node's link gets worse.
     network.links.onDisturbed = (id) => cluster.onDisturbed(id);
     const { links } = network;
     const harm = { cluster, links, clocks, disks, slowDisks, surprises, random, holdMs };

@@ -133,6 +133,7 @@ export class Run {
     // A node in a namespace cannot reach the other shard.
     const network = hasShards ? 'relays' : (networks[round % networks.length] ?? 'relays');
     const spares = this.options.nemeses.includes(churn) ? membersMax - nodes : 0;
+    // A rig is a cluster together with the links, clocks and disks that nemeses act on.
     const rig = await startRig({
       dir,
       nodes,
@@ -144,6 +145,7 @@ export class Run {
       slowDisks: this.options.nemeses.some(({ name }) => name.startsWith('hung-disk')),
       random: this.random,
     });
+    // `noNamespaces` and `noDisks` give the reason if this machine couldn't provide them.
     if (rig.noNamespaces !== null) this.options.say(`no namespaces: ${rig.noNamespaces}`);
     if (rig.noDisks !== null) this.skipWithoutDisks(rig.noDisks);
     let isFine = false;

@@ -186,6 +186,8 @@ export class Search<Step extends SearchStep> {
     const moves: number[] = [];
     const isUseless = this.endsUnseen();
     const kinds = new Set<string>();
+    // `windows.open[i]` lists the known steps that are open when step i returns, and
+    // `windows.unknown[i]` counts the unknown steps that have been called by then.
     for (const place of this.windows.open[this.at]!) {
       const step = this.steps[place]!;
       if (kinds.has(step.kind) || this.isTaken(place) || !this.isPossible(step)) continue;

@@ -36,6 +36,8 @@ function makeStep(states: StateTable, operation: Operation, known: boolean): Ste
   const transition = transitionOf(states, action, known);
   if (transition === null || (transition.pure && !known)) return null;
   const { result, ...asked } = { result: undefined, ...action };
+  // `effect` identifies the function and its arguments, and `kind` also the result if it is known.
+  // The search compares these strings to recognize identical operations.
   const effect = JSON.stringify(asked);
   const kind = `${effect} ${known ? JSON.stringify(result) : ''}`;
   return { ...transition, operation, known, must: known, effect, kind };

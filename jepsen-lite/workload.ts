@@ -58,6 +58,7 @@ export function makeClients(
 ): Client[] {
   const { cluster, forward } = context;
   return Array.from({ length: count }, (_, at) => {
+    // `home` is the node that the client connects to first.
     const home = cluster.ids[at % cluster.ids.length]!;
     const timeoutMs = timeoutsMs[context.random.next() % timeoutsMs.length]!;
     // With `replica-reads linearizable` READONLY makes no difference.
