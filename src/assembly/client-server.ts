@@ -60,7 +60,10 @@ export function createClientServer(
   environment: ServerEnvironment,
   features: readonly Feature[] = allFeatures,
 ): AssembledServer {
+  // `group` is the node's Raft group, and `report` describes the node's state for operators.
+  // `broadcast` sends Pub/Sub messages to all nodes, and `peerRpc` sends requests to one.
   const { group, sharedSettings, report, broadcast, peerRpc, membership } = services;
+  // `changeFiles` are the files in which links to other clusters record the names of changed keys.
   const { clock, random, network, changeFiles, readDisk, tls, loadCredentials } = environment;
   const { id: nodeId, settings } = config;
   const { logger } = hooks;
@@ -80,7 +83,9 @@ export function createClientServer(
     broadcast,
     clusterListeners: broadcast.exchange.listeners,
     peerRpc,
+    // facts() describes the certificates in use, such as their names and expiry times.
     certificates: () => tls()?.credentials.facts(clock.wallMs()) ?? [],
+    // A fault is an unexpected error, which indicates a bug.
     onFault: (what, error) =>
       logger.error(
         { what, error: (error instanceof Error && error.stack) || String(error) },

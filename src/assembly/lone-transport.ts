@@ -7,6 +7,7 @@ import { makeTlsPorts, peerTransport } from './peer-transport.js';
 export async function loneTransport(config: NodeConfig): Promise<LoneTransport> {
   const clock = new SystemClock();
   const tls = await makeTlsPorts(config, { info: () => {}, warn: () => {} }, clock);
+  // Listen on any free local port, because the transport is only used for outgoing connections.
   const transport = peerTransport(config, clock, {
     listen: { host: '127.0.0.1', port: 0 },
     tls: tls?.forPeers() ?? null,

@@ -29,6 +29,7 @@ async function makeIoProcesses(
   const count = settings.number('io-processes');
   if (count === 0) return null;
   const { IoProcesses } = await import('../net/io/io-processes.js');
+  // These child processes read from and write to the clients' sockets for the node.
   const ioProcesses = new IoProcesses({ count, logger });
   // The listeners wait for them. Meanwhile the node loads its data.
   void ioProcesses.start();
@@ -64,6 +65,7 @@ export async function realAdapters(
       ioProcesses,
       loadCredentials,
       tls: () => tls,
+      // Links to other clusters record the names of changed keys in these files.
       changeFiles: new ChangeDirectory(dataDir),
       readDisk: () => diskSpace(dataDir),
     });
@@ -72,6 +74,7 @@ export async function realAdapters(
     random,
     // The newest log format version that this node supports.
     level: newestLevel(),
+    // The oldest release that can be in one cluster with this build.
     oldestPeer,
     directory,
     transport,

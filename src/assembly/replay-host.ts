@@ -26,6 +26,8 @@ export async function replayHost(directory: DataDirectory): Promise<ScriptHost> 
   const logger = await makeLogger('nothing', config.id);
   const hooks = { logger, configFile: null, onShutdownCommand: () => {} };
   const { server } = new NodeHost(config, hooks, await realAdapters(config, hooks, directory));
+  // A script host is what scripts need from their node. `noHost` has the defaults for a state
+  // without a running node, and only the permission checks are replaced.
   const { acl, table } = server.parts;
   return {
     ...noHost,

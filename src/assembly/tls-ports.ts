@@ -28,6 +28,7 @@ export class TlsPorts {
     const { config, logger, clock } = options;
     const { settings } = config;
     this.credentials = new Credentials({ settings, logger });
+    // watch() reloads the files whenever they change, and returns a function that stops that.
     this.stop = this.credentials.watch(clock);
     settings.addCheck(credentialSettings, () => this.credentials.checkNow());
     this.checkCertificates();
@@ -53,6 +54,7 @@ export class TlsPorts {
 
   private checkClientUsage(): void {
     const { config, logger } = this.options;
+    // The last pair of a certificate and its key is the one used for outgoing connections.
     const pair = this.credentials.pairs.at(-1);
     if (pair === undefined || config.settings.get('tls-replication') === 'no') return;
     // Despite its name, this is the extended key usage. Without one, any usage is allowed.

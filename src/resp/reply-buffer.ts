@@ -110,6 +110,7 @@ export class ReplyBuffer implements ReplySink {
   /** Returns true if a value of this size should be streamed with late() instead of copied now. */
   defers(bytes: number): boolean {
     if (!this.takesLate) return false;
+    // Stream a value that is large, or that would take the output beyond the size of one piece.
     const isLong = bytes >= agreedLimits.streamedValueBytesMin;
     return isLong || this.length + bytes > agreedLimits.streamedPieceBytes;
   }

@@ -8,6 +8,7 @@ export class ReplyPiece extends ReplyBuffer {
   /** The keyspace's buffers that the parts refer to. */
   private readonly views = new Set<ArrayBufferLike>();
 
+  /** Adds encoded bytes to the output as a separate part, without copying them. */
   rawView(bytes: Uint8Array): void {
     this.views.add(bytes.buffer);
     this.addPart(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length));
@@ -24,6 +25,7 @@ export class ReplyPiece extends ReplyBuffer {
   }
 
   private copy(part: Buffer): readonly Buffer[] {
+    // raw() copies the bytes into this buffer, and takeParts() removes and returns them.
     this.raw(part);
     return this.takeParts();
   }

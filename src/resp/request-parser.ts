@@ -65,6 +65,7 @@ export class RequestParser implements ArgsOwner {
   private argumentsLeft = 0;
   private bulkBytes = noBulk;
 
+  /** `memory` is a pool of buffers for commands of at least `pooledCommandBytesMin` bytes. */
   constructor(private readonly memory: CommandMemory | null = null) {}
 
   /** Bytes in the buffer that are not part of a returned command. */
@@ -204,6 +205,7 @@ export class RequestParser implements ArgsOwner {
     // Leave space for whatever arrives along with the command's end, to avoid another copy.
     const behind = limits.clientReadBytes;
     const most = needed * growthMax;
+    // A command counts as huge once `wholeRoomFromBytes` of it have arrived.
     if (needed < limits.wholeRoomFromBytes) {
       return announced > needed
         ? Math.min(Math.max(announced + behind, needed * 2), most)

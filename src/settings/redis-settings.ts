@@ -9,6 +9,7 @@
 import type { SettingsAccess } from './settings-access.js';
 import { parseBytes } from './settings-table.js';
 
+/** A Redis setting whose purpose tgcache already meets. */
 interface MetSetting {
   readonly default: string;
   /** Returns why this node cannot fulfil the value, or null. */

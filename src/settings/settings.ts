@@ -88,6 +88,7 @@ export class Settings {
 
   /** Returns the value in the format of CONFIG GET, or null if there is no such setting. */
   redisValue(name: string): string | null {
+    // All secrets are kept out of logs, and those marked `from-clients` out of CONFIG GET too.
     const isHidden = byName.get(name)?.secret === 'from-clients';
     return isHidden ? '' : (this.values.get(name) ?? null);
   }
@@ -113,6 +114,7 @@ export class Settings {
   set(name: string, value: string): string | null {
     const setting = byName.get(name);
     if (setting === undefined) return 'no such setting';
+    // A live setting can be changed while the node is running.
     if (!setting.live) return "can't set immutable config";
     const parsed = this.parse(setting, value);
     if ('error' in parsed) return `argument ${parsed.error}`;
@@ -191,6 +193,7 @@ export class Settings {
     const result = setting.schema.safeParse(text);
     if (!result.success) return { error: result.error.issues[0]?.message ?? 'is not valid' };
     const previous = this.values.get(setting.name) ?? setting.default;
+    // A setting with `merge` combines the new value with the previous one instead of replacing it.
     return { ok: true, value: setting.merge?.(previous, result.data) ?? result.data };
   }
 
@@ -223,6 +226,7 @@ export class Settings {
     return byName.get(name)?.isFile ?? false;
   }
 
+  /** Returns the first rule involving several settings that the current values violate. */
   private brokenRelation(): Relation | undefined {
     return relations.find(({ holds }) => !holds((name) => this.get(name)));
   }

@@ -62,6 +62,7 @@ export async function converse(options: AskOptions): Promise<Conversation> {
       cancel();
       cancel = session.closeAfter(timeoutMs + extraTimeMs);
     }
+    // leave() stops sending, and resolves once the connection is closed.
     if (options.awaitsClose) await session.leave();
     return { replies: answersIn(replies, before.length), requiresPassword: isLocked(replies[0]) };
   } catch (error) {

@@ -18,6 +18,7 @@ const names = (nodes: readonly NodeStatus[]) => nodes.map(({ node }) => node).jo
 
 /** These roles only occur in a local cluster, whose processes we can inspect. */
 const isStopped = ({ role }: NodeStatus) => role === 'down' || role === 'paused';
+/** True if the node didn't respond, or hasn't opened its client port yet. */
 const isSilent = ({ role }: NodeStatus) => role === 'no answer' || role === 'starting';
 /** True if the node's view of the leader counts. A loading node doesn't follow one yet. */
 const isWitness = ({ term, loading }: NodeStatus) => term !== null && loading === null;

@@ -12,6 +12,7 @@ export function findingsIn(nodes: readonly NodeStatus[]): Finding[] {
   const isBlind = nodes.every(({ term }) => term === null);
   const seen = nodes.flatMap((node) => findingsAbout(node, isBlind));
   const leadership = leadershipIn(nodes);
+  // The state is `unreachable` if the responding nodes have no leader, but the others might.
   const mayHaveLeader = leadership.state === 'elected' || leadership.state === 'unknown';
   const merged = mergeFindings([...reported, ...seen], mayHaveLeader);
   if (leadership.state !== 'unreachable') return merged;
@@ -58,6 +59,7 @@ function mixedPasswords(nodes: readonly NodeStatus[]): Notice[] {
   ];
 }
 
+/** Returns a notice for each member that was added to the cluster but has never connected. */
 function unjoined(nodes: readonly NodeStatus[]): Notice[] {
   return nodes
     .filter(({ role }) => role === 'unjoined')

@@ -241,6 +241,7 @@ export async function clusterStatus(
   const statuses = answers.map(async ({ status, leftMs = 0 }, at): Promise<NodeStatus> => {
     const member = members.find((id) => redisIdOf(id, shardId) === endpoints[at]!.redisId);
     const node = status.term === null ? (member ?? status.node) : status.node;
+    // A node that didn't respond may still be starting, in which case its HTTP port reports that.
     const http = leftMs >= 1 ? httpAddressOf(endpoints[at]!, node, peerHttp) : null;
     const progress = http && (await askProgress(http, login.tls, Math.floor(leftMs)));
     if (progress) {

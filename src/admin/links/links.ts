@@ -42,6 +42,9 @@ export interface LinkComparison {
 /** A link as TGCACHE LINK LIST describes it. */
 export interface LinkRow {
   readonly name: string;
+  /**
+   * `waits` if the link isn't connected or has an error. Otherwise, it is what the link is doing.
+   */
   readonly state: string;
   readonly error: string | null;
   /** The address that the link is connected to, or null. `servers` lists the configured ones. */
@@ -50,6 +53,7 @@ export interface LinkRow {
   readonly prefixes: readonly string[];
   /** The fraction of the full copy that is done, from 0 to 1. */
   readonly share: number;
+  /** How far the copy lags behind the other cluster, in log entries and in time. */
   readonly behindEntries: number | null;
   readonly behindMs: number | null;
   /** The number of full copies that have been started. */
@@ -163,5 +167,6 @@ async function ask(nodes: NodeFinder, words: readonly string[]): Promise<string>
   const asked = leaderRequest(nodes, ['LINK', ...words]);
   const reply = await askLeader(extraTimeMs === undefined ? asked : { ...asked, extraTimeMs });
   if (!(reply instanceof Error)) return String(reply);
+  // asTyped() replaces the command's keywords in the error with the matching command-line flags.
   throw failure(reply instanceof Unreachable ? reply : new Error(asTyped(reply.message)), nodes);
 }

@@ -25,6 +25,7 @@ export async function prepareCertificates(dir: string, places: readonly NodeName
   const subjects = places.map(({ id, client }) => {
     return { kind: 'node', name: id, hosts: [client.host] } as const;
   });
+  // Keep the existing CA, and don't renew certificates that are still good.
   const order = { subjects, days: 365, renewsAll: false, authority: 'keep' } as const;
   await updateCertificates(path.join(dir, 'tls'), order, new Date());
 }

@@ -27,6 +27,7 @@ export const localShardsMax = 10;
 
 export interface ShardsOptions extends StartOptions {
   readonly shards?: number;
+  /** Whether the shards share their users, tokens and settings. */
   readonly shared?: boolean;
 }
 
@@ -75,6 +76,7 @@ export async function prepareShards(
   for (const [at, name] of names.entries()) {
     const dir = path.join(root, name);
     const isNew = readClusterFile(dir) === null;
+    // Once the shards have been formed, a missing one was deleted, so it isn't created again.
     if (isNew && before?.isFormed) continue;
     if (!isNew && before === null) throw new CommandError(`${dir} already contains a cluster`, 2);
     const first = options.basePort ?? (isNew ? defaultBasePort : undefined);
@@ -152,6 +154,7 @@ export async function connectShards(
       return null;
     });
     if (status === null) continue;
+    // This is the row of the shard that answered. A row's `report` is null if its shard was silent.
     const own = askedShard(status);
     if (!own.isRemoved) running.push({ nodes, own, shards: status.shards });
   }

@@ -43,6 +43,7 @@ export class NamedNodes implements NodeFinder {
     const { options, say } = this;
     const dir = path.resolve(options.dir);
     if (options.connect !== undefined) return null;
+    // refuseShards() throws if the directory holds several shards.
     if (!this.takesAnyShard) refuseShards(dir);
     const dirs = shardDirs(dir) ?? (readClusterFile(dir) === null ? [] : [dir]);
     const clusters = dirs.map((each) => LocalCluster.open(each, { login: options, say }));

@@ -148,6 +148,7 @@ export function spawnNode(
     detached: true,
     windowsHide: true,
     stdio: ['ignore', log, log],
+    // This tells the node how many nodes share the machine's memory.
     env: { ...process.env, [localNodesVariable]: String(places.length * shardsAround(place)) },
   });
   closeSync(log);

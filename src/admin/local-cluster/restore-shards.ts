@@ -88,6 +88,7 @@ function checkPlace({ dir, shards, shared }: ShardsOptions, names: readonly stri
 async function refuseOldData(dir: string, clusters: readonly LocalCluster[]): Promise<void> {
   for (const { dataDir } of clusters.flatMap(({ places }) => places)) {
     if (!(await hasDataToLose(dataDir))) continue;
+    // discard() deletes the cluster's own files, but keeps the data directories.
     for (const cluster of clusters) cluster.discard();
     rmSync(shardsFileIn(dir));
     throw new CommandError(
@@ -101,9 +102,11 @@ async function refuseOldData(dir: string, clusters: readonly LocalCluster[]): Pr
 export async function resumeShards(clusters: readonly LocalCluster[], say: Say): Promise<void> {
   const via = clusters.map(({ places }) => formatHostPort(places[0]!.client));
   await repairShards(clusters[0]!.nodes, { lost: [], via }, (shards) => {
+    // `hasOldUsers` means that the shared users had to be taken from a backup.
     if (shards.some(({ hasOldUsers }) => hasOldUsers)) say(oldUsersText);
   });
   for (const cluster of clusters) {
+    // With `true`, this also waits until the node has become a voter.
     for (const place of cluster.places.slice(1)) await cluster.becomeCaughtUp(place, true);
   }
 }

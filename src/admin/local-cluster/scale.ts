@@ -61,6 +61,7 @@ async function grow(
   members: readonly string[],
   wanted: number,
 ): Promise<void> {
+  // This throws if any member isn't running.
   cluster.refuseDown(cluster.places.filter(({ id }) => members.includes(id)));
   // An earlier run may have been interrupted before these had joined.
   for (const place of cluster.places.filter(({ id }) => !members.includes(id))) {
@@ -89,6 +90,7 @@ async function addPlace(cluster: LocalCluster): Promise<NodeLocation> {
     );
   }
   const next: ClusterFile = { ...file, nodes };
+  // placesEver() lists all nodes that the cluster has ever had, so the last one is the new node.
   const place = placesEver(dir, next).at(-1)!;
   await refuseUsedPorts([place], 'start a new cluster with another --dir and --base-port');
   const httpPorts = Array.from(

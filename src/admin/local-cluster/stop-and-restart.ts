@@ -36,6 +36,7 @@ export function resumeNode(cluster: LocalCluster, place: NodeLocation): void {
 }
 
 export async function restartNode(cluster: LocalCluster, place: NodeLocation): Promise<void> {
+  // removed() returns the error for a node that is no longer a member.
   if (!(await cluster.members()).includes(place)) throw cluster.removed(place);
   // This creates or renews the certificates, if the cluster uses TLS.
   await cluster.prepare();
@@ -46,6 +47,7 @@ export async function restartNode(cluster: LocalCluster, place: NodeLocation): P
 
 export async function stopCluster(cluster: LocalCluster, wipe: boolean): Promise<void> {
   if (cluster.running().length === 0) cluster.say('No node is running.');
+  // This tells a foreground `cluster start` that the nodes are exiting on purpose.
   cluster.markState('stopped');
   await cluster.stopAll();
   if (wipe) cluster.wipe();
@@ -67,6 +69,7 @@ export async function restartAll(cluster: LocalCluster): Promise<void> {
  */
 export async function restartRolling(cluster: LocalCluster): Promise<void> {
   const members = await cluster.members();
+  // This throws if any member isn't running.
   cluster.refuseDown(members);
   const leader = leaderOf(await cluster.allReady())?.node;
   const followers = members.filter(({ id }) => id !== leader);

@@ -46,6 +46,7 @@ export async function startNodes(
     return started;
   } catch (error) {
     for (const cluster of clusters) {
+      // This records in cluster.json that the nodes are being stopped on purpose.
       cluster.markState('stopped');
       await cluster.stopAll();
     }
@@ -61,6 +62,7 @@ export async function supervise(
   watch.start(await cluster.status());
   while (!interrupt.isAsked) {
     if (watch.wasStopped()) return cluster.say('The cluster was stopped.');
+    // Reread cluster.json, because another command may have added or removed nodes.
     cluster.reload();
     // Print whatever has changed since the last status.
     watch.look(await cluster.status());

@@ -53,6 +53,8 @@ export function directoryToRestore(
 ): RestoredDirectory {
   const { id: nodeId, dataDir } = config;
   let owner: Owner | undefined;
+  // The layout is the storage format that the `storage` setting selects. If that isn't set, the
+  // directory keeps the format that it has.
   let layout = wantedLayout(config.settings);
   return {
     begin: async (rebuild, stateBytes) => {
@@ -69,9 +71,11 @@ export function directoryToRestore(
     deleteContents: async () => {
       // If the identity file is damaged, treat the directory as new.
       layout ??= (await readLayout(dataDir).catch(() => null)) ?? undefined;
+      // Remember which system user owns the files, so that a restore as root can give them back.
       owner = await ownerOf(dataDir);
       await deleteContents(dataDir);
     },
+    // `rebuilds` allows opening the directory although the marker is there.
     open: () =>
       DataDirectory.open(dataDir, { nodeId, durability: 'fsync', layout, rebuilds: true }),
     end: async () => {
@@ -85,7 +89,10 @@ export function directoryToRestore(
 export interface OpenSurvivor extends Survivor {
   /** A warning if a consistency check found this node's data to be wrong, or null. */
   readonly warning: string | null;
-  /** Returns a message for each other member that may still be running. */
+  /**
+   * Returns a message for each other member that may still be running. `transport` is a single-use
+   * connector to the peers' ports, with this node's cluster secret and certificates.
+   */
   living(transport: LoneTransport): Promise<string[]>;
   /** Makes this node the only member of a new cluster. */
   recover(): Promise<void>;
@@ -107,14 +114,18 @@ export async function openSurvivor(
     await directory.close();
     await giveToOwner(dataDir);
   };
+  // These two steps set and clear the marker.
   const marks = {
     begin: async (rebuild: Rebuild, stateBytes: number) => {
+      // This throws if another process has used the directory since we opened it.
       await directory.refuseChanged();
       await beginRebuild(dataDir, rebuild, stateBytes);
     },
     end: () => endRebuild(dataDir),
   };
   try {
+    // `groupId` identifies the node's only Raft group. If given, `onShorterLog` accepts a log that
+    // has lost its last entries.
     const log = directory.logStore(groupId, onShorterLog);
     const snapshots = await directory.snapshotStore(groupId);
     const found = await readSurvivor(log, snapshots, await makeHost(directory));
@@ -122,6 +133,8 @@ export async function openSurvivor(
     const survivor = { ...found, members: unfinished?.members ?? found.members };
     if (survivor.members.length === 0) throw noData(dataDir);
     const peerAddress = formatHostPort(config.peerAdvertise);
+    // The `trust` file records the last consistency check that this node failed. outWarning()
+    // returns a warning if such a check found this data to differ from the majority's.
     const trust = await directory.readTrust();
     return {
       ...survivor,
@@ -161,6 +174,8 @@ export function withHistory(
       const log = directory.logStore(groupId, onShorterLog);
       const snapshots = await directory.snapshotStore(groupId);
       const trust = await directory.readTrust();
+      // `trust` records the last consistency check that this node failed, and `undo` has its undo
+      // copies.
       const undo = directory.undoStore();
       await read({ node, clusterId, incarnation, trust, log, snapshots, undo }, directory);
     } finally {

@@ -58,6 +58,7 @@ export async function extractBackup(
       ({ replaced, from, through }) => !replaced && from[by] < value && value <= through[by],
     );
   const replay = await (span === undefined ? openCurrent(history) : openKept(history, span));
+  // `commit` is the last index that the node knew to be committed.
   const { machine, commit } = replay;
   const base = momentOf(machine);
   if (base[by] >= value) throw refuse(describeReach(spans, base));
@@ -78,6 +79,7 @@ export async function extractBackup(
         `the whole log, use --before ${index + 1}`,
     );
   }
+  // This is false until the first leader has written its settings to the log.
   if (!machine.settingsInitialised) throw refuse('the cluster did not exist yet at that point');
   const notes = [`The backup has ${machine.keyspace.size} keys, and ends with ${end}`];
   if (index > commit) {
@@ -90,6 +92,7 @@ export async function extractBackup(
     notes.push(
       `It contains the ${span.replaced} data, which a snapshot from the leader later replaced`,
     );
+  // There is a warning if a consistency check found that this data differs from the majority's.
   const warning = outWarning(machine, history);
   if (warning !== null) notes.push(warning);
   let bytes = 0;

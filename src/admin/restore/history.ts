@@ -40,6 +40,7 @@ export interface Replay {
 
 /** Opens the node's current snapshot and the log that follows it. */
 export async function openCurrent({ log, snapshots }: History): Promise<Replay> {
+  // inspect() reads and checks the stores without changing them, and `Loading` tracks its progress.
   const { log: found, machine, replacing } = await inspect(log, snapshots, new Loading(Date.now()));
   // `replacing` is set if the snapshot replaces the whole log, so there is nothing to replay.
   const last = replacing === null ? found.beforeIndex + found.entries.length : 0;
@@ -83,6 +84,7 @@ async function* addTimes(
     if (kind !== 'command') return null;
     reader.open(data);
     if (reader.kind === PayloadKind.wallClock) aheadMs = decodeWallClock(reader.rest());
+    // `stampMs` is the entry's time on the log's clock. A `wallClock` entry updates `aheadMs`.
     return Math.floor(reader.stampMs + aheadMs);
   };
   for await (const entries of batches) {

@@ -34,6 +34,7 @@ export async function livingMembers(
       others.map(async (member) => {
         const { id, peerAddress } = member;
         if (!(await accepts(peerAddress))) return [];
+        // introduce() exchanges hellos, the first messages in which two nodes identify themselves.
         const hello = await transport.introduce(peerAddress).catch(String);
         const problem = findProblem(member, self, hello);
         return problem === null ? [] : [`${id} at ${peerAddress} ${problem}`];
@@ -77,6 +78,7 @@ function accepts(address: string): Promise<boolean> {
 
 /** Returns a handler that introduces this node to its peers, but rejects incoming connections. */
 function onlyAsking(config: NodeConfig, { nodeId, clusterId, incarnation }: Identity) {
+  // Apart from the IDs and two addresses, the fields are placeholders, as this node isn't running.
   const hello: PeerHello = {
     nodeId,
     clusterId,

@@ -33,7 +33,8 @@ export interface FirstState {
 
 /**
  * Returns a random ID whose log number differs from the old cluster's, so that clients can't
- * confuse the two clusters' feed positions.
+ * confuse the two clusters' positions in the change feed. The log number is a small number that is
+ * derived from the cluster ID, and is part of each such position.
  */
 export function newClusterId(old: string | null): string {
   for (;;) {
@@ -54,8 +55,10 @@ export async function writeNewCluster(
 ): Promise<void> {
   const { directory, log, snapshots } = stores;
   const { machine, peerAddress } = state;
+  // This stores the new cluster ID, and gives the directory a new incarnation.
   await directory.beginCluster(newId);
   const { nodeId: id, incarnation } = directory.identity;
+  // This moves the state to the new log's start index, and ends the old clients' sessions.
   machine.beginLog(newLogStartIndex(machine.appliedIndex, nowMs));
   const term = state.term + 1;
   const meta: SnapshotMeta = {
@@ -64,6 +67,8 @@ export async function writeNewCluster(
     configuration: firstConfiguration([{ id, peerAddress, incarnation }]),
   };
   await writeState(snapshots, meta, machine);
+  // Open the log, store the new term without a vote, and replace all entries with the snapshot.
+  // `logWindowBytesMax` limits the size of the entries that are kept in memory.
   await log.load(nodeLimits.logWindowBytesMax);
   await log.write(firstTerm(meta));
   await log.reset(meta);

@@ -27,6 +27,7 @@ export async function readSurvivor(
   snapshots: SnapshotStore,
   host: ScriptHost,
 ): Promise<Survivor> {
+  // inspect() reads and checks the stores without changing them, and `loading` tracks its progress.
   const loading = new Loading(Date.now());
   const { log: restored, machine, replacing } = await inspect(log, snapshots, loading);
   const { term } = restored.hardState;
@@ -60,6 +61,8 @@ export function applyEntry(
   if (kind !== 'command') return machine.skipEntry(index);
   machine.scripts.host = host;
   try {
+    // An entry holds a batch of commands, and this returns their number. `nullSink` discards
+    // replies.
     const commands = machine.beginEntry(index, data);
     for (let nth = 0; nth < commands; nth++) machine.applyNext(nullSink);
     machine.endEntry();

@@ -32,6 +32,7 @@ export async function takeShardBackup(
       const { name: path } = directory.output(file);
       operator.say(`Saved shard ${name} to ${path} (${sizeText(bytes)}, log index ${index})`);
     }
+    // done() tells a shard that its backup is stored, so that it can report the backup's age.
     const record = ({ name, source }: FixedShard) =>
       source.done().catch(({ message }: Error) => {
         operator.say(`The backup is complete, but ${name} could not record its time: ${message}`);

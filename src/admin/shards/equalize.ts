@@ -43,6 +43,7 @@ interface Setup {
 const answerMs = 30_000;
 /** This setting is compared, but can't be changed after a cluster is created. */
 const fixedSetting = 'databases';
+/** `commonSettings` are the settings that all shards should agree on, such as `default-ttl`. */
 const comparedSettings = [...commonSettings, 'command-memory-limit', 'command-work-limit'];
 
 /** Passes the planned changes to `approve`, and only applies them if it resolves to true. */

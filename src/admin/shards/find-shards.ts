@@ -58,6 +58,7 @@ export async function findShards(
   if (running.length === 0) throw noPlaceFor(outsiders[0]!.name, running);
   for (const { shard, inviter } of silent) {
     const { id, name, error } = shard;
+    // An outsider `isUnassigned` if it has a `shard-name` but isn't a shard, so it can replace one.
     const outsider = returning.has(id) ? null : await outsiderAt(nodes, shard);
     if (outsider?.isUnassigned && outsider.name === name)
       returning.set(id, { ...outsider, id, inviter });

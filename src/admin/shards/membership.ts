@@ -32,6 +32,7 @@ export async function enableShards(
   await enabled.catch(async (error) => {
     const status = isShardAlready(error) ? await shardStatus(nodes) : null;
     if (status === null || askedShard(status).name !== name) throw error;
+    // `orderingShard`, which orders changes to users, is only set if they are already shared.
     if (!isShared || status.orderingShard) return;
     if (status.shards.length > 1) {
       throw new CommandError(`${error.message}: use 'tgcache-node shard share --from ${name}'`);

@@ -100,6 +100,8 @@ export async function planMoves(
 async function measure(nodes: NodeFinder, shard: ShardRow): Promise<SizedShard> {
   const sizes = JSON.parse(await shardOrder(nodesOfShards(nodes, shard), 'SIZES'));
   const { bytes, protectedBytes = bytes.map(() => 0) } = sizes;
+  // `protectedBytes` is the size of each slot's keys that can't be evicted. `indexBytes` is the
+  // memory reserved for search indexes, which the reported `maxmemory` excludes.
   const { maxmemory, indexBytes = 0, usedBytes, freeBytes, isEvicting = false } = shard.report!;
   return {
     ...shard,

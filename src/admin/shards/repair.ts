@@ -94,6 +94,7 @@ export async function repairShards(
     let waiting: string | null = null;
     for (const [at, result] of results.entries()) {
       const reply = await shardOrder(nodesOfShards(nodes, shards[at]!), 'REPAIR', ...words);
+      // `waitsFor` says what the shard still needs before it can finish, or is null.
       const { emptySlots, droppedSlots, waitsFor } = JSON.parse(reply);
       result.emptySlots = unite(result.emptySlots, emptySlots);
       result.droppedSlots = unite(result.droppedSlots, droppedSlots);
@@ -170,6 +171,7 @@ async function rejoin(
   { id, inviter, nodes, servers }: Returning,
   ...options: string[]
 ) {
+  // `inviter` is a running shard that knows the missing one, and invites its replacement.
   const invite =
     inviter.report?.isRestored || inviter.isRemoved ? ['INVITE', 'REPAIR'] : ['INVITE'];
   const invitation = await shardOrder(nodesOfShards(login, inviter), ...invite);

@@ -140,6 +140,7 @@ export class Comparison {
     });
     const type = String(head[0]);
     // The cluster caps expiry times in the far future, so cap the source's as well.
+    // `FAR_DUE_MAX_MS` is the latest expiry time that it stores.
     const ms = Math.min(Number(head[1]), FAR_DUE_MAX_MS);
     const parts = await readerOf(type)?.(ask, key).catch((error: Error) =>
       // The key's type may have just changed, so an error reply only counts as a difference.

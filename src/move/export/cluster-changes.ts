@@ -241,7 +241,10 @@ export class ClusterChanges implements KeysAndChanges {
       const isWanted = () => this.provenAtMs < this.wantedAtMs;
       const hasFunctions = isWanted() || sentAtMs - this.functionsReadAtMs > functionsEveryMs;
       if (hasFunctions) await this.writeFunctions(session);
+      // `wanted` lists the keys whose full state the followers need, since an edit couldn't be
+      // sent.
       const hasAll = this.held === null && this.commands!.wanted.length === 0;
+      // A batch is complete if it reaches the last change that was acknowledged before the request.
       if (batch.isComplete && hasAll && hasFunctions) this.provenAtMs = sentAtMs;
       if (batch.isComplete) await sleep(isWanted() && this.held === null ? checkMs : idleMs);
     }

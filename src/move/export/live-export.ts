@@ -79,6 +79,7 @@ function report(
   }
 }
 
+/** `copyBytes` is the snapshot's size, and `behindBytes` the size of the unacknowledged changes. */
 function describe({ state, behindBytes, copyBytes, sentBytes }: FollowerStatus): string {
   if (state === 'waiting') return 'is waiting for the keys';
   if (state === 'copying') return `has received ${sizeText(sentBytes)} of ${sizeText(copyBytes)}`;

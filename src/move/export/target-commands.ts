@@ -58,6 +58,8 @@ export class TargetCommands {
   }
 
   commandsFor(edit: Edit): readonly Command[] {
+    // `form` is a flush, `edit` for commands that modify the key, or the key's full state:
+    // `string`, `dump`, or `gone` if it was deleted.
     const { form, database, key, due, value } = edit;
     if (form === 'flushall' || form === 'flushdb') {
       this.forgetLosses(form === 'flushdb' ? database : undefined);
@@ -65,6 +67,8 @@ export class TargetCommands {
     }
     if (form === 'edit') return this.edited(edit);
     if (this.needed.size > 0) this.needed.delete(idOf(edit));
+    // `payload` is null if the target can't read the value. `lost` lists any parts that were
+    // dropped.
     const { payload, lost = [] } = form === 'dump' ? payloadOf(this.target, value as Buffer) : {};
     if (lost.length > 0) loseParts(this.verdict, database, key, lost);
     else this.verdict.resolve(partsOfKey(database, key));
@@ -108,16 +112,18 @@ export class TargetCommands {
       const expire = ['HPEXPIREAT', key!, time!, 'FIELDS', '1', field!];
       return kindMax >= expiringFieldsKind ? [['HSET', key!, field!, value!], expire] : null;
     }
-    // Downgrade stream commands for older servers in the same way as `ValueType.olderDump()`.
+    // Downgrade stream commands for older servers that lack idempotent producers and XNACK.
     if ((name === 'xidmprecord' || name === 'xnack') && kindMax < releasedEntriesKind) {
       loseParts(this.verdict, database, words[1]!, [newerParts[name]]);
       if (name === 'xidmprecord') return [];
       const [, key, group, , , , id, , count] = words as readonly Buffer[];
       const delivery = ['TIME', '1', 'RETRYCOUNT', count!, 'FORCE', 'JUSTID'];
+      // Older servers have no ownerless entries, so a placeholder consumer claims the released one.
       return [['XCLAIM', key!, group!, releasedConsumer, '0', id!, ...delivery]];
     }
     // Valkey's JSON module interprets paths differently.
     if (isValkey && name.startsWith('json.')) return null;
+    // This set has the commands that have the same effect when they're replayed on another server.
     return repeatableAsReplicated.has(name) ? [words] : null;
   }
 }

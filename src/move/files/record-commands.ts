@@ -57,6 +57,7 @@ function typeIn({ type }: Fields): string {
  */
 function payloadIn(type: string, { value, base64 }: Fields): Uint8Array {
   if (value === undefined) return bytesIn(base64);
+  // `isText` means that the type's value is a single text, which is passed on without parsing.
   if (typeof value !== 'string' || typeNamed(type)!.json!.isText) return dumpOfJson(type, value);
   try {
     return dumpOfJson(type, JSON.parse(value));

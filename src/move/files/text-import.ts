@@ -23,6 +23,7 @@ export class TextImport implements FileImport {
     private readonly sender: KeySender,
     private readonly options: ImportOptions,
   ) {
+    // `onGrow` must be told how many more bytes are about to be allocated.
     const { databaseOf, onGrow, valueBytesMax } = options;
     if (databaseOf(0) === null) {
       throw new FileError('only RDB files can have keys outside database 0');

@@ -130,6 +130,7 @@ async function send(
 ): Promise<ImportResult> {
   const { say } = options.operator;
   const sender = new KeySender((words) => writer.run(words), {
+    // Without --replace, existing keys aren't overwritten.
     keepsKnown: options.replace !== true,
     keysAtOnce,
     onRefusal: ({ line, why }, { database, key }) => {
@@ -156,6 +157,7 @@ async function send(
     const { message } = error as Error;
     // If a node was lost, it may never answer for the keys that were sent last.
     const isSure = isOfFile && (await sender.end().then(Boolean, () => false));
+    // `settled` is the number of keys that are known to have been written or kept.
     if (isSure && sender.settled === 0) {
       throw new CommandError(`${place}${message}; no keys were imported`);
     }

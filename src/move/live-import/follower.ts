@@ -295,6 +295,7 @@ export class Follower {
 
   private changesFrom(position: Position): Changes {
     const { keys, large, scope } = this.options;
+    // `large.has` tells it which keys are large, so that it keeps their commands for replay.
     const changes = new Changes(position, keys, scope, () => this.wake(), large.has);
     changes.haveFunctionsChanged = true;
     return changes;
@@ -384,12 +385,14 @@ export class Follower {
     const { cluster, copier, large, progress, scope, verdict } = this.options;
     this.isComplete = false;
     this.copy = null;
+    // The snapshot replaces the large values, so it's no longer known which changes they include.
     large.forgetOffsets();
     if (this.needsCheck) await this.check(content);
     else progress.write(cluster, null);
     for (const kind of ['key', 'other'] as const) verdict.resolveAll(kind);
     for (const name of content.modules) if (!isAboutIndexes(name)) loseModuleData(verdict, name);
     const sender = new KeySender(this.sendCopy(offset), {
+      // Overwrite existing keys.
       keepsKnown: false,
       keysAtOnce,
       onRefusal: ({ why }, { database, key }) => {
@@ -407,6 +410,7 @@ export class Follower {
       isWanted: scope.isWanted,
     });
     await sender.end();
+    // Loading the snapshot may have selected another database on the copier's connection.
     copier.forgetDatabase();
     if (this.hasOthers) {
       this.state = 'deleting keys that the source does not have';

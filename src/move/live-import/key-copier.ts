@@ -62,6 +62,8 @@ export class KeyCopier {
   async copyChanges(changes: Changes, onCopied: (keys: number) => void): Promise<void> {
     const { copyFunctions, verdict } = this.options;
     if (changes.haveFunctionsChanged) await copyFunctions();
+    // These module commands have changed something other than a key. Search indexes are copied
+    // separately, and anything else is lost.
     for (const name of changes.moduleCommands) {
       if (!isAboutIndexes(name)) loseModuleData(verdict, `of ${name.toUpperCase()}`);
     }
@@ -160,6 +162,7 @@ export class KeyCopier {
 
   private async writeKey(database: number, name: string, state: FoundState): Promise<void> {
     const { large, onWarning, verdict, writer } = this.options;
+    // Until the write succeeds, it isn't known which changes the cluster's value includes.
     large.forget(database, name);
     // The key belongs to another master of the source's Redis Cluster.
     if (state === 'elsewhere') return;

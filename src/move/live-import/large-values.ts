@@ -119,6 +119,7 @@ export class LargeValues {
     if (!isKnown && (!isLarge || this.values.size >= moveLimits.importLargeValuesMax)) return;
     const id = `${database} ${name}`;
     if (!isLarge) return void this.values.delete(id);
+    // Type codes from `expiringFieldsKind` on may be hashes whose fields can expire.
     const hasExpiringFields = kindOfDump(state.payload, newestLevel()) >= expiringFieldsKind;
     this.values.set(id, { offsets: state.offsets, hasExpiringFields });
   }

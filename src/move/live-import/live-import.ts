@@ -208,6 +208,7 @@ class LiveImport {
       const undo = replicates ? null : await enableEvents(part.reader, part.source, this.say);
       if (undo !== null) this.undo.push(undo);
       part.begin(keys, {
+        // `announce` returns the address that the source should connect to at FAILOVER.
         announce: replicates ? (local) => this.nextMaster().addressFor(local) : null,
         check: isKnown ? null : (content) => this.check(content),
         hasOthers,
@@ -222,6 +223,7 @@ class LiveImport {
       await sleep(watchEveryMs);
       if (this.isStopping || this.isEnded) await new Promise(() => {});
       await this.checkClients();
+      // Renew the lock in case its connection was lost.
       await this.only.keep();
     }
   }
@@ -343,6 +345,7 @@ class LiveImport {
   }
 
   private get canAnnounce(): boolean {
+    // A follower is undecided while it is copying or comparing all keys.
     const isUndecided = this.parts.some(({ follower }) => follower!.isUndecided);
     return !isUndecided && !this.isStopping && !this.isEnded;
   }
@@ -465,6 +468,7 @@ class LiveImport {
       `Switched: the cluster ${has}, and that server now refuses writes. Point all clients ` +
         'at the cluster.',
     );
+    // Only Redis 7.0 and later can read the values that the cluster sends.
     if (this.server.canFollow) {
       this.say(
         'The old server is following the cluster, so that you can switch back. To stop ' +

@@ -95,6 +95,7 @@ export class SourceImport {
   begin(keys: CommandKeys, options: FollowingOptions): Follower {
     const { cluster, position, progress, reader, source } = this;
     const { audit, isOnlySource, match, onWarning, scope, server, verdict, writer } = this.options;
+    // `large` replays the commands that change large values, to avoid copying those values again.
     const large = new LargeValues(reader, writer, server.isValkey, writer.destination.hashTagFor);
     const common = { source, scope, onWarning, verdict, large };
     const copyFunctions = () => audit.copyFunctions(source.name, reader);
@@ -115,6 +116,7 @@ export class SourceImport {
         isOnlySource,
         copyFunctions,
       }),
+      // This finds the changes for which the source sends no keyspace events.
       unreported: new UnreportedChanges({ reader, keys, scope, match, canScanTypes }),
       send: (words) => writer.run(words),
       latestOffset: () => reader.offset(),

@@ -21,6 +21,7 @@ export function pauseSteps(
   sources: readonly Source[],
   { canHoldWrites }: Pick<SourceServer, 'canHoldWrites'>,
 ): readonly string[] {
+  // Before Redis 6.2, CLIENT PAUSE can't pause writes while still serving reads.
   if (!canHoldWrites) return stopSteps;
   return [
     ...sources.map((source) => `${redisCli(source)} client pause 600000 write`),

@@ -125,6 +125,7 @@ export class FollowerServer {
 
   /** Tells the source which formats the replicas can read, including this new one. */
   private admit(follower: Follower): void {
+    // `status` is null for a connection that doesn't replicate, and `reads` is a follower's format.
     const all = [...this.followers].filter((each) => each === follower || each.status !== null);
     this.options.source.admit(all.flatMap(({ reads }) => reads ?? []));
   }

@@ -127,6 +127,7 @@ export class Follower {
     parser.feed(bytes);
     while (parser.next()) this.run(parser.args);
     if (parser.error !== null) this.reply(`-ERR Protocol error: ${parser.error}\r\n`);
+    // keep() copies any incomplete command, because the buffer of `bytes` is about to be reused.
     if (parser.failed) this.socket.destroySoon();
     else parser.keep();
   }

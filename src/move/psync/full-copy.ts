@@ -23,6 +23,7 @@ export class FullCopy {
 
   constructor(log: ChangeLog, source: Pick<KeysAndChanges, 'copy'>) {
     this.written = this.write(source, () => {
+      // begin() returns the log's current end, from which a new follower can start reading.
       this.from = log.begin();
       this.logId = log.id;
     });

@@ -314,6 +314,8 @@ export class RdbReader {
     const { input } = this;
     if (this.left < headBytesMax) return null;
     const from = input.at;
+    // openString() moves past a string's header, and returns its stored size, or -1 if it's
+    // damaged. It sets `openedLength` to the size after decompression.
     const bytes = input.openString();
     const isWhole = bytes >= 0 && bytes <= this.left && bytes <= KEY_BYTES_MAX;
     input.at = from;

@@ -140,6 +140,8 @@ function* keyParts(
         // `wallAheadMs` converts the expiry from the cluster's clock to Unix time.
         yield* [Uint8Array.of(Code.dueMs), dumpedTime(dueMs + keyspace.wallAheadMs)];
       }
+      // A DUMP payload is a type code, the value and a footer. The file has the key after the code,
+      // and no footer.
       yield* [payload.subarray(0, 1), ...dumpedString(key)];
       yield payload.subarray(1, payload.length - footerBytes);
       onWritten();
@@ -175,6 +177,7 @@ function readableBy(target: Target, payload: Uint8Array): Readable {
   const written = changed ?? payload;
   if (written[0]! <= target.kindMax) return { payload: written, lost: [] };
   const lost = new Set<string>();
+  // olderDump() converts the value to an older format, and reports each part that it has to drop.
   const older = type?.olderDump?.(openDump(payload), (part) => lost.add(part));
   return { payload: older ?? null, lost: [...lost] };
 }

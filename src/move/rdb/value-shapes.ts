@@ -60,6 +60,7 @@ const shapes: ReadonlyMap<number, Shape> = new Map<number, Shape>([
   [26, streamShape(4)],
   [27, streamShape(5)],
   [28, ['elements']],
+  // Valkey's type codes from 22 on differ from Redis's, so `valkeyKinds` is added to them.
   [valkeyKinds + 22, [['string', 'string', 8]]],
 ]);
 

@@ -23,6 +23,7 @@ interface Rule {
 }
 
 const subcommandLengthMax = 50;
+/** The descriptions (specs) of the commands that tgcache implements, by name. */
 const own: ReadonlyMap<string, KeyspaceSpec> = new Map(
   [...keyspaceSpecs, ...keyspaceSubcommands].map((spec) => [fullName(spec), spec]),
 );
@@ -71,6 +72,7 @@ export class CommandKeys {
     if (spec !== undefined) {
       // A read command such as PFCOUNT is only replicated if it has modified its key.
       const isRead = spec.flags.includes('readonly');
+      // For a write command, leave out the keys that it only reads, whose use starts with RO.
       return keyPositions(spec, args)
         .filter((_, nth) => isRead || !useOfKey(spec, args, nth).startsWith('RO '))
         .map((at) => args.text(at));

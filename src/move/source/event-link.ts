@@ -38,6 +38,7 @@ export class EventLink {
       connect: connectOf(login.tls),
       explain: (cause) =>
         cause instanceof ConnectionClosed ? new Error('the source closed the connection') : cause,
+      // This sees every reply first, and keeps events from being taken for replies to commands.
       intercept: (reply) => this.take(reply),
     });
     this.client.limitSilence({ ms: silenceMs, text: `no response for ${silenceMs} ms` });
@@ -66,6 +67,7 @@ export class EventLink {
     const [kind, , name] = Array.isArray(reply) ? (reply as readonly Buffer[]) : [];
     if (String(kind) !== 'pmessage') return false;
     const [, database, key] = channel.exec(name!.toString('latin1')) ?? [];
+    // takeKey() records that the key has changed.
     if (key !== undefined) this.changes?.().takeKey(Number(database), key);
     return true;
   }

@@ -37,6 +37,7 @@ export function commandsFor(name: string, args: Args, key: string): readonly Ste
   if (args.is(idAt, '*')) return [];
   const isNamed = args.is(producerAt, 'IDMP');
   const fields = Array.from({ length: args.count - idAt - 1 }, (_, at) => args.view(idAt + 1 + at));
+  // IDMP gives the message's idempotency ID, while IDMPAUTO derives it from the fields.
   const message = isNamed ? copyOf(args, producerAt + 2) : nameOfFields(fields);
   return [
     words,
@@ -57,6 +58,7 @@ function wordsFor(name: string, args: Args, key: string): readonly Word[] | null
     if (!isFirst) return null;
     return [name === 'lmove' && args.is(3, 'LEFT') ? 'lpop' : 'rpop', copyOf(args, 1)];
   }
+  // This set has the commands that have the same effect when they're replayed on another server.
   if (!isMove && !repeatableAsReplicated.has(name)) return null;
   if (differsBetweenServers(name, args)) return null;
   for (let at = 1; at < args.count; at++) words.push(copyOf(args, at));

@@ -49,6 +49,8 @@ export class UnreportedChanges {
   async findSome(changes: () => Changes): Promise<void> {
     const { keys, reader } = this.options;
     const [calls, areEventsOn] = await Promise.all([this.readCalls(), hasEvents(reader)]);
+    // To "suspect" something is to mark it as possibly changed, so that it is copied again. A
+    // "foreign" write is a command that belongs to a module or that tgcache doesn't implement.
     const before = this.calls;
     this.calls = calls;
     changes().suspectFunctions();
@@ -58,6 +60,7 @@ export class UnreportedChanges {
     if (calls === null || before === null) return;
     for (const [name, count] of calls) {
       if (count === (before.get(name) ?? 0)) continue;
+      // No events were missed here, so an empty source is plausible and its keys may be deleted.
       if (ofDatabases.has(name)) changes().suspectAll({ areSomeMissed: false });
       // CONFIG SET may have turned events off for a while, and modules don't have to send any.
       else if (name === 'config|set' || keys.isForeignWrite(name)) this.isAnyKeySuspected = true;

@@ -136,6 +136,7 @@ let current: Connection | undefined;
 const reader = new FrameReader({
   begin(id, size, credit) {
     current = connections.get(id);
+    // Values from `signals.end` up are control signals, and smaller ones are lengths of data.
     if (size < signals.end) return;
     if (current !== undefined) current.signal(size, credit);
     else if (starting.has(id)) starting.get(id)!.destroy();

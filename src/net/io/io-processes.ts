@@ -56,6 +56,7 @@ class IoProcess {
         current = this.sockets.get(id);
         // `sent` counts the bytes that the process has written to the client since its last report.
         if (sent > 0) current?.sent(sent);
+        // Values from `signals.end` up are control signals, and smaller ones are lengths of data.
         if (size >= signals.end) current?.signal(size);
       },
       data: (bytes) => current?.received(bytes),

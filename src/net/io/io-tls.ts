@@ -56,6 +56,7 @@ export class IoTls {
     this.server = server;
     this.version++;
     this.onChange();
+    // trust() takes the new CA certificates, and closes the connections that they no longer cover.
     void this.certified.trust(parseCertificates(String(server.ca ?? '')));
   }
 

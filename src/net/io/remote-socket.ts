@@ -43,6 +43,7 @@ export class RemoteSocket extends EventEmitter {
 
   constructor(
     private readonly id: number,
+    /** The node's own socket for the same connection. */
     private readonly own: Socket & { readonly _handle?: object | null },
     private readonly frames: FrameWriter,
     private receive: Receive,
@@ -103,6 +104,7 @@ export class RemoteSocket extends EventEmitter {
   write(data: Buffer | string, onSent?: () => void): void {
     const { own } = this;
     const bytes = typeof data === 'string' ? Buffer.from(data) : data;
+    // A reply is long from the size at which values are streamed, `streamedValueBytesMin`.
     const isLong = bytes.length >= agreedLimits.streamedValueBytesMin && !this.encrypted;
     if (own.writableLength > 0 || (isLong && this.unreported === 0)) {
       own.write(bytes, onSent);
