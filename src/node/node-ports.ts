@@ -77,9 +77,10 @@ export interface NodeAdapters<Server extends ClientServer = ClientServer> {
   /** Peers of a lower level are refused. */
   readonly oldestPeer: Release;
   /**
-   * The data directory. `leasePromiseMs` is how long release 0.4.0 promised not to vote against its
-   * leader, and `endLeasePromise` deletes that promise. `recordLeader` notes that the node has a
-   * leader now, and `lastLeaderMs` returns when the previous process last did so.
+   * The data directory. A 0.4.0 process may have left a file there with a promise not to vote
+   * against its leader. `leasePromiseMs` returns that promise's duration, and `endLeasePromise`
+   * deletes the file. `recordLeader` notes that the node has a leader now, and `lastLeaderMs`
+   * returns when the previous process last did so.
    */
   readonly directory: Pick<
     DataDirectory,

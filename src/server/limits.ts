@@ -82,7 +82,7 @@ export const serverLimits = {
   aclLogNameBytesMax: 1 * KiB,
   /** Total length of the arguments of a command that MONITOR shows. */
   monitoredBytesMax: 2 * MiB,
-  /** Maximum number of slow commands that are searched. */
+  /** The console picks the slow commands that it shows from this many newest slow log entries. */
   slowCommandsSeenMax: 10_000,
   /**
    * Limits for clients that use CLIENT MAINT_NOTIFICATIONS: the time in which they are asked to
@@ -91,7 +91,7 @@ export const serverLimits = {
    */
   movingSeconds: 10,
   drainMovingMsMax: 10_000,
-  /** A stopping node treats a connection as short-lived up to this age. */
+  /** A stopping node gives connections up to this age `shutdown-grace-ms` to finish their work. */
   shortLivedMsMax: 10_000,
   /**
    * How long `listen-when-ready` keeps the client port closed on a loaded node that finds no
@@ -105,7 +105,10 @@ export const serverLimits = {
   logoutsMax: 1000,
   /** Maximum number of changes in the history of a user. */
   userChangesMax: 16,
-  /** A change to a user counts as late after this long, which allows for shards' clock skew. */
+  /**
+   * If a change to a user takes this long to reach a shard, logins made in the meantime are checked
+   * again or ended. The delay allows for the shards' clock skew.
+   */
   lateChangeMs: 1000,
 } as const;
 

@@ -16,7 +16,7 @@ export interface LeaderRequest extends Nodes {
   readonly command: readonly string[];
   /** How long to keep retrying. */
   readonly withinMs: number;
-  /** Extends the reply timeout for a node that is responsive. */
+  /** Extends the reply timeout once the node has answered a PING, which is sent first. */
   readonly extraTimeMs?: number;
 }
 

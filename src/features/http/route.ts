@@ -44,15 +44,15 @@ export interface Route<Parts = unknown> {
   readonly access: 'anyone' | 'user';
   /**
    * Full names of commands, such as `client|list`. The handler runs only if the user may run all of
-   * them, those on keys at least on some keys.
+   * them. For a command that takes keys, permission for some keys is enough.
    */
   readonly rights?: readonly string[];
   /** Requires a token even when there is no password, so that other sites can't forge requests. */
   readonly wantsToken?: true;
   /**
    * Admits a provisional login, which a node accepts without being sure that its users are up to
-   * date. The route must only show the nodes' health, act through commands, or call confirmAt()
-   * before acting on another node.
+   * date. The route must only show the nodes' health, act through commands, or have the login
+   * confirmed (confirmAt() in confirm-login.ts) before acting on another node.
    */
   readonly allowsProvisional?: true;
   /** The answer contains only results of commands, and these confirm the login themselves. */

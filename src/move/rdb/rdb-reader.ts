@@ -357,7 +357,10 @@ export class RdbReader {
     }
   }
 
-  /** Reads a part's header. Returns the length of its body, or -1 if the header is invalid. */
+  /**
+   * Reads a part's header. Returns the length of its body, or -1 if the header is invalid. `text`
+   * is a double in decimal, whose length bytes 253 to 255 stand for NaN and the infinities.
+   */
   private open(part: 'string' | 'length' | 'text'): number {
     const { input } = this;
     if (part === 'string') {

@@ -60,7 +60,8 @@ export class UnreportedChanges {
     if (calls === null || before === null) return;
     for (const [name, count] of calls) {
       if (count === (before.get(name) ?? 0)) continue;
-      // No events were missed here, so an empty source is plausible and its keys may be deleted.
+      // After missed events, the import won't trust a source that is suddenly empty. Here we know
+      // the cause, so it may delete the cluster's copies of the keys that are gone.
       if (ofDatabases.has(name)) changes().suspectAll({ areSomeMissed: false });
       // CONFIG SET may have turned events off for a while, and modules don't have to send any.
       else if (name === 'config|set' || keys.isForeignWrite(name)) this.isAnyKeySuspected = true;

@@ -48,7 +48,8 @@ export async function askShard(
   const pieces = shards.send(shard, {
     sender: { ...senderFor(exchange, isRouted), sendsReceipt: true },
     bytes: [Buffer.from(`${lines.join('\r\n')}\r\n\r\n`, 'latin1'), body],
-    // With the parameter `shard`, status 503 may be the error of a script that has written.
+    // If the request chose its shard with the query parameter `shard` (`isRouted` is false), status
+    // 503 may be the error of a script that has written.
     mayRepeat: isRouted || method === 'GET',
     isWanted() {
       client.markActive();
