@@ -55,7 +55,11 @@ export const serverLimits = {
    * invalidates everything.
    */
   namedInvalidationsMax: 100_000,
-  /** Maximum number of hosts and libraries from which a node expects Sentinel clients. */
+  /**
+   * A Sentinel client asks for the list of replicas just before it connects to one. A node
+   * remembers this many such announcements, so that it can report its real role to those
+   * connections.
+   */
   replicaReadersMax: 10_000,
   /**
    * Maximum total size of the field names in one command's keyspace notifications. Each name counts
