@@ -3,7 +3,6 @@
 import { LostNodes } from '../../../../src/features/waiting/lost-nodes.js';
 import { WaitQueue } from '../../../../src/features/waiting/wait-queue.js';
 import { WaitingClients } from '../../../../src/features/waiting/waiting-clients.js';
-import { commandOfAll } from '../../../../src/resp/words.js';
 import { Wait } from '../../../../src/server/clients/blocked.js';
 import { Settings } from '../../../../src/settings/settings.js';
 import { HandedOut } from '../../../../src/statemachine/parts/handed-out/handed-out.js';
@@ -62,12 +61,11 @@ export const queueBugs = {
       'serve',
       (original) =>
         function (this: Inside, queued: Inside, claim: Inside) {
-          const { args, keys } = queued;
+          const { words, keys } = queued;
           const isKey = (word: string) => keys.some(({ name }: Inside) => name === word);
-          const words = args.texts(0).map((word: string) => (isKey(word) ? claim.key.name : word));
-          queued.args = commandOfAll(words);
+          queued.words = words.map((word: string) => (isKey(word) ? claim.key.name : word));
           const isSent = original.call(this, queued, claim);
-          queued.args = args;
+          queued.words = words;
           return isSent;
         },
     ),
