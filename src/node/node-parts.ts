@@ -17,7 +17,7 @@ import { Health } from './health/health.js';
 import type { ClusterView } from './members/cluster-view.js';
 import { Holds } from './members/hold.js';
 import { type DetectedMemory, NodeMemory } from './memory/node-memory.js';
-import { Freshness, fullProofHeartbeats } from './operations/freshness.js';
+import { Freshness } from './operations/freshness.js';
 import { Hooks } from './operations/hooks.js';
 import { LeaseReads } from './operations/lease-reads.js';
 import { UncertainCounts } from './operations/lost-operations.js';
@@ -116,19 +116,12 @@ export class NodeParts {
     this.consensus = consensus;
     this.logWatch = new LogWatch({ clock, consensus, state });
     this.readTime = new ReadTime({ state, consensus, clock, logClock });
-    const lastApplied = () => consensus.core?.lastApplied ?? 0;
-    // A contact is what this node knows of the cluster's commit index, from which Freshness bounds
-    // the age of the applied state. The quick kind skips a round trip to the majority, and serves
-    // staleness limits that are too short for the full proof.
-    const quickContact = () => consensus.core?.quickContact ?? null;
     this.freshness = new Freshness({
       clock,
+      // What this node has heard about the cluster's commit index, or null without a leader.
       contact: () => consensus.core?.contact ?? null,
-      lastApplied,
-      quick: {
-        belowMs: fullProofHeartbeats * options.settings.number('heartbeat-interval-ms'),
-        freshness: new Freshness({ clock, contact: quickContact, lastApplied }),
-      },
+      lastApplied: () => consensus.core?.lastApplied ?? 0,
+      heartbeatMs: options.settings.number('heartbeat-interval-ms'),
     });
     this.health = this.makeHealth();
     const { readTime, health } = this;

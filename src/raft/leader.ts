@@ -477,7 +477,8 @@ export class Leader {
   get contact(): Omit<Contact, 'term'> {
     const { log } = this.state;
     const committed = this.readyToServe ? log.committed : log.lastIndex;
-    return { committed, round: this.reads.round, confirmed: this.replicator.confirmedRound };
+    const confirmed = this.replicator.confirmedRound;
+    return { committed, round: this.reads.round, confirmed, acknowledged: confirmed };
   }
 
   private confirmReads(): void {

@@ -190,17 +190,8 @@ export class RaftCore {
       committed,
       round: answeredRound,
       confirmed: isMajority ? answered : Math.min(answered, confirmedAnswers.newest),
+      acknowledged: answered,
     };
-  }
-
-  /**
-   * Like `contact`, but a follower doesn't wait for a second round with the majority. The majority
-   * may then have answered before this node did, by as long as a heartbeat takes to get here.
-   */
-  get quickContact(): Contact | null {
-    const { contact } = this;
-    if (contact === null || this.roles.leader !== null) return contact;
-    return { ...contact, confirmed: this.state.leaderStatus!.answered };
   }
 
   /** Returns the term of an entry, or null if it is not known in memory. */

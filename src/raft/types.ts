@@ -112,6 +112,12 @@ export interface Contact {
    * majority still followed it. On a leader, the newest round that a majority answered.
    */
   readonly confirmed: number;
+  /**
+   * Like `confirmed`, but a follower doesn't wait for a second round with the majority. The
+   * majority may then have answered before this node did, by as long as a heartbeat takes to
+   * arrive.
+   */
+  readonly acknowledged: number;
 }
 
 export interface PeerStatus {

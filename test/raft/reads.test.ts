@@ -399,11 +399,29 @@ test('heartbeats say which answers they take account of: late ones are told from
 
   const follower = new Bench('n1', restoredLog({ configuration: three, terms: [1], commit: 2 }));
   heartbeat(follower, 1, 7, 2, 'n2', 2, 4);
-  expect(follower.core.contact).toEqual({ term: 1, committed: 2, round: 7, confirmed: 4 });
+  expect(follower.core.contact).toEqual({
+    term: 1,
+    committed: 2,
+    round: 7,
+    confirmed: 4,
+    acknowledged: 4,
+  });
   heartbeat(follower, 1, 8, 2, 'n2', 9, 7);
-  expect(follower.core.contact).toEqual({ term: 1, committed: 9, round: 8, confirmed: 7 });
+  expect(follower.core.contact).toEqual({
+    term: 1,
+    committed: 9,
+    round: 8,
+    confirmed: 7,
+    acknowledged: 7,
+  });
   heartbeat(follower, 2, 1, 2, 'n3', 9, 0);
-  expect(follower.core.contact).toEqual({ term: 2, committed: 9, round: 1, confirmed: 0 });
+  expect(follower.core.contact).toEqual({
+    term: 2,
+    committed: 9,
+    round: 1,
+    confirmed: 0,
+    acknowledged: 0,
+  });
 });
 
 test('a leader is in contact with its majority as far as that answered', () => {

@@ -6,8 +6,11 @@
  * deliver old messages late, and a paused node finds old ones when it resumes. But if the leader's
  * message confirms one of this node's heartbeat responses, it must be newer than that response. So
  * we note the time, wait for the leader to confirm a later response, and then wait until the commit
- * index that it sent has been applied. The state is then fresh as of the noted time. The core only
- * reports a confirmation if the leader still had a majority after that response (Contact).
+ * index that it sent has been applied. The state is then fresh as of the noted time.
+ *
+ * The leader may itself have been replaced. The *full* proof therefore only accepts a confirmation
+ * if a majority still followed the leader after our response. The *quick* proof, for very short
+ * staleness limits, doesn't wait for that.
  */
 import type { Clock } from '../../ports.js';
 import type { Contact, LogIndex } from '../../raft/types.js';
@@ -17,8 +20,7 @@ export interface FreshnessOptions {
   /** Null while there is no leader. */
   readonly contact: () => Contact | null;
   readonly lastApplied: () => LogIndex;
-  /** Limits below `belowMs` are judged by this quicker proof instead. */
-  readonly quick?: { readonly belowMs: number; readonly freshness: Freshness };
+  readonly heartbeatMs: number;
 }
 
 /**
@@ -33,34 +35,35 @@ interface Mark extends Pick<Contact, 'round'> {
  * The full proof takes two round trips to the majority, each rounded up to whole heartbeats. With
  * a limit of fewer heartbeats than this, a healthy node far from the majority would refuse reads.
  */
-export const fullProofHeartbeats = 10;
+const fullProofHeartbeats = 10;
 
 /** No further marks are made while this many are unconfirmed, which only delays freshness. */
 const marksMax = 256;
 
 export class Freshness {
-  /** Elapsed time at which the applied state was certainly current. It never goes back. */
-  freshAtMs = Number.NEGATIVE_INFINITY;
+  private readonly full = new Proof();
+  private readonly quick = new Proof();
   private term: Contact['term'] | null = null;
-  /** One mark per round, oldest first, because a confirmation takes several heartbeats. */
-  private readonly marks: Mark[] = [];
-  /** A confirmed moment, and the index that must be applied for the state to be that new. */
-  private target: { readonly atMs: number; readonly index: LogIndex } | null = null;
 
   constructor(private readonly options: FreshnessOptions) {}
 
+  /** Elapsed time at which the applied state was certainly current. It never goes back. */
+  get freshAtMs(): number {
+    return this.full.freshAtMs;
+  }
+
   /** Returns true if the applied state was current at most `ms` ago, as far as this node knows. */
   isWithin(ms: number): boolean {
-    const { quick } = this.options;
-    if (quick !== undefined && ms < quick.belowMs) return quick.freshness.isWithin(ms);
+    const { clock, heartbeatMs } = this.options;
+    const proof = ms < fullProofHeartbeats * heartbeatMs ? this.quick : this.full;
     // Reads the clock again, because this iteration may have begun before the process was paused.
-    return this.options.clock.elapsedMs() - this.freshAtMs <= ms;
+    return clock.elapsedMs() - proof.freshAtMs <= ms;
   }
 
   /** Call it on every tick. */
   tick(): void {
-    this.options.quick?.freshness.tick();
-    const contact = this.options.contact();
+    const { full, quick, options } = this;
+    const contact = options.contact();
     // Until this process has responded, a confirmation may be for a response from before a restart.
     if (contact === null || contact.round === 0) {
       this.term = null;
@@ -68,21 +71,40 @@ export class Freshness {
     }
     if (this.term !== contact.term) {
       this.term = contact.term;
-      this.marks.length = 0;
-      this.target = null;
+      full.restart();
+      quick.restart();
     }
-    this.check(contact);
-    this.mark(contact.round);
+    const lastApplied = options.lastApplied();
+    full.advance(contact.confirmed, contact.committed, lastApplied);
+    quick.advance(contact.acknowledged, contact.committed, lastApplied);
+    const nowMs = options.clock.elapsedMs();
+    full.mark(contact.round, nowMs);
+    quick.mark(contact.round, nowMs);
+  }
+}
+
+/** Follows noted moments until they are confirmed and their commit index has been applied. */
+class Proof {
+  freshAtMs = Number.NEGATIVE_INFINITY;
+  /** One mark per round, oldest first, because a confirmation takes several heartbeats. */
+  private readonly marks: Mark[] = [];
+  /** A confirmed moment, and the index that must be applied for the state to be that new. */
+  private target: { readonly atMs: number; readonly index: LogIndex } | null = null;
+
+  /** Drops the proof in progress, because each leader numbers its rounds separately. */
+  restart(): void {
+    this.marks.length = 0;
+    this.target = null;
   }
 
-  private mark(round: number): void {
-    const atMs = this.options.clock.elapsedMs();
+  mark(round: number, atMs: number): void {
     const last = this.marks.at(-1);
     if (last?.round === round) last.atMs = atMs;
     else if (this.marks.length < marksMax) this.marks.push({ round, atMs });
   }
 
-  private check({ confirmed, committed }: Contact): void {
+  /** The leader had our response to round `confirmed` when it reported `committed`. */
+  advance(confirmed: number, committed: LogIndex, lastApplied: LogIndex): void {
     const { marks } = this;
     while (marks.length > 1 && marks[1]!.round < confirmed) marks.shift();
     // Keep the target fixed, because under load the applied index never catches up with the newest.
@@ -90,7 +112,7 @@ export class Freshness {
       if (marks.length === 0 || marks[0]!.round >= confirmed) return;
       this.target = { atMs: marks.shift()!.atMs, index: committed };
     }
-    if (this.options.lastApplied() < this.target.index) return;
+    if (lastApplied < this.target.index) return;
     this.freshAtMs = this.target.atMs;
     this.target = null;
   }

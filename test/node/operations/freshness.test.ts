@@ -9,10 +9,11 @@ function follower() {
     clock: { elapsedMs: () => state.nowMs },
     contact: () => contact,
     lastApplied: () => state.lastApplied,
+    heartbeatMs: 100,
   });
   return (change: Partial<typeof state>, told: Partial<Contact> | null = {}) => {
     Object.assign(state, change);
-    const before = contact ?? { term: 1, committed: 0, round: 0, confirmed: 0 };
+    const before = contact ?? { term: 1, committed: 0, round: 0, confirmed: 0, acknowledged: 0 };
     contact = told === null ? null : { ...before, ...told };
     freshness.tick();
     return freshness.freshAtMs;
@@ -87,4 +88,25 @@ describe('freshness of a follower', () => {
     tick({ nowMs: 8000, lastApplied: 9 }, { committed: 9, round: 5, confirmed: 5 });
     expect(tick({ nowMs: 8100 }, { confirmed: 6 })).toBe(8000);
   });
+});
+
+it('judges limits below ten heartbeats without waiting for the majority again', () => {
+  let nowMs = 1000;
+  const contact = { term: 1, committed: 5, round: 1, confirmed: 0, acknowledged: 0 };
+  const freshness = new Freshness({
+    clock: { elapsedMs: () => nowMs },
+    contact: () => contact,
+    lastApplied: () => 5,
+    heartbeatMs: 100,
+  });
+  const within = () => [199, 200, 999, 1000].map((ms) => freshness.isWithin(ms));
+  freshness.tick();
+  nowMs = 1200;
+  Object.assign(contact, { round: 3, acknowledged: 2 });
+  freshness.tick();
+  expect(within()).toEqual([false, true, true, false]);
+
+  contact.confirmed = 2;
+  freshness.tick();
+  expect(within()).toEqual([false, true, true, true]);
 });
