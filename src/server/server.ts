@@ -323,7 +323,7 @@ function createMetrics(
 ) {
   const { group, report, clock, readDisk, onWarning } = options;
   const stats = new ServerStats(clock);
-  const machineUsage = new MachineUsage(readDisk);
+  const machineUsage = new MachineUsage(readDisk, onWarning);
   const slowLog = new SlowLog(live);
   const latency = new LatencyEvents();
   const budget = new ClientsBudget({

@@ -290,7 +290,10 @@ export class JournalMover {
     this.keepRoom();
   }
 
-  /** If the file system can't be asked, we assume that it's full, and so borrow nothing. */
+  /**
+   * If the file system can't be asked, we assume that it's full, and so borrow nothing. The server
+   * asks it too, for its metrics, and logs the failure.
+   */
   private async readSpace(): Promise<Space> {
     const full = { freeBytes: 0, totalBytes: 0 };
     const space = await diskSpace(path.dirname(this.options.journalFile)).catch(() => full);

@@ -17,18 +17,35 @@ export class MachineUsage {
   disk: DiskSpace | null = null;
   private since: CpuTime | null = null;
   private diskAtMs = Number.NEGATIVE_INFINITY;
+  private hasDiskFailed = false;
 
-  constructor(private readonly readDisk: () => Promise<DiskSpace | null>) {}
+  constructor(
+    private readonly readDisk: () => Promise<DiskSpace | null>,
+    private readonly onWarning: (fields: Record<string, unknown>, text: string) => void,
+  ) {}
 
   /** Called at least once a second. */
   sample(nowMs: number): void {
     this.sampleCpu(nowMs);
     if (nowMs - this.diskAtMs < diskEveryMs) return;
     this.diskAtMs = nowMs;
-    const note = (disk: DiskSpace | null) => {
-      this.disk = disk;
-    };
-    this.readDisk().then(note, () => note(null));
+    void this.sampleDisk();
+  }
+
+  /** Warns once for each series of failures. */
+  private async sampleDisk(): Promise<void> {
+    try {
+      this.disk = await this.readDisk();
+      this.hasDiskFailed = false;
+    } catch (error) {
+      this.disk = null;
+      if (this.hasDiskFailed) return;
+      this.hasDiskFailed = true;
+      const text =
+        "Can't determine the free disk space. Until that works again, the node can't warn about a " +
+        "full disk, and doesn't extend its journal under heavy load.";
+      this.onWarning({ error: String(error) }, text);
+    }
   }
 
   private sampleCpu(atMs: number): void {
