@@ -1,0 +1,26 @@
+import { expect, it } from 'vitest';
+import type { CommandPipeline } from '../../../src/client/connect/command-pipeline.js';
+import { Operation } from '../../../src/client/connect/operation.js';
+import { SlotLanes } from '../../../src/client/shards/slot-lanes.js';
+
+it("gives the slot's new shard a returned write as one that has never been tried", () => {
+  const received: unknown[] = [];
+  const pipeline = (shard: string) => {
+    const submit = ({ attempt, mayHaveExecuted }: Operation) =>
+      received.push({ shard, attempt, mayHaveExecuted });
+    return { submit } as unknown as CommandPipeline;
+  };
+  let owner = pipeline('old');
+  const lanes = new SlotLanes(() => owner);
+  const kind = { name: 'INCR', repeat: 'once', mayBlock: false } as const;
+  const ignore = async () => {};
+  const write = new Operation(kind, 0, 1000, ignore, ignore, ignore);
+
+  lanes.submit(write, 7);
+  write.attempt = { session: 'of the old shard', number: 1 };
+  write.mayHaveExecuted = true;
+  owner = pipeline('new');
+  lanes.takeBack(write, 7);
+
+  expect(received.at(-1)).toEqual({ shard: 'new', attempt: null, mayHaveExecuted: false });
+});
