@@ -238,17 +238,18 @@ export const field = countsWithin(
 );
 
 /**
- * The tolerances for a key's expiry. The log's clock may run up to 1% fast or slow (`slew`), and a
- * write gets its timestamp between its call and its return. Beyond that, a key may expire at most
- * `earlyMs` early or `lateMs` late. `earlyMs` is 1 ms for rounding, and the rest is for the
- * difference between the nodes' clocks when the leader changes.
+ * The tolerances for a key's expiry. The clock that timestamps log entries may run up to 1% fast or
+ * slow (`slew`), and a write gets its timestamp between its call and its return. Beyond that, a key
+ * may expire at most `earlyMs` early or `lateMs` late. Of `earlyMs`, 1 ms is for rounding, and the
+ * rest is for the difference between the nodes' clocks when the leader changes.
  */
 const slew = 0.01;
 const earlyMs = 5;
 const lateMs = 50;
 /**
- * After a failed write, the clients only read until this many reads have succeeded. A write would
- * advance the log's clock, and so hide a bug that returns expired keys while that clock is behind.
+ * After a failed write, the clients only read until this many reads have succeeded. Keys expire by
+ * the timestamp of the newest log entry, which falls behind during an outage. A write would update
+ * it, and so hide a bug that returns expired keys in the meantime.
  */
 const readsAfterError = 30;
 

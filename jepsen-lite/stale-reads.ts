@@ -9,11 +9,15 @@ import { Recorder } from './recorder.js';
 import { makeClients, type Workload, type WorkloadContext } from './workload.js';
 
 /**
- * A busy machine needs no allowance. Age is measured from a write's acknowledgement until the read
- * is sent, so delays only make it smaller.
+ * The most that a value may be out of date. Its age runs from the acknowledgement of a write that
+ * it misses until the read is sent. Delays on a busy machine only make that shorter, so the check
+ * needs no extra tolerance.
  */
 const staleMsMax = 2000;
-/** The staleness limit is shorter than a fault, so an affected node must stop serving its state. */
+/**
+ * A fault lasts longer than `staleMsMax`, so a node that is cut off has to stop serving reads
+ * before the fault ends.
+ */
 export const staleReadSettings = ['replica-reads=local', `max-staleness-ms=${staleMsMax}`];
 const readersPerNode = 2;
 
@@ -21,7 +25,7 @@ export function staleReads(context: WorkloadContext): Workload {
   const { cluster, phase } = context;
   const key = `stale:${phase}`;
   const [writer] = makeClients(context, 1) as [ReturnType<typeof makeClients>[number]];
-  // This includes nodes that join later.
+  // Read from every address, including those of nodes that only join the cluster later.
   const readers = cluster.places.flatMap(({ id }) =>
     Array.from({ length: readersPerNode }, () => new Reader(cluster.address(id), id, key)),
   );

@@ -61,7 +61,8 @@ export function makeClients(
     // `home` is the node that the client connects to first.
     const home = cluster.ids[at % cluster.ids.length]!;
     const timeoutMs = timeoutsMs[context.random.next() % timeoutsMs.length]!;
-    // With `replica-reads linearizable` READONLY makes no difference.
+    // Clusters that forward writes use `replica-reads linearizable`, so their reads must not be
+    // stale even after READONLY. Their clients send it to test that.
     const all = { ...context, home, timeoutMs, readonly: forward, ...options };
     if (forward || options.stays === true) return new Client({ ...all, stays: true });
     const reader = new Client({ ...all, stays: true });

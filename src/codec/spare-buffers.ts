@@ -1,6 +1,7 @@
 /**
- * A bounded pool of free buffers of mixed sizes. New buffers come in four sizes per doubling, and a
- * request accepts a somewhat larger one, so that values of varying sizes can share a few buffers.
+ * A bounded pool of free buffers of mixed sizes. Callers round new buffers up to standard sizes,
+ * such as 64, 80, 96, 112 and 128 KiB, and a request accepts a somewhat larger buffer. So values of
+ * varying sizes can share a few buffers.
  */
 import { codecLimits } from './limits.js';
 

@@ -18,7 +18,11 @@ export interface RpcMethods {
   'lost-writes': { params: null; result: UncertainWrites };
   /** Asks the leader how many replicas have stored the log up to an index, for WAIT. */
   'replicas-with': { params: number; result: number };
-  /** Announces a Sentinel client that is about to connect to a replica (server/shown-role.ts). */
+  /**
+   * Announces that a Sentinel client has asked for the replicas and is about to connect to one. A
+   * follower then tells that client its real role, even if it calls itself a master to other
+   * clients (server/shown-role.ts).
+   */
   'replica-reader': { params: readonly string[]; result: true };
   /** Asks the leader for a consistency check. */
   'check-request': { params: CheckRequest; result: CheckAnswer };

@@ -33,8 +33,8 @@ export const netLimits = {
    * Limits for the channel between a node and an I/O process (net/io/). `ioFramesBytes` is the size
    * of each side's buffers. While a side has more than `ioWaitingBytesMax` queued for the other, it
    * applies backpressure: the process stops reading from clients, and the node stops reading from
-   * the process. That doesn't slow push messages, so a process is replaced if `ioOutputBytesMax` is
-   * queued.
+   * the process. Messages that clients receive without a request, such as published messages, can
+   * still pile up, so a process is replaced once `ioOutputBytesMax` is queued for it.
    */
   ioFramesBytes: 256 * KiB,
   ioWaitingBytesMax: 1 * MiB,

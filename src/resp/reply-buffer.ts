@@ -19,7 +19,10 @@ const partBytes = 1024 * 1024;
 const headerBytesMax = 24;
 /** Maximum number of filled buffers that wait for recycle(). Older ones are garbage collected. */
 const lentMax = 4;
-/** Maximum number of replies that are streamed only because memory is short. */
+/**
+ * While a client is short of memory, even its small values are streamed (see `isFull`), until this
+ * many streamed replies are queued.
+ */
 const streamedWhenFullMax = 8192;
 const unlimited = () => Number.POSITIVE_INFINITY;
 const noBytes = Buffer.alloc(0);
@@ -30,7 +33,7 @@ export class ReplyBuffer implements ReplySink {
   allowedBytes: () => number = unlimited;
   /** Returns the most bytes that a single reply may encode without streaming. */
   replyBytesMax: () => number = unlimited;
-  /** The size of the current reply's finished parts. The owner resets it after each reply. */
+  /** The size of the current reply's finished parts. Whoever ends a reply must reset this to 0. */
   replyBytes = 0;
   /** Set once a reply exceeds `replyBytesMax`. Output was dropped, so nothing more may be sent. */
   hasOverflowed = false;
@@ -103,6 +106,7 @@ export class ReplyBuffer implements ReplySink {
     return this.streamableCount > 0 && this.byteLength > this.allowedBytes();
   }
 
+  /** How many more replies may be streamed just to save memory. */
   get streamableCount(): number {
     return this.takesLate ? streamedWhenFullMax - this.streamedCount : 0;
   }
@@ -110,7 +114,8 @@ export class ReplyBuffer implements ReplySink {
   /** Returns true if a value of this size should be streamed with late() instead of copied now. */
   defers(bytes: number): boolean {
     if (!this.takesLate) return false;
-    // Stream a value that is large, or that would take the output beyond the size of one piece.
+    // Stream a value that is large, or that would make the buffered output larger than the pieces
+    // in which streamed replies are produced.
     const isLong = bytes >= agreedLimits.streamedValueBytesMin;
     return isLong || this.length + bytes > agreedLimits.streamedPieceBytes;
   }

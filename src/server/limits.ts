@@ -3,7 +3,10 @@ import { assert } from '../errors.js';
 import { KiB, MiB } from '../limits.js';
 
 export const serverLimits = {
-  /** Maximum number of programs that a node remembers as readers of the slot map. */
+  /**
+   * A node remembers which client programs have asked for the slot map, as with CLUSTER SLOTS, to
+   * tell which of them run in cluster mode. It remembers at most this many.
+   */
   mapReadersMax: 2000,
   /** Maximum number and size of one client's unanswered commands. Above it, its input is paused. */
   connectionPendingMax: 4096,
@@ -41,8 +44,8 @@ export const serverLimits = {
   /** Maximum size of other nodes' messages that are passed to subscribers in one turn. */
   peerMessageBytesPerTurnMax: 2 * MiB,
   /**
-   * Maximum number of tracked keys, whatever the setting says. A Map in V8 can hold 2^24 keys, and
-   * recently deleted ones count.
+   * Maximum number of keys that CLIENT TRACKING follows, even if the settings allow more. A Map in
+   * V8 can hold 2^24 keys, and recently deleted ones count toward that.
    */
   trackedKeysMax: 8_000_000,
   /** Share of the heap that client tracking may use if `tracking-table-max-bytes` is not set. */
@@ -56,9 +59,9 @@ export const serverLimits = {
    */
   namedInvalidationsMax: 100_000,
   /**
-   * A Sentinel client asks for the list of replicas just before it connects to one. A node
-   * remembers this many such announcements, so that it can report its real role to those
-   * connections.
+   * With `cluster-enabled no`, followers call themselves masters, but Sentinel clients must see
+   * their real role. So nodes tell each other about clients that have just asked for the list of
+   * replicas (shown-role.ts). A node remembers at most this many of those announcements.
    */
   replicaReadersMax: 10_000,
   /**
@@ -79,7 +82,7 @@ export const serverLimits = {
    * replies. Above it, its socket is paused.
    */
   connectionHeldBytesMax: 64 * KiB,
-  /** Maximum number of clients that are remembered so that a key's history can identify them. */
+  /** The console shows which client changed a key. A node remembers this many clients for that. */
   sendersMax: 20_000,
   /** Maximum length of a client's name, and of a key or channel in ACL LOG. */
   clientNameBytesMax: 4 * KiB,
@@ -95,7 +98,10 @@ export const serverLimits = {
    */
   movingSeconds: 10,
   drainMovingMsMax: 10_000,
-  /** A stopping node gives connections up to this age `shutdown-grace-ms` to finish their work. */
+  /**
+   * Connections up to this age may belong to a short task, such as one PHP page. A stopping node
+   * gives them `shutdown-grace-ms` to finish.
+   */
   shortLivedMsMax: 10_000,
   /**
    * How long `listen-when-ready` keeps the client port closed on a loaded node that finds no
@@ -105,13 +111,20 @@ export const serverLimits = {
   closedStuckMsMax: 60_000,
   /** Maximum number of API tokens in the cluster. Each of them is part of every snapshot. */
   tokensMax: 1000,
-  /** Maximum number of stored browser logouts. Beyond it, all browsers have to log in again. */
+  /**
+   * The cluster lists the console logins that have logged out, until their cookies expire. Beyond
+   * this many, it discards the key that signs the cookies, so all browsers have to log in again.
+   */
   logoutsMax: 1000,
-  /** Maximum number of changes in the history of a user. */
+  /**
+   * The cluster stores the times of this many recent changes to each ACL user, so that a node that
+   * has missed some can tell which logins to end.
+   */
   userChangesMax: 16,
   /**
-   * If a change to a user takes this long to reach a shard, logins made in the meantime are checked
-   * again or ended. The delay allows for the shards' clock skew.
+   * If a change to an ACL user takes at least this long to reach a shard, the logins that the shard
+   * accepted in the meantime are checked again or ended. Shorter delays are ignored, because they
+   * may just be a difference between the shards' clocks.
    */
   lateChangeMs: 1000,
 } as const;

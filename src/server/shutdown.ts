@@ -35,7 +35,10 @@ interface ShutdownParts {
 const pauseMs = 50;
 /** Clients that do not pause are closed after this time. */
 const busyMsMax = 500;
-/** Maximum wait for a client to acknowledge a job. Other shards don't pass on older jobs. */
+/**
+ * When another shard has forwarded a pop such as BLPOP, we wait this long for it to confirm that it
+ * has delivered the element. Waiting longer is pointless, because it would no longer deliver it.
+ */
 const awaitedMsMax = 5000;
 
 /**

@@ -10,6 +10,7 @@ import { encodeTable, readSnapshotFile, removeSnapshotFile } from './snapshot-fi
 
 export class SpoolFile implements SnapshotSpool {
   private readonly fd: number;
+  /** The length and checksum of each chunk, in order. */
   private readonly table: number[] = [];
 
   constructor(private readonly file: string) {
@@ -22,6 +23,7 @@ export class SpoolFile implements SnapshotSpool {
   }
 
   async *read(): AsyncGenerator<Uint8Array> {
+    // `true` reuses the buffers, so each chunk is only valid until the next one is requested.
     for await (const chunk of readSnapshotFile(this.file, encodeTable(this.table), true)) {
       if (chunk === null) throw new Error(`${this.file} is damaged: check the disk`);
       yield chunk;

@@ -1,8 +1,9 @@
 /**
  * Stores the data from before a flush in the `undo` directory, so that the flush can be undone.
- * Each file has a header, log entries, an empty part, and then a backup of the state before those
- * entries, all in the format of backup-format.ts. The file's name gives the range of the log that
- * it covers, so a node can list the files without reading them, and a damaged one can't stop it.
+ * Each file starts with a series of *parts*, which are byte strings with a length and a checksum
+ * (backup-format.ts): a header, one part per log entry, and an empty part to end them. A backup of
+ * the state before those entries follows. The file's name gives the range of the log that it
+ * covers, so a node can list the files without reading them, even if one of them is damaged.
  */
 import { createReadStream } from 'node:fs';
 import { mkdir, readdir, rm } from 'node:fs/promises';

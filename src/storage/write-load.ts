@@ -21,13 +21,17 @@ export class WriteLoad {
   }
 
   /**
-   * Counts one write to the journal. Small writes don't count: a sync that extends the file takes
-   * longer, and only a large write makes up for that.
+   * Counts one write to the journal. Small writes don't count, because they are better off without
+   * a backlog: keeping one means growing the file, which makes each sync slower.
    */
   add(bytes: number): void {
     if (bytes >= storageLimits.heavyWriteBytesMin) this.periodBytes += bytes;
   }
 
+  /**
+   * Call this at the end of each measuring period, which lasts a second. The load counts as heavy
+   * or light again once enough periods in a row have said so.
+   */
   endPeriod(): void {
     const { heavyPeriodBytes, heavyPeriodsMin, quietPeriodsMin } = storageLimits;
     const isContrary = this.isHeavy

@@ -14,8 +14,8 @@ import path from 'node:path';
  */
 const portRange = { first: 11_000, count: 9000 };
 /**
- * Maximum number of attempts. Ports are released only when the process ends, and a run of several
- * hours needs some thousands.
+ * Maximum number of ports that one process tries in its lifetime. It keeps its reserved ports until
+ * it exits, and a test run of several hours needs a few thousand.
  */
 const triesMax = 100_000;
 

@@ -386,8 +386,9 @@ export class TcpTransport implements Transport {
   }
 
   /**
-   * Returns null to accept a connection, or an empty string to close it without a message. A client
-   * that opens this many connections wouldn't read one.
+   * Returns null to accept a connection, or an empty string to close it without a message. That
+   * happens once this node has stopped, or if too many handshakes are in progress. Whoever opens
+   * that many connections isn't going to read an explanation.
    */
   #refusal(): string | null {
     return this.#stopped || this.#handshakes.size >= limits.peerHandshakesMax ? '' : null;
@@ -463,8 +464,8 @@ export class TcpTransport implements Transport {
     if (receiver !== undefined) receiver.onFrame(type, payload);
     else if (type === frameType.messages || type === frameType.bulk) {
       const messages = decodeMessages(payload, from, this.#settings.nodeId);
-      // Tell the pool which entries this memory holds, so that it isn't reused before they are
-      // done.
+      // The decoded entries point into `payload`. Tell the pool about them, so that it doesn't
+      // reuse that memory while they are still needed.
       this.#live().entryMemory?.placeMessages(payload, messages);
       this.#live().onMessages(from, messages);
     } else if (type === frameType.application) this.#takeApplication(connection, payload);

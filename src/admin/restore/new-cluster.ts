@@ -44,8 +44,9 @@ export function newClusterId(old: string | null): string {
 }
 
 /**
- * Resolves when everything is on disk. Call beginRebuild() first, so that no node uses the
- * directory in the meantime. After an interruption, it can be repeated with the same state.
+ * Resolves when everything is on disk. First call beginRebuild() in storage/rebuild.ts, which
+ * writes a marker that keeps nodes from starting on the directory. After an interruption, this
+ * function can be called again with the same state.
  */
 export async function writeNewCluster(
   stores: OpenStores,
@@ -58,7 +59,8 @@ export async function writeNewCluster(
   // This stores the new cluster ID, and gives the directory a new incarnation.
   await directory.beginCluster(newId);
   const { nodeId: id, incarnation } = directory.identity;
-  // This moves the state to the new log's start index, and ends the old clients' sessions.
+  // This moves the state to the new log's start index, and ends the TGCACHE ONCE sessions with
+  // which the old cluster's clients retried their writes.
   machine.beginLog(newLogStartIndex(machine.appliedIndex, nowMs));
   const term = state.term + 1;
   const meta: SnapshotMeta = {

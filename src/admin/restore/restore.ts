@@ -55,7 +55,10 @@ export async function readBackup(
   return { head, digest: reader.digest, machine: finishRestore(restorer, meta) };
 }
 
-/** Replaces the key that shards authenticate with, so it only trusts shards with the new key. */
+/**
+ * Replaces the secret with which shards authenticate each other. The restored shards get a new one,
+ * so that they and the original shards, which may still be running, don't trust each other.
+ */
 export function replaceShardKey({ machine: { shards } }: ReadBackup, key: string): void {
   shards.use({ ...shards.state!, key });
 }

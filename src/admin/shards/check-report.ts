@@ -1,9 +1,11 @@
 /**
- * Combines the replies to TGCACHE SHARD-CHECK into one report. The replies are cumulative: each
- * contains everything that the nodes have observed so far.
+ * Combines the replies to TGCACHE SHARD-CHECK, which watches a cluster for anything that would stop
+ * working with shards, into one report. The replies are cumulative: each contains everything that
+ * the nodes have observed so far.
  */
 
 export interface Finding {
+  /** What sort of problem it is, such as `command` for a command with keys in several slots. */
   readonly kind: string;
   /** The command, script, user, index or setting that the finding is about. */
   readonly what: string;
@@ -26,6 +28,7 @@ interface NodeFindings {
 }
 
 export interface CheckReply {
+  /** Each member's findings by node ID, or null if it didn't answer. */
   readonly nodes: Readonly<Record<string, NodeFindings | null>>;
   readonly findings: readonly Finding[];
 }
@@ -61,6 +64,8 @@ export class CheckTally {
     const runs = [...this.runs.values()];
     const readers = new Set(runs.flatMap(({ mapReaders }) => mapReaders));
     const programs = runs.flatMap((run) => run.programs);
+    // Programs that use keys without ever reading the slot map aren't cluster clients, so each of
+    // them is a finding.
     const plain = programs
       .filter(([client]) => !readers.has(client))
       .map(([client, count]) => ({ kind: 'client', what: '', client, count, example: '' }));

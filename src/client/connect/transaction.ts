@@ -48,6 +48,7 @@ export function transaction(parts: TransactionParts): Send {
       mayHaveExecuted = wasOpen;
       // An earlier attempt may have been executed before the cause of this refusal arose, such as a
       // lack of memory or a revoked permission.
+      // `answered` means that the error is a final reply, unlike MOVED or TRYAGAIN.
       const isAnswer = wasOpen && outcomeOf(refusal) === 'answered';
       const earlier = isAnswer ? await earlierAnswer(connection, attempt, parts) : null;
       if (earlier === null) throw refusal;
@@ -76,7 +77,8 @@ async function earlierAnswer(
   } catch (error) {
     const { message } = error as Error;
     if (message.startsWith('WRONGTYPE ')) return null;
-    // These errors are EXEC's own stored reply, and not a failure of the lookup.
+    // These errors are EXEC's own stored reply, and not a failure of the lookup. DONE means that
+    // EXEC was executed, but its reply was too large to store.
     if (/^(DONE|OOM) /.test(message)) throw error;
     if (connection.isLost || outcomeOf(error as Error) !== 'answered') throw error;
     throw new UncertainError('EXEC', message, error);
@@ -118,6 +120,8 @@ async function sendAll(
   const { reason } = settled[first] as PromiseRejectedResult;
   if (connection.isLost) throw reason;
   if (first === 0) throw new UncertainError('MULTI', reason.message, reason);
+  // This attempt wasn't executed if a queued command failed, if the node rejected EXEC before
+  // looking up its number (as with NOPERM), or if EXEC was redirected.
   if (first < settled.length - 1 || isRejectedBeforeLookup(reason) || movedIn(reason) !== null)
     return { answer: null, refusal: reason };
   throw reason;

@@ -34,7 +34,8 @@ interface Cluster extends Commander {
 export function ioredisClient(redis: Redis): Driver {
   return {
     ...sender(redis),
-    // ioredis may resend a write after it reconnects, and so execute it twice.
+    // `isSafe` would promise that each write is executed once, but ioredis may resend a write after
+    // it reconnects.
     isSafe: false,
     get isOpen() {
       return redis.status !== 'end';
@@ -91,6 +92,7 @@ function singleConnection(
   connectTimeout: number,
 ): SingleConnectionClient {
   const redis = pattern.duplicate({
+    // `ownNode` is a placeholder that means: keep the address of the application's client.
     ...(address !== ownNode && { ...address, path: undefined, sentinels: undefined }),
     db: pattern.condition?.select ?? pattern.options.db,
     connectTimeout,

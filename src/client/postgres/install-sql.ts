@@ -59,8 +59,9 @@ const ownsSchema = `(SELECT pg_has_role(nspowner, 'USAGE')
 
 /**
  * An expression for the installed version, or 0 if nothing usable is installed. Any role can run
- * it. Restoring a dump of version 1 over a later version brings back the identity column, and
- * leaves the newer functions behind.
+ * it. Only version 1's outbox has a `GENERATED AS IDENTITY` column. That is checked before
+ * `tgcache.version()`, because restoring a dump of version 1 over a later version brings back the
+ * old table but leaves the newer functions in place.
  */
 export const installedVersion = `(CASE
     WHEN NOT (${hasRelations(tableNames)} AND ${hasFunctions(['read', 'claim', 'settle', 'watch'])})
@@ -95,8 +96,8 @@ END IF;`;
 
 /**
  * Gives new objects to `keeper`, the outbox's owner, even if a superuser runs the upgrade. It also
- * lets everyone execute the functions. They check permissions themselves, so roles that were passed
- * to `tgcache.allow` earlier don't need a new grant.
+ * lets everyone execute the functions, which check permissions themselves. That way, a role that
+ * was granted access with the SQL function `tgcache.allow` can use the new functions too.
  */
 const shareObjects = `
 FOR item IN SELECT 'FUNCTION ' || oid::regprocedure AS object, proowner AS owner
@@ -112,8 +113,9 @@ LOOP
 END LOOP;`;
 
 /**
- * Creates `tgcache_invalidate` and its siblings in the schema `home`. Everyone may execute them,
- * but they only work for roles that may write to the outbox, so earlier `allow` calls stay valid.
+ * Creates the functions that applications call, such as `tgcache_invalidate`. They go in `home`,
+ * which is a schema on the search path if possible. Everyone may execute them, but they only work
+ * for roles that may write to the outbox, so `tgcache.allow` needn't be called again.
  */
 const createPublicFunctions = publicFunctions.map(
   ([name, parameters, values]) => `

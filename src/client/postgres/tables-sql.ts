@@ -5,8 +5,8 @@ import { literal, ourSchema, safeSearchPath } from './sql-text.js';
  * The expression for an outbox row's ID, which only has to be unique within its transaction. A
  * sequence would change the application's `lastval()`, `random()` would advance its seed, and a
  * random UUID is too slow. So the ID combines the connection's count of inserted rows with the time
- * in microseconds. The count alone keeps IDs unique whatever the clock does, and the time does so
- * if `track_counts` is off.
+ * in microseconds. The count keeps IDs unique whatever the clock does. If PostgreSQL's
+ * `track_counts` setting is off, the count doesn't advance, and only the time keeps them unique.
  */
 export const newRowId = `(pg_stat_get_xact_tuples_inserted('tgcache.outbox'::regclass) * ${2 ** 30}
     + (date_part('epoch', clock_timestamp()) * 1000000)::bigint)`;
@@ -24,8 +24,9 @@ export const areTablesComplete = havePrimaryKeys(tableNames);
 
 /**
  * A failed restore can leave a table with duplicate rows and no primary key, so this removes the
- * duplicates and adds the key. It doesn't matter which duplicate is kept, because emptying
- * `incarnation` makes the relays clear every prefix.
+ * duplicates and adds the key. It doesn't matter which duplicate is kept, because this also deletes
+ * the random ID in the `incarnation` table. When that ID changes, the relays assume that they have
+ * missed invalidations, and clear every prefix.
  */
 const addPrimaryKeys = Object.entries(primaryKeys).map(
   ([table, key]) => `

@@ -107,7 +107,7 @@ export interface Mark {
   readonly last: Position;
   readonly steps: number;
   readonly newestAt: number;
-  /** A copy of the newest change without its key, which the next command may update. */
+  /** A copy of the newest change's header, which is restored too because amend() may change it. */
   readonly newest: Uint8Array;
 }
 
@@ -404,7 +404,7 @@ export class Cursor {
     return isOne || bytes[this.at + Byte.otherDatabase] === database;
   }
 
-  /** The first database that the change concerns. */
+  /** The database of the change. SWAPDB also has a second one, which is `otherDatabase`. */
   get database(): number {
     return this.piece.bytes[this.at + Byte.database]!;
   }

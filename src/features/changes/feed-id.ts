@@ -24,7 +24,10 @@ export interface FeedPlace {
   readonly due: number;
 }
 
-/** Larger than the number of changes of one entry that a ring can hold. */
+/**
+ * The `place` that means "after all of the entry's changes". It is larger than the number of one
+ * entry's changes that a ring can hold.
+ */
 export const behindAll = 5_000_000;
 const placeMax = 9_999_999;
 /**
@@ -38,6 +41,7 @@ const lowDigits = 10;
 export const fromBegin: FeedPlace = { index: 0, place: 0, due: 1 };
 
 export function feedId({ index, place, due }: FeedPlace, log: number): string {
+  // `logs` is 1000, so the number that identifies the log takes the last three digits.
   const low = String(place * logs + log);
   return `${index}-${due === 0 ? low : due + low.padStart(lowDigits, '0')}`;
 }

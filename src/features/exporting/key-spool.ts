@@ -21,6 +21,9 @@ const lineFeed = 10;
 
 export interface SpooledKey {
   readonly record: number;
+  /**
+   * The pass that read the key. Each later pass reads the keys that have changed in the meantime.
+   */
   readonly round: number;
   readonly database: number;
   readonly key: Uint8Array;
@@ -38,7 +41,10 @@ export class KeySpool {
   /** The keys whose values have not begun yet, from `nextKey` on. */
   private keys: SpooledKey[] = [];
   private nextKey = 0;
-  /** The line before the current payload, and what is left of that payload with its line end. */
+  /**
+   * Each DUMP reply is a line `$LENGTH`, a payload and CRLF. `line` collects that first line, and
+   * `left` counts the bytes of the payload and the CRLF that are still to come.
+   */
   private line = '';
   private left = 0;
   private payloadBytes = 0;
@@ -119,7 +125,10 @@ export class KeySpool {
     }
   }
 
-  /** Yields the body of an RDB file in pieces, with only the newest entry for each record. */
+  /**
+   * Yields the body of an RDB file in pieces, with only the newest entry for each record. `rounds`
+   * holds the last round in which each record was read.
+   */
   async *records(rounds: Uint8Array): AsyncGenerator<Buffer, void, void> {
     let [left, isKept, database] = [0, false, -1];
     for (let position = 0; position < this.length; ) {

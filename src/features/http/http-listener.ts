@@ -132,8 +132,8 @@ export class HttpListener implements ClientListener {
 
   async open(): Promise<void> {
     const { host, port, onTaken } = this.options;
-    // The Node.js server never listens by itself: it receives sockets from `listener`. It checks
-    // for slow requests only after this event.
+    // The Node.js server never listens by itself, because it receives its sockets from `listener`.
+    // But it only enforces its request timeouts after a `listening` event, so we emit one.
     this.http.emit('listening');
     await prepareMetrics(this.server);
     try {
@@ -354,7 +354,8 @@ export class HttpListener implements ClientListener {
     const connection = this.connections.get(socket);
     const arriving = connection?.arriving ?? null;
     const isTimeout = error.code === 'ERR_HTTP_REQUEST_TIMEOUT';
-    // Bodies.parts() ends this request if nothing more arrives.
+    // An authenticated user may exceed the timeout while the body is still `arriving`. The code
+    // that reads the body (command.ts) ends the request if the upload stalls.
     if (isTimeout && arriving !== null && this.known.has(arriving)) return;
     // If a request is running, the client would mistake the error for that request's response.
     const isAlone = connection?.length === 0;

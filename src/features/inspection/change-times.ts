@@ -34,7 +34,9 @@ const ageMsMax = 86_400_000;
 /** An entry that is older than this when it arrives means that this node is catching up. */
 const lateMsMax = 5000;
 /**
- * Maximum number of changes by which a key that was read at another node can be ahead of this node.
+ * A version that was read on another node may be newer than this node's change counter. Up to this
+ * many changes ahead, it counts as recent. Beyond that, it counts as an old version, because the
+ * counter wraps around.
  */
 const aheadMax = 1_000_000;
 

@@ -3,7 +3,8 @@ import { KiB, MiB } from '../../limits.js';
 
 export const inspectionLimits = {
   /**
-   * Limits for the near cache report: tracked keys to sample, keys to iterate over per event loop
+   * Limits for the report on the keys that applications cache in their own memory (near caches):
+   * keys to sample from those that CLIENT TRACKING follows, keys to iterate over per event loop
    * iteration, applications per node, and folders per application.
    */
   nearKeysMax: 50_000,
@@ -13,18 +14,20 @@ export const inspectionLimits = {
   /** Total length of the names on one page of keys. The last name may exceed it. */
   httpPageNameBytesMax: 1 * MiB,
   /**
-   * Number of metric rows: an hour of five seconds each, and one more because nodes start their
-   * rows at different times.
+   * The length of the metric history, which has one row per five seconds. That makes 720 rows for
+   * an hour, plus one because nodes start their rows at different times.
    */
   metricRowsMax: 721,
-  /**
-   * Limits for the key history: changes to keep of each of the three kinds (up to 40 bytes each),
-   * the minimum age of a change before it is overwritten, changes of whole databases to keep, and
-   * changes of each kind whose clients a node reports in one reply.
-   */
+  /** The key history keeps this many changes of each of its three kinds, at up to 40 bytes each. */
   keyHistoryChangesMax: 2 ** 18,
+  /** A full history skips new changes rather than overwrite any that are younger than this. */
   keyHistorySpanMs: 10_000,
+  /** How many changes to whole databases, such as FLUSHDB, the history keeps. */
   keyHistoryFlushesMax: 100,
+  /**
+   * Nodes tell each other which client made a change. One reply covers this many changes of each
+   * kind.
+   */
   keyHistorySendersMax: 1000,
   /**
    * Limits for the busiest keys: commands that a node samples per second, keys counted per command,
@@ -51,7 +54,8 @@ export const inspectionLimits = {
   jobsMax: 4,
   jobsEndedMax: 20,
   /**
-   * Maximum number of keys whose change has an unknown outcome. Above it, a job checks them first.
+   * A bulk job may not learn whether it changed a key, for example if the leader fails. With more
+   * than this many such keys, it retries them before it continues.
    */
   jobKeysOpenMax: 10_000,
   /** Maximum numbers of queues and of consumer groups that a node measures. */

@@ -44,7 +44,8 @@ export class LackingKeys {
   }
 
   /**
-   * Clears the positions when a full copy begins, because it can't be resumed from an earlier one.
+   * Call this when the link starts to copy all keys again. It can't resume from an earlier position
+   * after that, so each key's position becomes '', which means no position.
    */
   restart(): void {
     for (const key of this.keys) key.at = '';

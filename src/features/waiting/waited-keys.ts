@@ -1,8 +1,9 @@
 /**
- * Tracks the keys on which this node's clients are blocked. That feeds the reports, and protects
- * queues from eviction, because the keys' names are recorded in the log
+ * Tracks the keys on which this node's clients are blocked, for reports to operators. It also logs
+ * their names, which protects those queues from eviction
  * (statemachine/keyspace/eviction/protected-names.ts). A name is logged once, when the first wait
- * for it ends. A command that serves a blocked client records its keys by itself.
+ * for it ends. That isn't necessary if the client was served, because applying HAND-OUT protects
+ * the keys too.
  */
 
 import { agreedLimits } from '../../agreed-limits.js';
@@ -101,8 +102,9 @@ export class WaitedKeys {
       this.count(waiters, group, 1);
     }
     this.waits.set(client, wait);
-    // Log a cluster's very first wait immediately. It may never end, and the warning about evicted
-    // jobs is only enabled once a wait has been logged.
+    // Log a cluster's very first wait immediately, because it may never end. The leader warns when
+    // it evicts keys without a TTL, which may be jobs, but only once the log shows that the cluster
+    // is used for queues.
     if (!this.parts.group.keyspace().names.hasWaitedFor) this.remember(spec, args, words);
     return () => {
       for (const waiters of keys) this.count(waiters, group, -1);

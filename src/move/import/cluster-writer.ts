@@ -69,6 +69,8 @@ export class ClusterWriter {
     if (sessions.length !== shards.length) return false;
     const answers = destination.shards.map(({ slots: [range] }, at) => {
       if (range === undefined) return true;
+      // knows() tests the session with a harmless write to an unused key. The hash tag puts that
+      // key in one of this shard's slots.
       const tag = destination.isSharded ? tagOfSlot(range[0]) : '';
       return shards[at]!.knows(sessions[at]!, `tgcache:import${tag}`);
     });

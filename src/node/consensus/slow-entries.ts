@@ -1,8 +1,8 @@
 /**
- * Tracks entries that can take far more work than their size suggests, such as scripts. They would
- * slow down a restart, so their total time counts toward the next snapshot. They can also kill the
- * process without an exception, so the log store records which one is being applied, and the next
- * start reports it.
+ * Tracks entries that can take far more work than their size suggests, such as scripts. Replaying
+ * them would slow down a restart, so the more time they take, the sooner the node writes its next
+ * snapshot. They can also kill the process without an exception, so the log store records which one
+ * is being applied, and the next start reports it.
  */
 
 import { adviceForEntry } from '../../errors.js';
@@ -22,12 +22,13 @@ export interface SlowEntriesOptions {
 export class SlowEntries {
   /**
    * The time that such entries have taken since this process started. Time that is normal for an
-   * entry's size has little weight, because the log's size triggers a snapshot anyway.
+   * entry's size is heavily discounted, because large entries trigger a snapshot anyway by making
+   * the log grow.
    */
   totalMs = 0;
   /**
-   * Credit from recent entries that took less time than their size allows. It keeps a pause of the
-   * process from being counted as a slow entry.
+   * The time left over from recent entries that were quicker than their size allows. A later entry
+   * may use it up, so that a chance delay, such as a garbage collection, doesn't count as slow.
    */
   private spareMs = 0;
   private entryBytes = 0;

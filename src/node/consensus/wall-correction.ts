@@ -55,9 +55,11 @@ export class WallCorrection {
       this.wanted = { aheadMs, sinceMs: nowMs };
     }
     if (nowMs - this.wanted.sinceMs < stableOffsetMs) return;
-    // Wait until earlier proposals are applied, so that only one correction is in flight.
+    // `isAhead` is true while this leader has proposed entries that it hasn't applied yet. Wait for
+    // those, so that only one correction is in flight.
     if (consensus.isAhead) return;
-    // laterStamp() keeps `isAhead` true until this entry has been applied.
+    // `isAhead` compares the newest proposed stamp with the newest applied one. laterStamp() is
+    // later than all applied stamps, so `isAhead` stays true until this entry has been applied.
     consensus.log((stamp, seed) => encodeWallClock(stamp, seed, aheadMs), consensus.laterStamp());
   }
 

@@ -49,7 +49,8 @@ export class Restorer {
     // Links copy keys from other clusters. They are paused, as this may only be a test copy.
     const links = pauseLinks(machine);
     const meta = this.firstMeta(head, configuration);
-    // End the old cluster's sessions, and skip the key versions that it may have used since.
+    // The old cluster's clients may have seen changes that the backup lacks. So end their TGCACHE
+    // ONCE sessions, and advance the version numbers that WATCH compares, so that none is reused.
     machine.beginLog(meta.lastIncludedIndex);
     const goesOn = () => !isStopped() && isWanted();
     const isStored = await writeState(snapshotStore, meta, machine, goesOn);

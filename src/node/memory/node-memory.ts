@@ -82,6 +82,10 @@ export class NodeMemory implements MemoryReport {
     return this.inForce(this.reported);
   }
 
+  /**
+   * Returns the limit that the cluster goes by. That is the hard limit if `hardLimitsSetting` is
+   * set, and otherwise the innermost cgroup's, as in older releases.
+   */
   private inForce(limit: MemoryLimit): MemoryLimit {
     return this.shared(hardLimitsSetting) === null ? limit : withHardLimit(limit);
   }
@@ -115,8 +119,9 @@ export class NodeMemory implements MemoryReport {
   }
 
   /**
-   * Returns an error text if raising `maxmemory` to this value would shrink the cache. A node with
-   * ample memory for its `maxmemory` gets a larger capacity (plan.ts), which it would lose.
+   * Returns an error text if raising `maxmemory` to this value would shrink the cache. A node whose
+   * limit is *ample*, meaning at least twice `maxmemory` plus 200 MiB, gets a larger capacity
+   * (plan.ts). It loses that if the new value makes its limit no longer ample.
    */
   problemWith(maxmemory: string): string | null {
     const wanted = Number(maxmemory);

@@ -34,7 +34,10 @@ const trustedShare = 0.9;
 const renewedShare = 1 / 3;
 /** Requests are at least this fraction of a lease's duration apart. */
 const askedAgainShare = 1 / 10;
-/** The log's time may run 1% faster than the leader's clock, which may run 1% faster than ours. */
+/**
+ * The log's time may run 1% faster than the leader's clock, which may run 1% faster than ours.
+ * Together that is just over 2%, which is rounded up.
+ */
 const fastestLogClock = 1.03;
 
 export class LeaseReads {
@@ -84,6 +87,7 @@ export class LeaseReads {
     if (lease === null || !this.isValid(this.ageOf(lease, clock.elapsedMs()))) return false;
     if (!this.hasApplied(lease, core)) return false;
     if (core.role === 'leader') return true;
+    // On a follower, no unapplied entry may affect anything but its own keys, such as a user.
     return this.unapplied.check(core, state.machine) && this.unapplied.changeOnlyNamedKeys;
   }
 
@@ -108,7 +112,9 @@ export class LeaseReads {
   }
 
   /**
-   * No other node can have served anything newer than the commit index that the leader announced.
+   * Returns true if this node has applied the lease's index. A leader must also have applied the
+   * highest commit index that it has sent to a follower (`announcedCommit`, 0 on other nodes),
+   * because clients may already have read those entries there.
    */
   private hasApplied({ index }: Lease, core: RaftCore): boolean {
     return this.options.state.machine.appliedIndex >= Math.max(index, core.announcedCommit);

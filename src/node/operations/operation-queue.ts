@@ -48,7 +48,10 @@ export interface ReadSegment {
   readonly ops: DeferredOps;
   /** Identifies the ReadIndex round for these reads. It is 0 until their iteration ends. */
   token: number;
-  /** When the token was assigned, in WaitingReads ticks. A follower's read timeout starts here. */
+  /**
+   * The tick at which the token was assigned. On a follower, the timeout for these reads starts
+   * then.
+   */
   askedTick: number;
   confirmed: boolean;
   /** False if none of the segment's operations needs proof of who the leader is. */
@@ -94,8 +97,9 @@ interface BatchSegment {
   /** True if applying the batch could keep the leader silent long enough to cause an election. */
   mayTakeLong: boolean;
   /**
-   * The batch's log entry, or 0 while it is unknown. Both fields must match before the batch is
-   * taken, because a new leader may put a different entry at the same index.
+   * The index and term of the batch's log entry, or 0 while they are unknown. takeBatch() compares
+   * both with the committed entry, because a new leader may put a different entry at the same
+   * index.
    */
   index: LogIndex;
   term: Term;
@@ -834,7 +838,10 @@ function unplaced(sent: Batch): BatchSegment {
   return batch;
 }
 
-/** Returns true if the batch has none of the origin's operations, so it may pass its reads. */
+/**
+ * Returns true if the batch may be applied before this origin's postponed reads, because the origin
+ * has no write in this batch or a later one.
+ */
 function mayPass(batch: BatchSegment, origin: Origin): boolean {
   return origin.lastWrite < batch.number;
 }

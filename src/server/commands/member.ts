@@ -29,6 +29,7 @@ const admin = {
   flags: ['admin', 'noscript', 'loading', 'stale', 'no_multi'],
   since: '7.2.4',
 } as const;
+/** Tells refusalText() that these commands have no key from which to compute the slot for MOVED. */
 const keyless = { keys: { first: 0, last: 0, step: 0 } };
 const syntax = '<LIST | ADD node-id address [LEARNER | SPARE] | PROMOTE node-id | REMOVE node-id>';
 
@@ -96,9 +97,9 @@ function list(parts: MemberCommandParts, client: Client, args: Args, reply: Repl
 
 /** Returns how a learner becomes a voter. A spare only does so to replace a lost member. */
 function promotionOf({ role, staysLearner, isSpare }: MemberRow): string {
-  // With `staysLearner`, only an operator promotes the learner.
   if (role !== 'learner') return '';
   if (isSpare) return 'spare';
+  // With `staysLearner`, only an operator promotes the learner.
   return staysLearner ? 'manual' : 'automatic';
 }
 
@@ -124,7 +125,8 @@ async function answer(
   const { reply } = client;
   if (result.kind === 'error') reply.error(result.text);
   else if (result.kind === 'refused') refuse(parts, result.refusal, args, reply);
-  // The note may contain text from the client. A line break in it would end the reply.
+  // `note` is a hint for the operator, which may quote the command's arguments. A line break in it
+  // would end the reply.
   else reply.simple(`OK ${result.note}`.trimEnd().replace(/[\r\n]/g, ' '));
 }
 

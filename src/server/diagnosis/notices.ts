@@ -90,7 +90,11 @@ function* leftoverRestore({ nodeId, settings }: NoticeParts): Iterable<Notice> {
 const namedClientsMax = 3;
 const nameCharsMax = 60;
 
-/** After it has followed a MOVING, node-redis no longer reconnects when its node crashes. */
+/**
+ * Warns about node-redis clients that have enabled maintenance notifications. A stopping node sends
+ * them a MOVING message with another node's address. Once node-redis has switched to that node, it
+ * no longer reconnects if the node crashes.
+ */
 function* movableNodeRedis({ nodeId, settings, clients }: NoticeParts): Iterable<Notice> {
   if (settings.redisValue('maint-notifications') !== 'yes') return;
   const names = new Set<string>();

@@ -53,8 +53,8 @@ function shown(spec: SpecBase, args: Args, at: number, bytesMax: number): string
 }
 
 /**
- * Returns the number of arguments that the client sent. Scripts may have one more, with the rules
- * of the user.
+ * Returns the number of arguments that the client sent. If a user with restricted permissions runs
+ * a script, the server appends that user's ACL rules as one more argument.
  */
 export function countSent(spec: SpecBase, args: Args): number {
   // scriptAsUser() returns the variant of a script command that has that extra argument.

@@ -101,7 +101,8 @@ function restore(context: ApplyContext, args: Args, reply: ReplySink): void {
   const type = knownType(context, payload);
   const { keyspace } = context;
   const reader = openDump(payload, stringBytesMax, context.level);
-  // The length of a string value has been checked already (`resultBytes`).
+  // Only trees are charged to the budget while they are unpacked. A string's length was checked
+  // before this function was called, using `resultBytes` in the spec below.
   if (type !== null && isTree(type.code)) reader.budget = keyspace.budget;
   const value = type?.restore(reader, keyspace) ?? null;
   // The payload's strings decompress to more than `unpackedBytesMax` in total.
@@ -139,6 +140,7 @@ function knownType({ level }: ReadContext, payload: Uint8Array): ValueType | nul
 
 /** Returns the level that all members need to restore the same value from a payload. */
 function levelOfDump(payload: Uint8Array): number {
+  // True for Valkey's own kinds, which reuse Redis's numbers and so are renumbered by kindOfDump().
   const isRevised = kindOfDump(payload, newestLevel()) !== payload[0];
   return isRevised ? Level.valkeyPayloads : (typeOfDump(payload)?.level ?? firstLevel);
 }

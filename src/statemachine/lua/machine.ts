@@ -103,8 +103,9 @@ export class Machine {
   /** Number of times that the memory was counted. */
   private counts = 0;
   /**
-   * True once this script's memory has been counted. A count only includes the values that are
-   * there, so from then on, overwriting a table entry with a non-immediate value is charged too.
+   * True once this script's memory has been counted. A count only includes the values that tables
+   * hold at that moment. So from then on, overwriting a table entry is charged too, unless the new
+   * value takes no memory of its own (isImmediate: nil, a boolean or a small integer).
    */
   private isCounted = false;
   private stepsMax = 0;

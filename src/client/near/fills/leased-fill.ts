@@ -49,6 +49,8 @@ export class LeasedFill<T> implements Fill<T> {
   }
 
   storeMiss(ttlMs: number): Promise<boolean> {
+    // These are the conditions for two SETs: the miss note only replaces our own lease, and its
+    // tags are stored unconditionally.
     return writeMissNote(this.read, ttlMs, { ofNote: ['IFEQ', this.holder], ofTags: [] });
   }
 
@@ -62,7 +64,8 @@ export class LeasedFill<T> implements Fill<T> {
 export function withLease<T>(guarded: Fill<T>, read: KeyRead<T>, lease: Lease): Fill<T> {
   return {
     confirm: () => guarded.confirm(),
-    // Feeds delay guarded fills, so release the lease along with the fill to wake up waiters.
+    // Other processes may be waiting for this load. Their feeds may hold back the news of a guarded
+    // fill, but report a deleted lease immediately. So release the lease together with the fill.
     storeValue: async (value) =>
       (await Promise.all([guarded.storeValue(value), lease.release()]))[0],
     deleteValue: (raw) => guarded.deleteValue(raw),

@@ -149,7 +149,8 @@ async function getKey(exchange: Exchange): Promise<void> {
     // A user who may run only GET does not get the TTL.
     ttlMs = Number(nullIfDenied(await ttl) ?? -1);
   } catch (error) {
-    // The client stays open, because after MOVED the request continues at another shard.
+    // Consume the outstanding replies instead of closing the client. If the error is MOVED, this
+    // request still needs the client, because it continues on another shard.
     pieces.discard();
     await Promise.all([ttl, early]);
     throw error;
@@ -271,7 +272,8 @@ async function change(
     ? throwIfError(await caller.ask(command))
     : await onlyAt(caller, named.key!, await versionFor(exchange), command);
   if (reply !== null) return reply;
-  // The new version may also satisfy If-None-Match, so the client can retry.
+  // A null reply means that nothing was written. With only If-None-Match, the key changed after our
+  // check, but its new version may satisfy the condition too. So ask the client to retry.
   throw isFree || match !== undefined ? hasChanged() : busy('the key was changed in the meantime');
 }
 

@@ -201,8 +201,8 @@ export class QueueWatch implements HandOutListener {
         this.parts.faults.reportPeriodic('measuring a queue', error);
         yield 1;
       }
-      // Short-lived keys that carry a single reply could fill the table, so once it is half full,
-      // queues without a key are forgotten immediately.
+      // Some applications block on a new key for each reply that they expect. Such keys could fill
+      // the table, so once it is half full, queues without a key are forgotten immediately.
       const isCrowded = 2 * this.queues.size > inspectionLimits.watchedQueuesMax;
       const isOver = isCrowded || this.parts.clock.monotonicMs() >= queue.keepUntilMs;
       if (!exists && isOver && queue.groups === null) this.queues.delete(name);

@@ -17,7 +17,10 @@ export interface QueryOptions {
 interface ScoredTerm {
   readonly text: string;
   weight: number;
-  /** Whether the term affects the score. A tag only does if it is optional or has a weight. */
+  /**
+   * Whether the term affects the score. Words always do. A tag such as `@color:{red}` only does if
+   * the query marks it as optional with `~`, or gives it a `$weight`.
+   */
   counts: boolean;
 }
 

@@ -43,6 +43,9 @@ const examplePartsMax = 4;
 const keyBytesMax = 80;
 
 const nameOf = (spec: SpecBase) => fullName(spec).replace('|', ' ').toUpperCase();
+/**
+ * A negative slot means either that there are no keys (NO_SLOT), or that they span several slots.
+ */
 const isAcrossSlots = (slot: number) => slot < 0 && slot !== NO_SLOT;
 
 function listed(parts: readonly string[], separator: string): string {
@@ -139,9 +142,9 @@ export class Traffic implements CommandObserver {
   }
 
   private countProgram(client: Client): void {
-    // Only count clients that would need cluster mode. HTTP requests are forwarded between shards,
-    // and tgcache's own client finds the shards by itself.
-    // Both kinds have `goesToLeader`, which makes a node forward their writes.
+    // Only count clients that would have to switch to Redis Cluster mode. `goesToLeader` identifies
+    // the two kinds that wouldn't: HTTP requests, which nodes forward to the right shard, and
+    // tgcache's own client, which finds the shards by itself.
     if (client.goesToLeader) return;
     const program = programOf(client);
     const count = this.programs.get(program) ?? 0;
@@ -150,7 +153,7 @@ export class Traffic implements CommandObserver {
   }
 
   private note(kind: FindingKind, what: string, from: Client | null, example: () => string): void {
-    // Only clients that were created for HTTP end with their login.
+    // `endsWithLogin` (close the client when its login ends) is only set for HTTP clients.
     const http = from?.session.endsWithLogin === true ? ' over HTTP' : '';
     const client = from === null ? '' : programOf(from) + http;
     const id = `${kind}\n${what}\n${client}`;

@@ -83,7 +83,7 @@ interface Request {
 }
 
 function requestsIn(args: Args): readonly Request[] {
-  // valkey-cli 9.1 appends a zero byte to an argument, which `printed` cuts off.
+  // valkey-cli 9.1 appends a zero byte to an argument. printed() returns only the text before it.
   const words = args.texts(2).map((_, nth) => args.printed(2 + nth).toLowerCase());
   const requests: Request[] = [];
   for (let at = 0; at < words.length; ) {
@@ -120,9 +120,11 @@ async function migrate(parts: MoveCommandParts, requests: readonly Request[]): P
     if (target === undefined) throw new ShardError(`ERR Unknown node name: ${node.slice(0, 64)}`);
     return { name: random.bytes(20).toString('hex'), to: target.id, slots, bytes: 0, mayEvict };
   });
+  // Try the rule without logging it. If it refuses, the state is unchanged and `answer` says why.
   const [planned, answer] = rules.plan(state, { orders: wanted }, parts.group.state.shards.facts);
   if (planned === state) throw new ShardError(answer);
   const sizes = await measureSlots(parts);
+  // The targets at a lower level than this shard. They are asked to raise it once all checks pass.
   const lower = new Set<string>();
   for (const order of new Map(
     wanted.map((each) => [`${each.to} ${each.mayEvict}`, each]),

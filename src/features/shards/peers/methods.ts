@@ -43,7 +43,10 @@ export interface Update {
 export interface SharingMessage {
   /** The sender's news and its state of the shared users, taken at the same log position. */
   readonly standing: Standing;
-  /** True if a restored shard's state is accepted, as it is in a repair and in `SHARD SYNC`. */
+  /**
+   * True if the users of a shard that was restored from a backup may be adopted. That is only so in
+   * a repair, and for the command `TGCACHE SHARD SYNC`.
+   */
   readonly isRepair: boolean;
   /** Null unless the sender knows that the receiver has an older state. */
   readonly update: Update | null;
@@ -62,7 +65,10 @@ interface SharingMethods {
   };
   /** Asks the ordering shard to pass its role to the shard with this ID. */
   readonly appoint: { params: string; result: Stamp };
-  /** Returns the users and settings that `SHARE` would replace. `requirepass` is a digest. */
+  /**
+   * Returns this shard's own users and settings, which it would lose if `TGCACHE SHARD SHARE`
+   * turned on shared users. `requirepass` is a digest of that setting.
+   */
   readonly unshared: {
     params: null;
     result: {

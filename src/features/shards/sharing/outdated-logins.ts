@@ -17,10 +17,13 @@ export function endOutdatedLogins(
   let wasOutdated = false;
   sharedSettings.onSettings(() => {
     const [{ state }, { sharing, isShared }] = [log, store];
+    // The users that were both blocked and unblocked since the previous state.
     const blocked = sharedSettings.settingsKnown === 'loading' ? [] : missedBlocks(known, sharing);
+    // What to do with all other users' logins: check their credentials again, or keep them.
     const others = wasOutdated && isShared ? 'check' : 'keep';
     known = sharing;
-    // A shard that already owns slots when sharing is turned on accepted its logins legitimately.
+    // A joining shard's users only count as stale if it owns no slots yet. A shard that was already
+    // serving slots when sharing was turned on had accepted its logins with valid users.
     const isJoining =
       isShared && sharing.isJoining && (wasOutdated || ownSlots(state!).length === 0);
     wasOutdated = state?.isRestored === true || isJoining;

@@ -29,6 +29,8 @@ function checkPairs(name: string): WriteSpec['check'] {
 function setFields(context: ApplyContext, args: Args, reply: ReplySink): number | null {
   let added: number | null = null;
   changeHash(context, args, reply, (hash, changed) => {
+    // `changed` collects the argument positions of the changed fields, unless no listener needs
+    // them.
     added = 0;
     for (let at = 2; at < args.count; at += 2) {
       if (setField(hash, args, at, args.bytes, args.start(at + 1), args.end(at + 1))) added++;

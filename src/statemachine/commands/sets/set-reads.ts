@@ -57,6 +57,7 @@ function smismember(context: ReadContext, args: Args, reply: ReplySink): void {
 
 function srandmember(context: ReadContext, args: Args, reply: ReplySink): void {
   if (args.count > 3) return reply.error(syntaxError);
+  // Parse the count. The empty string means that no option such as WITHVALUES may follow it.
   const wanted = args.count === 2 ? null : randomWanted(context, args, '');
   if (typeof wanted === 'string') return reply.error(wanted);
   const set = openSet(context, args, reply);
@@ -92,6 +93,7 @@ function combine(operation: Operation): ReadSpec['read'] {
     if (areLarge(operation, sets)) {
       // `isHeld` reads frozen views of the sets, because other commands run between the steps.
       const merge = new SetMerge(keyspace, operation, sets, { isHeld: true });
+      // `true` says that the reply is large enough to be streamed.
       return sendStreamed(new MergedMembers(merge), true, reply);
     }
     let [count, length] = [0, 0];

@@ -48,6 +48,7 @@ interface Wanted {
 type Delivered = (stream: StreamItems, reply: ReplySink) => void;
 
 function checkRead(args: Args, level: number): string | null {
+  // XREAD uses the same parser, and `true` selects the syntax of XREADGROUP.
   const options = readOptionsIn(args, true, level);
   return typeof options === 'string' ? options : null;
 }
@@ -131,6 +132,7 @@ function deliver(
   consumer: Consumer,
   { most, noAck }: ReadOptions,
 ): Delivered | null {
+  // `most` is the COUNT option, and `entriesMax` caps what one command may deliver.
   const found = stream.ids(group.lastId + 1n, Math.min(most, entriesMax));
   const ids = within(context.answerBytes, stream, found);
   if (ids.length === 0) return null;
@@ -154,6 +156,7 @@ function claimAndDeliver(
   const ids = within(context.answerBytes, stream, all);
   if (ids.length === 0) return null;
   const entries = stream.pick(ids).map((entry, nth): RepliedEntry => {
+    // With CLAIM, the reply adds two `numbers` to each entry: its idle time and its delivery count.
     if (nth >= idle.length) return { ...entry, numbers: [0, 0n] };
     const held = groups.findPending(group, entry.id)!;
     const deliveries = onceMore(context, held.deliveries);

@@ -104,7 +104,10 @@ function replySummary(
   }
 }
 
-/** Consumers count even if they aren't visited, because all releases must agree on the steps. */
+/**
+ * The steps charged for each consumer in the group. Even consumers that this code doesn't visit are
+ * charged, because a command must cost the same number of steps in every release.
+ */
 const consumerSteps = 20;
 
 function replyPending(
@@ -152,7 +155,8 @@ function replyPending(
 
 /**
  * XPENDING streams its reply if it has to check more entries than this. The number must be the same
- * in all releases, because sessions don't store streamed replies.
+ * in all releases, because it affects the replicated state: TGCACHE ONCE stores replies for
+ * retries, but not streamed ones.
  */
 const checkedAtOnce = () => Math.ceil(agreedLimits.streamedPieceKeys / pieceEntries) * pieceEntries;
 

@@ -11,7 +11,10 @@ import type { ApplyContext, ReadContext } from '../../specs/command-spec.js';
 import { isString } from './string-values.js';
 import { valueIs } from './value-condition.js';
 
-/** An unsharded cluster appends `@@EPOCH` for locks. That suffix is accepted and ignored here. */
+/**
+ * A cluster without other shards may also return `INDEX@@EPOCH`, from which the client library's
+ * locks build their fencing tokens. That suffix is accepted and ignored here.
+ */
 const positionFormat = /^(\d{1,15})(?:(@[0-9a-f]{40}@\d{1,15})|@@\d{1,15})?$/;
 /** No position is this long, so the rest of an argument need not be read. */
 const readChars = 80;
@@ -63,9 +66,10 @@ function guardHolds(context: ApplyContext, args: Args, at: number): boolean {
 }
 
 /**
- * Returns the position for WITHPOSITION, which is just before the current entry, since a fill is
- * its key's first change in that entry. Other changes may follow in the same entry, so IFUNCHANGED
- * doesn't accept this `INDEX-0` form.
+ * Returns the reply to SET ... WITHPOSITION: `INDEX-0`, the position just before the current
+ * entry's first change. A client that reads the change stream from there sees this fill as the
+ * first change to its key. IFUNCHANGED doesn't accept this form, because the key may change again
+ * later in the same entry.
  */
 export function positionOfFill(context: ApplyContext, args: Args): string {
   return `${context.entryIndex}-0${suffixOf(context, args, 1)}`;

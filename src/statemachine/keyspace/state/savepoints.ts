@@ -50,6 +50,8 @@ export class Savepoints {
     if (!this.isUndoable) this.excessBefore = Math.max(0, -state.capacity.untouchedMemoryBytes);
     const { newBytes, newLongBytes } = state.blocks;
     this.open.push({ state, newBytes, newLongBytes });
+    // From now on, every change must be announced first, so that the undo log can copy the old
+    // bytes.
     state.views.undoable(true);
     state.undoLog.begin();
     history.beginUndoable();
@@ -98,8 +100,9 @@ export class Savepoints {
       if (state === last) continue;
       last = state;
       const { records, blocks } = state;
-      // The other regions aren't counted, because they may have spare pages that a node restored
-      // from a snapshot lacks.
+      // Only count the records, the slab and the separate buffers. The other regions may have spare
+      // pages that a node restored from a snapshot lacks, so their copies could differ between
+      // nodes.
       bytes +=
         records.region.undo.keptBytes + blocks.pages.undo.keptBytes + blocks.own.undo.keptBytes;
       if (withFlushed && state !== this.options.state()) bytes += state.capacity.memoryBytes;

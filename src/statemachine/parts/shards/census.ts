@@ -76,9 +76,10 @@ export function damagedClusters({ all, lost }: Census): readonly string[] {
 }
 
 /**
- * Returns an epoch that is higher than any that has been used. Every migration is recorded in two
- * logs, so its epoch can only be forgotten if both are damaged. In that case, the first shard to be
- * repaired skips a range of epochs on behalf of all of them.
+ * Returns an epoch that is higher than any that has been used. Every migration is recorded in the
+ * logs of both its shards, so its epoch can only be forgotten if both are damaged. In that case,
+ * the first shard to be repaired skips `shardEpochsSkipped` epochs, in case they were used. It
+ * records that in `skippedFor`, so that the other shards don't skip again.
  */
 export function freshEpoch(census: Census): number {
   const { all, usedEpoch } = census;
@@ -128,7 +129,9 @@ export function stepEndings(census: Census): readonly StepEnding[] {
       .filter(([from, step]) => isOpen(step) && intactShard(census, from) === undefined)
       .map(([from, { step }]): StepEnding => ({ at, rule: 'settle', details: { from, step } })),
   );
-  // Refuse steps from damaged shards first, or slots given to one could still reach a third shard.
+  // Refuse the open steps from damaged shards before closing any step to them. Otherwise, a source
+  // could take back slots that it gave to a damaged shard, while a late message from that shard
+  // still hands them on to a third one.
   if (refusals.length > 0) return refusals;
   return census.all.flatMap((news): StepEnding[] => {
     const { id: at, giving } = news;
@@ -174,6 +177,8 @@ export function verdicts(census: Census): readonly Verdict[] {
     const claim = best(claims.map(({ owners }) => runOf(owners, first)));
     if (claim !== undefined) return { run: runFor(claim[2], claim[3]), reason: 'claimed' };
     const [, , epoch, last] = newestRun(census, first);
+    // The restored shards that have these slots' keys. `held` is set if the cluster had no shard
+    // state of its own, so it has no epoch for them and ranks last.
     const copies = restored
       .filter(({ slots }) => hasSlot(slots, first))
       .map(({ news: { id, held, owners } }) => runFor(held ? 0 : runOf(owners, first)[2], id));
