@@ -11,10 +11,14 @@ import type { Prefix, Step } from './steps.js';
 interface Parts {
   /** The values that a string can start from: the initial value, and those set by other steps. */
   readonly beginnings: readonly string[];
+  /** Maps each suffix to the step that appends it, or to null if several steps do. */
   readonly suffixes: ReadonlyMap<string, Step | null>;
   /** The distinct lengths of the suffixes. */
   readonly lengths: readonly number[];
-  /** The state before the first suffix, if the suffix is the whole string. */
+  /**
+   * The state that the empty text stands for: `absent` if the key is ever missing, because APPEND
+   * treats a missing key as empty, and otherwise the empty string.
+   */
   readonly empty: StateId;
 }
 

@@ -24,9 +24,12 @@ export class Prober {
   }
 
   /**
-   * Starts a measurement, whose first gap counts from the latest acknowledgement. Pass `rests` to
-   * stop writing when the fault affects a majority, so that no write can succeed. A write advances
-   * the log's clock, which would hide reads of keys that expired during the outage.
+   * Starts a measurement, whose first gap counts from the latest acknowledgement.
+   *
+   * If `rests` is true, the prober stops writing. Pass it when the fault affects a majority, since
+   * no write can succeed then. Keys expire by a clock that log entries advance, so a probe right
+   * after the outage would update that clock, and hide a bug in which reads return keys that
+   * expired meanwhile.
    */
   begin(rests: boolean): void {
     this.longestMs = 0;

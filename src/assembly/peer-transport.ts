@@ -13,8 +13,8 @@ import type { TlsPorts } from './tls-ports.js';
 const silenceMsMin = 3000;
 
 /**
- * Time without data after which a peer connection is closed. Long enough for a leader that is only
- * slow to keep its followers.
+ * Returns how long a peer connection may be silent before it is closed. This allows three election
+ * timeouts, so that a leader that is merely slow doesn't lose the connections to its followers.
  */
 function silenceMsOf({ settings }: NodeConfig): number {
   return Math.max(silenceMsMin, 3 * settings.number('election-timeout-ms'));

@@ -19,8 +19,9 @@ export const logStart: LogPosition = { index: 0, nth: 0 };
  */
 const nthDigits = 10;
 /**
- * The number of possible log IDs. In a feed's positions, the last three digits of `nth` (`nth %
- * logs`) identify the cluster's log.
+ * The number of possible log numbers. A log number is derived from the cluster's ID, so that a
+ * position from another cluster can be detected. In a feed's positions, `nth` is the change's
+ * number times 1000, plus the log number.
  */
 export const logs = 1000;
 
@@ -52,14 +53,18 @@ export function isAfter(one: LogPosition, other: LogPosition): boolean {
   return one.index === other.index ? one.nth > other.nth : one.index > other.index;
 }
 
-/** Returns true if a later mark of a feed cannot be of the same log as an earlier one. */
+/**
+ * Returns true if two marks of a feed, in the order in which they arrived, must come from different
+ * logs: either the index went backwards, or the log number changed.
+ */
 export function isOfOtherLog(later: LogPosition, earlier: LogPosition): boolean {
   return later.index < earlier.index || later.nth % logs !== earlier.nth % logs;
 }
 
 /**
- * Returns true if `change` is the guarded fill whose value was cached at `start`. A fill's position
- * is the start of its log entry, where it is the key's first change.
+ * Returns true if the feed's `change` of a key just reports the guarded fill that we cached at
+ * `start`. We only know a fill's log entry, so it is cached with `nth` 0. The fill is always the
+ * key's first change in that entry.
  */
 export function isFillAt(start: LogPosition, change: LogPosition): boolean {
   return start.nth === 0 && start.index === change.index && start.shard === change.shard;

@@ -53,8 +53,9 @@ export class LatencyHistogram {
 
   /**
    * Returns the buckets of LATENCY HISTOGRAM: upper bounds in microseconds, each about twice the
-   * previous one, with the number of measurements up to each. Empty buckets are left out. The
-   * bounds are those of Redis, whose buckets are one percent wider.
+   * previous one, with the number of measurements up to each. Empty buckets are left out. To report
+   * the same bounds as Redis, they are multiples of 1.032 microseconds, about one percent above our
+   * own multiples of 1.024.
    */
   cumulative(): [us: number, count: number][] {
     const found: [number, number][] = [];

@@ -29,7 +29,10 @@ export interface NodeVerdict {
   readonly provenIndex: number;
   /** The last check that found a dispute. Leaders up to 0.8.0 do not set this field. */
   readonly disputedIndex?: number;
-  /** Number of consecutive mismatches. Each one only counts if the state was new or repaired. */
+  /**
+   * The number of recent checks that found the node different. While it is out of service, another
+   * mismatch only counts if it has been repaired since the last one.
+   */
   readonly differences: number;
 }
 
@@ -39,7 +42,10 @@ export interface Verification {
   readonly index: number;
   readonly atMs: number;
   readonly nodes: readonly NodeVerdict[];
-  /** The nodes that lost their data during a dispute, until an operator clears it. */
+  /**
+   * The nodes whose data was replaced while they were in a dispute, and may have been the only
+   * correct copy. They stay listed until an operator clears the dispute.
+   */
   readonly overwritten?: readonly string[];
   /** The index of the last check with which an operator cleared a dispute. */
   readonly clearedIndex?: number;

@@ -4,12 +4,15 @@
  */
 import type { RaftConfig } from './config.js';
 
-/** After the connection to a leader broke, this number of failed elections is repeated quickly. */
+/**
+ * After shortenTimeout(), such as when the connection to the leader breaks, the next `quickRetries`
+ * timeouts are short: between one and two times `quickRetryTicks`.
+ */
 const quickRetries = 5;
 const quickRetryTicks = 8;
 /** Time in which the answers to a request for pre-votes usually arrive. */
 const preVoteTicks = 4;
-/** Other nodes may take this multiple of the time in which this node stored its own vote. */
+/** We allow other nodes this many times as long to store their votes as our own vote took. */
 const storeShare = 3;
 
 /**
@@ -78,7 +81,7 @@ export class ElectionTimer {
     this.reset();
   }
 
-  /** True while the answers to that are probably on their way. */
+  /** True while the responses to this node's pre-vote requests are probably still on their way. */
   get awaitsPreVotes(): boolean {
     return this.now - this.askedAt < preVoteTicks;
   }
@@ -93,9 +96,9 @@ export class ElectionTimer {
   }
 
   /**
-   * Records that the vote of this node for itself is durable, which is when it asks the others.
-   * Their disks need about as long as its own. If quick retries are due, the next election follows
-   * soon after that time.
+   * Records that this node's vote for itself is durable, which is when it requests the other votes.
+   * During quick retries, this shortens the timeout, but leaves the voters time to store their
+   * votes. We estimate that time from our own disk.
    */
   ownVoteStored(): void {
     if (this.quickRetriesLeft === 0) return;

@@ -37,7 +37,10 @@ export class Leases {
     if (!isNew) this.bind(config.leaseMs);
   }
 
-  /** Identifies this process, so that it gives back no lease of the next one. */
+  /**
+   * A random ID for this process. If its `lease-return` arrives late, the ID keeps the leader from
+   * ending a lease that this node has requested after a restart.
+   */
   get holder(): number {
     const { random } = this.config;
     this.holderNumber ||= 1 + random(2 ** 26) * 2 ** 26 + random(2 ** 26);

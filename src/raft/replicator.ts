@@ -19,7 +19,10 @@ import type { Entry, LogIndex, NodeId, Term } from './types.js';
 /** One round of heartbeats. */
 export interface HeartbeatRound {
   readonly round: number;
-  /** True if learners are asked too and lost messages may be detected. */
+  /**
+   * True if the round goes to all peers, including learners. A response to such a round also lets
+   * resume() check whether appends to that peer were lost.
+   */
   readonly everyone: boolean;
   /** The only voters to ask, or null for all of them. */
   readonly only: readonly NodeId[] | null;
@@ -161,7 +164,8 @@ export class Replicator {
    */
   flush(heartbeats: HeartbeatRound | null, commitMax: LogIndex): void {
     const { log, configurations } = this.state;
-    // The eager followers can wait if enough others are getting the entries now for a commit.
+    // `areReplaced` means that enough followers are due for their entries anyway to reach a commit.
+    // The eager followers can then wait until the next tick.
     const usesEager = !this.eager.areReplaced;
     for (const progress of this.peers.values()) {
       const maySend = this.maySendNow(progress) || (usesEager && this.eager.has(progress.id));
@@ -188,7 +192,10 @@ export class Replicator {
     return only?.includes(peer) ?? isVoter(this.state.configurations.latest, peer);
   }
 
-  /** Continues after an answer from a peer: ends its pause, and asks whether entries were lost. */
+  /**
+   * Call this when a peer responds. It unpauses the peer. If the entries in flight seem to be lost,
+   * it sends an empty append, whose response shows which entries the peer has.
+   */
   resume(progress: Progress): void {
     if (!progress.resume(this.state.log.lastIndex)) return;
     const prev = progress.nextIndex - 1;
@@ -197,7 +204,10 @@ export class Replicator {
     else this.sendAppend(progress, prev, prevTerm, []);
   }
 
-  /** Returns the term before the next append, also if that entry was read from disk. */
+  /**
+   * Returns the term of the entry at `index`, or null if it isn't known. The entry must be in
+   * memory, or be the last one that was read from disk for this peer.
+   */
   private termAt(progress: Progress, index: LogIndex): Term | null {
     const known = progress.lastOldEntry;
     return this.state.log.termAt(index) ?? (known?.index === index ? known.term : null);

@@ -19,7 +19,10 @@ export interface Entry {
   readonly term: Term;
   readonly index: LogIndex;
   readonly kind: EntryKind;
-  /** Opaque to the core. Empty for `noop` and `config`. The codec makes it a part of `record`. */
+  /**
+   * Opaque to the core, and empty for `noop` and `config`. When the codec encodes the entry, it
+   * points this field at the same bytes inside `record`.
+   */
   data: Uint8Array;
   /** The new configuration for a `config` entry, otherwise null. */
   readonly configuration: Configuration | null;
@@ -84,8 +87,8 @@ export interface RestoredLog {
   readonly snapshot: SnapshotMeta | null;
   /**
    * The newest entries, as many as fit in the memory window. Always includes all entries above both
-   * `hardState.commit` and the snapshot's index, because a conflict of terms must be detected
-   * there.
+   * `hardState.commit` and the snapshot's index. Those may be uncommitted, so the core needs their
+   * terms to detect a conflict with a leader's log.
    */
   readonly entries: readonly Entry[];
   /** Index and term before entries[0]: those of the snapshot, of an entry on disk, or 0 and 0. */

@@ -24,10 +24,17 @@ const noBulk = -1;
  * The buffer grows to at most this many times the received bytes, whatever length was announced.
  */
 const growthMax = 16;
-/** Extra space for the incomplete command that a later read may end with. */
+/**
+ * A buffer gets spare space beyond the bytes that have arrived, because the next read may end in
+ * the middle of another command. roomFor() caps that space, but never at less than this.
+ */
 const spareBytesMin = 16 * 1024;
 const nothing = Buffer.alloc(0);
 
+/**
+ * `command` means that a command is complete, `more` that parsing must stop because input is
+ * missing or invalid, and `again` that parsing can continue.
+ */
 type ParseStep = 'command' | 'more' | 'again';
 
 export class RequestParser implements ArgsOwner {
@@ -173,8 +180,8 @@ export class RequestParser implements ArgsOwner {
   }
 
   /**
-   * Moves the pending bytes to a new buffer of `room` bytes. From `takenBytesMin` on, a command is
-   * large: it takes over its buffer instead of being copied.
+   * Moves the pending bytes to a new buffer of `room` bytes. A command of at least `takenBytesMin`
+   * bytes counts as large: this buffer later becomes its log entry, so that it isn't copied again.
    */
   private move(room: number): void {
     // Leave space before a large command, so that BatchWriter can turn it into a log entry in

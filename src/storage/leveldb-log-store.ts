@@ -379,7 +379,9 @@ export class LevelDbLogStore {
   }
 
   /**
-   * With the `files` layout, LevelDB has few entries, so a table per part isn't worth the syncs.
+   * Writes a batch. Passing its `part` makes LevelDB start a new table whenever the part changes,
+   * so that tables don't overlap. With the `files` layout, there are too few entries for that to be
+   * worth the extra syncs.
    */
   private store(operations: BatchOperation[], sync: boolean, part: Part): Promise<void> {
     const { database, layout } = this.options;

@@ -102,6 +102,7 @@ export class LocalNode {
    * answer.
    */
   ask(path: string, password = '', command?: readonly string[]): Promise<Answer | null> {
+    // Some routes require a token even without a password, and then accept any token.
     const authorization =
       password === ''
         ? 'Bearer any'

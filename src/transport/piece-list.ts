@@ -1,10 +1,12 @@
 /**
  * Collects the received pieces of one payload for the frame reader, copying them out of the buffer
- * that all peers' sockets share. A payload may live as long as a log entry, so unless it is in
- * reusable memory, it ends up in a buffer of exactly its size. Whatever the size of the pieces and
- * frames, the memory exceeds the received bytes by at most one block. A large payload gets one
- * block for all of its bytes, because joining blocks would stall this node. Announced bytes that
- * haven't arrived use no physical memory.
+ * that all peers' sockets share into *blocks*, which are buffers of our own.
+ *
+ * A payload may live as long as a log entry, so unless it is in reusable memory, it ends up in a
+ * buffer of exactly its size. Blocks are normally allocated as data arrives, so the memory exceeds
+ * the received bytes by at most one block. But joining the blocks of a large payload would stall
+ * this node, so expect() allocates one block for its whole announced size. The part that hasn't
+ * arrived yet uses no physical memory.
  */
 import { transportLimits } from './limits.js';
 

@@ -63,7 +63,8 @@ async function grow(
 ): Promise<void> {
   // This throws if any member isn't running.
   cluster.refuseDown(cluster.places.filter(({ id }) => members.includes(id)));
-  // An earlier run may have been interrupted before these had joined.
+  // Finish adding any nodes that an interrupted run recorded in cluster.json, but that aren't
+  // members yet. With `true`, becomeCaughtUp() also waits until the node is a voter.
   for (const place of cluster.places.filter(({ id }) => !members.includes(id))) {
     // This creates or renews the certificates, if the cluster uses TLS.
     await cluster.prepare();

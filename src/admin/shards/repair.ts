@@ -28,7 +28,10 @@ export interface RepairOptions {
   readonly lost: readonly string[];
   /** Nodes of shards whose addresses the others do not know, as HOST:PORT or URLs. */
   readonly via: readonly string[];
-  /** The highest fencing token that was handed out. */
+  /**
+   * The highest fencing token that was handed out. The repair chooses a higher epoch than this
+   * token's, so that new tokens are greater than all earlier ones.
+   */
   readonly token?: string | undefined;
   readonly dryRun?: boolean | undefined;
 }
@@ -36,18 +39,23 @@ export interface RepairOptions {
 export interface Repaired {
   readonly id: string;
   readonly name: string;
-  /**
-   * The slots that the shard received without their keys. It deletes the keys in `droppedSlots`.
-   */
+  /** The slots that the shard receives without their keys. */
   emptySlots: SlotRanges;
+  /** The slots whose keys the shard deletes, because other shards own them. */
   droppedSlots: SlotRanges;
-  /** The slots whose restored keys the shard keeps, because their later owner has lost them. */
+  /**
+   * The slots that migrated to another shard after this shard's backup was taken. That shard has
+   * lost their keys, so this one takes the slots back, with the keys from its backup.
+   */
   keptSlots: SlotRanges;
   /** Set if the shards share their users, and those had to be taken from a backup. */
   readonly hasOldUsers?: true;
 }
 
-/** A fencing token's low bits hold a log index, and the rest its epoch (client/locks/locks.ts). */
+/**
+ * A fencing token has a log index in this many low bits (client/locks/locks.ts). The remaining bits
+ * hold its slot's epoch, a number that grows whenever the slot gets another owner.
+ */
 const indexBits = 49n;
 
 /** Calls `onResult` with the changes, or the planned changes, even if the repair then fails. */

@@ -50,6 +50,7 @@ export function parseAddress(text: string): Address {
   return addressOf(parseUrl(text.includes('://') ? text : `redis://${text}`));
 }
 
+/** Formats an address as HOST:PORT. Port 0 marks `ownNode`, whose host is just a description. */
 export function nameOf({ host, port }: Address): string {
   if (port === 0) return host;
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;

@@ -69,10 +69,12 @@ async function learnKinds(router: Router, kinds: CommandKinds): Promise<void> {
       pipeline.isStarting = false;
     } catch (error) {
       route.problem = error;
+      // With `false`, the timer doesn't keep the process alive.
       await pause(retryMs, false);
     }
   }
   clearInterval(warning);
+  // Send the application's commands that have been waiting.
   pipeline.flow();
   await route.refresh();
 }

@@ -127,7 +127,8 @@ export class KeyvStore extends EventEmitter {
     if (guardFills && !failFast) {
       throw new TypeError('keyvStore(): guardFills always fails fast, so remove failFast: false');
     }
-    // A guarded store answers `has` itself, because its `get` would expect a fill.
+    // With `guardFills`, Keyv must not implement `has` through our `get`, because a miss there
+    // makes the store expect a `set` with the loaded value.
     this.throwsInHas = throwOnErrors ?? (guardFills ? false : null);
     this.hider = this.throwsInHas === null ? new HasHider(this, () => this.name) : null;
     this.canDropValues = guardFills || others.retryInvalidations === true;
@@ -155,8 +156,9 @@ export class KeyvStore extends EventEmitter {
       if (this.name === null && !this.isUsed) this.adaptToKeyv6();
       return undefined;
     }
-    // This is an additional Keyv 6. Behind a bridge (see keyv-6.ts), one that has no namespace
-    // would silently adopt the first one's. If it calls the store directly, it either sets or reads
+    // An additional Keyv 6 instance is attaching. Keyv normally wraps a store in its own adapter,
+    // through which an instance without a namespace would silently use the first one's. Returning
+    // `directCapabilities` makes it call the store directly instead. It then either sets or reads
     // `namespace`, which lets us detect a mismatch.
     this.listenersBeforeNext = listeners;
     return (this.name ? directCapabilities : undefined) as undefined;

@@ -11,8 +11,9 @@ import type { Keyspace } from '../keyspace.js';
 import { Script } from '../script.js';
 
 /**
- * Unless it is renewed, a place in line expires after the lock's TTL, clamped to these limits. So
- * all of a crashed process's waiters together delay the others no longer than a holder would.
+ * Unless it is renewed, a place in line expires after the lock's TTL, clamped to these limits. All
+ * of a crashed process's places expire within that time, so however many it had, they block other
+ * waiters for about as long as one crashed holder would.
  */
 const placeMs = { min: 1000, max: 15_000 };
 /** A place in line is renewed this many times within its TTL. */
@@ -147,9 +148,9 @@ export class LockLine {
   }
 
   /**
-   * Runs a script. Older versions didn't need permissions for scripts or sorted sets. For users
-   * that lack them, the plain command `alone` does the same without the line, so they take the lock
-   * whenever they find it free.
+   * Runs a script, and returns whether it succeeded. A user may lack the ACL permissions for
+   * scripts or sorted sets, which older versions of the library didn't need. In that case, this
+   * sends `alone`, a plain command that takes, renews or releases the lock without using the line.
    */
   private async run(script: Script, args: readonly string[], alone: Command): Promise<boolean> {
     const keys = [this.name, `\0line:${this.name}`, `\0waits:${this.name}:`];

@@ -1,7 +1,10 @@
 /**
- * The records that relays keep in the cluster, and the messages that they send through its feeds. A
- * message is the name of a key that a single script creates and deletes. The script uses APPEND
- * because links and imports never cause that event, so a copy of the keys doesn't get messages.
+ * The records that relays keep in the cluster, and the messages that they send through its feeds.
+ *
+ * To send a message, a script creates a key with the message in its name, and deletes it again.
+ * Readers see the name in the feed's `append` event. We create the key with APPEND because tgcache
+ * never uses that command when it copies or imports keys from another cluster. So copying these
+ * keys can't deliver a message there.
  */
 import { randomBytes } from 'node:crypto';
 import type { Reply } from '../driver/driver.js';
@@ -19,7 +22,10 @@ export const onlyShard = '';
 export interface Place {
   readonly shard: string;
   readonly key: string;
-  /** A shard has a second record, which sends no messages, in case the slot of the first moves. */
+  /**
+   * True for a shard's backup record, which is in a different hash slot and sends no messages. It
+   * stays behind if the first record's slot migrates to another shard.
+   */
   readonly isSecond: boolean;
 }
 

@@ -128,7 +128,8 @@ export class BackupSchedule {
     const leftMs = Math.min(this.newestMs, clock.wallMs()) + this.intervalMs - clock.wallMs();
     if (leftMs > 0) return leftMs;
     await this.waitForOthers();
-    // The backup must contain everything that was acknowledged. Other parts report a lost leader.
+    // The backup must contain everything that was acknowledged. Without a leader, retry soon, and
+    // don't log a warning, because the node's health checks already report that problem.
     if (!(await this.options.group.catchUp())) return leaderlessMs;
     if (!this.isStopped) await this.write();
     return this.intervalMs;
@@ -164,13 +165,15 @@ export class BackupSchedule {
     this.newestMs = backup.takenAtMs;
     logger.info({ file, index: backup.index }, 'wrote a backup');
     await this.deleteOld();
-    // This fails if there is no leader, in which case only the next backup will be recorded.
+    // Store the backup's time in the shared settings, so that all nodes can report it. That fails
+    // without a leader, and they then keep reporting the previous backup until the next one.
     await recordBackup(sharedSettings, backup);
   }
 
   /**
-   * Throws if there is no space for a backup of this size. A node without space for its log stops,
-   * so on the same disk there must also be space for the next snapshot and the log until then.
+   * Throws if there is no space for a backup of this size. A node stops if it can't write its log.
+   * So if the data directory is on the same disk, we require three times the size: for the backup,
+   * for the next snapshot, and for the log that accumulates until that snapshot.
    */
   private async checkSpace(bytes: number): Promise<void> {
     const { dataDir } = this.options;

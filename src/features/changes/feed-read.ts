@@ -73,12 +73,17 @@ export class FeedRead implements Reader {
   private last: FeedPlace;
   /** The next record in the scan of existing keys, or null once they have all been sent. */
   private record: number | null;
-  /** The units of work spent since the read last caught up. A limit on it ends the reply. */
+  /**
+   * The units of work spent since the read last caught up. At `feedChecksMax`, it replies with what
+   * it has so far.
+   */
   private checked = 0;
   /** Number of keys and changes that were skipped since the last entry. */
   private skipped = 0;
   /**
-   * The log index from which the read continues. If its user has changed since, it must start over.
+   * The log index from which the read continues. If the user's permissions have changed since then,
+   * the client may have keys that it can no longer read or lack some that it can, so it must start
+   * over.
    */
   private readonly begunIndex: number;
   /** True if the answer ends with a mark, which means that it is complete. */
@@ -206,6 +211,7 @@ export class FeedRead implements Reader {
     if (!this.wants(change)) return this.skip();
     if (this.wanted.packsFills && change.mayWait && this.record === null) return this.pack(change);
     if (!change.isWhole || change.event !== 'swapdb') return this.giveChange(change);
+    // SWAPDB replaces all keys without reporting them, so the client must start over.
     this.end('too-old');
     return 1;
   }

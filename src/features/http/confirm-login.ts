@@ -46,7 +46,9 @@ export async function confirmLogin(
   const spec = server.table.named(command);
   const login = loginOfSender(server, { user, proof });
   if (spec === null || login === null || login.user.check(spec, new Args()) !== null) return false;
-  // A cookie could have come from any password that the sender knows, so all must still be valid.
+  // For a login by cookie, the sender can't tell which of the user's passwords was used, so the
+  // proof lists all the hashes that it knows. Any of them could be the one, so all must still be
+  // valid.
   const holds = (hash: string) =>
     loginOfSender(server, { user, proof: { kind: 'password', hashes: [hash] } }) !== null;
   return proof.kind !== 'password' || proof.hashes.every(holds);

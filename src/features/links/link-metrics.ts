@@ -24,6 +24,7 @@ const behindMsMax = 30_000;
 
 export function linkFindings({ name, state, behindMs, server }: LinkStatus): Finding[] {
   const is = (what: string) => [finding('link', null, `The link ${name} is ${what}.`)];
+  // `server` is the address of the source's node, or null if the link isn't connected.
   if (state === 'waits') return is(server ? 'refused' : 'interrupted');
   if (state === 'paused') return is('paused');
   return state === 'follows' && (behindMs ?? 0) > behindMsMax

@@ -6,20 +6,29 @@ export const searchLimits = {
   searchTurnMs: 2,
   /** Replaces `searchTurnMs` while changed keys are waiting to be indexed. */
   searchHurriedTurnMs: 8,
-  /** Also caps each time slice at this many steps per millisecond, regardless of the clock. */
+  /**
+   * A time slice also ends after this many steps for each millisecond of its length, even if the
+   * clock hasn't advanced. A step is the work up to a generator's next `yield`.
+   */
   searchStepsPerMs: 4096,
   /** The timeout for a search that doesn't specify TIMEOUT. */
   searchTimeoutMs: 5000,
   /**
    * The maximum total size of a node's queued searches, counting each as its command plus 8 KiB.
-   * The same amount again is split into `searchWaitingShares` allowances, and each index may use
-   * one.
    */
   searchWaitingBytesMax: 32 * MiB,
+  /**
+   * Keeps one slow index from locking out the others. An index whose queue is smaller than
+   * `searchWaitingBytesMax` divided by this number may still add searches, until the node's total
+   * reaches twice that limit.
+   */
   searchWaitingShares: 256,
   /** Maximum number of matches that one search orders or aggregates. */
   searchHitsMax: 100_000,
-  /** The number of extra matches that a search keeps, in case some of its results change. */
+  /**
+   * A search keeps this many matches beyond those that it will return. They fill in if a write
+   * removes or demotes one of its results while it runs.
+   */
   searchSpareHits: 8,
   /** Maximum size of the values that one search copies from keys. */
   searchReplyBytesMax: 64 * MiB,
@@ -34,7 +43,10 @@ export const searchLimits = {
   searchQueryTermsMax: 4096,
   /** Maximum number of parentheses, negations and field names around a part of a query. */
   searchQueryDepthMax: 64,
-  /** An index build may always exceed maxmemory by at least this much. */
+  /**
+   * While an index is built, memory use may exceed maxmemory by an eighth, or by this much if that
+   * is more.
+   */
   searchExcessBytesMin: 16 * MiB,
   /** Maximum number of VECTOR_RANGE in a query. */
   searchVectorRangesMax: 8,

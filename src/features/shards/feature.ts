@@ -133,7 +133,9 @@ function create(host: FeatureHost): ShardParts {
     checks: [check, () => checks.endAbandoned(), forwarding.check],
     notices: () => shardName.notices(server.nodeId),
     findings: () => shardFindings(log, news),
-    // A stopping node waits for these clients' next command, which is the receipt.
+    // After we answer an HTTP request that another shard forwarded, that shard confirms that its
+    // client got the response. A stopping node waits for this receipt, or it would put back a
+    // popped element that was in fact delivered.
     awaitsCommand: (client) => forwarding.receiver.awaitsReceipt(client),
     forget: forwarding.forget,
     stop() {

@@ -186,7 +186,8 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
     if (known !== undefined) return known;
     const { kind: _kind, opcode: _opcode, check: _check, apply: _apply, ...described } = spec;
     const run: LocalSpec['run'] = (client, args) => this.wait(client, spec, args);
-    // The slow log gets the command when it has found something.
+    // Time spent blocked doesn't belong in the slow log. usage.served() reports the command
+    // instead, once it has found something.
     const flags = [...spec.flags, 'skip_slowlog'] as const;
     // `takesAttempt` lets TGCACHE ONCE contain the command.
     const local: LocalSpec = { ...described, flags, kind: 'local', takesAttempt: true, run };
@@ -225,10 +226,9 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
       const endWait = this.parts.waitedKeys.begin(client, spec, kept, words);
       const { waiting, answer } = this.begin(client, spec, kept, words, delayMs);
       wait.onEnd(() => {
-        // A wait that is cut short may only get nil if it has a timeout and isn't numbered, since
-        // the session would store that nil permanently.
-        // A wait is cut short if the client should leave this node, and `isLimited` if it has a
-        // timeout.
+        // A wait `isCutShort` if it ends early because the client should leave this node. The
+        // client may then only get nil if it gave a timeout (`isLimited`), and so expects nil. A
+        // numbered command never may, because its session would store that nil permanently.
         const mayBeNil = !wait.isCutShort || (wait.isLimited && !isNumbered(waiting));
         if (client.isGone || !mayBeNil) this.withdraw(waiting);
         else this.timeOut(waiting);
@@ -416,7 +416,8 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
       this.isKnown = false;
       this.sendEach();
     }
-    // After a start, this node may learn the level of the cluster later than its leader.
+    // Try this on every change: introduce() depends on the cluster's level, and a starting node may
+    // find out who the leader is before it knows that level.
     this.introduce();
   }
 
@@ -626,7 +627,9 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
     for (const waiting of this.waits.values()) {
       waiting.isQueued = false;
       if (handedOut.find(this.owner, waiting.wait) !== null) continue;
-      // The skipped entries may have served the client, and then given up this process.
+      // The snapshot may cover entries that ran the client's command, and then discarded its reply
+      // because the leader considered this process lost. A command such as BLMOVE can't be undone,
+      // so its outcome is unknown.
       if (mayHaveMoved(waiting)) {
         this.answer(waiting, `-${unconfirmed}\r\n`);
         this.withdraw(waiting);

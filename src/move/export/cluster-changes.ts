@@ -118,8 +118,9 @@ export class ClusterChanges implements KeysAndChanges {
     const held: Held = { edits: [], bytes: 0, failure: null };
     const { target, verdict } = this.commands!;
     this.held = held;
-    // A failed snapshot is still read to the end. Ignore its losses, because those keys may be in
-    // other databases by now.
+    // A snapshot is read to the end even after `held.failure` is set, but it won't be used. So
+    // don't record the keys that it skips as losses. After SWAPDB, for example, they would be
+    // listed under the wrong database.
     const lose: typeof verdict.lose = (...loss) => {
       if (held.failure === null) verdict.lose(...loss);
     };

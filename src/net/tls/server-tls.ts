@@ -175,7 +175,7 @@ export class ServerTls {
   private secured(socket: TLSSocket, mode: ClientCertificates, version: number): void {
     const start = this.finish(socket);
     if (start === undefined) return void socket.destroy();
-    // Node.js also sets this for a client that has resumed a session without a certificate.
+    // Node.js sets `authorized` even for a client that has resumed a session without a certificate.
     if (!hasPeerCertificate(socket)) socket.authorized = false;
     const problem = mode === 'no' ? null : certificateProblem(socket, mode === 'yes');
     if (problem !== null) return this.refuse(socket, problem, start.address);
@@ -185,7 +185,8 @@ export class ServerTls {
   }
 
   private failed(error: NodeJS.ErrnoException, socket: TLSSocket): void {
-    // After a lost connection the address is not known, and closed() reports it.
+    // If the connection was lost, the socket no longer has an address, so finish() finds nothing.
+    // closed() logs the refusal in that case.
     const start = this.finish(socket);
     if (start !== undefined) this.options.refusals.refused(handshakeProblem(error), start.address);
     socket.destroy();

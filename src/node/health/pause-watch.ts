@@ -7,7 +7,10 @@ import type { Clock } from '../../ports.js';
 import { nodeLimits } from '../limits.js';
 import { tickMs } from '../time/ticker.js';
 
-/** A shorter delay may come from a CPU quota, which the load of a leader uses up. */
+/**
+ * A gap is only a full pause if the tick was more than this late. A shorter delay may just mean
+ * that the work of leading has used up a container's CPU quota, which could happen to any leader.
+ */
 const lateMsMin = 100;
 /** A gap is only a full pause if the process used the CPU for less than this fraction of it. */
 const workShareMax = 0.1;

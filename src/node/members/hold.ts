@@ -9,7 +9,10 @@ import { until } from '../time/until.js';
 
 /** The operations that can be paused. */
 export interface Holdable {
-  /** Refuses operations with `overloaded` from now on, which makes them wait. */
+  /**
+   * Stops accepting operations. Clients don't get an error: their commands wait and are retried, as
+   * they would be on an overloaded node.
+   */
   hold(): void;
   /** Must be called once for each call of hold(). */
   release(): void;

@@ -7,7 +7,8 @@
  */
 
 /**
- * The least growth that forces a full collection, unless the plan allows less. With little data and
+ * The *growth limit* is how far memory use may rise above its baseline before we force a full
+ * collection. This is its minimum, unless the memory plan allows less garbage. With little data and
  * small values, V8 collects earlier than this by itself.
  */
 const growthBytesMin = 64 * 1024 * 1024;

@@ -35,8 +35,8 @@ export async function recover(
   onSizes?: OnSizes,
 ): Promise<Recovered> {
   const found = await inspect(logStore, snapshots, loading, onSizes);
-  // This comes first, because it may free the space that the log needs.
-  // accept() allows a store to change its files, and deletes what a crash has left.
+  // accept() allows a store to change its files, and deletes what a crash has left. The snapshot
+  // store goes first, because that may free disk space that the log needs.
   await snapshots.accept?.();
   await logStore.accept?.();
   if (found.replacing === null) return found;

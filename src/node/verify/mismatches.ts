@@ -19,9 +19,11 @@ export function findSuspects(sums: ReadonlyMap<NodeId, unknown>): NodeId[] {
 }
 
 /**
- * A node stays out for good after too many differences, and a bug of ours could make it differ
- * again right after each repair. So a mismatch only gets a node repaired once per
- * `verify-interval`. During a dispute, another check would only repeat what is known.
+ * Returns true if the mismatch should start a check. `intervalMs` is `verify-interval`.
+ *
+ * It doesn't if a suspect is out, or was found different within that interval. A bug could make the
+ * node differ again right after each repair, and repeated checks would soon take it out of service
+ * for good. Nor does it during a dispute, when another check would only repeat what is known.
  */
 export function needsCheck(
   { through, suspects }: Mismatch,

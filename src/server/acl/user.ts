@@ -153,8 +153,8 @@ export class User implements Passwords {
   }
 
   /**
-   * Returns whether the user can log in with this password. `among` are the accepted passwords, if
-   * they differ from those in the log.
+   * Returns whether the user can log in with this password. Pass `among` to check against other
+   * passwords than the user's own, as when the default user also accepts this node's `requirepass`.
    */
   takes(passwordHash: string, among: Passwords = this): boolean {
     const matches = isOneOf(passwordHash, among.passwords);

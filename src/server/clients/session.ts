@@ -35,7 +35,11 @@ export type CommandQueue = QueuedCommands<ClientCommand>;
 export interface MaintenanceMode {
   /** `none` means that the client connects again to its configured address. */
   readonly endpoint: 'address' | 'none';
-  /** A summary of the settings from its handshake, which it will repeat on the next node. */
+  /**
+   * A summary of the connection's settings after its handshake, such as its user and database. The
+   * client will restore those on the next node, so it is only told to move while they are
+   * unchanged.
+   */
   setUp: string;
   /** Monotonic time in milliseconds. */
   readonly onSinceMs: number;

@@ -115,6 +115,7 @@ const evaluate: Run = (context, writes, args, reply) => {
 
 const evaluateKnown: Run = (context, writes, args, reply) => {
   const scripts = scriptsOf(context);
+  // A script from EVAL_RO may only be known to this node, so only an unshared lookup may find it.
   const script = scripts.find(scripts.shaAt(args, 1), !isShared(context, writes));
   if (typeof script === 'string') return reply.error(script);
   scripts.run(script, givenIn(context, args), context, writes, reply);
@@ -312,7 +313,8 @@ function storeLibrary(context: ApplyContext, args: Args, reply: ReplySink): void
   if (store.library(name) !== null && !replaces) {
     return reply.error(`ERR Library '${name}' already exists`);
   }
-  // A snapshot of all libraries, including this one, must fit in one command's memory.
+  // Writing a snapshot copies all libraries' sources. Refuse this library if those copies would
+  // then exceed the memory limit of one command.
   const bytes = store.libraryBytesWith([read.library], false);
   if (!context.keyspace.budget.admits(0, bytes, reply)) return;
   functions.add(read);
@@ -460,6 +462,7 @@ export const scriptSubcommands: readonly KeyspaceSpec[] = [
     }),
     noCheck,
     (context, args, reply) => {
+      // The flags say to store the script on all nodes, and that it came from SCRIPT LOAD.
       const loaded = scriptsOf(context).load(args, 2, true, true);
       if (typeof loaded === 'string') reply.error(loaded);
       else reply.text(loaded.sha);

@@ -156,7 +156,8 @@ export class Engine {
     // Inside a transaction, it is the transaction that borrows spare memory, for all its replies.
     const borrows = this.level >= Level.realCosts && budget.isCommandAlone;
     const spareBytes = borrows ? this.borrowedBytes : noBytes;
-    // While a library is loaded, LibraryMemory keeps all its tables.
+    // `running` is null during FUNCTION LOAD. Every table that a library creates then stays in
+    // memory, so we pass no function for measuring what is still reachable.
     budget.beginScript(running !== null && this.level >= Level.realCosts ? this.countMemory : null);
     try {
       const value = work();

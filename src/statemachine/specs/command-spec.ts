@@ -448,8 +448,9 @@ export interface WriteSpec extends SpecBase {
   readonly movesValue?: true;
   /**
    * Returns an equivalent read if these arguments change nothing, as in SORT without STORE, so that
-   * the command needs no log entry. Returns null if it could take so long that the other nodes must
-   * know why the leader is busy.
+   * the command needs no log entry. Returns null if it must be logged. That includes a very slow
+   * read: followers apply a logged command too, so they don't mistake the busy leader for a dead
+   * one.
    */
   readonly readFor?: (args: Args, keyspace: StreamedView, database: number) => ReadSpec | null;
   /** Position of another command among the arguments, which this one runs. */

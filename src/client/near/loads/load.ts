@@ -60,7 +60,11 @@ export interface Call<T> {
   readonly caller: LoaderNode | null;
   /** The result must reflect all invalidations that were acknowledged by this time. */
   readonly sinceMs: number;
-  /** Replaces `sinceMs` for a load that calls its loader without having read from the cluster. */
+  /**
+   * Replaces `sinceMs` for a load that calls its loader without having read from the cluster, as in
+   * an outage. It may be earlier: while a source's proof has lapsed, the call can share any loader
+   * that began within `maxLag`.
+   */
   readonly directSinceMs: number;
   /** True for a background refresh, which continues after the call has returned a stale value. */
   readonly isRefresh: boolean;
@@ -157,7 +161,8 @@ export class Load<T> {
       const found = isReplaced ? null : this.lookup.found;
       if (!isRefresh && found?.value !== undefined && this.isProven(sinceMs)) {
         if (isAnswer(found, settings)) return found.value;
-        // A load without `staleFor` has not asked how old the value is.
+        // `dueMs` is NaN if the load was started without `staleFor`, and so didn't read the value's
+        // TTL. We then can't tell whether the value is stale, and wait for the result instead.
         if (!Number.isNaN(found.dueMs)) return await onStale(found.value);
       }
       const value = await bounded(this.resultInTime(call), bounds);
@@ -261,7 +266,8 @@ export class Load<T> {
       return undefined;
     }
     const ttlMs = isMiss(given, settings) ? missMs : storedMsFor(settings, settings.staleMs, given);
-    // The shield uses recent TTLs to choose the TTL of running loads' tags.
+    // A `ttl` function's result isn't known until a load ends. So the shield remembers recent
+    // results, to choose a TTL for the tags of loads that are still running.
     if (typeof settings.ttl === 'function') parts.store.shield.computed(ttlMs);
     let bytes: Buffer;
     try {

@@ -12,13 +12,16 @@ export const senderShape = z.object({
   proof: z.discriminatedUnion('kind', [
     z.object({ kind: z.enum(['open', 'certificate']) }),
     z.object({ kind: z.literal('token'), id: z.string() }),
-    /** The hash of the password, or for a cookie those of all passwords for which it is valid. */
+    /**
+     * `hashes` has the hash of the password that the client sent. For a login by cookie, it has the
+     * hashes of all the user's passwords.
+     */
     z.object({
       kind: z.literal('password'),
       hashes: z.array(z.string()),
       /**
-       * For a browser login: its expiry as a Unix time, and the IDs whose logout ends it. Release
-       * 0.7.0 leaves it out.
+       * Set for a login by cookie. The login ends at the Unix time `untilMs`, or as soon as one of
+       * `ids` is on the list of logouts. Release 0.7.0 leaves this field out.
        */
       cookie: z.object({ untilMs: z.number(), ids: z.array(z.string()) }).optional(),
     }),
@@ -44,7 +47,10 @@ export interface ForwardedRequest {
   isWanted(): boolean;
   /** Calls `run` when the client has left, unless the returned function was called before. */
   onLeft(run: () => void): () => void;
-  /** Resolves to whether the client has got the answer. Otherwise a popped element returns. */
+  /**
+   * Resolves to whether the client has received the response. If it hasn't, the other shard puts
+   * back any element that a command such as BLPOP popped for it.
+   */
   delivered(): Promise<boolean>;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Describes the current user and the commands that this user may run, so that a page offers nothing
- * else.
+ * Describes the current user and the commands that this user may run, so that a web page such as
+ * the console only offers actions that are permitted.
  */
 
 import { commandOf } from '../../../resp/words.js';

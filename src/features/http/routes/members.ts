@@ -12,7 +12,10 @@ import { busy, errorOfReply, HttpError } from '../http-error.js';
 import { commandFor, type MemberRequest, sendMemberRequest } from '../member-requests.js';
 import type { Route } from '../route.js';
 
-/** How long requests are retried, in ms. By then a new leader knows which voters it reaches. */
+/**
+ * How long a refused request is retried, in ms. A newly elected leader may refuse a change until it
+ * has found out which voters it can reach, and this leaves it enough time for that.
+ */
 const retryMsMax = 3000;
 const pauseMs = 100;
 

@@ -56,8 +56,8 @@ async function countKeys(exchange: Exchange<Parts>): Promise<void> {
   const isLeftOut = undumpable(exchange);
   let [until, notExportable]: [string | null, number] = [null, 0];
   const counted = await runKeyScan(exchange, (keyspace, record) => {
-    // The moment at which counting begins. Keys that are set after it may be counted, but the job
-    // leaves them alone.
+    // `until` is a token with the keyspace's change counter and time when counting begins. Keys
+    // that are set after that may be counted, but a job that is given the token leaves them alone.
     until ??= momentNow(keyspace);
     figures.add(keyspace, record);
     if (isLeftOut(keyspace, record)) notExportable++;
@@ -132,6 +132,8 @@ async function beginJob(exchange: Exchange<Parts>): Promise<void> {
   const keyspace = server.group.keyspace();
   // An `until` token is only valid in the shard that issued it.
   refuseForeign(exchange, until ?? null, 409);
+  // Get the keyspace's change counter from the token. It is null if that is invalid or over an hour
+  // old.
   const changes = changesAt(withoutLabel(until ?? momentNow(keyspace)), keyspace);
   if (changes === null) throw new HttpError(409, 'the count is too old: count again');
   if (parts.jobs.isFull) throw busy('this node is running too many jobs');
@@ -185,8 +187,8 @@ function isOwn({ caller }: Exchange, { user }: JobReport): boolean {
 }
 
 /**
- * Users see their own jobs. They see those of others only if they may list clients and read keys
- * that are named like the pattern.
+ * Users see their own jobs. To see another user's job, they need permission for CLIENT LIST, and
+ * for reading a key whose name is the job's pattern taken literally, such as `session:*`.
  */
 function maySee(exchange: Exchange, report: JobReport): boolean {
   if (isOwn(exchange, report)) return true;

@@ -116,6 +116,7 @@ class Pipeline implements Prepared<Table> {
     const sources = yield* this.sourcesOf(query);
     return {
       query,
+      // Order by the first vector clause's distance. Without such a clause, the hits are unsorted.
       sortBy: 0,
       isDescending: false,
       needsScores: hasScores,
@@ -174,8 +175,9 @@ class Pipeline implements Prepared<Table> {
       this.grouped?.indexOf(name) ?? this.loaded.findIndex((each) => each.name === name);
     if (column >= 0) return column;
     if (this.grouped !== null) throw unknownProperty(name);
-    // Besides schema fields, only the vector distances and the score are valid names. If there are
-    // more names than that, one of them must be unknown.
+    // plan() checks the names once the query is parsed, but we can fail early if there are too
+    // many. Apart from schema fields, the only valid names are the score and one distance per
+    // vector clause.
     const others = this.implied.filter((each) => !this.index.definition.fields.has(each));
     if (others.length > searchLimits.searchVectorRangesMax + 1) throw unknownProperty(name);
     this.implied.push(name);
@@ -262,6 +264,7 @@ function* copyRow(
 ): Steps<Row> {
   const row: Row = [];
   for (const { at, isNumeric, isFolded } of sources) {
+    // Each call adds a fixed overhead, so this counts the column itself even if nothing is copied.
     charge(0);
     if (typeof at === 'number') row.push(distanceOf(query, hit, at));
     else if (typeof at === 'string') row.push(hit[at]);

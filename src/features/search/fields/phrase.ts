@@ -34,6 +34,8 @@ export class Phrase implements Condition {
 
   *match(index: IndexView, among: RowSet): Steps<RowSet> {
     const found = new RowSet(index.rows.count);
+    // This fast prefilter scans a text's raw bytes for the first place where the phrase could
+    // start.
     const start = new PhraseStart(this.words, this.skipped);
     for (const batch of among.batches()) {
       for (let nth = 0; nth < batch.length; nth++) {

@@ -27,6 +27,7 @@ export class Rows {
   /** The version that each row's key had when it was indexed. */
   readonly versions: Integers;
   readonly wordCounts: Integers;
+  /** When each row's key, or one of its fields, expires. */
   readonly deadlines: Deadlines;
   readonly postings: Postings;
   private readonly mayBeMissing: readonly Field[];
@@ -72,6 +73,7 @@ export class Rows {
       const steps = this.fields[nth]!.add(row, byField[nth], this);
       if (steps !== undefined) yield* steps;
     }
+    // A row that lacks a field gets that field's `secondMark` as a term, which `ismissing()` finds.
     for (const { secondMark } of missing) this.postings.add(row, secondMark);
     this.wordCounts.set(row, this.words - wordsBefore);
   }

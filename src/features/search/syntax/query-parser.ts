@@ -31,7 +31,8 @@ const tunings = /^(EF_RUNTIME|EPSILON|HYBRID_POLICY|BATCH_SIZE)$/i;
 const WEIGHT_MAX = 1e100;
 
 /**
- * Null means a plain stop word, such as an `AND` that a library inserts. Only these are dropped.
+ * A parsed part of a query. It is null for an unquoted stop word, which the query ignores. For
+ * example, some libraries put `AND` between terms, which is a stop word here and not an operator.
  */
 type Parsed = Condition | null;
 
@@ -61,6 +62,8 @@ class QueryParser {
     if (scanner.take(/=>/y)) this.nearest();
     scanner.expect(/$/y);
     const scored = new Map<string, number>();
+    // `counts` says whether a term affects the score. A tag only does if it is optional or
+    // weighted.
     for (const { text, weight, counts } of scanner.scored) {
       if (counts) scored.set(text, Math.max(weight, scored.get(text) ?? 0));
     }

@@ -2,6 +2,18 @@
  * The results of `TGCACHE SHARD-CHECK`. The command-line tool and other releases read them as JSON.
  */
 
+/**
+ * Something that would stop working with shards:
+ *
+ * - `command`, `transaction`: it uses keys from several hash slots.
+ * - `script`: it uses a key outside its declared keys' slots, or a command that shards refuse.
+ * - `refused`: shards don't support the command.
+ * - `one-shard`: the command covers all keys, but would only see those of one shard.
+ * - `user`: the user may access keys, but may not read the slot map.
+ * - `index`: the search index covers several hash slots.
+ * - `link`: the prefix is linked with another cluster.
+ * - `setting`: shards don't support the setting's value.
+ */
 export type FindingKind =
   | 'command'
   | 'transaction'

@@ -120,6 +120,7 @@ export class StepDriver {
     try {
       await this.catchUp(copy);
       await this.awaitUnreadJobs(copy);
+      // A backup of all shards pauses handovers. Keep the copy up to date until it is over.
       while (this.handOvers.isPaused) {
         await log.nextChange(shardLimits.shardRetryMs);
         await this.catchUp(copy);
@@ -131,7 +132,8 @@ export class StepDriver {
       await this.awaitAnswers(0);
       await log.apply('give', { step: this.giving.step });
       await this.sendLastChanges(copy, behindMs);
-      // If a new index has raised our level since `checkTarget`, the target may not understand it.
+      // Creating a search index can raise our level. If that happened since `checkTarget`, the
+      // target may not understand the index definitions that we are about to send.
       if (group.level > level) throw new ShardError('TRYAGAIN the level of the source has risen');
       const indexes = jsonText(group.state.indexes.inSlots((slot) => this.isMoving[slot] === 1));
       this.track(this.target.apply('take', this.place, [indexes, ...this.waitedNames()]));

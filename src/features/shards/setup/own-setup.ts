@@ -30,8 +30,8 @@ function commonSetup({ group, sharedSettings, settings }: SetupParts): Setup {
     (settings.isClusterWide(name) ? sharedValue(sharedSettings, name) : null) ??
     settings.redisValue(name) ??
     '';
-  // Omit an unset `evictable-queues` below its level, or a 0.12.0 shard would report it as a
-  // difference.
+  // Release 0.12.0 doesn't know the `evictable-queues` setting, and would report it as a
+  // difference. So omit it while it is empty and the cluster's level is too low to support it.
   const isKnown = (name: string) =>
     name !== evictableQueues || group.level >= Level.evictableQueues || inForce(name) !== '';
   return {
@@ -44,8 +44,8 @@ function commonSetup({ group, sharedSettings, settings }: SetupParts): Setup {
 }
 
 /**
- * Returns the per-command limits. A new shard copies them and the tools compare them, but changing
- * one only affects its own shard.
+ * Returns the settings `command-memory-limit` and `command-work-limit`. A new shard copies them and
+ * the command-line tools compare them, but changing one only affects its own shard.
  */
 export function ownLimits({ sharedSettings }: Pick<Server, 'sharedSettings'>): SettingPairs {
   return commandLimits.map((name) => [name, sharedSettings.clusterSetting(name) ?? '0']);

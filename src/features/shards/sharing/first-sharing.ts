@@ -64,6 +64,8 @@ export async function share(parts: FirstSharingParts, isDryRun: boolean): Promis
     for (const shard of shards) {
       await peers.using(shard, (other) => other.ask('raiseLevel', null, shardLimits.shardWriteMs));
     }
+    // found() starts the first epoch of shared users, from this shard's settings and the given
+    // ones.
     await store.found(ownKeyEvents(parts, others)).catch((cause: unknown) => {
       throw new ShardError(
         `UNCERTAIN sharing may have begun, so repeat this: ${expected(cause).reason}`,
@@ -138,9 +140,9 @@ function labelOf(setting: string): string {
 }
 
 /**
- * Returns this node's keyspace notification setting if other shards have one in their logs and we
- * don't. Nodes keep their current value when the log drops this setting, so sharing must set it
- * explicitly.
+ * Returns this node's `notify-keyspace-events` as a shared setting, if other shards have a value in
+ * their logs and we don't. Sharing would otherwise just delete their logged value, and their nodes
+ * would keep using it instead of switching to ours.
  */
 function ownKeyEvents(parts: FirstSharingParts, others: readonly Unshared[]): SettingPairs {
   const isStored = ({ settings }: Pick<Unshared, 'settings'>) =>

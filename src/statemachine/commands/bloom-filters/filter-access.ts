@@ -59,7 +59,8 @@ export function changeFilter(
   change: (filter: BloomFilter) => boolean,
 ): void {
   changeTree(context, args, reply, kind, context.keyspace.collection(BloomFilter), (filter) => {
-    // A change that reports no ranges means that the whole value changed, as for a new filter.
+    // The listener normally receives the byte ranges that change, so that links only send those.
+    // For a new filter we report none, which makes links send the whole value.
     if (filter.layers.length === 0) filter.listener = null;
     const isChanged = change(filter);
     reply.worked?.(filter.steps);

@@ -174,6 +174,7 @@ function arrayIndex(call: Call): Answer {
     let element: Place | null = null;
     for (let index = from; index < end; index++) {
       element = element === null ? reader.element(array, index) : reader.nextElement(element);
+      // With `true`, the comparison is strict, so 1.0 doesn't match 1.
       if (areEqual(reader, element, wanted, true)) return index;
     }
     return -1;

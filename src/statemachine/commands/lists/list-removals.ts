@@ -86,7 +86,8 @@ export function takeElements(
 export const ends: Ends = ['LEFT', 'RIGHT'];
 
 export function lmpop(context: ApplyContext, args: Args, reply: ReplySink): void {
-  // `isFirst` is true if the command names the first of `ends`.
+  // `isFirst` is true for LEFT. `key` is the position of the first key that exists, or 0 if none
+  // does.
   const { key, isFirst: atStart, count } = multiplePopIn(context, args, ends);
   if (key === 0) return reply.nilArray();
   const take = (list: ListItems) => {

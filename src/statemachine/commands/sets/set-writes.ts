@@ -177,7 +177,8 @@ function createMerged(
   const refusal =
     merge.visitAll(({ bytes, start, end }) => {
       const isLarge = result.isSorted && result.encoding === SetEncoding.hashtable;
-      // Members arrive in hash order, and from byte 1 on, each is already encoded as a set's item.
+      // Members arrive in hash order. Apart from its first byte, `bytes` holds the member with its
+      // hash code, exactly as a large set stores it, so we can append it without a search.
       if (isLarge) result.addLast(bytes, 1, end);
       else addMember(result, bytes, start, end);
       return result.count <= countMax;

@@ -72,6 +72,7 @@ function xadd(context: ApplyContext, args: Args, reply: ReplySink): void {
     const known = message && duplicateOf(context, stream, message);
     if (known !== null) {
       reply.text(textOfId(known));
+      // The duplicate count has changed, so save the stream, but don't report any event.
       return [];
     }
     const { lastId } = stream;
@@ -159,12 +160,16 @@ function xdelex(context: ApplyContext, args: Args, reply: ReplySink): void {
   changeStream(context, args, reply, shrinking, (stream) => {
     const all = stream.groups.all();
     context.keyspace.budget.visited(groupSteps * all.length * ids.length);
+    // An outcome is true if the entry was deleted, false if it doesn't exist, and null if a
+    // consumer group still refers to it.
     const outcomes = ids.map((id) => deleteEntry(stream, all, id, references));
     reply.array(ids.length);
     for (const outcome of outcomes) {
       if (outcome === null) reply.integer(Deletion.referenced);
       else reply.integer(outcome ? Deletion.deleted : Deletion.none);
     }
+    // DELREF may have removed pending entries without deleting any entry, and `[]` saves the stream
+    // without an event.
     return outcomes.includes(true) ? 'xdel' : references === 'delete' ? [] : null;
   });
 }
@@ -268,7 +273,8 @@ export const streamWrites: readonly WriteSpec[] = [
       since: '5.0.0',
       complexity: 'O(N) with N removed entries.',
       summary: 'Removes the oldest entries of a stream.',
-      // Trimming with `~` removes a limited number of entries in whole blocks, which is fast.
+      // `most` is the maximum number of entries to remove. It is normally finite with `~`, which
+      // also only removes whole blocks, and so is fast.
       isQuick: (args) => {
         const options = trimOptionsIn(args, false);
         return typeof options === 'string' || options.most < Number.POSITIVE_INFINITY;

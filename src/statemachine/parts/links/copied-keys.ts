@@ -97,8 +97,8 @@ function deadlineOf({ keyspace }: ApplyContext, wallMs: number, marks: readonly 
 }
 
 function removeCopy(context: ApplyContext, args: Args, key: number): void {
-  // Our own readers may still have a key that we evicted. peek() records the miss, which deletes it
-  // there.
+  // Clusters that copy from this one may still have the key, even if we have evicted it. If the key
+  // is missing, peek() reports that to the links, which then delete it in those clusters.
   removeOrInvalidate(context, args, key, context.peek(args, key));
 }
 

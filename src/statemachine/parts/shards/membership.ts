@@ -113,6 +113,7 @@ function withContested(state: ShardState, news: ShardNews, facts: RuleFacts): Sh
  * and never makes it delete the keys of a slot that it owns.
  */
 export function learn(state: ShardState, { news }: Told, facts: RuleFacts): Ruling {
+  // True if the cluster's level predates the repair rules, so older members don't know them.
   const isLevel7 = facts.level < Level.shardRepairs;
   const sender = shardOf(state, news.id);
   const ahead = sender === null ? 0 : ownShard(news).repairs - sender.repairs;
@@ -129,6 +130,8 @@ export function learn(state: ShardState, { news }: Told, facts: RuleFacts): Ruli
   const owners = overlay(state.owners, news.owners, isHint);
   const learned = { ...state, owners, shards: newestShards(state, news.shards) };
   const step = state.taking[news.id]?.step ?? 0;
+  // The step that we are taking from the sender is closed if its news is at least as recent as that
+  // step, and it is no longer giving it.
   const isClosed = news.steps >= step && news.giving?.step !== step;
   // Refuse any open step from a shard that has left, because we won't get news from it again.
   const hasLeft = learned.shards.filter(({ isRemoved }) => isRemoved).map(({ id }) => id);

@@ -106,8 +106,9 @@ function asSuccessor(
   { unixMs, wallAheadMs }: RuleFacts,
 ): ShardState {
   const { id } = before;
-  // Step numbers follow the log's clock. Advancing `steps` to the present makes our news end any
-  // step of the old cluster that no target has reported.
+  // Steps are numbered by the log time at which they begin. So setting `steps` to the present
+  // exceeds every step that the lost cluster can have begun. When a target gets our news, it
+  // therefore ends any such step that it still has open.
   const steps = Math.max(before.steps, Math.floor(unixMs - wallAheadMs));
   const { held: _, ...repaired } = before;
   let state: ShardState = { ...repaired, steps, isRestored: false };
@@ -118,14 +119,15 @@ function asSuccessor(
     if (news.isRestored) state = withShard(state, news.id, { cluster, nodes, users });
     if (news.id === id) continue;
     state = { ...state, steps: Math.max(state.steps, news.taking[id]?.step ?? 0) };
-    // Refuse all earlier steps. The lost part of the log answered them, but messages may still
-    // arrive.
+    // Refuse every step that this other shard has begun toward us so far. Any decision about them
+    // was in the lost part of our log, but their delayed messages may still arrive.
     const step = Math.max(news.steps, state.taking[news.id]?.step ?? 0);
     state = withOutcome(state, { from: news.id, step }, 'refused');
   }
   const known = knownShards(census.all).find((shard) => shard.id === id)!;
   return withShard(state, id, {
-    // Using the time makes this exceed even the repair counts that every shard has forgotten.
+    // An earlier repair may have set a count that no remaining shard remembers. Using the current
+    // time as the count exceeds that one too.
     repairs: Math.max(known.repairs + 1, unixMs),
     isRemoved: known.isRemoved && ownSlots(state).length === 0,
     epochMin: freshEpoch(census),
