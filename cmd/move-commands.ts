@@ -119,6 +119,7 @@ const withServing = (command: Command) =>
     .option(
       '--backlog <SIZE>',
       'size of the buffer of recent changes (default: 256m)',
+      // The size may be from 16 MB to 100 GB, and a number without a unit means MB.
       size(16e6, 100e9, 1e6),
     );
 
@@ -178,6 +179,8 @@ export function addMoveCommands(program: Command): void {
   const importing = program
     .command('import')
     .description('import keys from a file or from a running Redis or Valkey server');
+  // The last argument supports the older syntax without a verb, such as `import FILE --check`.
+  // `verbFor` returns the equivalent verb and its argument, or null to show the help.
   addVerbs(importing, importVerbs, {
     options: [new Option('--check'), new Option('--compare')],
     verbFor: (argument, { check, compare }: { check?: true; compare?: true }) => {

@@ -73,6 +73,7 @@ export function addRunCommand(program: Command): void {
 
 async function runWith(options: Options): Promise<number> {
   const { nodes, network, seed, dir = null } = options;
+  // Turn SIGINT and SIGTERM into a normal exit, so that the cleanup still runs.
   endOnSignals();
   const say = (line: string) => console.log(line);
   const what = { ...chosen(options, minutesUsual), nodes, networks: network };

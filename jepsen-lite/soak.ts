@@ -30,7 +30,10 @@ interface Options extends Choices {
   readonly tests: boolean;
 }
 
-/** The nodes of jepsen-lite must answer in time, so half of the cores are left to them. */
+/**
+ * The default number of simulator processes. Half of the cores are left for jepsen-lite's nodes,
+ * which must answer in time.
+ */
 const workersUsual = Math.max(1, os.availableParallelism() >> 1);
 const say = (line: string) => console.log(line);
 
@@ -46,7 +49,10 @@ const program = new Command('soak')
 for (const option of choiceOptions()) program.addOption(option);
 program.parse();
 
-/** Returns the tests and test helpers that pass a `full` size to byTier(). */
+/**
+ * Returns the tests and test helpers that have a longer form. A test chooses its size, such as a
+ * number of seeds, with byTier(), which returns the `full` size when TESTS=full is set.
+ */
 function filesWithFullSize(root: string): string[] {
   return readdirSync(path.join(root, 'test'), { recursive: true, encoding: 'utf8' })
     .filter((name) => name.endsWith('.ts'))

@@ -36,7 +36,7 @@ export interface LogStore {
    * able to open this log.
    */
   useLevel?(level: number): void;
-  /** Reports how much free disk space the rest of the node may need. */
+  /** Tells the store how much free disk space to leave for the copies that can undo a flush. */
   reserveSpace?(bytes: number): void;
   /**
    * The index of the entry that the previous process was applying when it died, or 0. Only entries
@@ -103,9 +103,9 @@ export interface SnapshotStore {
    */
   read(meta: SnapshotMeta, reusesMemory?: boolean): AsyncIterable<Uint8Array>;
   /**
-   * For stores whose way of storing snapshots depends on the level: moves the newest snapshot to
-   * where stage() would write it at this level. Rejects as stage() does, and the snapshot then
-   * stays where it is.
+   * Moves the newest snapshot to where stage() would write it at this feature level, such as from
+   * LevelDB to a plain file. Stores with only one location omit this method. It rejects as stage()
+   * does, and the snapshot then stays where it is.
    */
   followLayout?(level: number): Promise<void>;
   checkFiles?: LogStore['checkFiles'];
@@ -200,7 +200,10 @@ export interface CommandMemory {
 export interface MessageMemory extends CommandMemory {
   /** Returns memory with unknown contents, or null if this size should get a buffer of its own. */
   take(bytes: number): Buffer | null;
-  /** Tells the log that these messages' entries lie in `bytes`, from which they were decoded. */
+  /**
+   * Records that the entries in `messages` are views of `bytes`, the memory from which they were
+   * decoded, so that it is only reused once the log no longer needs them.
+   */
   placeMessages(bytes: Uint8Array, messages: readonly Message[]): void;
 }
 
@@ -230,7 +233,7 @@ export interface PeerHello {
   readonly joinsAsLearner?: true;
   /** Present if the node was started with `restore-from`, to form its cluster from a backup. */
   readonly restores?: true;
-  /** Present while it stores or loads the first snapshot of a restored cluster. */
+  /** Present while the node stores or loads the first snapshot of a restored cluster. */
   readonly isFilling?: true;
   /** Present while `listen-when-ready` keeps its client ports closed. */
   readonly isPortClosed?: true;
@@ -255,7 +258,7 @@ export interface PeerHello {
    * release 0.4.0 depend on this, and later releases send 0.
    */
   readonly leaseMs: number;
-  /** Nodes up to 0.6 do not send it. */
+  /** The node's memory limit. Releases up to 0.6 don't send it. */
   readonly memory?: MemoryLimit;
 }
 
@@ -292,7 +295,10 @@ export interface TransportHandler {
    * alive.
    */
   onPeerAlive(peer: NodeId): void;
-  /** Returns true while peers may be busy with a long entry. Silent connections are then kept. */
+  /**
+   * Returns true while peers may be applying a slow entry, during which they can't send anything.
+   * Silent connections are then kept open.
+   */
   peersMayBeBusy(): boolean;
   /** The memory in which messages with entries should arrive, if the handler has a log. */
   readonly entryMemory?: MessageMemory;

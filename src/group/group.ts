@@ -139,7 +139,7 @@ export type Refusal =
   | 'older-member'
   /** A member may not know the command, as it has not reported its version to this leader yet. */
   | 'unknown-member'
-  /** The command needs a higher level, and `auto-raise-level` is no. */
+  /** The command needs a higher level, but the setting `auto-raise-level` is `no`. */
   | 'held-level'
   /** maxmemory is reached and no key may be evicted. */
   | 'out-of-memory'
@@ -210,8 +210,9 @@ export interface SnapshotInfo {
   /** The number of snapshots that this process has taken. */
   readonly taken: number;
   /**
-   * True while the log is too far ahead of the snapshot in progress, so that very large commands
-   * must wait. The allowed lead is at least half of `maxmemory`, and grows with each written chunk.
+   * True while too many bytes have been logged since the snapshot in progress began, so that very
+   * large commands must wait. The limit is at least half of `maxmemory`, and grows with each chunk
+   * of the snapshot that is written.
    */
   readonly isOvertaken: boolean;
   /** Number of writes since the last snapshot that changed a key. */
@@ -475,7 +476,10 @@ export interface GroupHooks {
    * or if no command is being applied.
    */
   readonly applyingOrigin: Origin | null;
-  /** The tracker of the read that is running outside of the log; null if there is none. */
+  /**
+   * The tracker of the client whose read is running, so that a read-only script can report the keys
+   * that it reads. Null if there is none, or if the command comes from the log.
+   */
   readonly readTracker: ReadTracker | null;
 }
 
@@ -630,7 +634,7 @@ export interface MemoryReport {
   readonly usedBytesMax: number;
   /** The memory budget that all clients share. 0 means unlimited. */
   readonly clientsBytesMax: number;
-  /** The most that commands in flight may take of that budget. */
+  /** The part of `clientsBytesMax` that commands in flight may take. */
   readonly inputBytesMax: number;
   /** The factor, up to 1, by which the memory limits on search queries are scaled down. */
   readonly searchesShare: number;

@@ -45,6 +45,7 @@ interface Effects {
   readonly localReads: NodeRefusal | null;
   /** Writes of the clients of this node. After `not-leader` they may be forwarded. */
   readonly writes: NodeRefusal | null;
+  /** Forwarding this node's clients' writes to the leader. */
   readonly forwarding: NodeRefusal | null;
   /** Writes that followers have forwarded to this node. An unhealthy leader still logs them. */
   readonly batches: NodeRefusal | null;
@@ -92,8 +93,8 @@ const table = {
    */
   wrongData: { ...noClients('wrong-data'), ...sick, closes: 'all' },
   /**
-   * The node was left behind for seconds, or its disk hung for a long time. Lasts until it catches
-   * up.
+   * The node has been `leftBehind` (see below) for seconds, or its disk has hung for a long time.
+   * This lasts until it catches up.
    */
   stuck: { ...noClients('stuck'), ...sick, closes: 'waiting' },
   /** The node is still loading its state from disk. */

@@ -8,7 +8,7 @@ import type { CoreState } from './state.js';
 
 /**
  * Returns true if the request is ignored because this node has recently had contact with a leader.
- * A request that the leader itself caused is never ignored.
+ * A request that is part of a leadership transfer is never ignored.
  */
 export function ignoresVoteRequest(state: CoreState, request: VoteRequest): boolean {
   if (request.transfer) return false;
@@ -21,7 +21,8 @@ export function requestedTerm(request: VoteRequest): number {
 }
 
 /**
- * Answers a request after the rules on terms were applied, so its term is not above the own one.
+ * Answers a request. The caller has already handled a higher term, so the request's term isn't
+ * above this node's.
  */
 export function answerVoteRequest(state: CoreState, request: VoteRequest): void {
   const granted = request.preVote ? grantsPreVote(state, request) : grantsVote(state, request);
@@ -55,9 +56,10 @@ function grantsPreVote(state: CoreState, request: VoteRequest): boolean {
 }
 
 /**
- * Returns true if this node asks for pre-votes at the same time, has the same log and comes first
- * by its id. If both nodes got their pre-votes, each would vote for itself, and neither might win.
- * This ends after a few ticks, because the other node may be the only one that can win.
+ * Breaks the tie between two nodes with equal logs that ask for pre-votes at the same time. Returns
+ * true if this node has the lower ID, and so refuses the other's request. If both got their
+ * pre-votes, each would vote for itself, and neither might win. The refusal only lasts for a few
+ * ticks, because the other node may be the only one that can win.
  */
 function goesFirst(state: CoreState, request: VoteRequest): boolean {
   const asks = state.role === 'pre-candidate' && state.timer.awaitsPreVotes;

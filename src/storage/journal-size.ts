@@ -86,7 +86,8 @@ export class JournalSize {
   /** Whether a record would take so long to write to LevelDB that it's worth an extension. */
   isLong(bytes: number): boolean {
     const { capacity, options } = this;
-    // A full-grown ring has space for many long records, and must not grow further for each.
+    // Once the ring has reached `capacityMax`, it can hold many large records without an extension,
+    // so a record only counts as long if it exceeds a quarter of the ring.
     const isGrowing = capacity < options.capacityMax;
     // `journalMoveBytes` is the size of one batch that moves to LevelDB.
     const most = isGrowing ? 0 : Math.max(capacity / 4, storageLimits.journalMoveBytes);

@@ -179,7 +179,11 @@ export class Journal {
     this.keptBytes -= record.bytes;
   }
 
-  /** Returns false if the entries must be written to LevelDB, because the ring is very small. */
+  /**
+   * Returns whether the journal accepts these entries: they either fit in a quarter of the ring, or
+   * are long enough for an extension. Only a very small ring can refuse any, and the caller then
+   * writes them to LevelDB instead.
+   */
   takes(entries: readonly Entry[]): boolean {
     const bytes = journalRecordBytes(entries);
     return bytes <= this.size.capacity / 4 || this.size.isLong(bytes);
@@ -378,7 +382,8 @@ export class Journal {
     if (at === kept.length || kept[at]!.firstIndex > from) return [];
     const records: Kept[] = [];
     for (let bytes = 0; kept[at]?.durable === true && bytes <= maxBytes; at++) {
-      // A very long record is not read only to find that its entry is too long for the result.
+      // Stop before a very large record, because its entry would exceed `maxBytes` anyway, so
+      // reading it would be wasted work.
       const isTooLong = kept[at]!.bytes > Math.max(maxBytes, storageLimits.movedRecordBytesMax);
       if (isTooLong && records.length > 0) break;
       records.push(kept[at]!);

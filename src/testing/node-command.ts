@@ -44,7 +44,8 @@ function findOnPath(): string {
  * options are meant for the test process only.
  */
 function loaderEnvironment(): NodeJS.ProcessEnv {
-  // A linked clone has its own dependencies, and Yarn's loader would only slow its nodes down.
+  // If this package is a git checkout that the application links to, it has its own node_modules.
+  // Its nodes then don't need Yarn's loader, which would only slow them down.
   if (existsSync(path.join(__dirname, '../../../node_modules/classic-level'))) return {};
   const loaders = process.env.NODE_OPTIONS?.match(yarnLoader);
   return loaders ? { NODE_OPTIONS: loaders.join(' ') } : {};

@@ -35,15 +35,13 @@ export async function restoreShards(
   const clusters = (await prepareShards(options, say, names))!;
   // Data directories may exist without a cluster.json, and we must not overwrite or delete them.
   await refuseOldData(options.dir, clusters);
-  // Use a new shared key, so that the original shards, which may still run, don't trust these.
+  // Shards authenticate each other with a shared secret key. Use a new one, so that the original
+  // shards, which may still be running, don't trust the restored ones.
   const key = randomBytes(32).toString('hex');
   try {
     for (const [nth, entry] of shards.entries()) {
       const cluster = clusters[nth]!;
-      /**
-       * ({ hasGrown =/ `hasGrown` makes the other nodes join the restored one instead of forming a
-       * new cluster.
-       */
+      // `hasGrown` makes the other nodes join the restored one instead of forming a new cluster.
       cluster.update(() => ({ hasGrown: true }));
       const file = path.join(directory, entry.file);
       const backup = await readBackup(file, createReadStream(file), progress('read', cluster.say));

@@ -25,6 +25,8 @@ export async function takeShardBackup(
   operator: Operator,
 ): Promise<ShardBackup> {
   let result!: ShardBackup;
+  // `moment` has every shard's state at one point in time. With `true`, readShards() starts over
+  // and calls this function again if a node fails while the files are being written.
   await readShards(nodes, operator, true, async (moment) => {
     const manifest = await directory.whileClaimed(() => writeAll(moment, directory, operator));
     result = { ...manifest, heldMs: Math.ceil(moment.heldMs) };

@@ -242,7 +242,9 @@ export class CommandPipeline implements Traffic {
     if (this.alone !== null && this.inFlight.has(this.alone)) return false;
     const attempt = this.attemptOf(operation);
     if (attempt === null) return false;
-    // No later command may pass an operation that first checks whether MULTI is allowed.
+    // Some operations wait for the reply to a preliminary command before they send their own, such
+    // as a transaction that checks again whether MULTI is allowed. Later commands could overtake
+    // such an operation, so they wait until it is answered.
     const checksMulti =
       connection.refusesMulti !== null && /^(exec|watch)$/.test(operation.kind.name);
     const asksFirst = checksMulti || operation.asksFirst?.() === true;
@@ -349,6 +351,9 @@ export class CommandPipeline implements Traffic {
       return this.answerLost(operation, connection.lostBy);
     }
     if (!this.parts.isErrorReply(error)) return operation.fail(error);
+    // The error is either the command's own reply (`answered`), or says that the command may have
+    // run (`open`), that its earlier attempts are no longer known (`forgotten`), that it didn't run
+    // (`undone`), or that it didn't run and should go to another node (`elsewhere`).
     switch (outcomeOf(error)) {
       case 'answered':
         return this.failWithReply(operation, error);
@@ -383,6 +388,8 @@ export class CommandPipeline implements Traffic {
 
   private failWithReply(operation: Operation, error: Error): void {
     const { kind, mayHaveExecuted } = operation;
+    // A node returns some errors, such as NOPERM, before it looks up the write's number. Those
+    // don't reveal whether an earlier attempt was executed.
     const isUnknown = mayHaveExecuted && kind.repeat !== 'again' && isRejectedBeforeLookup(error);
     operation.fail(isUnknown ? new UncertainError(kind.name, error.message, error) : error);
   }

@@ -14,7 +14,10 @@ import { inputCommand, parseConnectionId } from './upload-check.js';
 
 /** How many of the latest round-trip times are kept. */
 const timesMax = 5;
-/** Opening a connection takes up to five round trips: for TCP, TLS, the login and the checks. */
+/**
+ * The number of round trips that we allow for opening a connection. TCP, TLS, the login and the
+ * checks in open() take up to five, which leaves one to spare.
+ */
 const openRoundTripsMax = 6;
 
 export type CommandArguments = readonly redis.RedisArgument[];
@@ -171,6 +174,7 @@ export class Connection {
       this.refusesMulti = null;
       this.isWatching = false;
     } catch (error) {
+      // This recognizes errors such as NOPERM, NOAUTH, EXECABORT and an unknown command.
       if (!isRejectedBeforeLookup(error as Error)) throw error;
       this.refusesMulti = error as Error;
     }

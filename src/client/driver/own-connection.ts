@@ -5,7 +5,7 @@
 import type { ByteCount } from './byte-count.js';
 import type { Command, OwnConnection, Reply } from './driver.js';
 
-/** The interface that the clients of both packages are reduced to. */
+/** The common interface through which we use a client from `redis` or `ioredis`. */
 export interface SingleConnectionClient {
   connect(): Promise<unknown>;
   send(command: Command): Promise<Reply>;
@@ -18,8 +18,8 @@ export class ClientConnection implements OwnConnection {
   private isClosed = false;
   private readonly connected: Promise<SingleConnectionClient>;
   /**
-   * Rejects the waiting callers. Clients that are closed before they have connected leave some
-   * promises pending.
+   * The `reject` function of each unanswered command. close() calls them itself, because a Redis
+   * client that is closed before it has connected leaves some of its promises pending forever.
    */
   private readonly waiting = new Set<(error: Error) => void>();
 

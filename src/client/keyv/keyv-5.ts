@@ -61,11 +61,13 @@ export class HasHider {
   hide(): void {
     const { store } = this;
     if (Object.hasOwn(store, Symbol.iterator)) return;
-    // Keyv looks for an iterator after it has set the namespace. That reveals its file or bundle.
+    // After setting the store's namespace, Keyv reads the store's `Symbol.iterator`. This getter's
+    // caller therefore reveals which file or bundle Keyv's code is in.
     const noteSite = () => {
       const file = callersOf(noteSite, 1)[0]?.getFileName();
       const version = keyvVersionOf(file);
-      // Keyv's own file has no other callers, and an instance may change its class later.
+      // If the version is known, the file is Keyv's own rather than a bundle, so the file alone
+      // identifies Keyv's calls. We then ignore the class name, which may change later.
       const site = { file, version, type: version === null ? this.nextType : undefined };
       this.nextType = undefined;
       const isKnown = this.sites.some((each) => each.file === file && each.type === site.type);
@@ -103,7 +105,8 @@ export class HasHider {
   }
 
   private siteOf(caller: NodeJS.CallSite): KeyvSite | undefined {
-    // A proxy conceals the class of its target.
+    // A site without a class name matches any caller in its file. So does a caller that is wrapped
+    // in a Proxy, because the stack trace then shows 'Proxy' instead of its class.
     const types = [undefined, caller.getTypeName()];
     return this.sites.find(
       ({ file, type }) =>

@@ -21,9 +21,14 @@ export interface OwnWrite {
    * reported yet.
    */
   readonly ownChanges: number;
-  /** Changes up to this position predate these writes, although the feed may still report them. */
+  /**
+   * The position of the key's cached value before this process began writing it. The feed may still
+   * report changes up to this position, but they are older, so they aren't counted.
+   */
   seen: LogPosition;
+  /** The position of the last change that was counted, or null if there has been none. */
   position: LogPosition | null;
+  /** The cache entry with the written value, or null until the write is acknowledged. */
   entry: Entry | null;
 }
 
@@ -83,7 +88,8 @@ export class OwnWrites {
   changed(key: string, position: LogPosition, entry: Entry | undefined): boolean {
     const write = this.waiting.get(key);
     if (write === undefined) return false;
-    // A filled value only knows its log entry, so the report of that fill isn't a new change.
+    // A value from a fill is cached with the position at which its log entry starts, while the feed
+    // reports that same fill at a later position within the entry. Don't count it as a new change.
     if (isFillAt(write.seen, position)) write.seen = position;
     if (isAfter(position, write.seen)) {
       write.changes++;

@@ -56,7 +56,8 @@ export class Updates<T> {
     // Lets the next write to this key begin before this update has finished.
     pass: () => void,
   ): Promise<T | undefined> {
-    // New tags must last as long as the TTL that the value keeps.
+    // If the value keeps its TTL but gets new tags, read that TTL too, because the keys that hold
+    // the tags' versions must not expire before the value does.
     const withExpiry = typeof settings.ttl !== 'number' && (settings.tags?.length ?? 0) > 0;
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
       const found = await this.store.read(key, { tags: settings.defaults.tags, withExpiry });
@@ -88,7 +89,8 @@ export class Updates<T> {
    */
   private async deleteFound(key: string, { raw }: ReadValue<T>): Promise<boolean> {
     const { keyspace } = this.store;
-    // For an absent key the command deletes nothing, but older fills are refused after it.
+    // If the key was absent, DELEX compares it with random bytes, so it deletes nothing. The
+    // command still makes the cluster refuse the fills of loads that began earlier.
     const [, count] = await Promise.all([
       this.writes.forgetLoads([key]),
       keyspace.write(['DELEX', keyspace.fullKey(key), 'IFEQ', raw ?? randomBytes(16)]),

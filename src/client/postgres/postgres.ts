@@ -106,7 +106,8 @@ export class PostgresSource implements InvalidationSource {
    * Adds triggers to a table that invalidate each changed row's keys and tags. Write `table` as you
    * would in SQL. The call replaces any earlier watch for the same table and prefix, and only locks
    * the table if something has to change. If another process removes one of these templates, the
-   * caches that use this pool are unproven until it is restored.
+   * caches that use this pool are unproven until it is restored: they may be missing changes from
+   * the database, so their reads miss.
    */
   async watch(table: string, options: WatchOptions): Promise<void> {
     checkText(table, 'watch(): the table');

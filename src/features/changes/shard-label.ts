@@ -20,13 +20,12 @@ export class ShardLabel {
   }
 
   /**
-   * Returns the suffix for the log position at which the key in argument `at` is read. Positions
-   * get one once there is a second shard. Client libraries up to 0.5.0 fail on it, which is safer
-   * than trusting another log's feed or fencing tokens.
-   *
-   * Those libraries must work again after `shard disable`, so then only locks get a suffix, which
-   * holds the epoch. A lock asks for it by passing its key twice, which nodes of every release
-   * accept without an extra permission.
+   * Returns the suffix for the log position at which the key in argument `at` is read. Once there
+   * is a second shard, the suffix is `@SHARD@EPOCH`. Client libraries up to 0.5.0 fail on it, which
+   * is safer than letting them compare positions from different logs. After `shard disable` they
+   * must work again, so the suffix is then normally empty. Locks still need the epoch for their
+   * fencing tokens, though, and get `@@EPOCH`. A lock asks for that by passing its key twice in a
+   * row, which nodes of every release accept without an extra permission.
    */
   suffixFor(args: Args, at: number): string {
     // `isAlone` means that no second shard has ever been known. A slot's epoch grows when the slot

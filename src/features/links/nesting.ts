@@ -15,11 +15,15 @@ const isHomeOf = (state?: PrefixState) => !!state && state.home?.home === state.
 
 /** Returns the origins that our source has reported. They are void once the home has moved. */
 function heardIn(state?: PrefixState): readonly Origin[] {
+  // `origins.all` lists the origins, and `origins.of` is the home at the time of that report.
   const heard = isHomeOf(state) ? undefined : state?.origins;
   return heard !== undefined && heard.of === state?.home?.home ? heard.all : [];
 }
 
-/** Returns the other prefixes that overlap this one, and whose home is another cluster. */
+/**
+ * Returns the other prefixes that overlap this one, and whose home is another cluster. An origin
+ * has that `prefix` and its `home`, and `keys` is the prefix of the keys that are affected.
+ */
 function foreignAround(all: PrefixStates, prefix: string): readonly Origin[] {
   return [...all].flatMap(([other, { own, home }]) =>
     other !== prefix && overlap(other, prefix) && home !== null && home.home !== own
@@ -59,8 +63,8 @@ export function withOrigins(
 }
 
 /**
- * Finds an origin that is the reader itself, which would get its own keys back. It is then sent
- * none.
+ * Finds an origin whose home is the reader itself. Such a reader would get its own keys back, so
+ * the source sends it no keys under this prefix.
  */
 export const ringIn = (origins: readonly Origin[], prefix: string, reader: string) =>
   origins.find((each) => each.home === reader && each.prefix !== prefix);
@@ -81,7 +85,8 @@ export function addRefusal(
 ): string | null {
   const ring = ringIn(origins, prefix, own);
   if (ring !== undefined) return `ERR the link would close a ring, as ${ringText(ring)}`;
-  // A cluster's links never overlap, so an overlapping prefix that has a link is being dropped.
+  // A cluster's links never overlap, so if an overlapping prefix has a link, that link must be on
+  // its way out. Only an overlapping prefix without any links is a reason to refuse.
   const lost = foreignAround(all, prefix).find((each) => all.get(each.prefix)!.links.length === 0);
   return lost === undefined ? null : `ERR ${comesFrom(lost)}: link '${lost.prefix}' instead`;
 }

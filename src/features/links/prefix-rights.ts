@@ -5,7 +5,8 @@ import type { User } from '../../server/acl/user.js';
 import { decodePrefix } from '../../statemachine/api/links.js';
 
 /**
- * A suffix that no real pattern names, so a pattern that matches it is taken to cover the prefix.
+ * We test a prefix by appending this suffix and checking the resulting key. No real ACL pattern
+ * spells out these bytes, so only one that allows any ending, such as `~user:*`, will match.
  */
 const anyKey = Buffer.from('\x01any key\x02');
 

@@ -41,8 +41,9 @@ export const shardLimits = {
   /** A larger value is sent in pieces, and after that only its changes are sent. */
   wholeValueBytesMax: 256 * KiB,
   /**
-   * A collection that changes during the copy is sent in pieces above this smaller size, as long as
-   * fewer than `changingTreesMax` values are being sent that way.
+   * If a collection changes during the copy, this lower threshold applies instead of
+   * `wholeValueBytesMax`, so that it isn't resent whole after every change. That only happens while
+   * fewer than `changingTreesMax` values are being sent in pieces.
    */
   changingTreeBytesMin: 4 * KiB,
   changingTreesMax: 2000,

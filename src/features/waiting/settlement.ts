@@ -31,19 +31,23 @@ export function lostOutcome(settings: SettingsAccess): 'done' | 'return' {
 export class Settlement implements KeyListener {
   private readonly writer: LogWriter;
   /**
-   * What becomes of each element that this process was given, until that is in the log. `reply`
-   * means that it is being sent, and `logging` that the log is learning the outcome.
+   * The state of each wait whose elements haven't been settled in the log yet, by wait number.
+   * `reply` means that the reply is being sent. `done` (delivered) and `return` (to be put back)
+   * are outcomes that still have to be logged, and `logging` means that the SETTLE is in flight.
    */
   private readonly unsettled = new Map<number, 'reply' | 'done' | 'return' | 'logging'>();
   /** Elements that were already settled as sent, but whose replies were then lost. */
   private readonly restored: Handed[] = [];
   private isLogging = false;
-  /** Elements whose clients have sent nothing since, and may not have read the reply. */
+  /**
+   * The last elements sent to each client that may not have read them yet. `commands` is the
+   * client's command count at the time of that reply.
+   */
   private readonly unread = new Map<Client, Handed & { readonly commands: number }>();
   private unreadBytes = 0;
   /** The current command's flushes and swaps. They're deferred, because a script may roll back. */
   private readonly moved: (readonly [DatabaseEvent, number, number])[] = [];
-  /** Number of these events before each savepoint. */
+  /** The length of `moved` at each savepoint, by nesting depth. */
   private readonly undoableFrom: number[] = [];
   /** Earlier processes of this node whose elements are being returned. */
   private readonly takenBack = new Set<string>();
@@ -179,6 +183,7 @@ export class Settlement implements KeyListener {
       // `due` is the key's deadline at the time of the pop, or 0.
       const { owner, wait, database, undo, due, answer } = handed;
       const words = [owner, String(wait), String(database), undo!, String(due)];
+      // `restore` adds the element to the table again, so that a later `return` can put it back.
       const isLogged = await this.log('restore', ...words, Buffer.from(answer, 'latin1'));
       if (isLogged) this.unsettled.set(wait, 'return');
       else {

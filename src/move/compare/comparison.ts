@@ -29,7 +29,10 @@ interface Found {
   readonly type: string;
   /** The Unix time in ms at which the key expires, or a negative number if it doesn't. */
   readonly dueMs: number;
-  /** An error if the value cannot be read. */
+  /**
+   * The text of each part of the value, keyed by the message to print if that part differs, such as
+   * "has different consumer groups". It is an error if the value can't be read.
+   */
   readonly parts: Parts | Error;
 }
 

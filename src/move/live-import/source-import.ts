@@ -120,7 +120,8 @@ export class SourceImport {
       unreported: new UnreportedChanges({ reader, keys, scope, match, canScanTypes }),
       send: (words) => writer.run(words),
       latestOffset: () => reader.offset(),
-      // Skip the restart check for a Redis Cluster, which replaces a failed master by itself.
+      // This throws if the source may have lost changes, for example in a restart. Skip it for a
+      // Redis Cluster, which replaces a failed master by itself.
       checkHistory: async (known) => (isOnlySource ? history.check(known) : undefined),
     });
     return this.follower;

@@ -43,13 +43,16 @@ export interface FollowerParts {
   readonly login: FollowerLogin;
   /** The connection is closed if the other side neither reads nor sends for this long. */
   readonly silenceMsMax: number;
-  /** Called before a follower gets anything. */
+  /** Called before anything is sent to a follower, to tell the source which format it `reads`. */
   readonly admit: () => void;
   /**
    * Starts following the source's changes if necessary, and returns a snapshot taken after that.
    */
   readonly copy: () => Promise<FullCopy>;
-  /** Prepares for a Redis that hands over to this program. Throws if that is not possible. */
+  /**
+   * Called when a Redis master hands over its role with `PSYNC id offset FAILOVER`. Resolves once
+   * it can continue as a follower from that offset, and throws if that isn't possible.
+   */
   readonly takeOver: (id: string, offset: number) => Promise<void>;
   /**
    * Implements WAIT. Returns how many followers have caught up, or a message if data is missing.
@@ -260,6 +263,7 @@ export class Follower {
     note(`${this.address} resumed where it left off`);
   }
 
+  /** Sends all keys. `hasOffset` is true for PSYNC, and false for the older SYNC command. */
   private async copyAll(hasOffset: boolean): Promise<void> {
     const { log, note } = this.parts;
     if (!hasOffset) this.parts.admit();

@@ -54,7 +54,10 @@ export class CertifiedSockets {
   }
 }
 
-/** Reading the chain leaks memory, so we only do that if no trusted CA is the direct issuer. */
+/**
+ * Checks the peer's own certificate first. In Node.js, reading its whole chain leaks memory, so we
+ * only do that if no trusted CA is the direct issuer.
+ */
 function isPeerTrusted(socket: TLSSocket, trusted: readonly X509Certificate[]): boolean {
   return [peerCertificate, peerChain].some((read) => {
     const certificate = read(socket);

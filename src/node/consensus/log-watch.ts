@@ -137,6 +137,7 @@ export class LogWatch implements LogReport {
    */
   private shift(aheadMs: number): void {
     const [before] = this.shifts;
+    // A milestone without a configuration is the start of a term.
     const term = this.known.find(({ entry }) => entry.configuration === null);
     const from = before === undefined ? 0 : (term?.entry.index ?? 0);
     this.shifts = [{ from, aheadMs }, ...this.shifts].slice(0, limits.logMilestonesMax);

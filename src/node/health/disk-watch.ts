@@ -62,7 +62,10 @@ export class DiskWatch {
     return this.nowMs;
   }
 
-  /** Records a completed write. `isSample` marks writes that all nodes make, and so can compare. */
+  /**
+   * Records a completed write. `isSample` is true for synced log writes. Every node makes those, so
+   * only they count toward the latency that is compared between nodes.
+   */
   end(begun: number, isSample: boolean, bytes = 0): void {
     this.inFlightBytes -= bytes;
     this.inFlight--;

@@ -57,8 +57,9 @@ export class Admission {
     const { keyspace, sessions } = this.options.state.machine;
     if (keyspace.capacity.isTooLarge(args.byteLength)) {
       // `attempt` is set for TGCACHE ONCE, which stores replies so that a retried write only runs
-      // once. An earlier attempt at this same write may have taken the space. In that case the
-      // write is let through, so that it gets the stored reply.
+      // once. An earlier attempt at this same write may have taken the space. So only refuse the
+      // write if its session has no reply for it yet (`isOpen`), and otherwise let it fetch that
+      // reply.
       if (args.attempt === null || sessions.isOpen(args.attempt)) return 'too-large';
     }
     // A TGCACHE ONCE write may be a retry of one that succeeded. It then needs no memory, and

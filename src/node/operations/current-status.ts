@@ -31,8 +31,9 @@ export class CurrentStatus {
 
   /**
    * Every command calls this, so the status is only derived again when a condition has changed.
-   * `checksPause` also looks for a process pause since the last tick (pause-guard.ts). That
-   * schedules a callback, and only commands need it.
+   * `checksPause` also checks whether the process has been paused since the last tick, in which
+   * case another leader may have been elected (pause-guard.ts). That check schedules a callback, so
+   * callers other than commands pass false.
    */
   get(checksPause = true): NodeStatus {
     const { state, health, freshness } = this.options;

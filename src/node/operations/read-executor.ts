@@ -30,7 +30,10 @@ export class ReadExecutor {
 
   constructor(private readonly options: ReadExecutorOptions) {}
 
-  /** Answers a waiting read or sends a waiting reply. */
+  /**
+   * Answers the waiting operation number `at`. It is either a read, or, if it has no spec, an
+   * encoded reply that only had to wait for the earlier replies on its connection.
+   */
   readonly answer = (ops: DeferredOps, at: number, args: Args): void => {
     const origin = ops.originAt(at);
     const spec = ops.specAt(at);

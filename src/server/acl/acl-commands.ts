@@ -59,7 +59,7 @@ export class AclCommands {
     this.replace(specs);
   }
 
-  /** Existing users must be parsed again afterward. */
+  /** Replaces the list of commands. Parse the existing users' rules again afterward. */
   replace(specs: readonly ListedCommand[]): void {
     this.byName.clear();
     this.subcommands.clear();
@@ -74,7 +74,8 @@ export class AclCommands {
       if (other === undefined) this.add(each);
       else this.ruledBy.set(each, other);
     }
-    // Rules may also name Redis commands that the first release, or every release, lacks.
+    // Rules may also name Redis commands that tgcache only added after its first release
+    // (`laterCommands`), or that it doesn't have at all (`lackingCommands`).
     for (const [full, acl] of [...laterCommands, ...lackingCommands]) {
       if (this.byName.has(full)) continue;
       const [first, second] = full.split('|') as [string, string?];

@@ -91,6 +91,7 @@ interface WaitingClient {
   readonly hasLeft: boolean;
   readonly reply: ReplySink;
   finish(): void;
+  /** Keeps the time spent waiting out of the node's latency statistics. */
   beganWaiting(): void;
 }
 

@@ -10,7 +10,8 @@ import type { LiveSettings } from '../live-settings.js';
 
 export const keyEventsSetting = 'notify-keyspace-events';
 /**
- * A prefix for the stored value. The log can't store an empty one, yet that must override flags.
+ * A prefix that keeps the stored value from being empty. Logging an empty value would delete the
+ * shared setting, but `CONFIG SET notify-keyspace-events ""` must override the nodes' flags too.
  */
 const mark = ':';
 

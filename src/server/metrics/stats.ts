@@ -31,7 +31,7 @@ export class ServerStats {
   inputBytes = 0;
   outputBytes = 0;
   errors = 0;
-  /** Number of errors that only scripts have received. */
+  /** The number of errors that a script caught, so that no client received them. */
   caughtErrors = 0;
   /** Number of writes that were refused because the data would not fit. */
   refusedWrites = 0;
@@ -43,7 +43,7 @@ export class ServerStats {
   /** Number of errors by code, for INFO errorstats. */
   readonly errorsByCode = new Map<string, number>();
   readonly loopDelay: LoopDelay;
-  /** Memory used by the engine in bytes, at start and at most. */
+  /** The memory that V8 used at startup, and its peak so far, in bytes. */
   readonly startupBytes = usedBytes();
   peakBytes = this.startupBytes;
   /** Maximum size of keys and values so far, in bytes. */
@@ -90,7 +90,7 @@ export class ServerStats {
     this.samples.push({ atMs: nowMs, commands, inputBytes, outputBytes });
     if (this.samples.length > samplesMax) this.samples.shift();
     this.peakDatasetBytes = Math.max(this.peakDatasetBytes, datasetBytes);
-    // Memory statistics of the engine are expensive to read.
+    // V8's memory statistics are expensive to read.
     if (this.samplesTaken++ % samplesMax === 0) this.notePeak(usedBytes() - untouchedBytes);
   }
 

@@ -75,7 +75,10 @@ type Change = {
   readonly why: InvalidationReason;
 } | null;
 
-/** NOLOOP only applies to these, and not to keys that expire or are evicted during a command. */
+/**
+ * Returns true if a command changed or deleted the key. NOLOOP only suppresses those invalidations,
+ * and not the ones for keys that expire or are evicted during a client's command.
+ */
 const isWritten = (why: InvalidationReason) => why === 'changed' || why === 'deleted';
 
 const invalidateChannel = '__redis__:invalidate';
@@ -168,7 +171,7 @@ export class Tracking implements KeyListener {
     client.tracker = mode.broadcast ? null : new ClientTracker(this, client);
   }
 
-  /** Stops tracking. The entries of the client have no effect until they are removed. */
+  /** Stops tracking. The client's entries stay in the table for a while, but are ignored. */
   disable(client: Client): void {
     const state = this.tracked.get(client.id);
     if (state === undefined) return;
@@ -205,7 +208,8 @@ export class Tracking implements KeyListener {
     for (const client of clients) {
       const mode = this.modeOf(client);
       if (mode === null) continue;
-      // A client with BCAST has no tracker so far, but remember() must learn of its later reads.
+      // A BCAST client normally has no tracker. Give it one, so that if it is about to leave this
+      // node, remember() can immediately invalidate any keys that it still reads.
       client.tracker ??= new ClientTracker(this, client);
       const hasUnknownKeys = mode.broadcast || mode.noLoop;
       if (hasUnknownKeys || isTooLong) this.notify(client, null, 'forgotten');

@@ -4,7 +4,10 @@
  * most 64 bytes. Long ones, such as keys of a megabyte, are read four bytes at a time.
  */
 const LOOP_BYTES_MAX = 64;
-/** Comparisons switch later, because they need two views, and those only shorten the loop. */
+/**
+ * Comparisons use the byte loop up to a greater length than copies do. They need two views, and
+ * even with those they still have to loop, four bytes at a time.
+ */
 const COMPARED_BYTES_MAX = 128;
 
 const noBytes = new Uint8Array(0);

@@ -30,7 +30,10 @@ export function sha1Hex(text: string): string {
   return [...state].map((word) => (word >>> 0).toString(16).padStart(8, '0')).join('');
 }
 
-/** The rotations are written out, because V8 hasn't inlined anything yet for the first script. */
+/**
+ * Runs the 80 rounds for one block. The bit rotations don't use a helper function, because V8
+ * wouldn't have inlined it yet when the first script is hashed.
+ */
 function mix(state: Int32Array, words: Int32Array): void {
   let a = state[0]!;
   let b = state[1]!;

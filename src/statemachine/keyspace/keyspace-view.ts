@@ -112,7 +112,10 @@ export interface StreamedView extends KeyspaceView {
   readonly maxkeys: number;
   readonly policy: PolicyName;
   readonly capacity: Capacity;
-  /** `spareBytes` is the memory for data that neither the data nor undo copies are using. */
+  /**
+   * `spareBytes` is the part of the memory capacity that is still free, after subtracting both
+   * the data and the copies that were made for rolling back a script or transaction.
+   */
   readonly savepoints: Pick<Savepoints, 'spareBytes'>;
   /** The work and memory that the running command may still use. */
   readonly budget: Budget;

@@ -21,8 +21,9 @@ import type { ApplyContext, KnownParts, ReadContext } from '../specs/command-spe
 export type MissListener = (args: Args, index: number, database: number) => void;
 
 /**
- * Returns whether the client library is looking up one of its own keys. It only does so with
- * TGCACHE GET and TOUCH, so other commands such as GET don't pay for a look at the key.
+ * Returns whether tgcache's client library is looking up one of its internal keys, such as a tag's
+ * version, which shouldn't count as a hit or miss. It only does so with TGCACHE GET and TOUCH, so
+ * for other commands we skip inspecting the key's name.
  */
 function isBookkeeping(args: Args, index: number): boolean {
   return (args.is(0, 'TGCACHE') || args.is(0, 'TOUCH')) && isLibraryKey(args, index);

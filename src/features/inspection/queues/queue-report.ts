@@ -105,8 +105,9 @@ class Judge {
     const waiting = this.waiters.forKey(watched);
     const groups = [...(watched.groups?.values() ?? [])].map((each) => this.group(watched, each));
     groups.sort(worstFirst);
-    // A short list with a TTL is probably a reply whose client has left.
-    // A `destination` only holds jobs that workers have moved there while they work on them.
+    // A short list with a TTL probably isn't a job queue, but holds a reply for a client that has
+    // since left. A `destination` only holds jobs that workers have moved there while they work on
+    // them. Neither needs a worker.
     const needsWorker = backlog.jobs >= (hasTtl ? fewJobs : 1) && role !== 'destination';
     // `backlog.quietMs` is how long the queue has held jobs without any worker activity.
     const quietMs = needsWorker && waiting === 0 ? backlog.quietMs : null;
@@ -124,6 +125,7 @@ class Judge {
     // the entry. If entries are only pending, we need complete information about the workers.
     const isKnown = this.waiters.knowsGroups(queue) && progress.seenMs !== null;
     const needsWorker = progress.hasUndelivered || (progress.pending > 0 && isKnown);
+    // This is how long the consumers had been silent when the backlog was last measured.
     const unseenMs = (seenMs ?? Number.POSITIVE_INFINITY) - (this.nowMs - backlog.measuredMs);
     const quietMs = Math.min(backlog.quietMs, unseenMs);
     const isLeft = needsWorker && waiting === 0;
@@ -146,7 +148,7 @@ class Judge {
 export interface QueueReport {
   /** All queues, also those that the user may not read. */
   readonly all: readonly JudgedQueue[];
-  /** The first queues that the user may read, with the first groups. */
+  /** The queues in the worst state that the user may read, with the groups in the worst state. */
   readonly rows: readonly QueueRow[];
   /** The number of queues that the user may read. */
   readonly readable: number;

@@ -45,10 +45,12 @@ export class GeoField extends Field<readonly Position[]> {
   add(row: number, positions: readonly Position[], { postings }: SharedTerms): undefined {
     this.latitudes.set(row, positions[0]?.latitude ?? Number.NaN);
     this.longitudes.set(row, positions[0]?.longitude ?? Number.NaN);
-    // The columns only hold the first position, so flag rows that have more.
+    // `latitudes` and `longitudes` only hold a row's first position. Flag a row that has more with
+    // a posting, so that queries know to read the rest from its key.
     if (positions.length > 1) postings.add(row, this.mark);
   }
 
+  /** Removes a row by moving the `last` row into its place. */
   override remove(row: number, last: number): void {
     this.latitudes.replaceRow(row, last);
     this.longitudes.replaceRow(row, last);

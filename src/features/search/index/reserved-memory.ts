@@ -22,7 +22,8 @@ export class ReservedMemory {
   ) {}
 
   /**
-   * Without this limit, a new index could exhaust every node's memory if no keys can be evicted.
+   * Returns whether indexes may keep building when they take `bytes` in total. Without this limit,
+   * a new index could exhaust every node's memory if no keys can be evicted.
    */
   allowsBuilding(bytes: number): boolean {
     const limit = this.memory.usedBytesMax;

@@ -65,6 +65,7 @@ export class LargeValue {
     const value = keyspace.valueBuffer(record).subarray(start, start + length);
     if (this.nextPiece === 0) this.version = keyspace.version(record);
     if (length !== this.length) {
+      // Every range carries the string's total length, so an empty one just resizes the copy.
       batch.range(record, 0, value.subarray(0, 0));
       this.digests.splice(Math.floor(Math.min(length, this.length) / size));
       this.length = length;

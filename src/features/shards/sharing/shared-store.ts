@@ -88,8 +88,8 @@ export class SharedStore {
   }
 
   /**
-   * Builds a sync message. It includes the settings that `other` lacks if it would accept our
-   * state.
+   * Builds a sync message. If the other shard would adopt our stamp, the message also has the
+   * settings that it lacks: those changed `since` its stamp, or all of them if `since` is null.
    */
   messageFor(other: Standing | null, isRepair: boolean): SharingMessage {
     const { standing } = this;
@@ -127,9 +127,11 @@ export class SharedStore {
   /** Starts the first epoch from this shard's settings, unless it already has a shared state. */
   async found(settings: SettingPairs = []): Promise<void> {
     await this.start();
-    // Clear the users' histories. Otherwise, other shards would conclude that their own users with
-    // the same names had been deleted.
+    // A user's history lists its recent changes, so that a shard that missed them can end the
+    // affected logins. Clear the histories, or other shards would conclude that their own users
+    // with the same names had been deleted.
     const histories = changesBetween(this.parts.sharedSettings.clusterSettings(historyPrefix), []);
+    // appointed() below starts a new epoch, with this shard as the ordering shard.
     const pairs = [...settings, ...histories];
     await this.write((own) =>
       own.sharing.epoch > 0 ? [own.sharing] : [appointed(own, own.news.id, this.unixMs), pairs],
@@ -137,8 +139,8 @@ export class SharedStore {
   }
 
   /**
-   * Turns sharing on and writes a stamp, which makes any unshared change that is still in flight
-   * fail.
+   * Turns sharing on and writes a stamp. If a change to the users was computed before sharing was
+   * on and hasn't been logged yet, the new stamp makes it fail.
    */
   private async start(): Promise<void> {
     if (!this.isShared) await this.parts.log.apply('share', undefined);

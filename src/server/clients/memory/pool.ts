@@ -51,7 +51,8 @@ export class Pool {
   /** The accounts that are waiting for a reservation, oldest first. */
   private readonly waiting = new Set<Account>();
   /**
-   * The account that may exceed the pool, and by how much. That doesn't count against the others.
+   * The account whose turn it is to exceed the pool, and the size of its reservation. Those bytes
+   * don't reduce what is `free` for the other accounts.
    */
   private overdrawn: Account | null = null;
   private overdraftBytes = 0;
@@ -133,7 +134,8 @@ export class Pool {
 
   /**
    * Releases the account's reservation, or cancels its wait for one. `becomesCharge` means that the
-   * memory is now charged instead, so any overdraft continues until the account is empty.
+   * memory is still in use and is now charged instead, so an account that has overdrawn the pool
+   * remains the overdrawn one until it is empty.
    */
   release(account: Account, becomesCharge = false): void {
     if (account.reserved === 0 && account.wanted === 0) return;
@@ -180,7 +182,8 @@ export class Pool {
     );
     let bytes = stalled.reduce((sum, { filled }) => sum + filled, 0);
     for (const account of stalled.sort((a, b) => b.filled - a.filled)) {
-      // If active senders are what clogs the pool, evicting a few small stalled ones wouldn't help.
+      // The caller disconnects these clients. Stop once the stalled ones hold at most a quarter of
+      // the pool, because it is then mostly active senders that fill it.
       if (!this.isClogged || bytes <= this.size / 4) return;
       bytes -= account.filled;
       yield account;

@@ -48,7 +48,10 @@ export class Packer {
     return out.length - HEAD_BYTES_MAX;
   }
 
-  /** Call after each entry of an array or object. */
+  /**
+   * Throws if the value would be too large after adding `more` bytes. Call it after each entry of
+   * an array or object.
+   */
   checkSize(more = 0): void {
     const heads = HEAD_BYTES_MAX * this.depth;
     if (this.out.length + more - heads > agreedLimits.jsonBytesMax)

@@ -55,6 +55,7 @@ function packInts(set: SetItems): Uint8Array {
   }
   // The tree only keeps integers in numeric order while they fit in one leaf.
   integers.sort((one, other) => (one < other ? -1 : 1));
+  // An intset's `encoding` is 0, 1 or 2, for integers of 2, 4 or 8 bytes.
   const width = 2 ** (encoding + 1);
   const bytes = new Uint8Array(intsAt + width * count);
   const view = new DataView(bytes.buffer);
@@ -132,6 +133,7 @@ export const setType: ValueType = {
     // A set stores its members like a hash's fields.
     return { collection: set, strings: new HashStrings(set, 'fields'), isOrdered: false };
   },
+  // The JSON form is an array of strings, and `true` removes duplicates when one is imported.
   json: arrayJson('set', Kind.strings, true, readMembers),
   memberCommands,
   encodingOf,

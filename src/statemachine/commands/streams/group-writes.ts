@@ -151,6 +151,7 @@ function xack(context: ApplyContext, args: Args, reply: ReplySink): void {
   const acknowledgeAll = (stream: StreamItems, group: Group) => {
     const found = idsFrom(args, 3)!.filter((id) => acknowledge(stream, group, id)).length;
     reply.integer(found);
+    // An empty list means that the group has changed, but that there is no event to report.
     return found > 0 ? [] : null;
   };
   changeGroup(context, args, reply, acknowledgeAll, () => reply.integer(0));
@@ -169,6 +170,8 @@ function xackdel(context: ApplyContext, args: Args, reply: ReplySink): void {
     reply.array(ids.length);
     for (const id of ids) {
       const wasPending = acknowledge(stream, group, id);
+      // deleteEntry() returns true if it deleted the entry, false if the entry doesn't exist, and
+      // null if it was kept because a group still refers to it.
       const outcome = wasPending && deleteEntry(stream, all, id, references);
       if (wasPending) acknowledged++;
       if (outcome === true) deleted++;

@@ -378,6 +378,7 @@ export const bitCommands: readonly KeyspaceSpec[] = [
       complexity: 'O(N)',
       summary: 'Counts the 1 bits in a string.',
       syntax: 'key [start [end [BYTE | BIT]]]',
+      // A start without an end is newer syntax, so it needs `Level.redis8Options`.
       levelOf: levelIf((args) => args.count === 3),
     },
     bitCount,

@@ -22,6 +22,7 @@ export class NoEvictionPolicy implements EvictionPolicy {
     this.places.touched(record);
   }
 
+  /** Called when a key's deadline changes. `had` is true if it had one before. */
   dueChanged(record: number, had: boolean): void {
     this.places.dueChanged(record, had);
   }

@@ -39,6 +39,7 @@ export class LongMemory {
     // From `unsharedPageBytesMin` on, each page gets an arena to itself.
     const { unsharedPageBytesMin, pageArenaBytes } = machineLimits;
     const arenaBytes = size >= unsharedPageBytesMin ? size : pageArenaBytes;
+    // The 0 makes all of the pool's pages come from arenas, rather than from separate buffers.
     const pool = this.pools.get(size) ?? new PageMemory(size, 0, arenaBytes);
     this.pools.set(size, pool);
     return pool;

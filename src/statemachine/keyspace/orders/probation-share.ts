@@ -12,8 +12,9 @@ export const WHOLE = 1_000_000;
 export const SHARE_MIN = 100_000;
 const GROWTH_MAX = 600_000;
 /**
- * The number of periods per turnover, how many keys each lost key adds to the share, and how many
- * loads there are for each failure that is tolerated.
+ * `probationPeriods` is the number of periods per turnover, and each lost key adds
+ * `probationKeysPerLoss` keys to the share. Clients sometimes just fail to reload a key, so for
+ * every `probationLoadsPerFailure` keys that are stored again, one lost key is ignored.
  */
 const { probationPeriods, probationKeysPerLoss, probationLoadsPerFailure } = agreedLimits;
 /** How much the share shrinks in each period, in millionths. */
@@ -58,7 +59,8 @@ export class ProbationShare {
     const balance = nums[Num.periodMisses]! - nums[Num.periodLateReturns]!;
     const ignored =
       CHANCE_MISSES_MAX + Math.floor(nums[Num.periodReturns]! / probationLoadsPerFailure);
-    // A key that is reloaded in a later period makes that balance negative, undoing the growth.
+    // If a key is missed in one period and stored again in a later one, it lowers the later
+    // period's balance. A negative balance then undoes the growth that the miss caused.
     const lost = Math.sign(balance) * Math.max(0, Math.abs(balance) - ignored);
     const before = nums[Num.probationGrowth]!;
     // Growth beyond the maximum is remembered for a while, so that late reloads only undo the

@@ -82,7 +82,8 @@ function find(given: Arguments, isFind: boolean): Results {
 
 function eachMatch(given: Arguments): Results {
   const [text, pattern] = [given.string(1), given.string(2)];
-  // The iterator must not keep further arguments alive.
+  // The iterator captures `machine` rather than `given`, which would keep any extra arguments in
+  // memory without counting them.
   const { machine } = given;
   // An iterator's position can't be reset, so a library that keeps one must be loaded again.
   machine.library?.createdIterator();
@@ -157,6 +158,7 @@ function substitute(given: Arguments): Results {
       if (part === null) {
         throw machine.fault(`invalid replacement value (a ${typeName(value)})`);
       }
+      // Count the work of creating this part, but no memory, which is charged separately below.
       machine.making(part.length, 0);
       if (at > done) parts.push(text.slice(done, at));
       parts.push(part);
