@@ -31,9 +31,9 @@ export class CertifiedSockets {
 
   /** Changes the trusted authorities, and closes the connections that they do not cover. */
   async trust(trusted: readonly X509Certificate[]): Promise<void> {
-    const isSame = identityOf(trusted) === identityOf(this.trusted);
+    // Keep the old array, because replacing it would stop a check that is in progress.
+    if (identityOf(trusted) === identityOf(this.trusted)) return;
     this.trusted = trusted;
-    if (isSame) return;
     let checked = 0;
     let closed = 0;
     for (const socket of [...this.sockets]) {
