@@ -1,7 +1,8 @@
 /**
- * Finds out whether a shard supports guarded fills and NOEVICT, and whether this user may use them.
- * It probes with a read, because a write would raise the cluster's feature level, after which an
- * upgrade can't be rolled back.
+ * Finds out whether a shard supports guarded fills and SET's NOEVICT option, which protects a key
+ * from eviction until it expires, and whether this user may use them. It probes with a read,
+ * because a write would raise the cluster's feature level, after which an upgrade can't be rolled
+ * back.
  */
 import { elapsedMs } from './clock.js';
 import type { CommandSender } from './command-sender.js';

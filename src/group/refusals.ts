@@ -94,6 +94,7 @@ export function refusalText(
       return loadingError;
     case 'older-member':
       return olderMembers(group, spec, args);
+    // All members know the command, but an operator has yet to raise the cluster's level.
     case 'held-level':
       return tooNew(spec, args, `use level ${neededLevel(spec, args)}`, heldLevel);
     case 'unknown-member':
@@ -152,7 +153,10 @@ function moved(group: GroupView, slot: number): string {
   return leader === null ? noLeader(group) : `MOVED ${slot} ${leader.host}:${leader.port}`;
 }
 
-/** A command with an `attempt` was sent inside TGCACHE ONCE, so errors use that name. */
+/**
+ * The name under which errors refer to a command that was sent inside TGCACHE ONCE, as shown by
+ * `args.attempt`, its session and write number.
+ */
 const onceName = { container: 'tgcache', name: 'once' };
 
 /** Returns the ids of the nodes whose version does not know the command. */

@@ -1,8 +1,9 @@
 /**
- * Chooses the followers that get entries at once: as many voters as a commit needs besides this
- * node. A message costs both sides more than the entry in it. So the others get their entries
- * together with the next tick, unless an operation waits for them (Progress.isDue). A follower
- * stays chosen while it has written by each tick what was in the log at the tick before.
+ * Chooses the followers that get new entries immediately: as many voters as a commit needs besides
+ * this node. A message costs both sides more than the entry in it, so the other followers get their
+ * entries in one message per tick, unless an operation is waiting for them (Progress.isDue). A
+ * follower stays chosen as long as it keeps up, which means that at each tick, it has stored
+ * everything that was in the leader's log at the previous tick.
  */
 import { isJoint, isVoter } from './configuration.js';
 import type { Progress } from './progress.js';

@@ -10,10 +10,11 @@
  */
 import type { LogIndex, NodeId } from './types.js';
 
-/** What the answer to a request for a lease repeats. */
+/** The details of a lease request that the leader sends back with its grant. */
 export interface AskedLease {
   readonly holder: number;
   readonly askedMs: number;
+  /** The log time at which the request reached the leader. */
   readonly logMs: number;
 }
 
@@ -111,10 +112,10 @@ export class LeaderReads {
 }
 
 /**
- * The voters whose answers confirmed the last round. Rounds that follow shortly after are sent only
- * to them, because the answers of the others arrive later and cost as much. After a tick without a
- * confirmation, and with every heartbeat, all voters are asked and the quickest ones are determined
- * again.
+ * The voters that answered the last confirmed round first. Rounds that follow shortly after are
+ * only sent to them, because asking the slower voters would cost messages without confirming the
+ * round any sooner. After a tick without a confirmation, and with every heartbeat, all voters are
+ * asked and the quickest ones are determined again.
  */
 export class QuickVoters {
   private ids: readonly NodeId[] | null = null;

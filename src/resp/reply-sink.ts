@@ -11,10 +11,13 @@ export interface ReplySink {
   defers(bytes: number): boolean;
   /**
    * True if the client has no memory for more replies, so that even small values should be
-   * streamed. It differs between nodes, so only a client's own output buffer provides it.
+   * streamed. Only the sink that is a client's output buffer provides this.
    */
   readonly isFull?: boolean;
-  /** How many more values may be streamed because of `isFull`. Any after that are copied. */
+  /**
+   * How many more small values may be streamed while `isFull`. The number is limited, and further
+   * values are copied into the buffer as usual.
+   */
   readonly streamableCount?: number;
   /** Returns how many bytes this sink should currently hold at most. See pieceBytesOf(). */
   allowedBytes?(): number;
@@ -89,7 +92,10 @@ export interface StreamedReply {
   readonly heldBytes: number;
   /** True if it collects a result first, and replies with an error if that exceeds a limit. */
   readonly mayFail?: boolean;
-  /** Sets the watcher to notify if a write to the key forces a copy of this reply's value. */
+  /**
+   * A streamed reply reads its value from the keyspace, so the value has to be copied if its key is
+   * written first. This sets the watcher that is told the size of such a copy.
+   */
   watchCopy?(watcher: CopyWatcher | null): void;
   /**
    * Writes the next piece, unless that needs more work first. Returns true when the reply is

@@ -1,11 +1,15 @@
 /** Holds a server's extensions, so that other parts can use them as a group. */
 
+/**
+ * Holds a server's extensions, which are what the features add to it, such as commands and hooks.
+ */
 import { assert } from '../errors.js';
 import type { Client } from './clients/client.js';
 import type { BlockingWrites, Extension, ShardRouter } from './extension.js';
 
 export class Extensions {
   all: readonly Extension[] = [];
+  /** Runs blocking writes such as BLPOP. If no extension provides this, they never block. */
   blockingWrites: BlockingWrites | null = null;
   /** An extension sets this while the cluster is a shard, or waits to become one. */
   router: ShardRouter | null = null;
@@ -17,6 +21,7 @@ export class Extensions {
     this.blockingWrites = first;
   }
 
+  /** The size of the data that extensions derive from the keys, such as search indexes. */
   get usedBytes(): number {
     return this.all.reduce((sum, extension) => sum + (extension.usedBytes?.() ?? 0), 0);
   }

@@ -109,7 +109,8 @@ export class JournaledLogStore implements LogStore {
     if (this.isAccepted) return;
     await this.options.database.endTrial();
     await this.options.identity.saveLayout();
-    // Keep the last process's extension if its records don't fit the normal ring.
+    // The previous process may have left the journal file extended beyond its normal length. Keep
+    // it that long if the records that we still need (`keptBytes`) don't fit in the normal ring.
     this.journal!.size.holdBacklog(this.journal!.keptBytes);
     await this.journal!.size.accept();
     await this.log.removeAfterGap();
@@ -373,7 +374,8 @@ export class JournaledLogStore implements LogStore {
     await this.outline!.change({ salt, terms }, () => write([{ type: 'put', key, value }]));
     this.journal!.begin(generations, through);
     this.mover!.forgetRecent();
-    // A record is released even if LevelDB contains only a part of it.
+    // begin() may have cut the last record short at `through`. If LevelDB has all the entries that
+    // remain in it, the journal can now reuse its space.
     this.journal!.release(this.log.last);
     this.mover!.keepRoom();
   }

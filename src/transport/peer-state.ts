@@ -40,6 +40,7 @@ export class PeerState {
   #used: PeerConnection | null = null;
   /** The newest hello, or null while the peer is down. */
   #hello: PeerHello | null = null;
+  /** The sequence number of `#hello`, which shows whether a hello that arrives later is older. */
   #sequence = 0;
   /** True while this node closes a connection itself, which does not mean that the peer is down. */
   #dropping = false;
@@ -77,6 +78,7 @@ export class PeerState {
     return [this.#outgoing, this.#incoming].some((one) => one !== null && !one.isEncrypted);
   }
 
+  /** Whether a connection was only accepted because the peer proved `second-cluster-secret`. */
   get usesSecondSecret(): boolean {
     return [this.#outgoing, this.#incoming].some((one) => one?.usesSecondSecret);
   }

@@ -69,7 +69,10 @@ export async function shareUsers(
   return plan;
 }
 
-/** Makes this shard the one that orders changes to shared users. */
+/**
+ * Makes the named shard the ordering shard, which logs every change to shared users first, so that
+ * all shards apply the changes in the same sequence.
+ */
 export async function appointShard(nodes: NodeFinder, name: string): Promise<Missing> {
   return JSON.parse(await sharingOrder(await nodesOfNamed(nodes, name), 'APPOINT')).missing;
 }
@@ -90,7 +93,8 @@ export async function changeBlock(
 export async function sendUsers(nodes: NodeFinder, via: readonly string[]): Promise<boolean> {
   let isSent = false;
   for (const address of via.flatMap((servers) => parseConnect(servers))) {
-    // Ignore errors, as from shards that don't share users. The caller reports its original one.
+    // SYNC fails if the shards don't share users, for example. Ignore that, because the caller then
+    // reports the refused login that made it call us.
     const reply = await shardOrder(nodes, 'SYNC', formatHostPort(address)).catch(() => null);
     isSent ||= reply !== null;
   }

@@ -42,7 +42,10 @@ export class Entry {
   touchRound = 0;
   /** True once a call with options has hit this entry. Later hits skip validating their options. */
   hasCheckedCaller = false;
-  /** True if the entry is in the main eviction queue, and false while it is on probation. */
+  /**
+   * The cache has two eviction queues. New entries start in a probation queue, and those that prove
+   * useful move to the main queue, where this is true.
+   */
   isMain = false;
   /** The next newer and the next older entry of the queue. */
   newer: Entry | null = null;
@@ -62,7 +65,10 @@ export class Entry {
     return this.tagPositions.keys();
   }
 
-  /** All positions on which the value depends. They differ only with shards. */
+  /**
+   * The log positions of the value and of its tags. They only differ if the cluster has shards,
+   * where a tag may be in another shard's log.
+   */
   get positions(): readonly LogPosition[] {
     return [this.position, ...this.tagPositions.values()];
   }

@@ -282,6 +282,7 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
       entry?.value !== undefined &&
       (options === undefined ||
         (entry.hasCheckedCaller && options.staleFor === undefined && !options.signal?.aborted));
+    // isAnswer() is true if the entry can be returned as it is, without loading it again.
     if (!isPlainHit || !isAnswer(entry, this.settings.loads))
       return this.loadOne(key, load, entry, options);
     this.counts.hits++;
@@ -504,6 +505,7 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     try {
       return (await this.store.read(key, this.settings.loads)).value;
     } catch (error) {
+      // The cache can't prove that it is within `maxLag` of its source, so this is a miss.
       if (error === unproven) return undefined;
       throw error;
     }

@@ -63,7 +63,8 @@ export class ShardPipelines {
   }
 
   /**
-   * Forgets the shards when the cluster is replaced, because the new one may have others, or none.
+   * Forgets the shards when the whole cluster is replaced, because the new one may have others, or
+   * none. `shard` is set if only that shard was replaced, which needs nothing here.
    */
   replaced(shard: string | undefined): void {
     if (shard !== undefined || !this.directory.isSharded) return;
@@ -108,8 +109,8 @@ export class ShardPipelines {
   }
 
   private async retire(pipeline: CommandPipeline): Promise<void> {
-    // Put a time limit on recovering the jobs of timed-out pops, which could otherwise take
-    // forever.
+    // If a pop such as BLPOP has timed out, the pipeline keeps trying to put back any job that it
+    // took. Limit the time for that, because the removed shard may never answer.
     pipeline.limitRecovery();
     do await pipeline.settled();
     while (pipeline.operations.length > 0);

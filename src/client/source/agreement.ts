@@ -72,7 +72,8 @@ export class Agreement {
   /** The last error of any relay since the last proof. */
   private failure: Error | null = null;
   /**
-   * The causes already reported for the current lapse. While there is a proof, it only has null.
+   * The causes of the current lapse that were already passed to `onChange`. While the cache is
+   * proven, the set only contains null, which stands for having no cause.
    */
   private readonly reported = new Set<string | null>();
   private errorReportedAtMs = Number.NEGATIVE_INFINITY;
@@ -117,7 +118,11 @@ export class Agreement {
     return elapsedMs() > this.provenUntilMs;
   }
 
-  /** Without a proof, a call may share the query of a loader that began after this time. */
+  /**
+   * While the proof has lapsed, every read calls a loader. A read may share another read's running
+   * loader if that began after this time, so that its result is within `maxLag`. Infinity while
+   * there is a proof.
+   */
   get sharedSinceMs(): number {
     return this.hasLapsed ? elapsedMs() - this.parts.maxLagMs : Number.POSITIVE_INFINITY;
   }

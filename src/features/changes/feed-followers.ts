@@ -6,9 +6,10 @@
  * A near cache sends one XREAD after another. We remember the position of each prefix's newest
  * change, so a read that resumes after that position needn't search the changes in between.
  *
- * A read with DELAYFILLS collects fills and evictions without replying. Its client may still cache
- * the value of an evicted key, so deleting an absent key under its prefix releases the delayed
- * changes, which means that they are sent.
+ * A read with DELAYFILLS collects fills and evictions without replying, so its client may still
+ * cache a key that the cluster has evicted. A DEL of that key finds nothing and causes no change,
+ * yet the client must drop its value. So a DEL of an absent key under the read's prefix *releases*
+ * the delayed changes: they are sent now, including the eviction.
  */
 
 import { PrefixIndex } from '../../group/prefix-index.js';

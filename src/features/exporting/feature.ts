@@ -6,7 +6,10 @@ import { SyncCommands } from './sync-commands.js';
 
 declare module '../../group/peer-rpc.js' {
   interface RpcMethods {
-    /** Makes the node keep recording edits, so that a reader can continue there. */
+    /**
+     * Makes the node record key changes for a while longer, so that `tgcache-node export serve` can
+     * switch to it if the node that it is reading from fails.
+     */
     'hold-edits': { params: null; result: undefined };
   }
 }

@@ -53,7 +53,10 @@ export interface LoginNeeds {
   readonly access: 'anyone' | 'user';
   /** Requires a token even when there is no password, so that other sites can't forge requests. */
   readonly wantsToken?: true;
-  /** The route only runs commands, which confirm the login themselves. */
+  /**
+   * The route only runs Redis commands. The dispatcher checks those against up-to-date users, so a
+   * login that seems valid needn't be confirmed with the leader first.
+   */
   readonly onlyCommands?: true;
 }
 

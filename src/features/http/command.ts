@@ -11,8 +11,8 @@ import { httpLimits } from './limits.js';
 import type { RequestMemory } from './request-memory.js';
 
 /**
- * Marks a body's buffer as unshared, so that a large body can become part of a log entry without
- * being copied.
+ * A large command becomes a log entry without being copied if its buffer has an `owner`, which is
+ * told to `letGo` of it. Nothing else uses a body's buffer, so this owner has nothing to do.
  */
 const ownerOfBody = { letGo: () => {} };
 
@@ -78,6 +78,7 @@ export class Bodies {
         if (done === true) return;
         received += value.length;
         const bytes = needed(received);
+        // Wait for memory for the whole body. The second argument is how much of it has arrived.
         await caller.memory.reserveBody(bytes, Math.min(bytes, received));
         // A client that sends a long body slowly is not idle.
         caller.client.markActive();

@@ -58,7 +58,9 @@ export function nodeFacts(parts: NodeFactsParts, backupAgeMs: number | null): No
     loaded: loading === null ? null : loading.loadedBytes / Math.max(1, loading.totalBytes),
     // How stale this node's reads may be, or null unless it serves local reads.
     oldReadsMsMax: readsOld ? Number(settings.redisValue('max-staleness-ms')) : null,
+    // How much of the leader's snapshot has arrived, or null unless one is being sent.
     receivedBytes: report.receivedBytes(),
+    // Statistics on the leases with which nodes answer reads without asking the leader.
     lease: report.leases(),
     memory: report.memory.facts(),
     health: parts.group.health.own,

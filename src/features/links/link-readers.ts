@@ -65,8 +65,8 @@ export class LinkReaders {
   }
 
   /**
-   * Reports our readers' progress to a caller that is waiting for a log index, and hurries them up
-   * to it.
+   * Reports our readers' progress to a caller that is waiting for them to reach the log index
+   * `upTo`. It also makes this node send them all changes up to that index without delay.
    */
   answer(upTo: unknown): readonly ReaderReport[] {
     if (typeof upTo === 'number') {
@@ -112,8 +112,8 @@ export class LinkReaders {
     const prefixStateOf = prefixStatesIn(sharedSettings, asked.source);
     const line = linkChanges.newLine();
     const all = new Set([...asked.linked, ...Object.keys(known?.prefixes ?? {})]);
-    // `called` registers the reader unless it is refused, and `settled` updates the home of a
-    // prefix that the reader no longer links.
+    // Compute each prefix's new state. called() adds this reader to it, unless the reader is
+    // refused. settled() recomputes the home of a prefix that the reader no longer links.
     const next = [...all].map((prefix) => {
       const state = prefixStateOf(prefix);
       const others = state.readers.filter((name) => name !== asked.reader);
@@ -122,8 +122,9 @@ export class LinkReaders {
         : { prefix, state: settled({ ...state, readers: others }) };
     });
     const since = group.appliedIndex;
-    // To force a full copy, a move may have set an unreachable index. Replace it with the current
-    // one.
+    // For each prefix, we store the log index since which its changes have been recorded for this
+    // reader. Moving a prefix's home sets that to MAX_SAFE_INTEGER to force a full copy, so cap it
+    // at the current index.
     const prefixes = next
       .filter(({ state }) => state.readers.includes(asked.reader))
       .map(({ prefix }) => [prefix, Math.min(known?.prefixes[prefix] ?? since, since)]);

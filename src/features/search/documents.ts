@@ -34,6 +34,7 @@ export type KeyType = keyof typeof typeCodes;
 /** A key isn't indexed if its indexed fields, or evaluating their paths, exceed these limits. */
 const INDEXED_BYTES_MAX = 1024 * 1024;
 const PATH_STEPS_MAX = 100_000;
+/** In `workBytes`, one step of evaluating a JSON path counts as this many bytes. */
 const PATH_STEP_BYTES = 16;
 const PIECE_BYTES = 64 * 1024;
 /** Longer pieces are stored in buffers, because young-generation GC would copy heap strings. */

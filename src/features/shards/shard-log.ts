@@ -95,6 +95,7 @@ export class ShardLog {
   /** Logs another shard's news, unless it wouldn't change the state. */
   async learn(news: ShardNews): Promise<void> {
     const state = this.known();
+    // A restored shard only records which other shards exist (`meet`), for its repair.
     const rule = state.isRestored ? 'meet' : 'learn';
     const [next] = rules[rule](state, { news }, this.parts.group.state.shards.facts);
     if (JSON.stringify(next) !== JSON.stringify(state)) await this.apply(rule, { news });

@@ -107,7 +107,8 @@ async function readStream(ask: Ask, key: Buffer): Promise<Parts> {
 const released = 'released';
 
 /**
- * Falls back to JSON.GET only if DUMP is refused, because Redis 8.8 rounds some numbers in arrays.
+ * Reads a JSON document with DUMP, because in Redis 8.8, JSON.GET rounds some numbers in arrays.
+ * JSON.GET is only the fallback if the server refuses DUMP.
  */
 async function readDocument(ask: Ask, key: Buffer): Promise<Parts> {
   const text = await ask('DUMP', key).then(

@@ -49,10 +49,9 @@ export class UnreportedChanges {
   async findSome(changes: () => Changes): Promise<void> {
     const { keys, reader } = this.options;
     const [calls, areEventsOn] = await Promise.all([this.readCalls(), hasEvents(reader)]);
-    // To "suspect" something is to mark it as possibly changed, so that it is copied again. A
-    // "foreign" write is a command that belongs to a module or that tgcache doesn't implement.
     const before = this.calls;
     this.calls = calls;
+    // To "suspect" something is to mark it as possibly changed, so that it is copied again.
     changes().suspectFunctions();
     // Our own INFO calls increase this count, so if it hasn't grown, the statistics were reset.
     const isCounted = (calls?.get('info') ?? 0) > (before?.get('info') ?? 0);
@@ -60,10 +59,11 @@ export class UnreportedChanges {
     if (calls === null || before === null) return;
     for (const [name, count] of calls) {
       if (count === (before.get(name) ?? 0)) continue;
-      // After missed events, the import won't trust a source that is suddenly empty. Here we know
-      // the cause, so it may delete the cluster's copies of the keys that are gone.
+      // Normally, suspectAll() means that events were missed, and the import then refuses to empty
+      // a database to match an empty source. Here a flush or swap explains that, so allow it.
       if (ofDatabases.has(name)) changes().suspectAll({ areSomeMissed: false });
-      // CONFIG SET may have turned events off for a while, and modules don't have to send any.
+      // CONFIG SET may have turned events off for a while. A "foreign" write is a command from a
+      // module, or one that tgcache doesn't implement, and may not send any events.
       else if (name === 'config|set' || keys.isForeignWrite(name)) this.isAnyKeySuspected = true;
       // Most commands of consumer groups cause no events.
       else if (/^x(?!add$)/.test(name) && keys.isWrite(name)) this.areStreamsSuspected = true;

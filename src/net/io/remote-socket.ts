@@ -18,7 +18,7 @@ type OnSent = (isSent: boolean) => void;
 export class RemoteSocket extends EventEmitter {
   /** Bytes that we have given to the I/O process, and that it hasn't reported as sent yet. */
   private unreported = 0;
-  /** Number of bytes that it has reported as sent since the connection began. */
+  /** The total number of bytes that the I/O process has reported as sent on this connection. */
   private reported = 0;
   /**
    * The callers of whenSent(), each with the value of `reported` that it waits for. There is at
@@ -27,7 +27,10 @@ export class RemoteSocket extends EventEmitter {
   private readonly awaited: { readonly bytes: number; readonly done: OnSent }[] = [];
   private needsDrain = false;
   private isPaused = false;
-  /** Number of bytes that the process may read, and that were not delivered here yet. */
+  /**
+   * Flow control for input: how many more bytes the I/O process may read from the client and
+   * deliver here. giveCredit() raises it to `creditMax` again.
+   */
   private credit: number = limits.clientReadBytes;
   private creditMax: number = limits.clientReadBytes;
   /**
@@ -91,7 +94,10 @@ export class RemoteSocket extends EventEmitter {
     return this.unreported === 0 ? (this.own._handle ?? null) : null;
   }
 
-  /** The last short replies count as sent. Their report arrives with the next input. */
+  /**
+   * The number of unsent bytes. Up to `ioUnreportedBytes` of short replies count as sent, because
+   * the I/O process only reports that it has sent them along with the client's next input.
+   */
   get writableLength(): number {
     const isShort = this.unreported <= netLimits.ioUnreportedBytes;
     return this.own.writableLength + (isShort ? 0 : this.unreported);

@@ -43,7 +43,10 @@ const slowDiskMsMin = 50;
 /** The minimum is higher during a snapshot, which slows down even a healthy disk. */
 const slowDiskMsMinWithSnapshot = 250;
 const pausedPercentMin = 10;
-/** A write that waits for journal space may take this many times as long as a typical write. */
+/**
+ * A write only counts as hung after this many times the typical write latency, because a healthy
+ * write can take that long if it waits for space in the journal, the log's ring file.
+ */
 const hangWrites = 40;
 
 // The following times are multiples of the election timeout, or of the period if that is longer.
@@ -111,7 +114,10 @@ export class Health implements OwnHealth {
   private tickedMs = 0;
   private seen = { applied: 0, freshAtMs: 0 };
   // These timers advance per tick, so a process pause or a slow entry adds little to them.
-  /** How long the disk has hung while it lacked committed entries or a leader. */
+  /**
+   * How long the disk has been hung while this node was missing committed entries, or had no
+   * contact with a leader.
+   */
   private behindMs = 0;
   /** How long entries have been waiting without any being applied. */
   private stalledMs = 0;
@@ -139,6 +145,7 @@ export class Health implements OwnHealth {
     this.options.onChange();
   }
 
+  /** The sustained write latency: nearly all recent periods were at least this slow. */
   get lastingDiskMs(): number {
     return this.disk.lastingMs;
   }
@@ -222,6 +229,8 @@ export class Health implements OwnHealth {
   /** Returns the bits of the conditions that limit this node's service, such as `hungDisk`. */
   private judgeService(core: RaftCore): number {
     const { hangMs, timeoutMs, behindMs } = this;
+    // `waitedMs` is how long writes have been in flight without any completing. `hungMs` is the
+    // part of that time that neither their size nor other disk activity explains.
     const { waitedMs, hungMs } = this.disk;
     // `stuck` and `lagging` only clear once the node has caught up, so that one successful write
     // doesn't bring clients back.

@@ -52,6 +52,7 @@ export class Governor {
         // `restoredBytes` is the part of a snapshot that has been loaded but isn't in use yet.
         heldBytes: () =>
           keyspace().stats.allocatedBytes + state.loadingProgress.restoredBytes + derivedBytes(),
+        // The memory of keys that were flushed, but that a snapshot in progress still reads.
         flushedBytes: () => keyspace().stats.flushedBytes,
         // `untouchedBytes` is buffer capacity without physical memory, and `cowBytesInUse` is the
         // size of the views' copies. A collection wouldn't free either.

@@ -40,7 +40,8 @@ export class HeldMessages {
       this.held.push({ from, bytes, sinceMs: clock.monotonicMs() });
       return;
     }
-    // Earlier commands come first, even if they are refused.
+    // Execute the held messages first, to keep the order. If we only got here because the queue is
+    // full, the leader can't accept writes yet, so their commands are refused.
     this.executeHeld();
     execute(from, reader);
   }

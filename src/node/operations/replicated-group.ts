@@ -114,6 +114,7 @@ export class ReplicatedGroup implements Group {
   }
 
   get status(): NodeStatus {
+    // `false` skips the check for a process pause since the last tick, which only commands need.
     return this.currentStatus.get(false);
   }
 
@@ -122,6 +123,8 @@ export class ReplicatedGroup implements Group {
     if (refusal === 'not-leader' && this.forwardsWrite(origin, spec))
       return this.forward(origin, spec, args);
     if (refusal !== null) return refusal;
+    // False means that the write filled its batch, which has been proposed. `args` may then be
+    // unreadable, so the triggers don't run.
     if (!this.options.proposer.write(origin, spec, args)) return null;
     const { triggers } = this.hooks;
     for (let at = 0; at < triggers.length; at++)
@@ -216,7 +219,8 @@ export class ReplicatedGroup implements Group {
     const leader = consensus.leader!;
     if (!view.isConnected(leader)) return 'no-leader';
     const raisesLevel = !this.isNewestLevel && this.levelFor(spec, args) > this.level;
-    // A leader of an earlier release cannot log the level.
+    // The command needs a higher cluster level, and a leader that runs another release may not be
+    // able to raise it. Send the client to the leader instead.
     if (raisesLevel && view.level(leader) !== level.own) return 'not-leader';
     // The reason why this node can't forward writes now, or null.
     const { forwarding } = this.status;

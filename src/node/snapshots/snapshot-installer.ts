@@ -53,7 +53,8 @@ export class SnapshotInstaller {
     const { state, driver, snapshotStore } = this.options;
     try {
       await this.store(meta, chunks);
-      // The store keeps only its newest snapshot, which a former leader may have sent.
+      // The store only keeps the snapshot with the highest index. That may not be the one that we
+      // just wrote, but one that a former leader sent, so install whichever it has.
       const newest = (await snapshotStore.latest()) ?? meta;
       const isOfSender = newest.lastIncludedIndex === meta.lastIncludedIndex;
       await driver.install(from, term, newest, () => this.load(newest, isOfSender ? from : null));
@@ -64,6 +65,7 @@ export class SnapshotInstaller {
 
   private async store(meta: SnapshotMeta, chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const { state, driver, undo, disk } = this.options;
+    // The snapshot's size isn't known in advance, so pass 0 as its expected size.
     const writer = await disk.during(undo.stage(meta, 0, state.machine.level));
     // In `check` mode, the chunks are verified without loading the keys.
     const checker = new StateMachineRestorer('check');
@@ -93,7 +95,8 @@ export class SnapshotInstaller {
   private async load(meta: SnapshotMeta, from: NodeId | null): Promise<() => void> {
     const { state, driver, snapshotter, snapshotStore, clock, servesLocalReads } = this.options;
     await snapshotter.received(meta.lastIncludedIndex);
-    // Reads that are due run first, and a former leader learns of its new role.
+    // Wait one event loop iteration before releasing the keys, so that reads that are ready can
+    // run, and so that this node can finish stepping down if it was the leader.
     await new Promise<void>((resolve) => clock.nextIteration(resolve));
     if (state.isWrong || !servesLocalReads()) state.releaseKeys();
     const fromMs = clock.monotonicMs();

@@ -27,7 +27,7 @@ export interface SnapshotterOptions {
     UndoKeeper,
     'stage' | 'copiedBytes' | 'earliest' | 'disputedIndexes' | 'drop'
   >;
-  /** Returns the time that slow entries have taken, which never decreases. */
+  /** Returns the total time spent applying slow entries, such as long scripts. */
   readonly slowMs: () => number;
   readonly transport: Transport;
   readonly clock: Clock;
@@ -198,8 +198,9 @@ export class Snapshotter {
    */
   applied(index: LogIndex, bytes: number, hasLongValues: boolean): void {
     this.appliedBytes += bytes;
-    // The largest entries count in full, because they stay in the journal until a snapshot covers
-    // them.
+    // Large values count less toward the next snapshot (`weightedLogBytes`). Entries above
+    // `movedEntryBytesMax` get no such discount, because they stay in the journal, the file to
+    // which the log is written first, until a snapshot covers them.
     if (hasLongValues && bytes <= limits.movedEntryBytesMax) this.longValueBytes += bytes;
     const last = this.marks[this.marks.length - 1];
     if (last === undefined || this.appliedBytes - last.bytes >= nodeLimits.logMarkBytes) {

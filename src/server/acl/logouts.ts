@@ -11,7 +11,10 @@ import { serverLimits } from '../limits.js';
 export const cookieLoginMs = 12 * 3_600_000;
 
 const prefix = 'logout:';
-/** The prefix for other shards' logouts, whose logins may still have requests and jobs here. */
+/**
+ * The prefix for logouts from other shards. We need those too, because another shard may have
+ * forwarded HTTP requests for that login, or started bulk jobs here, which must then be stopped.
+ */
 const shardPrefix = 'shard-logout:';
 
 /**

@@ -58,9 +58,11 @@ type Node = Pick<Group, 'status' | 'isLeader' | 'leader'>;
 
 function isAllowed(spec: Command, args: Args, node: Node): boolean {
   const { status } = node;
-  // A leader has the current users, or its writes take no effect. Without one, a write waits.
+  // A write is safe on a leader: either its users are current, or it has been replaced and can't
+  // commit. If there is no leader, the write waits for one.
   if (spec.kind === 'write') return node.isLeader || status.writes === 'no-leader';
-  // Either an operator has enabled local reads, or the login is checked when the read runs.
+  // This is a read. Normally, it waits for a ReadIndex round, after which the login is checked
+  // again. If an operator has enabled local reads, outdated users are accepted.
   if (spec.kind !== 'local') return true;
   if (spec.flags.includes('no_auth') || spec.name === 'help' || isIn(always, spec)) return true;
   if (isIn(ofLeader, spec)) return !status.conditions.includes('newLeader');

@@ -37,7 +37,10 @@ interface ClientState {
 export interface ConnectionsParts extends Omit<ClientParts, 'onClose'> {
   readonly clients: Map<number, Client>;
   readonly live: LiveSettings;
-  /** `base` is a random number that is chosen when the process starts. */
+  /**
+   * Of `senders`, this file only uses `base`, a random number that is chosen when the process
+   * starts, to pick the first client ID.
+   */
   readonly senders: ClientParts['senders'] & { readonly base: number };
   readonly group: ClientParts['group'] & Pick<Group, 'status' | 'onChange'>;
   readonly acl: ClientParts['acl'] & {

@@ -69,7 +69,8 @@ function stats(parts: MemoryCommandParts, reply: ReplySink): void {
     'allocator-fragmentation.bytes': memory.reserved - memory.used,
     'allocator-rss.ratio': doubleOf(memory.resident / memory.reserved),
     'allocator-rss.bytes': memory.resident - memory.reserved,
-    // All memory of the process belongs to the engine.
+    // This compares the process's resident memory with the allocator's. We report the whole process
+    // as the allocator, so there is no overhead.
     'rss-overhead.ratio': doubleOf(1),
     'rss-overhead.bytes': 0,
     fragmentation: doubleOf(memory.resident / memory.used),

@@ -173,7 +173,10 @@ function channelsSpec(pubsub: PubSub, name: string, kind: SubscriptionKind): Loc
   });
 }
 
-/** Whether to count only this node. Cluster clients add up all nodes, while others ask just one. */
+/**
+ * Returns true if PUBSUB should only count this node's subscribers, as Redis Cluster does. That
+ * suits clients that ask every node and add up the answers. By default, it counts all nodes.
+ */
 const countsOwnOnly = ({ settings }: PubSubCommandParts) =>
   settings.redisValue('pubsub-counts') === 'node';
 

@@ -19,7 +19,10 @@ export interface SlowCommand {
   readonly args: readonly string[];
   readonly address: string;
   readonly clientName: string;
-  /** Possible causes. They are complete even if `args` were shortened. */
+  /**
+   * Facts that may explain why the command was slow, such as its number of arguments and the size
+   * of its value. They describe the whole command, even if `args` was shortened.
+   */
   readonly cause: SlowCause;
 }
 
@@ -104,8 +107,8 @@ interface SlowCommandsParts {
 }
 
 /**
- * Answers the request `slow-commands` of another node. Commands of the console itself are left out,
- * because they exist only while a user views it.
+ * Answers another node's `slow-commands` request. It leaves out the commands that the web console
+ * sends, because those only occur while someone is viewing the console.
  */
 export function slowCommandsFor(
   { slowLog, live, clock }: SlowCommandsParts,

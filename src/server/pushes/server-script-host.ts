@@ -61,6 +61,11 @@ export class ServerScriptHost implements ScriptHost {
     return this.server.monitors.any;
   }
 
+  /**
+   * Reports a command that a script runs to MONITOR's clients, and to `monitors.observer`, with
+   * which a feature can watch commands. Only the node that has the script's client tells its
+   * observer.
+   */
   called(name: string, args: Args, database: number, isApplied: boolean, by: ScriptCall): void {
     const { group, monitors, table } = this.server;
     const spec = table.named(name);
@@ -70,7 +75,7 @@ export class ServerScriptHost implements ScriptHost {
     if (!isApplied || group.isLeader) monitors.notifyOfScript(database, spec, args);
   }
 
-  /** The client that sent the script may cache the keys that the script read. */
+  /** Reports a script's read to CLIENT TRACKING, as its client may cache what the script read. */
   read(spec: SpecBase, args: Args): void {
     const { readTracker, applyingOrigin } = this.server.group.hooks;
     (readTracker ?? applyingOrigin?.tracker)?.read(spec, args);

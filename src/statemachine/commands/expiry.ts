@@ -82,6 +82,7 @@ function expireSpec(opcode: number, name: string, unit: ExpireUnit, word: string
     },
     (args) => {
       const found = conditions(args);
+      // `false` accepts zero and negative times, which delete the key.
       return typeof found === 'string' ? found : checkExpire(args, 2, unit, name, false);
     },
     (context, args, reply) => expire(context, args, unit, reply),
@@ -97,6 +98,7 @@ function ttlSpec(
   value: (context: ReadContext, dueMs: number) => number,
 ): ReadSpec {
   return readSpec(opcode, name, 2, { group, since, summary }, (context, args, reply) => {
+    // inspectKey() finds the key without counting a use for eviction.
     const record = inspectKey(context, args, 1);
     if (record === ABSENT) return reply.integer(-2);
     const due = context.keyspace.dueMs(record);
@@ -106,7 +108,7 @@ function ttlSpec(
 
 /** Returns the milliseconds that remain until a deadline. */
 const left = (context: ReadContext, due: number) => Math.max(0, due - context.clockMs);
-/** Converts a deadline on the log's clock to Unix milliseconds. */
+/** Converts a deadline on the log's clock to Unix ms, capped at the latest allowed expiry time. */
 const wallOf = ({ keyspace }: ReadContext, due: number) =>
   Math.min(due + keyspace.wallAheadMs, FAR_DUE_MAX_MS);
 /** Redis rounds a TTL in seconds to the nearest integer. */

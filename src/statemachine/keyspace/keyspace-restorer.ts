@@ -28,7 +28,10 @@ import { policyName } from './state/policy-numbers.js';
 const TABLE_LENGTH_MAX = 2 ** 30;
 const SLAB_PAGES_MAX = 2 ** 15;
 
-/** The header fields that may be negative: two clock offsets, and two balances of compaction. */
+/**
+ * The header fields that may be negative: two clock offsets, the steps that compaction has left (it
+ * may overspend), and how many more pages its current pass has emptied than failed to empty.
+ */
 const signedNums: readonly number[] = [
   Num.wallAhead,
   Num.wallShift,
@@ -79,7 +82,8 @@ export class KeyspaceRestorer {
     this.countTimers(this.state);
     // Format versions from before FLUSHDB ASYNC don't store the charges per database.
     if (this.version < Version.withFlushes) countCharges(this.state);
-    // The snapshot does not say whether timers were postponed just before it was taken.
+    // Timers that expire hash fields are postponed briefly if there is no free page for removing
+    // the fields. A snapshot doesn't record whether that had just happened, so assume that it had.
     this.state.postponeTimers();
     return new Keyspace(this.state);
   }

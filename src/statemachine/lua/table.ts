@@ -20,7 +20,10 @@ export class Table {
   private positions: Map<Value, number> | null = null;
   private deleted = 0;
   meta: Table | null = null;
-  /** Set for the tables of libraries, which scripts must not change. */
+  /**
+   * True if the table is read-only, like `string`, or if it belongs to a function library (FUNCTION
+   * LOAD) and must be saved before a call changes it.
+   */
   isFixed = false;
   /** The number of the last memory count that visited this table (reachable.ts). */
   mark = 0;
@@ -67,6 +70,7 @@ export class Table {
     const { length } = this.list;
     const fields = this.placeCount - length;
     if (!this.hasGrown) return sizes.table + length * sizes.slot + fields * sizes.place;
+    // `shortList` is the spare capacity that V8 reserves when a short list first grows.
     const least = length > 0 ? sizes.slot + sizes.shortList : 0;
     return sizes.table + Math.max(least, length * sizes.slot) + fields * sizes.field;
   }

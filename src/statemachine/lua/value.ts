@@ -29,7 +29,10 @@ export class Cell {
   /** The number of the last memory count that visited this cell (reachable.ts). */
   mark = 0;
 
-  /** `isFixed` is true if the next assignment must be reported to LibraryMemory. */
+  /**
+   * `isFixed` is true if the cell belongs to a function library (FUNCTION LOAD). Its value must
+   * then be saved before the next assignment, so that it can be restored after the call.
+   */
   constructor(
     public value: Value,
     public isFixed: boolean,

@@ -24,14 +24,17 @@ export class ScriptArgs {
    */
   private readonly args = new Args();
 
-  /** Lets new arguments overwrite the earlier ones, whose memory is still in the CPU's cache. */
+  /**
+   * Lets new arguments overwrite the earlier ones, whose memory is still in the CPU's cache. Call
+   * it between log entries, when nothing refers to the earlier arguments any more.
+   */
   reuse(): void {
     this.used = 0;
   }
 
   /**
-   * Returns arguments that are valid until the next call. Their bytes are not overwritten, because
-   * notifications about keys may refer to them until the script ends.
+   * Converts a command's words. The next call reuses the returned object, but its bytes stay intact
+   * until reuse(), because key notifications may refer to them until the script ends.
    */
   of(words: readonly string[]): Args {
     const { args } = this;

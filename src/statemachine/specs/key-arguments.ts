@@ -27,7 +27,10 @@ export function keyPositions({ keys }: Pick<SpecBase, 'keys'>, args: Args): numb
   return positions;
 }
 
-/** Finds the keys after the `behind` keyword: half of the remaining arguments, out of `count`. */
+/**
+ * Finds the keys after the `behind` keyword, as in `XREAD STREAMS key... id...`, where they are the
+ * first half of the remaining arguments. `count` is the command's total number of arguments.
+ */
 function keysAfterWord({ behind, skipped }: KeySpec, args: Args, count: number) {
   for (let index = 1; index < args.count; index++) {
     if (args.is(index, behind!)) {
@@ -39,9 +42,10 @@ function keysAfterWord({ behind, skipped }: KeySpec, args: Args, count: number) 
 }
 
 /**
- * Returns a spec that finds keys the way every member does at this level, which may miss or
- * misplace some. Use it only where the keys affect a logged command's state or reply. All other
- * code needs the real keys.
+ * Returns a spec that finds keys the way older releases did, if the cluster is still at their
+ * level. Those didn't know SET's GUARD keys, and could mistake a consumer group named STREAMS for
+ * that keyword. Use it only where the keys affect a logged command's state or reply, which must be
+ * the same on all nodes. All other code needs the real keys.
  */
 export function withKeysOfLevel<Spec extends Pick<SpecBase, 'keys'>>(
   spec: Spec,

@@ -52,7 +52,10 @@ const unavailable = { kind: 'unavailable' } as const;
 export class Lookup<T> {
   /** The newest read. Null before the first one, and if the cluster has not answered. */
   found: ReadValue<T> | null = null;
-  /** `found`, and what is loaded later, include the invalidations acknowledged by this time. */
+  /**
+   * `found` reflects every invalidation that was acknowledged by this time, and so does any value
+   * that the loader returns afterwards.
+   */
   provenAtMs = elapsedMs();
   private watch: Watch;
   private lease: Lease | null = null;
@@ -157,6 +160,7 @@ export class Lookup<T> {
   private ticketFor(read: KeyRead<T>, isGuarded: boolean): Ticket<T> {
     const { lease } = this;
     if (!isGuarded) return new Ticket(read, new LeasedFill(read), lease);
+    // The second argument lets the fill store a miss note if the loader finds no value.
     const fill = new GuardedFill(read, lease === null && this.target.settings.missMs !== null);
     return new Ticket(read, lease === null ? fill : withLease(fill, read, lease), lease);
   }

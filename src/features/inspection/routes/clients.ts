@@ -23,7 +23,10 @@ function isClient(value: unknown): value is BusiestClients['clients'][number] {
   return isWhole && numbers.every((name) => typeof row[name] === 'number');
 }
 
-/** Parses the answer of a node. Returns null if it is not a list of clients. */
+/**
+ * Parses a node's answer, or returns null if it isn't a list of clients. `total` counts all the
+ * node's clients, and `found` those that match the search.
+ */
 function clientsIn(answer: unknown): BusiestClients | null {
   const { total, found, clients, groups = [], memory } = Object(answer) as Partial<BusiestClients>;
   if (typeof total !== 'number' || typeof found !== 'number' || !Array.isArray(clients))
@@ -84,6 +87,7 @@ async function endClient(exchange: Exchange): Promise<void> {
   const member = server.group.nodes().find((each) => each.id === node);
   if (member === undefined) throw new HttpError(404, 'no such node');
   if (!member.connected) throw new HttpError(503, `${node} cannot be reached; nothing was done`);
+  // If our own login is only provisional, have the other node confirm the credentials first.
   const refusal = await confirmAt(exchange, node, 'client|kill');
   if (refusal !== null) throw refusal;
   // The other node may itself wait for the leader.

@@ -21,7 +21,8 @@ function cachesIn(answer: unknown): readonly NearCache[] | null {
     typeof each.keys === 'number' &&
     [each.addresses, each.folders, each.prefixes, each.lastTold].every(Array.isArray);
   if (!answer.every(isCache)) return null;
-  // Feeds and ways may be missing.
+  // Supply defaults if a node omits `feeds`, the statistics of change feeds, or `ways`, the number
+  // of connections per invalidation method.
   return answer.map((each) => ({ feeds: noFeeds, ways: [['', each.instances]], ...each }));
 }
 

@@ -61,8 +61,8 @@ export abstract class Field<Values = unknown> {
   /** Where the field's value is found in a key. */
   readonly at: Locator;
   /**
-   * The prefix of this field's terms. As a term by itself, it flags rows that have an empty text,
-   * or more than one number or position.
+   * The prefix of this field's terms. As a term by itself, it flags rows in which the field is an
+   * empty text, or has more than one number or geographic position.
    */
   readonly mark: string;
   /** The prefix of this field's word stems. As a term by itself, it flags a missing value. */

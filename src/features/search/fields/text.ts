@@ -122,6 +122,7 @@ export class TextScope {
         if (stem !== word) own.push(field.mark + stem);
       }
       texts.push(...own);
+      // Record the terms for BM25. `counts` means that a term affects the score.
       for (const text of own) scanner.scored.push({ text, weight: field.weight, counts: true });
     }
     return new Terms(texts);

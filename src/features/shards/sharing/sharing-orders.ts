@@ -71,14 +71,18 @@ export class SharingOrders {
     return this.confirmMark(user, true);
   }
 
-  /** A restored or removed shard lifts only its own block, so that it can be disabled. */
+  /**
+   * Unblocks a user on all shards. A restored or removed shard only unblocks the user for itself.
+   * It needs that because a cluster can't stop being a shard while any user is blocked.
+   */
   async unblock(user: string): Promise<OrderResult> {
     const { store, acl, exchange } = this.parts;
     const takesPart = isMember((await this.current()).news);
-    // The block may not have reached this shard yet, so sync with the others first.
+    // The block may not have reached this shard yet, so sync with the others first. confirm() syncs
+    // with each shard until its state passes the given test, and lists those that didn't.
     if (takesPart && !blockedUsers(store.sharing).includes(user))
       await exchange.confirm(() => true);
-    // The mark is the marker that blocking raises. 0 means that the user has none.
+    // A user's mark is a number that grows with each block and unblock, or 0 if there was none.
     if (acl.find(user) === null && markOf(store.sharing, user) === 0) {
       throw new ShardError('ERR there is no user with this name');
     }
@@ -156,6 +160,7 @@ export class SharingOrders {
   async repair(census: Census, places: Places): Promise<void> {
     const { store, exchange, peers } = this.parts;
     const { all, lost } = census;
+    // A restored shard needs this step. So do the survivors if shards were only lost, not restored.
     const isLast = lost.length > 0 && all.every(({ isRestored }) => !isRestored);
     if (!all.some(sharesUsers) || !(store.standing.news.isRestored || isLast)) return;
     const answers = [];

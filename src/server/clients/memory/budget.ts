@@ -60,8 +60,8 @@ export class ClientsBudget {
 
   /**
    * Returns whether a large command must wait, because the log is far ahead of the snapshot being
-   * written. A snapshot is the only way to clear large entries from the journal without using a lot
-   * of memory.
+   * written. Large entries stay in the journal, the file to which the log is written first, until a
+   * snapshot covers them. If too many pile up, they move to LevelDB, which takes a lot of memory.
    */
   private waitsForSnapshot(commandBytes: number): boolean {
     // Entries above this size stay in the journal until a snapshot covers them.
@@ -123,8 +123,8 @@ export class ClientsBudget {
   divide(): void {
     const { group } = this.parts;
     const least = this.size * poolShareMin;
-    // `limitedBytes` is the size of the queued pushes without the largest, which is always
-    // admitted.
+    // `limitedBytes` is the size of the queued pushes, except for the largest one. Leaving that out
+    // lets a single message of any size be delivered.
     const half = (this.size - this.pushes.limitedBytes) / 2;
     // The leader holds everything that its followers forward, so they split one pool's size.
     const input = group.isLeader

@@ -93,6 +93,8 @@ function hexpire(
   const deadline = dueOf(context, args, 2, unit);
   const condition = conditionOf(args);
   const first = fieldsAt(args, level) + 2;
+  // `changed` collects the argument positions of the changed fields, or is null if no listener
+  // needs them.
   changeHash(context, args, reply, (hash, changed) => {
     // All fields get the same deadline, so they all have the same outcome.
     let outcome: ReturnType<typeof expireField> | null = null;
@@ -121,10 +123,12 @@ function expireSpec(opcode: number, command: string, unit: ExpireUnit, word: str
       ...described,
       flags: ['denyoom', 'fast'],
       keys: withKeyUses(oneKey, 'RW update'),
+      // Changing a field's deadline moves its value, so the longest one may need new memory.
       resultBytes: (context, given) => {
         const args = withOptionsFirst(given, form, context.level);
         return longestValue(context, args, fieldsAt(args, context.level) + 2);
       },
+      // Options that come after the fields, rather than before them, need a newer level.
       levelOf: levelOfOrder(form),
       summary: `Makes hash fields expire ${expiryPhrases[unit]}.`,
       syntax: `key ${word} [NX | XX | GT | LT] FIELDS numfields field [field ...]`,

@@ -25,6 +25,7 @@ import { type Document, type Page, type Place, REFERENCE_BYTES } from './pages.j
 import { Reader, type Step } from './reader.js';
 import type { Work } from './work.js';
 
+/** The steps of work that are charged for replacing or removing a value, plus one per page. */
 const CHANGE_STEPS = 16;
 
 /** Scratch buffers for the new entries, the page that contains them, and the page references. */
@@ -214,7 +215,9 @@ export class Editor extends Reader {
     const { referenceAt } = page;
     const { bytes, start } = this.document.page(above.rank);
     const at = start + referenceAt - above.start;
-    // Keep the old lower bound, because the page still covers hashes below its new first member.
+    // A large object's members are sorted by the hashes of their names, and a page's reference has
+    // the lowest hash that belongs in it at offset 4. Keep that bound if the page has lost its
+    // first member.
     if (isObject && references.length > 0) setWordAt(references.bytes, 4, wordAt(bytes, at + 4));
     const isOne = references.length === REFERENCE_BYTES;
     const isSame = isOne && equalBytes(bytes, at, references.bytes, 0, REFERENCE_BYTES);

@@ -44,7 +44,10 @@ function pathOf(steps: readonly Step[]): string {
 export class ChangedPaths implements EditListener {
   /** Null if the whole document has to be sent. */
   private names: string[] | null = [];
-  /** Not all nodes have a listener, so this does not count as work of the command. */
+  /**
+   * A separate reader with its own `Work`, so that finding paths isn't charged to the command. Only
+   * some nodes have a listener, and a command must cost the same on all of them.
+   */
   private readonly reader: Reader;
 
   constructor(
@@ -121,7 +124,8 @@ class ChangeCommands {
     const container = this.reader.find(outer);
     if (container?.kind !== (typeof last === 'number' ? 'array' : 'object')) return;
     if (typeof last === 'number' && last > 0) return this.setFrom(container, outer, last);
-    // A re-added member has moved in the order, so send the whole container, as for index 0.
+    // Send the whole container if an array has changed from index 0 on, or if a removed member has
+    // been added again, because that member now has a different position in its object.
     if (last === 0 || this.reader.child(container, last) !== null) return this.set(outer);
     // Unlike JSON.DEL, JSON.MERGE doesn't delete the key when it removes the last member.
     const patch = `{"${latin1Text(last as Uint8Array)}":null}`;

@@ -86,6 +86,7 @@ export const listType: ValueType = {
     strings: elements,
     isOrdered: true,
   }),
+  // A list's JSON form is an array of strings. `false` says that it isn't a set.
   json: arrayJson('list', Kind.strings, false, readElements),
   encodingOf,
   dump,

@@ -1,6 +1,8 @@
 /**
- * An open-addressing hash table in which a merge combines all its small sets, whose trees aren't in
- * hash order. The table is then sorted once, and read like one more large set.
+ * An open-addressing hash table for the union, intersection or difference of sets and sorted sets
+ * (set-merge.ts). Large sets store their members in hash order, so they can be merged side by side,
+ * but small sets don't. So the small ones are first combined in this table, which is then sorted
+ * once, and read like one more large set.
  */
 import { equalBytes } from '../../bytes/byte-ranges.js';
 import { PackedStrings } from '../../bytes/packed-strings.js';
@@ -11,8 +13,9 @@ import { Cursor, compareMembers, END, type MemberKey } from './member-cursors.js
 export const tableMemberBytes = 64;
 
 export class MemberTable extends Cursor {
-  /** For each member its score so far, and the number of later sets in which it was found. */
+  /** Each member's combined score so far. */
   readonly scores: number[] = [];
+  /** For an intersection or difference, how many sets other than the first contain each member. */
   readonly hits: number[] = [];
   /** Counts the probes, so that members crafted to collide are charged for the work they cause. */
   probes = 0;
@@ -74,7 +77,9 @@ export class MemberTable extends Cursor {
   }
 
   /**
-   * Sorts the members that have exactly this many hits, for reading. find() no longer works after.
+   * Selects the members that have exactly this many hits, and sorts them for reading. An
+   * intersection passes the number of other sets, and a union or difference passes 0. This
+   * overwrites the buckets, so find() no longer works afterwards.
    */
   sort(hits: number): void {
     const { hashes, members, buckets: pairs } = this;

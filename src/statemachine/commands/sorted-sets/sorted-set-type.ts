@@ -50,6 +50,7 @@ function dump(keyspace: StreamedView, record: number, reply: ReplySink): void {
   const found: Uint8Array[] = [];
   for (let more = set.at(0); more; more = tree.next()) {
     tree.read();
+    // This sets `start` and `end` of `strings` to the member's name, and `number` to its score.
     strings.locate(1, nodes.bytes, nodes.start, nodes.end);
     found.push(nodes.bytes.subarray(strings.start, strings.end));
     found.push(latin1Bytes(textOfDouble(strings.number!)));

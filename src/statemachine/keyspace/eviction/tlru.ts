@@ -104,6 +104,7 @@ export class TlruPolicy implements EvictionPolicy, MissObserver {
     else state.pushProbation(record, true);
   }
 
+  /** Called before a key expires or is deleted. If it was useful, we remember it (rule 5). */
   leaving(record: number): void {
     const { records, ghosts, header } = this.state;
     // Without a limit nothing is evicted, so ghosts would be a waste of memory.
@@ -150,6 +151,10 @@ export class TlruPolicy implements EvictionPolicy, MissObserver {
     return record === ABSENT || this.isPersistent(record) ? ABSENT : record;
   }
 
+  /**
+   * Moves a victim that rule 7 protects to the head of a queue. `inRow` counts these calls since
+   * the last eviction. Up to POSTPONED_IN_PLACE of them leave the key in its own queue.
+   */
   postpone(record: number, inRow: number): void {
     const { state } = this;
     const queue = state.records.queue(record) === Queue.main ? state.main : state.probation;

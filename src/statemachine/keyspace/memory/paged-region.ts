@@ -352,8 +352,9 @@ export class PagedRegion {
    * arena once it is empty. The replicated state doesn't change. Returns false if there is nothing
    * to do. Don't call it while a command is running.
    *
-   * Only arenas of large values go to `free`. Values of mixed sizes keep exchanging those, and each
-   * one would otherwise cost a full garbage collection.
+   * `free` releases an arena without a garbage collection, and is only used for arenas of large
+   * values. With values of mixed sizes, arenas for one size are constantly dropped and others
+   * allocated, and each would otherwise cost a full collection.
    */
   returnMemory(free?: FreeArena): boolean {
     for (const pool of this.pools) {

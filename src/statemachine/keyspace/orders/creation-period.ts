@@ -10,7 +10,10 @@ import { agreedLimits } from '../../../agreed-limits.js';
 import { type Header, Int, Num } from '../memory/header.js';
 import { ABSENT, Field, Queue, type RecordTable } from '../records/record-table.js';
 
-/** A period ends when it has created this fraction of all keys, or of those on probation. */
+/**
+ * A period ends early once the keys created in it amount to 1/100 of all keys, or to 1/10 of the
+ * keys on probation.
+ */
 const PERIODS_PER_TURNOVER_MIN = 100;
 const PERIODS_PER_PROBATION_MIN = 10;
 

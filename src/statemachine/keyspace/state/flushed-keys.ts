@@ -72,10 +72,13 @@ export class FlushedKeys {
 
   /** Flushes all keys of a database. */
   addAll(internal: number): void {
-    // A running search continues and wraps around, so repeated flushes can't starve any record.
+    // `flushedAt` is the next record that the reclaimer checks for a flushed key. If it is already
+    // scanning, let it continue and wrap around. Otherwise, repeated flushes could keep it from
+    // ever reaching the last records.
     if (this.isEmpty) this.nums[Num.flushedAt] = 0;
     for (const measure of measures)
       this.count(measure, internal, this.remaining(measure, internal));
+    // Give the database a new hash seed.
     this.state.databases.beginGeneration(internal);
   }
 

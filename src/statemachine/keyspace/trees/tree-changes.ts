@@ -137,8 +137,9 @@ export class TreeChanges implements NodeKeeper {
   }
 
   /**
-   * Removes the old items that aren't in `leaves`. For each of the first few leaves, returns which
-   * of its items the copy already has.
+   * Removes the old items that aren't in `leaves`. For each leaf that it compares, it returns which
+   * of its items the copy already has. To bound the work, it only compares four leaves per old
+   * piece whose items are known. Later leaves count as entirely new.
    */
   private removeOthers(update: Update, old: TreeCopy, leaves: readonly number[]): boolean[][] {
     const [places, repeated] = [new Map<Item, number>(), new Map<number, Item>()];

@@ -37,7 +37,8 @@ export class LinkState {
     this.version++;
     const copied = this.homes.elsewhere.length;
     this.readHomes();
-    // Some copies may now be our own keys, so protected ones lose the TTLs that settings imposed.
+    // If we no longer copy some prefix, its keys are now our own. The protected ones among them
+    // then lose any TTL that came from `default-ttl` or `max-ttl`, like all our protected keys.
     if (this.homes.elsewhere.length < copied) this.keyspace.exemptProtectedKeys();
   }
 

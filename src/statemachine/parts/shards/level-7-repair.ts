@@ -53,8 +53,9 @@ export function repair(before: ShardState, { others }: AllNews): Ruling {
     return [before, 'TRYAGAIN another shard still expects slots from this one'];
   }
   const owners = newestOwners(before, others);
-  // An answer from the cluster that was backed up may still reach a source, so the source must
-  // record the step's outcome in its own log first.
+  // A source has given up slots in a step to this shard. The cluster that we were restored from may
+  // have answered it differently, and that answer may still arrive. So the source must record the
+  // step's outcome in its own log before we serve any slots.
   const source = others.find(({ giving }) => giving?.to === id && giving.isGiven);
   if (source?.giving) {
     const name = { from: source.id, step: source.giving.step };
@@ -73,8 +74,8 @@ export function repair(before: ShardState, { others }: AllNews): Ruling {
     const steps = Math.max(state.steps, news.taking[id]?.step ?? 0);
     const shards = newestShards(state, news.shards);
     state = { ...state, steps, shards };
-    // Refuse all earlier steps. The lost part of the log answered them, but messages may still
-    // arrive.
+    // Refuse every step that this other shard has begun so far. They were answered in the part of
+    // our log that the restore lost, but their messages may still arrive.
     const step = Math.max(news.steps, state.taking[news.id]?.step ?? 0);
     state = withOutcome(state, { from: news.id, step }, 'refused');
   }

@@ -59,9 +59,10 @@ export class Shards {
   use(state: ShardState | null): void {
     if (state === this.state) return;
     const { keyspace, served: before } = this;
-    // The positions of guarded fills stop identifying their shard from now on, so they look like
-    // those from before there were other shards. Fence the history, so that those old ones are
-    // refused.
+    // A guarded fill stores a loaded value only if its key hasn't changed since the log position
+    // that the client got with its miss. From now on, positions name no shard, just like those from
+    // before there were other shards. Such an old position would look valid again, although the key
+    // may have changed in another shard since. So fence() refuses all earlier positions.
     if (isAlone(state) && !isAlone(this.state)) keyspace.history.fence();
     this.state = state;
     this.version++;
