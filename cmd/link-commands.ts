@@ -140,7 +140,10 @@ const activities: Readonly<Record<string, string>> = {
 
 const pendingText = (prefix: string) =>
   `'${prefix}' is pending: it can't be written here until a link finds its home`;
-/** The warning for a prefix without a lineage, the ID of its history. `lines` lists these IDs. */
+/**
+ * The warning for a prefix without a lineage. A lineage is a random ID that tells whether two
+ * clusters' keys under a prefix have a common history.
+ */
 const withoutLine =
   'has no lineage, because it was linked below level 7. A new reader with a different home ' +
   "is refused, but don't add a link from such a cluster to this one";
@@ -166,7 +169,7 @@ async function list(options: JsonOptions): Promise<void> {
   const report = await listLinks(nodesOf(options));
   if (options.json) return print(JSON.stringify(report, null, 2));
   // `readers` are the clusters that copy from this one, and `pending` are the prefixes whose home
-  // isn't known yet.
+  // isn't known yet. `lines` maps each prefix to its lineage, or to null if it has none.
   const { name, links, homes, readers, lines = {}, pending = [] } = report;
   if (name === null) return print('this cluster has no links');
   print(`this cluster is '${name}'`);

@@ -42,8 +42,9 @@ export function checkKey(states: StateTable, history: KeyHistory, budget: Budget
 
 /**
  * Finds the shortest failing prefix by galloping search: the stride doubles while prefixes pass,
- * but never goes past the midpoint of the remaining range. The failed search's progress is only a
- * lower bound, because a search uses later reads to give up early.
+ * but never goes past the midpoint of the remaining range. The offending operation may come later
+ * than the point where the failed search stopped, because a search gives up as soon as it sees that
+ * a later read can't be explained.
  */
 export function failureOf(states: StateTable, answer: KeyAnswer, budget: Budget): Failure {
   const { history } = answer;

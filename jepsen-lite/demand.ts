@@ -25,8 +25,9 @@ export class Demand implements Lookahead<Step> {
   /** Like `wanted`, but only counts the steps that are certain to have happened. */
   private readonly must: Int32Array;
   /**
-   * For each state, the number of remaining steps that produce it. Steps whose result depends on
-   * the previous state, such as an append that isn't tied to one, aren't counted.
+   * For each state, the number of remaining steps that produce it. A step isn't counted if the
+   * state that it produces is unknown, such as an append for which no read shows what it was
+   * appended to.
    */
   private readonly makers: Int32Array;
   /** For each state, 1 if `makers` includes every step that could produce it. */

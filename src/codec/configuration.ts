@@ -7,7 +7,10 @@ import { TgError } from '../errors.js';
 import type { Configuration } from '../raft/types.js';
 
 const version = 1;
-/** An optional fourth field, which marks a member that must never be promoted to voter. */
+/**
+ * Each member is an array of its ID, peer address and incarnation. This value follows as a fourth
+ * field if the member is a learner that isn't promoted automatically.
+ */
 const staysLearner = 'learner';
 /**
  * msgpackr's record extension is off, because it would make each encoding depend on earlier ones.

@@ -1,6 +1,6 @@
 /**
- * Writes the node's own commands to the log, without a client. As with clients' commands, the
- * command name isn't stored in the log.
+ * Writes the node's own commands to the log, without a client. The caller passes a command's spec
+ * and its arguments, without the command's name.
  */
 
 import { limits } from '../limits.js';

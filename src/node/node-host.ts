@@ -308,7 +308,8 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       const nowMs = this.wallClocks.nowMs(elapsedMs);
       return nowMs === null ? null : nowMs - keyspace().wallAheadMs;
     };
-    // The clock only drifts toward the wall clock while the difference is within this limit.
+    // The log's time gradually drifts toward the wall clock, but only while their difference is
+    // within clockSlewMaxMs(). A larger difference is corrected with a log entry instead.
     return new LogClock(this.clock, wallMs, () => clockSlewMaxMs(keyspace().level));
   }
 
@@ -418,6 +419,8 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
         this.transport.refreshHello();
       },
       onSizes: (snapshotBytes, logBytes) => this.realLimit.announceLoad(snapshotBytes, logBytes),
+      // Peers must know when this node starts or stops receiving a restored cluster's first
+      // snapshot.
       onFilling: () => this.transport.refreshHello(),
       onFailed: (error) => this.fail(error),
     });
@@ -487,7 +490,8 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     await this.runner?.stop();
     await this.transport.stop();
     await this.logOpener?.untilIdle();
-    // The governor stops last, because closing the log passes its entries through memory again.
+    // The governor, which enforces the memory limit, stops last. Closing the log moves the
+    // journal's remaining entries to LevelDB, and that takes memory too.
     await this.directory.close().finally(() => this.governor?.stop());
   }
 

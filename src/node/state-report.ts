@@ -246,10 +246,12 @@ export class StateReport implements GroupReport {
     return this.options.snapshotter()?.info() ?? noSnapshots;
   }
 
+  /** Resolves to whether the snapshot was stored. Returns null if one can't be started now. */
   takeSnapshot(): Promise<boolean> | null {
     return this.options.snapshotter()?.takeNow() ?? null;
   }
 
+  /** Deletes the undo copies, and resolves to false if that fails. */
   async dropUndo(): Promise<boolean> {
     return this.options.snapshotter()?.dropUndo() ?? true;
   }

@@ -114,8 +114,8 @@ export class Follower {
   }
 
   /**
-   * Shortens the election timeout. Other nodes do the same at the same time, so each waits by its
-   * rank.
+   * Shortens the election timeout. Other nodes do the same at the same time, so to avoid a split
+   * vote, each waits according to its rank, which is its position among the sorted voter IDs.
    */
   private shortenTimeoutByRank(afterTicks: number): void {
     const { timer, config, leader, id, configurations } = this.state;
@@ -134,8 +134,8 @@ export class Follower {
     state.leaderStatus = message;
     // Track the newest answer of this node after which a majority still followed the leader.
     state.confirmedAnswers.record(message);
-    // The leader received an answer that this node gave after its long work, so it is no longer
-    // busy either.
+    // The leader has received a response that this node sent after applying its last slow entry. So
+    // the leader has finished that entry too, and needs no more grace.
     if (message.answered > state.answeredBeforeBusy) state.timer.endGracePeriod();
     // leaderCommit never exceeds the part of this log that the leader knows to match.
     if (state.restoring === null) {
@@ -144,7 +144,8 @@ export class Follower {
     // Round 0 only reports the commit index and needs no answer.
     if (message.round === 0) return;
     if (message.leaseMs !== undefined) {
-      // Without a stored term, the next process of this node would not know that it is bound.
+      // Responding may help to confirm a lease. After a restart, a node only assumes that it has
+      // done so if it has a term on disk, so don't respond until the first term is stored.
       if (state.durability.term === 0) return;
       // Remember how long leases may last, so that this node can pass that on in a vote.
       state.leases.bind(message.leaseMs);

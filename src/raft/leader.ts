@@ -64,7 +64,9 @@ export class Leader {
     this.reads = new LeaderReads(state.config.readTokensMax);
     this.rounds = new RoundClock(2 * state.config.electionTicks);
     this.lastHeartbeatTick = state.timer.now;
-    // A node that the newest configuration removes may still hold a lease.
+    // A node that the newest configuration removes may still hold a lease. It isn't among the
+    // peers, so null stands in for it, and makes this leader wait until earlier leases have
+    // expired.
     const unknown = this.latestIsCommitted ? [] : [null];
     this.promises = new LeasePromises(state, [...this.replicator.peers.keys(), ...unknown]);
   }
@@ -180,7 +182,10 @@ export class Leader {
     this.flushWanted = true;
   }
 
-  /** `from` is null for this node. The promise begins now, when the index is taken. */
+  /**
+   * `from` is null for this node. The lease gets the current commit index, so the promise not to
+   * commit without the holder begins now, even if the lease is only granted later.
+   */
   requestLease(request: Pick<LeaseRequest, 'holder' | 'askedMs'>, from: NodeId | null): void {
     const { reads, replicator, state } = this;
     if (!this.readyToServe || !this.latestIsCommitted || reads.full) return;
@@ -520,7 +525,10 @@ export class Leader {
     });
   }
 
-  /** The round may have been sent to other voters only, so a follower needs commit and entries. */
+  /**
+   * Sends a follower the entries and the commit index that it needs to read at `index`. It may not
+   * have them yet, because the round that confirmed its read may have skipped this follower.
+   */
   private sendThrough(to: NodeId, index: LogIndex): void {
     const progress = this.replicator.peers.get(to);
     if (progress === undefined) return;

@@ -25,6 +25,7 @@ function readWord(line: Buffer, from: number, word: number[]): number {
   let at = from;
   while (at < line.length && !isBlank(line[at]!)) {
     const char = line[at]!;
+    // 34 is a double quote and 39 a single quote. In the functions below, 92 is a backslash.
     if (char === 34) at = readDouble(line, at + 1, word);
     else if (char === 39) at = readSingle(line, at + 1, word);
     else {

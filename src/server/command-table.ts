@@ -10,7 +10,7 @@ import type { LocalSpec } from './local-spec.js';
 
 export type AnySpec = KeyspaceSpec | SessionReadSpec | LocalSpec;
 
-/** Returns the subcommands that Redis also lists as commands. */
+/** Returns the subcommands that COMMAND lists separately, such as `client|list`. */
 export function subcommandsOf(spec: AnySpec): readonly AnySpec[] {
   if (spec.kind !== 'local' || spec.subcommands === undefined || spec.oneCommand === true) {
     return [];
@@ -22,7 +22,10 @@ export class CommandTable {
   private slots: (AnySpec | null)[] = [null];
   private readonly byName = new Map<string, AnySpec>();
 
-  /** Call this once. The table starts out empty, because commands depend on parts that need it. */
+  /**
+   * Call this once. The table starts out empty, because it must be passed to the parts of the
+   * server before the commands that use those parts can be created.
+   */
   fill(specs: readonly AnySpec[]): void {
     assert(this.byName.size === 0, 'the table of commands is filled twice');
     let slots = 64;

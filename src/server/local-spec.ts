@@ -140,7 +140,7 @@ export function container(
 }
 
 function partOf(own: LocalSpec, sub: LocalSpec): LocalSpec {
-  // `unnamed` makes Redis's name for the whole command stand for this subcommand too.
+  // An `unnamed` subcommand is reported under its parent's name alone, as Redis does for DEBUG.
   const whole = own.oneCommand === true ? ({ unnamed: true } as const) : {};
   const named = { ...sub, ...whole, container: own.name };
   const acl = sub.acl === fastConnection ? own.acl : sub.acl;

@@ -52,9 +52,9 @@ export function parseSet(text: string): Given {
 }
 
 /**
- * `cluster start` uses this variable to tell its nodes how many of them share the machine. It isn't
- * a setting, because a node's share still counts as a detected limit instead of a configured one,
- * and because older releases refuse unknown settings.
+ * `cluster start` uses this variable to tell its nodes how many of them share the machine, so that
+ * each only plans for its share of the memory. Setting `memory-limit` instead would make that share
+ * look like a limit that the operator chose, and older releases would refuse a new setting.
  */
 export const localNodesVariable = 'LOCAL_TGCACHE_NODES';
 

@@ -41,7 +41,10 @@ const iteratedBytes = 128 * KiB;
 const noKey = new Uint8Array(1);
 /** A key after all others. */
 const endKey = new Uint8Array(8).fill(0xff);
-/** The table size is reconsidered whenever this share of `tablesWanted` small tables is written. */
+/**
+ * The table size is chosen so that the database has about `storageLimits.tablesWanted` tables. It
+ * is chosen again after writing enough data for this fraction of that many minimum-size tables.
+ */
 const sizeCheckShare = 1 / 4;
 /** Reopen the database after this many reclaim() calls, to reset its `LOG` and `MANIFEST` files. */
 const reclaimsPerOpening = 256;

@@ -49,7 +49,7 @@ async function linkOrCopy(database: string, trial: string, name: string): Promis
 async function link(name: string, file: string): Promise<boolean> {
   try {
     await symlink(path.join('..', name), file);
-    // A mount may create links that it does not follow.
+    // With the `nosymfollow` mount option, creating a link succeeds, but following it fails.
     await stat(file);
     return true;
   } catch (error) {

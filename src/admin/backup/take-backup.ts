@@ -13,6 +13,7 @@ export function takeBackup(nodes: NodeFinder, output: Output, operator: Operator
 async function copy(source: BackupSource, output: Output, { say }: Operator): Promise<void> {
   const { index, bytes } = (await writeChecked(source, output, say)).head;
   say(`Saved backup to ${output.name} (${sizeText(bytes)}, log index ${index})`);
+  // Tell the cluster that the backup is stored, so that it can report its latest backup's age.
   await source.done().catch((error: Error) => {
     say(`The backup is complete, but the cluster could not record its time: ${error.message}`);
   });

@@ -159,6 +159,7 @@ export class LocalCluster {
   /** The running nodes, for commands that talk to them. */
   get nodes(): NodeFinder {
     const find = () => ({ addresses: this.awake().map(({ client }) => client), ...this.login });
+    // `isGuess` would mean that no node was specified, and we are trying the default address.
     return { find, isGuess: false };
   }
 

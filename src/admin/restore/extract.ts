@@ -26,8 +26,8 @@ const refuse = (text: string) => new TgError('BAD_CONFIG', `--before: ${text}`);
 const timeText = (unixMs: number) => new Date(unixMs).toISOString();
 
 /**
- * Parses --before. A time must include its zone, because a guess could be hours off. @throws
- * TgError BAD_CONFIG
+ * Parses --before. A time must include its zone, because a guess could be hours off. Throws TgError
+ * BAD_CONFIG if the value is invalid.
  */
 export function parseBefore(given = ''): Before {
   const text = given.trim().toUpperCase().replace(' ', 'T');
@@ -57,6 +57,7 @@ export async function extractBackup(
     spans.find(
       ({ replaced, from, through }) => !replaced && from[by] < value && value <= through[by],
     );
+  // Replay the undo copy that covers the point, or else the node's current snapshot and log.
   const replay = await (span === undefined ? openCurrent(history) : openKept(history, span));
   // `commit` is the last index that the node knew to be committed.
   const { machine, commit } = replay;

@@ -54,8 +54,9 @@ export class SharedProbe {
   }
 
   /**
-   * Resolves with false if the spare connection has gone silent, and rejects if none opens. If its
-   * silence would prove nothing, pass `isDoubted`, so that it is replaced after a short wait.
+   * Resolves with false if the spare connection has gone silent, and rejects if none opens. Pass
+   * `isDoubted` if the spare connection may have died long ago, so that its silence would say
+   * nothing about the node. It is then replaced after a short wait.
    */
   ping(open: () => Promise<Connection>, isDoubted = false): Promise<boolean> {
     this.pinging ??= this.reach(open, isDoubted).finally(() => {

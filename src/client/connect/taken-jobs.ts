@@ -3,7 +3,11 @@ import { timeoutIndexIn } from './block-time.js';
 import type { CommandArguments } from './connection.js';
 
 export interface JobCommand {
-  /** A write to the same key that changes nothing, and whose reply never looks like a job. */
+  /**
+   * A write to the same key that changes nothing, and whose reply never looks like a job. After a
+   * pop has timed out, this is sent under the pop's `TGCACHE ONCE` number. That returns the pop's
+   * stored reply if it ran, and otherwise stops it from running later.
+   */
   readonly noOp: CommandArguments;
   /** Builds the command that puts a reply's jobs back. Stream entries can't be put back. */
   readonly undo: ((reply: never) => CommandArguments) | null;
@@ -12,7 +16,7 @@ export interface JobCommand {
 export interface GroupRead {
   readonly group: CommandArguments[number];
   readonly consumer: CommandArguments[number];
-  /** False with NOACK. */
+  /** Whether the entries stay pending until they are acknowledged, which is false with NOACK. */
   readonly leavesPending: boolean;
   /** `isNew` is true for the ID `>`. Other IDs reread the consumer's pending entries. */
   readonly streams: readonly { readonly key: CommandArguments[number]; readonly isNew: boolean }[];

@@ -2,8 +2,9 @@
  * Holds a near cache's entries, and evicts some of them to stay within its limits. It uses the
  * server's TLRU policy, whose queues are based on S3-FIFO. New keys start in a small probation
  * queue, and move to the main queue if they are used. Recently evicted keys are remembered
- * (ghosts.ts), and loops are detected. TTLs play no part, because the cluster reports expired keys.
- * The rule numbers refer to src/statemachine/keyspace/eviction/README.md.
+ * (ghosts.ts), and a scan that keeps cycling through more keys than fit is detected (see
+ * LoopDetector). TTLs play no part, because the cluster reports expired keys. The rule numbers
+ * refer to src/statemachine/keyspace/eviction/README.md.
  */
 import { type Entry, entryBytes } from './entry.js';
 import { Ghosts, hashOf } from './ghosts.js';
@@ -238,6 +239,8 @@ class LoopDetector {
 
   /** Counts an insert. Returns true if the key is to be inserted as the next to evict. */
   countInsert(hash: number): boolean {
+    // Of 64 groups, group 0 is the sample that is inserted as the newest, and group 1 the sample
+    // that is inserted as the next to evict. `usual` and `looping` count their inserts.
     const group = hash >>> 26;
     if (group > 1) return this.usual * 2 > this.looping * 3 + 64;
     if (group === 0) this.usual++;

@@ -14,6 +14,7 @@ interface Parts {
   readonly prefix: string;
   readonly queue: CheckQueue;
   readonly requested: RequestedWatches;
+  /** Receives the version of tgcache's schema that is installed in the database. */
   readonly onVersion: (version: number) => void;
 }
 

@@ -8,34 +8,49 @@ export interface InvalidationSource {
 
 /** How far the outbox is applied. */
 export interface Progress {
-  /** The receipt that the database has. */
+  /** The ID of the relay's pass that the database has stored for this prefix. */
   readonly receipt: string;
   /** Stands for a set of committed transactions. Only the database interprets it. */
   readonly cursor: string;
 }
 
-/** The name is a key, a tag or the start of keys, without the prefix. */
+/**
+ * `name` is a key, a tag, or for `clear`, a prefix of the keys to delete. It doesn't include the
+ * cache's own prefix.
+ */
 export type Invalidation = readonly [kind: 'key' | 'tag' | 'clear', name: string];
 
-/** The cursor includes all that was committed before the read was sent. */
+/**
+ * The result of a read. Its cursor covers every transaction that committed before the read was
+ * sent.
+ */
 export interface Batch extends Progress {
   readonly invalidations: readonly Invalidation[];
 }
 
 export interface ReadRequest {
-  /** It replaces the stored cursor if the database still has its receipt. */
+  /**
+   * How far the relay has already read. The read continues from this cursor if the database still
+   * has this receipt, and otherwise from the cursor that the database has stored.
+   */
   readonly after: Progress | null;
   /** Above this number of distinct names, the batch has one invalidation that clears the prefix. */
   readonly rowsMax: number;
-  /** Also checks that the database has not gone back, and that it records all changes. */
+  /**
+   * If true, the read also checks that the database hasn't been restored, and that its triggers
+   * still record all changes.
+   */
   readonly isForProof: boolean;
 }
 
 export interface Claim {
   readonly receipt: string;
-  /** The recent receipts of this cluster. Another one that is in use belongs to a rival. */
+  /**
+   * The recent receipts of this cluster. If the database has recently stored any other receipt for
+   * the prefix, that came from a *rival*: another cluster that is applying the same rows.
+   */
   readonly ownReceipts: readonly string[];
-  /** The name by which rivals learn who has the prefix. */
+  /** Describes this cluster in the error that a rival gets when it tries to claim the prefix. */
   readonly holder: string;
 }
 
@@ -49,7 +64,10 @@ export interface Origin {
 
 /** What a process has found in its own database. */
 export interface Finding extends Origin {
-  /** Describes a watch that this process asked for and that lacks templates, if there is one. */
+  /**
+   * Describes a watch whose triggers lack a template that this process asked for, or is null if
+   * there is none.
+   */
   readonly missing: string | null;
 }
 
@@ -68,13 +86,17 @@ export interface Outbox {
   readonly origin?: Origin | null;
   /** A source from 0.10.0 doesn't have this either, and then every proof is accepted. */
   readonly check?: DatabaseCheck;
-  /** Returns null if changes may be missing in the outbox, so that it must be claimed. */
+  /**
+   * Returns null if the outbox may be missing some changes. The relay must then call claim() and
+   * clear the prefix.
+   */
   read(request: ReadRequest): Promise<Batch | null>;
   /** Skips all committed rows, and returns the new cursor. Rejects if there is a rival. */
   claim(claim: Claim): Promise<string>;
   /**
    * Stores the progress if the database still has the receipt `before`, and deletes some of the
-   * applied rows. After `more`, another call deletes further ones.
+   * applied rows. Returns `more` if it must be called again to delete the rest, and `refused` if
+   * the database has another receipt.
    */
   settle(before: string, progress: Progress): Promise<'done' | 'more' | 'refused'>;
   /** Closes the connection. The next call opens a new one. */

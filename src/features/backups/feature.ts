@@ -70,7 +70,8 @@ function findings({ nodeId, clock, stats }: Server, schedule: BackupSchedule): F
   const { ageMs, intervalMs, settingError } = schedule;
   if (settingError)
     return [finding('backup', nodeId, `${nodeId} can't write backups: ${settingError}.`)];
-  // A node that has never written a backup counts from its start.
+  // A node that has never written a backup counts from its start. `ageMs` is infinite in that case,
+  // and null if the node isn't configured to write backups.
   const ms = ageMs === Number.POSITIVE_INFINITY ? clock.wallMs() - stats.startedAtMs : ageMs;
   if (ms === null || ms <= intervalMs + Math.max(intervalMs, lateMsMin)) return [];
   return [finding('backup', nodeId, `${nodeId} hasn't written a backup for ${duration(ms)}.`)];

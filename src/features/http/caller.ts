@@ -84,7 +84,8 @@ export class Caller implements ClientLink {
     this.certificateUsers = certificateUsers(ends);
     this.forwarded = ends instanceof ForwardedSocket ? ends : null;
     // Forwarded requests use separate memory pools: `passingOn` if they may be forwarded again, and
-    // otherwise `ofShards`. With a single pool, shards could deadlock.
+    // otherwise `ofShards`. A request keeps its memory while another shard runs it, so with a
+    // single pool, two shards could each wait for the other to free some.
     const { input, ofShards, passingOn } = server.budget;
     const pool =
       this.forwarded === null ? input : this.forwarded.sender.isRouted ? ofShards : passingOn;
@@ -191,7 +192,8 @@ export class Caller implements ClientLink {
     if (pieces === null ? !this.mayRead(late.length) : pieces.isFull) return false;
     // A client that reads a long reply slowly is not idle.
     client.markActive();
-    // Reset the count of consecutive checks that found unread output.
+    // The server periodically checks for clients that don't read their replies. This one does, so
+    // reset the number of checks that it has failed in a row.
     client.memory.unreadChecks = 0;
     const isWhole = late.next(piece);
     const made = piece.takeParts();

@@ -10,8 +10,9 @@ export const httpLimits = {
   httpHeadersBytesMax: 32 * KiB,
   httpCommandsMax: 4096,
   /**
-   * Maximum depth of an array or object that is sent as an argument. It is well above the depth of
-   * about 6,200 at which Node.js 24 runs out of stack, so that no version accepts more.
+   * Maximum depth of an array or object that is sent as an argument. Node.js 24 runs out of stack
+   * much earlier, at about 6,200, and the request then gets the same error. This limit is for
+   * versions that can go deeper.
    */
   httpNestingMax: 16_384,
   /** Maximum size of the replies that one request collects before they are sent as JSON. */
@@ -29,7 +30,11 @@ export const httpLimits = {
   commandReplyBytesMax: 2 * MiB,
   /** Maximum size of one piece of the answer to a request that another shard has forwarded. */
   forwardedPieceBytes: 256 * KiB,
-  /** A popped element counts as delivered if its client waits this long for further replies. */
+  /**
+   * An element that a command such as BLPOP has popped is put back unless the response reaches the
+   * client. But a later command in the same request may delay that response forever. So after this
+   * time, the element counts as delivered if the client is still connected.
+   */
   undeliveredMsMax: 1000,
   /** Maximum number of shards that a request tries while they answer MOVED. */
   forwardTriesMax: 20,

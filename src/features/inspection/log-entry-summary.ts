@@ -132,8 +132,10 @@ export class CommandSearch {
 }
 
 /**
- * The summaries of entries without commands. Pulses advance the log's clock, and touches record
- * which keys were read, for eviction.
+ * The summaries of entries without commands. A `pulse` advances the log's clock, `wallClock`
+ * corrects its offset from the wall clock, and a `check` makes the nodes compare their data.
+ * `touches` records which keys were read, for eviction, and `level` raises the cluster's feature
+ * level.
  */
 const others: Readonly<Record<number, LogEntrySummary>> = {
   [PayloadKind.pulse]: { kind: 'time' },
@@ -152,11 +154,15 @@ function summaryOfSettings(data: Uint8Array): LogEntrySummary {
   if (names.length === 0) return { kind: 'time' };
   const isLeadershipHistory = names.every((name) => name === leadershipHistorySetting);
   if (isLeadershipHistory) return { kind: 'settings', about: 'leaders', names: [] };
+  // The settings for users and tokens have names such as `user:alice`.
   const ofUsers = names.some((name) => name.includes(':'));
   return { kind: 'settings', about: ofUsers ? 'users' : 'settings', names: ofUsers ? [] : names };
 }
 
-/** Summarizes an entry with a payload. `search` must accept any key. */
+/**
+ * Summarizes an entry of the state machine, as opposed to one of Raft's own. `search` must have no
+ * `pattern`, so that it finds the first command that the user may see.
+ */
 export function summaryOfEntry(entry: Entry, search: CommandSearch): LogEntrySummary {
   const kind = entry.data[1]!;
   if (kind === PayloadKind.settings) return summaryOfSettings(entry.data);

@@ -110,7 +110,10 @@ export class ChangeRecorder implements KeyListener {
     this.notifyWaiting();
   }
 
-  /** Called when a node was found to have wrong data. */
+  /**
+   * Called when a consistency check has found that some node's data differs from the others'. That
+   * node may have sent wrong values, so readers must copy all keys again.
+   */
   distrusted(): void {
     this.replaced();
   }
@@ -164,7 +167,8 @@ export class ChangeRecorder implements KeyListener {
     // before it emits the event for its own key. Leave the collected members for that event.
     if (name === 'del' || kind === 'e')
       return this.add(RecordKind.key, bytes, start, end, database, noMembers);
-    // Likewise, a key may lose a TTL that a setting imposed while a command changes another key.
+    // A `persist` event can also be about another key than the command's own, if that key loses a
+    // TTL that came from `default-ttl` or `max-ttl`. So leave the collected members here too.
     if (name === 'persist')
       return this.add(RecordKind.members, bytes, start, end, database, noMembers);
     const { named } = this;

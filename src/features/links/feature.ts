@@ -21,8 +21,8 @@ import { linkRoutes } from './routes.js';
 declare module '../../group/peer-rpc.js' {
   interface RpcMethods {
     /**
-     * Lists the clusters that read from the node, and has it send them all changes up to a log
-     * index.
+     * Reports the progress of the clusters that copy keys from the node. The parameter is a log
+     * index, up to which the node must now send them all changes without delay.
      */
     'link-readers': { params: number; result: readonly ReaderReport[] };
     /** Asks the leader for the status of its links. */

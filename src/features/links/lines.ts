@@ -43,7 +43,10 @@ export interface Past {
 }
 
 /**
- * The reasons why two clusters exchange neither keys nor homes. line-texts.ts explains each one.
+ * The reasons why two clusters exchange neither keys nor homes. The source is `pending` if it
+ * doesn't know the home itself, and `unlinked` if it doesn't share the prefix. `line` means
+ * different lineages, and `tie` different homes with the same epoch. A `stranger` names a different
+ * home, and has no lineage by which to compare the two.
  */
 export const reasons = ['pending', 'unlinked', 'line', 'tie', 'stranger'] as const;
 export type Reason = (typeof reasons)[number];
@@ -166,7 +169,8 @@ export function given(state: PrefixState, to: string): PrefixState {
 
 /**
  * Makes this cluster the home by force. The new epoch is the current time, which far exceeds any
- * count of moves, so the latest FORCE wins as long as the clocks agree.
+ * count of moves, so the latest FORCE wins as long as the clocks agree. `newLine` is a random name
+ * in case a new lineage is needed, or undefined if the cluster's level is too low for lineages.
  */
 export function forced(
   state: PrefixState,
@@ -267,7 +271,8 @@ export function told(state: PrefixState, link: string, theirs: Home): PrefixStat
 /**
  * Applies a source's answer to a new connection, before any key is written. `theirs` may be
  * missing, because releases up to 0.5.0 only report their home later. A link that resumes from its
- * position ignores the answer, and gets the news together with the keys that belong to it.
+ * position ignores the answer, and learns of a new home later, along with the changes that preceded
+ * it. `isServed` is true if the source sends the prefix's keys over this connection.
  */
 export function answered(
   state: PrefixState,

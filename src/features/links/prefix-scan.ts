@@ -43,7 +43,7 @@ export async function visitPrefixes(
   }
 }
 
-/** Returns true if any key exists under these prefixes, which are in encodePrefix() form. */
+/** Returns true if any key exists under these prefixes, which are percent-encoded. */
 export async function hasKeys(
   parts: PrefixScanParts,
   prefixes: readonly string[],

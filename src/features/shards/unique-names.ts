@@ -57,7 +57,8 @@ export async function reserveName(
 
 /**
  * Reserves the name on every reachable shard, and throws if it is taken. All clusters ask the
- * shards in the same order, so if two of them race for a name, one succeeds.
+ * shards in the same order, so if two of them race for a name, one succeeds. `key` is the secret
+ * with which shards authenticate each other.
  */
 export async function claimName(
   peers: PeerConnections,

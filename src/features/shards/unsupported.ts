@@ -22,6 +22,7 @@ export function unsupported({ container, name }: SpecBase, args: Args): string |
   if (container === 'sentinel') return noSentinel;
   if (container === 'tgcache') {
     if (name === 'link-read' || (name === 'link' && !args.is(2, 'LIST'))) return noLinks;
+    // TGCACHE EDITS streams changes to a server that replicates from this cluster.
     return name === 'edits' ? noReplicas : null;
   }
   for (let at = 2; container === 'config' && name === 'set' && at + 1 < args.count; at += 2) {

@@ -6,15 +6,15 @@ export interface BegunWait {
   readonly database: number;
   /** The command with its arguments, one char per byte. */
   readonly words: readonly string[];
-  /** Session and number of TGCACHE ONCE, or `noAttempt`. */
+  /** Session and number of TGCACHE ONCE, or `['', '0']` if the client doesn't use it. */
   readonly attempt: readonly [string, string];
   /** The time that the client has waited until now. */
   readonly waitedMs: number;
   /** The version of the ACL users that the client's permissions were checked against. */
   readonly usersMark: number;
   /**
-   * False if a leader has already seen this wait. A key of the wrong type then doesn't cause an
-   * error.
+   * False if a leader has already seen this wait. As in Redis, a key of the wrong type only causes
+   * an error when a command first blocks, so it must not cause one when the wait is reported again.
    */
   readonly isNew: boolean;
 }
@@ -35,7 +35,10 @@ export interface WaitChanges {
 }
 
 export interface WaitAnswer {
-  /** The waits that have ended without an element. The log decides about the others. */
+  /**
+   * The waits that have ended without an element. For any other wait that the node asked to end,
+   * the leader logs a `HAND-OUT`, whose result is the client's reply.
+   */
   readonly ended: readonly number[];
   /** The waits that were rejected because the wait queue is full. */
   readonly refused: readonly number[];

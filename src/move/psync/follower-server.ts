@@ -193,6 +193,10 @@ export class FollowerServer {
     for (const follower of this.followers) follower.send();
   }
 
+  /**
+   * Implements WAIT. Returns how many followers have caught up, or a description of the data that
+   * couldn't be sent to them. `isOver` returns true after the timeout or a disconnect.
+   */
   private async wait(followers: number, isOver: () => boolean): Promise<number | string> {
     // Wait until a follower has its snapshot. Right after REPLICAOF it may not have connected yet,
     // and only writing the snapshot reveals the keys that it can't receive.

@@ -51,8 +51,8 @@ export class SourceReader {
 
   /**
    * Reads these keys, waiting for the source if it is unreachable. Throws CommandError if it
-   * refuses or has become a replica, because after a switch it only holds stale copies of the
-   * cluster's own values.
+   * refuses, or if it has become a replica. After a switch, the source replicates from our cluster,
+   * so importing its values would overwrite newer ones.
    */
   async states(database: number, names: readonly string[]): Promise<FoundState[]> {
     const keys = names.map((name) => Buffer.from(name, 'latin1'));

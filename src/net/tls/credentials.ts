@@ -90,7 +90,7 @@ export class Credentials {
     return this.loaded.outgoing;
   }
 
-  /** The certificates in use, without those of trusted authorities. */
+  /** This node's own server and client certificates, with their keys. */
   get pairs(): readonly KeyPair[] {
     const { own, client } = this.loaded;
     return [own, client === own ? null : client].filter((pair) => pair !== null);
@@ -100,7 +100,7 @@ export class Credentials {
     return this.loaded.trusted;
   }
 
-  /** Returns the certificates in use, and the authority on which that of this node depends. */
+  /** Describes the certificates in use, and the CA in this node's chain that expires first. */
   facts(nowMs: number): readonly CertificateFacts[] {
     const { own, client, authority } = this.loaded;
     return [

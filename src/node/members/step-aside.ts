@@ -63,7 +63,8 @@ export class StepAside {
     const reachable = (id: NodeId) =>
       this.options.storing().has(id) && (servesNone || health.of(id).ailment === null);
     const target = transferTargetOf(core, reachable, health);
-    // A node with wrong data still stores entries and votes.
+    // The other nodes must normally be a majority by themselves. But if this node only has wrong
+    // data, it still stores entries and votes, so it can be part of that majority.
     if (target === null || !(isWrong || isMajority(core, reachable))) return;
     if (!servesNone && health.of(target).isResting) return;
     logger.warn({ ailment, to: target }, 'transferring leadership to a healthier node');

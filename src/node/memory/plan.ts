@@ -66,13 +66,19 @@ export function isAmple(size: Size, maxmemory: number): boolean {
   return ampleBytes(size, maxmemory) <= size.limitBytes;
 }
 
-/** Returns the largest share that the data can have. Small nodes save on all other shares. */
+/**
+ * Returns the largest share that the data can have. The second formula applies to small nodes,
+ * which leave less for all the other shares.
+ */
 function dataBytesMax(size: Size): number {
   const bytes = ownBytes(size);
   return Math.floor(Math.max((bytes * 7) / 8 - 340 * MiB, (bytes - 200 * MiB) * 0.45));
 }
 
-/** Returns the least that strings count against `maxmemory` if they take this much memory. */
+/**
+ * Converts real memory to the size that counts against `maxmemory`, assuming that it holds strings
+ * with the worst-case rounding.
+ */
 export function countedBytes(dataBytes: number): number {
   return Math.floor(dataBytes / stringRounding);
 }

@@ -30,7 +30,7 @@ export interface ReadFacts {
   readonly precedesWrite: boolean;
   /** True if this node forwards writes to the leader. */
   readonly forwards: boolean;
-  /** The refusal if a member may not know the command, otherwise null. */
+  /** The refusal if some member's release may be too old for the command, and otherwise null. */
   readonly levelRefusal: Refusal | null;
   /** True if other operations of this client wait at this node. */
   readonly isBehindOthers: boolean;

@@ -34,7 +34,8 @@ export function withoutRefused(
   reader.open(payload);
   writer.begin();
   for (const [at, mark] of marks.entries()) {
-    // The batch has one mark per operation, and only this mark stands for a client's write.
+    // `marks` gives the kind of each operation in the batch. Only those with `commandMark` are
+    // writes from this node's clients. Others, such as reads, aren't in the payload.
     if (mark !== commandMark) continue;
     const code = reader.next(args);
     const error = check(origins[at]!, specByOpcode(opcodeOf(code)), args);

@@ -40,8 +40,8 @@ export class SpooledView {
 
   constructor(private readonly options: SpooledViewOptions) {
     const { changedBytesMax: most, viewBytes } = options;
-    // How much data may change while the spool is being filled. That happens at least
-    // `spoolSpeedMin` times as fast as the data changes.
+    // How much data may change while the spool is being filled. At least `spoolSpeedMin` bytes are
+    // spooled for each byte that changes.
     const meanwhile = Math.min(most / 2, viewBytes / nodeLimits.spoolSpeedMin);
     this.spoolFromBytes = viewBytes > most ? most - meanwhile : Number.POSITIVE_INFINITY;
   }
@@ -78,7 +78,7 @@ export class SpooledView {
     this.spooled = this.spoolRest().finally(() => {
       this.speed = 0;
     });
-    // chunks() reports the error, unless it needs no further chunk.
+    // Avoid an unhandled rejection. chunks() throws the error if the store asks for another chunk.
     this.spooled.catch(() => {});
   }
 

@@ -1,8 +1,9 @@
 /**
  * Notices within seconds when applying the same entries had different effects on different nodes.
  * Each follower regularly compares the summary of its newest entries with the leader's. After a
- * mismatch, it asks all nodes for the same range, to find out which of them are the odd ones out.
- * A mismatch is only a suspicion, because the counts can differ while the data is still equal.
+ * mismatch, it asks all nodes for the same range, to find out which of them are the odd ones out. A
+ * mismatch is only a suspicion, because a summary only covers counters, such as a script's work,
+ * which can differ while the data is still equal.
  */
 import type { PeerRpc } from '../../group/peer-rpc.js';
 import { Level } from '../../levels.js';
@@ -58,7 +59,8 @@ export class SummaryComparer {
   applied(): void {
     const { machine } = this.options.state;
     const summary = machine.takeEntrySummary();
-    // At lower levels, a script's counts could depend on what a node had run before.
+    // At lower levels, the work and memory charged to a script could depend on what a node had run
+    // before, so healthy nodes could have different summaries.
     if (machine.level < Level.consistencyChecks) this.ring.restart(machine.appliedIndex);
     else this.ring.add(summary);
   }

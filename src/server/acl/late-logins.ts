@@ -76,7 +76,9 @@ export class LateLogins {
   judge(fate: (session: AclSession) => LoginFate): void {
     for (const { session } of this.parts.clients.values()) {
       const { login } = session;
-      // `end` revokes the login, and `check` only does so if its credentials are no longer valid.
+      // `end` revokes the login, and `check` only does so if its credentials are no longer valid. A
+      // client normally stays logged in after a password change, but session.begin() makes its
+      // login depend on holds() again.
       const found = fate(session);
       if (found === 'end') session.begin({ user: login.user, isOpen: false, holds: () => false });
       else if (found === 'check' && !login.holds()) session.begin(login);

@@ -81,7 +81,8 @@ function subcommands(parts: ClusterCommandParts): LocalSpec[] {
     local(name, 2, { ...shared, summary }, (_client, _args, reply) => run(reply));
   const map = (name: string, summary: string, write: typeof shards) =>
     local(name, 2, { ...shared, summary }, (client, _args, reply) => {
-      // Remembers that this client's program runs in cluster mode.
+      // A program that asks for the slot map uses a Redis Cluster client. We record that, so that
+      // we can tell operators which programs wouldn't work with shards.
       parts.clusterMap.readers.add(client);
       write(parts, seenBy(client, parts.group), reply);
     });
@@ -105,6 +106,7 @@ function subcommands(parts: ClusterCommandParts): LocalSpec[] {
       2,
       { ...shared, summary: "Describes each node's address, role and slots, one line per node." },
       (client, _args, reply) => {
+        // Operators send this command too, so it doesn't count if it comes from a one-off tool.
         parts.clusterMap.readers.addUnlessTool(client);
         nodes(parts, seenBy(client, parts.group), reply);
       },

@@ -36,6 +36,7 @@ export function countKeysInSlot(parts: SlotKeysParts): LocalSpec {
   return local('countkeysinslot', 3, described, (client, args, reply): Outcome => {
     const slot = slotArgument(args);
     if (Number.isNaN(slot)) return reply.error('ERR Invalid slot');
+    // As in Redis Cluster, both commands only look at database 0.
     const { group } = parts;
     // The keyspace is released while a snapshot replaces it. In that case, wait for the new one.
     if (!group.keyspace().isReleased) return countKeys(group.keyspace(), 0, isInSlot(slot), reply);

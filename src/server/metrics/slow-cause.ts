@@ -37,7 +37,7 @@ export function slowCauseOf(
     command: fullName(spec),
     isOfConsole: origin instanceof Client && origin.isOfConsole,
   };
-  // The arguments contain the whole transaction.
+  // A logged EXEC has the whole transaction in its arguments, but the client only sent `EXEC`.
   if (isExec(spec)) return { ...common, argumentCount: 1, longestArgumentBytes: 4, valueBytes: 0 };
   let longest = 0;
   const argumentCount = countSent(spec, args);

@@ -1,7 +1,8 @@
 /**
  * Delivers the messages that were published on other nodes. They arrive on the same connections as
- * heartbeats, so those that don't fit into a short turn wait in a queue. Each sender has its own,
- * and asks for its size in order to hold back its publishers (node/members/message-backlog.ts).
+ * heartbeats, so those that don't fit into a short turn wait in a queue. Each sending node has its
+ * own queue here. It asks for that queue's size, and makes its publishers wait while it is large
+ * (node/members/message-backlog.ts).
  */
 import { messageCost, type PublishedMessage } from '../../group/cluster-subscribers.js';
 import type { Clock } from '../../ports.js';

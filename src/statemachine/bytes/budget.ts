@@ -66,7 +66,10 @@ export class Budget {
    */
   onGarbage: ((bytes: number) => void) | null = null;
   private garbageBytes = 0;
-  /** The sum of what scripts have counted since the last entry's summary, modulo 2^32. */
+  /**
+   * The sum of the steps and bytes charged to scripts, modulo 2^32. It goes into each entry's
+   * summary, which nodes compare to detect that they have diverged, and then starts over.
+   */
   scriptTally = 0;
 
   /** A limit of 0 means none. */
@@ -76,7 +79,8 @@ export class Budget {
   }
 
   /**
-   * Lifts the limits for work that was accepted earlier, and that nodes repeat at different times.
+   * Lifts the limits for work that was accepted earlier, and that nodes repeat at different times,
+   * such as reloading a stored function library.
    */
   withoutLimits<T>(run: () => T): T {
     const { stepsMax, bytesMax, transactionSteps, undoBytes } = this;
@@ -133,7 +137,8 @@ export class Budget {
   }
 
   /**
-   * Returns a version of fits() for a command that may continue after other commands have started.
+   * Returns a version of fits() for a streamed reply, which continues after other commands have
+   * started to use this budget. Outside scripts, it checks against the memory that is left now.
    */
   fitsLater(): (bytes: number) => boolean {
     const { bytesLeft, isInScript } = this;

@@ -14,6 +14,7 @@ const int64Min = -(2n ** 63n);
  * zeros.
  */
 export function parseInt64(bytes: Uint8Array, start: number, end: number): Int64 | null {
+  // 45 is the minus sign, and 48 is the digit 0.
   const negative = start < end && bytes[start] === 45;
   const first = negative ? start + 1 : start;
   const digits = end - first;
@@ -25,7 +26,7 @@ export function parseInt64(bytes: Uint8Array, start: number, end: number): Int64
     if (digit < 0 || digit > 9) return null;
     value = value * 10 + digit;
   }
-  // A sum that was rounded on the way is above the safe range too.
+  // If `value` lost precision in the loop, it is above the safe range, so a safe one is exact.
   if (value <= Number.MAX_SAFE_INTEGER) return negative ? -value : value;
   return parseLarge(bytes, start, end);
 }

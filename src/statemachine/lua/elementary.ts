@@ -55,7 +55,7 @@ function piOf(bits: bigint): bigint {
 
 function lnFixed(value: number): bigint {
   const { whole, shift } = fractionOf(value);
-  // Choose the power so that the rest is between 3/4 and 3/2.
+  // Write `whole` as part * 2^power, with `part` between 3/4 and 3/2.
   let power = BigInt(whole.toString(2).length);
   let part = (whole << usual) >> power;
   if (part < (3n * one) / 4n) {
@@ -78,6 +78,7 @@ function expFixed(value: bigint): { readonly part: bigint; readonly power: numbe
   return { part: sum, power: Number(power) };
 }
 
+/** Beyond this magnitude of x, e^x overflows a double or rounds to 0. */
 const exponentMax = 1100;
 
 export function exp(value: number): number {

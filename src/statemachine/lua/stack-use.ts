@@ -10,10 +10,12 @@ export interface StackUse {
   readonly parserBytes: number;
 }
 
+/** The parser's stack space for each open bracket, and for each assignment in a chain. */
 const bracketBytes = 700;
 const assignmentBytes = 250;
 /** Registers for a call's function, or for the array and index of an access or assignment. */
 const operandRegisters = 2;
+/** Registers for a `yield*`, which the scan recognizes by its asterisk. */
 const yieldRegisters = 8;
 
 interface Bracket {

@@ -18,6 +18,7 @@ const calls = new Set(['call', 'pcall']);
 export function isQuickScript(source: string, find: FindCommand): boolean {
   const lexer = new Lexer(source);
   for (let token = lexer.next(); token.kind !== 'end'; token = lexer.next()) {
+    // A script could use `redis['call']`, whose command we wouldn't check.
     if (token.kind === 'string' && calls.has(token.text)) return false;
     if (token.kind !== 'name' && token.kind !== 'keyword') continue;
     if (repeating.has(token.text)) return false;

@@ -54,9 +54,9 @@ function hasRoom(context: ReadContext, spec: WriteSpec, args: Args): boolean {
 }
 
 /**
- * A key may be larger than `maxmemory`, for example after that was lowered. It can be renamed
- * if it stays safe from eviction, or if it is a collection that was already too large. RENAME
- * checks much longer names itself.
+ * A key may be larger than `maxmemory`, for example after that was lowered. It can be renamed if it
+ * stays safe from eviction, or if it is a collection that was already too large. If the new name is
+ * much longer than the old one, RENAME separately checks that those extra bytes fit.
  */
 function isHarmlessRename(context: ReadContext, { name }: WriteSpec, args: Args): boolean {
   const { keyspace, level } = context;
@@ -103,7 +103,8 @@ export function fitsBesideProtected(context: ApplyContext, spec: WriteSpec, args
   const needed = resultCharge(context, spec, args) ?? args.byteLength + CHARGE_OVERHEAD_BYTES;
   const missing = needed - (maxmemory - protectedBytes);
   if (missing <= 0) return true;
-  // The writes of scripts are checked one by one.
+  // Only commands that may need memory are refused. That excludes EVAL and its relatives
+  // (`noscript`), because each write that a script makes is checked separately.
   if (!spec.flags.includes('denyoom') || spec.flags.includes('noscript')) return true;
   const written = spec.movesValue ? [2] : keyPositions(spec, args);
   const replaced = written.map((key) => {

@@ -1,6 +1,7 @@
 /**
- * Chooses random members of a hash, set or sorted set, for HRANDFIELD and similar commands. In a
- * transaction the random numbers come from the log.
+ * Chooses random members of a hash, set or sorted set, for HRANDFIELD and similar commands. If the
+ * command is logged, as in a transaction, the random numbers are seeded from its entry, so that all
+ * nodes choose the same members.
  */
 import { agreedLimits } from '../../agreed-limits.js';
 import { Level } from '../../levels.js';
@@ -20,7 +21,10 @@ const { randomRepeatsMax } = agreedLimits;
 const tooManyRepeats = `ERR value is out of range, must be at least -${randomRepeatsMax}`;
 /** Up to this many picks are looked up by index. For more, one pass visits all members in order. */
 const picksMax = 1000;
-/** Within this count and share of all members, that pass uses a list of indexes chosen up front. */
+/**
+ * If there are at most this many picks, and they are at most `listedShare` of the members, their
+ * indexes are chosen before that pass. Otherwise, it draws a random number for each member.
+ */
 const listedMax = 20_000;
 const listedShare = 1 / 16;
 /** After this many random tries in a row hit expired members, all live members are listed. */
@@ -174,7 +178,10 @@ function distinct(context: ReadContext, wanted: number, count: number): Readonly
   return found;
 }
 
-/** Selects the members at these indexes. */
+/**
+ * Selects the members at these indexes. A `Choice` returns how many of the next `most` members to
+ * skip before a selected one, or `most` if none of them is selected.
+ */
 function listed(numbers: Iterable<number>): Choice {
   const sorted = Float64Array.from(numbers).sort();
   let [at, visited] = [0, 0];

@@ -1,6 +1,8 @@
 /**
  * Keeps a full cluster from evicting a running load's tags and lease, because the load's fill would
- * then be refused. The `tlru-due` policy would evict them first, since their TTLs are short.
+ * then be refused. The `tlru-due` policy, which evicts the keys that expire soonest, would take
+ * them first. So tags get longer TTLs, and leases are *protected*, which means that they are
+ * written with NOEVICT.
  */
 import { elapsedMs } from '../../clock.js';
 import { isPermissionDenied } from '../../connect/outcome.js';
@@ -43,14 +45,17 @@ export class EvictionShield {
   }
 
   /**
-   * Returns the guard's TTL. The guard can't be evicted, so it always needs one. `staleMs` is the
-   * `staleFor` option.
+   * Returns the guard's TTL. The guard is never evicted, so without a TTL it would stay forever.
+   * `staleMs` is the `staleFor` option.
    */
   guardMsFor({ ttl, staleMs }: LoadSettings): number {
     return Math.max(versionMsMin, typeof ttl === 'number' ? ttl + staleMs : 0);
   }
 
-  /** In a full cluster, tags get the TTL that their value is expected to get. Null means none. */
+  /**
+   * Returns the TTL for a load's tags, or null for no expiry. In a full cluster, they get the TTL
+   * that the loaded value is expected to get.
+   */
   tagMsFor(settings: LoadSettings): number | null {
     if (!this.isFull || typeof settings.ttl === 'number') return this.guardMsFor(settings);
     return settings.ttl === null ? null : Math.max(versionMsMin, this.computedMs);

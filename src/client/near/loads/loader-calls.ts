@@ -20,7 +20,10 @@ export interface LoaderCounts {
 export interface LoaderSource<T> {
   /** Represents the loader in the wait-for graph that prevents deadlocks (wait-graph.ts). */
   readonly node: LoaderNode;
-  /** Called for each new load. */
+  /**
+   * Called for each new load. A source that loads keys in batches delays its loader until
+   * `prepared` has been called for all of them, so that they can share one call.
+   */
   preparing?(load: object): void;
   /** Called when that load needs the loader, waits for another process, or finishes. */
   prepared?(load: object): void;
@@ -36,6 +39,7 @@ export function singleSource<T>(loader: Loader<T>, counts: LoaderCounts): Loader
     node,
     load: (_, stop, onCall) => {
       onCall();
+      // The 1 is the number of keys that this call loads.
       return node.run(1, () => callLoader(loader, stop, counts));
     },
   };

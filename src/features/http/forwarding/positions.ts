@@ -1,7 +1,8 @@
 /**
- * Labels positions with their shard. Event IDs, cursors and the `until` tokens of key counts only
- * make sense in the shard that issued them, but a load balancer may send the next request to
- * another shard. So they end with `@` and the first eight digits of the shard's ID.
+ * Labels positions with their shard. A position is a value that a response contains and a later
+ * request sends back, such as an event ID or a scan's cursor. Positions only make sense in the
+ * shard that issued them, but a load balancer may send the next request to another shard. So they
+ * end with `@` and the first eight digits of the shard's ID.
  */
 
 import { Level } from '../../../levels.js';

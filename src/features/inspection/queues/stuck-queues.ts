@@ -1,4 +1,7 @@
-/** Counts stuck queues for the diagnosis. It omits their names, which some users may not read. */
+/**
+ * Reports a finding if any queues are stuck, which means that they have jobs but no active workers.
+ * It only gives their number, because some users may not read their names.
+ */
 import { finding } from '../../../group/findings.js';
 import type { Finding } from '../../../group/node-reports.js';
 import type { Server } from '../../../server/server.js';

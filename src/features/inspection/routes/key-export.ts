@@ -119,6 +119,7 @@ class Lines {
   }
 
   private addCollection(row: NamedRow, keyspace: StreamedView, record: number): boolean {
+    // The arguments disable error statistics, and allow replies that are generated piece by piece.
     const reply = new ReplyBuffer(() => {}, true);
     typeOfValue(keyspace, record).dump(keyspace, record, reply);
     // A large value's DUMP is a "late" reply, which is generated piece by piece.
@@ -186,6 +187,7 @@ async function canExportAll(exchange: Exchange<ScanParts>): Promise<boolean> {
     found = `'${name}' is a ${typeOfValue(keyspace, record).name}`;
     scan.rest();
   };
+  // The scan only visits the keys on which the user may run GET.
   const scan = await startKeyScan(exchange, visit, 'get');
   const isConnected = await parts.keyScans.schedule(scan, () => request.socket.destroyed);
   if (found === null) return isConnected;

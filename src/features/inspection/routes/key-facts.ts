@@ -62,6 +62,7 @@ async function giveFacts(exchange: Exchange<Parts>): Promise<void> {
   const key = named.key!;
   // This fails for a user who may not read the key.
   await ask(caller, 'TYPE', key);
+  // The version is 0 if the key doesn't exist, and null if the user may not run WATCH.
   const version = await versionOf(caller, askIfAllowed(exchange, 'watch', key), key);
   const changed = version === null ? null : parts.changeTimes.of(version);
   await server.group.untilKeys();

@@ -24,10 +24,12 @@ export class NumericField extends Field<readonly number[]> {
 
   add(row: number, numbers: readonly number[], { postings }: SharedTerms): undefined {
     this.numbers.set(row, numbers[0] ?? Number.NaN);
-    // The column only holds the first number, so flag rows that have more.
+    // `this.numbers` only holds each row's first number. If a row has more, as from a JSON array, a
+    // posting of the field's mark records that, so that searches know to read the key.
     if (numbers.length > 1) postings.add(row, this.mark);
   }
 
+  /** Removes a row by moving the index's `last` row into its place. */
   override remove(row: number, last: number): void {
     this.numbers.replaceRow(row, last);
   }

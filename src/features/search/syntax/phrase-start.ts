@@ -25,7 +25,8 @@ const views = new WeakMap<ArrayBufferLike, DataView>();
 
 export class PhraseStart {
   /**
-   * The phrase's first word. It is '', which disables the filter, unless it's ASCII and not alone.
+   * The phrase's first word. It is '' if that word isn't ASCII or the phrase has only one word,
+   * which disables the filter.
    */
   private readonly first: string;
 

@@ -93,7 +93,8 @@ export class NewsExchange {
     if (!news.isRestored) contact.servedAtMs = clock.monotonicMs();
     contact.setupDigest = news.setupDigest;
     await log.learn(news);
-    // The node that receives a change sends it to all shards. This sync catches any that it missed.
+    // A change to the users is sent to all shards by the node that received it from the client.
+    // This periodic sync delivers it to any shard that the node couldn't reach.
     if ((sharesUsers(sent) || sharesUsers(news)) && clock.monotonicMs() >= contact.syncAtMs) {
       await this.parts.syncUsers(connection);
       contact.syncAtMs = clock.monotonicMs() + shardLimits.newsIntervalMs / 2;

@@ -31,6 +31,8 @@ export function createSharing(server: Server, given: Given) {
   // The ACL calls this after a logout, to pass it on to the other shards.
   server.acl.logouts.spread = async () => (store.isShared ? logouts.sendToAll() : undefined);
   endOutdatedLogins(server, given.log, store);
+  // `order` logs a change if this is the ordering shard, and `appoint` passes that role on.
+  // `unshared` returns the users and settings that this shard would lose by starting to share.
   const answers = {
     logouts: (ended) => logouts.take(ended),
     sharing: (message) => exchange.answer(message),
@@ -49,8 +51,8 @@ export function createSharing(server: Server, given: Given) {
       await logouts.send(other);
     },
     /**
-     * Refuses to be a migration's target until we have the shared users, as we may accept revoked
-     * logins.
+     * Refuses to be a migration's target until we have the shared users, because we might otherwise
+     * serve the migrated keys to a login that the other shards have revoked.
      */
     ifCurrent<Answer>(answer: () => Answer): Answer {
       if (!store.isShared || !store.sharing.isJoining) return answer();

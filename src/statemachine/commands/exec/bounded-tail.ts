@@ -123,7 +123,10 @@ export class BoundedTail {
     return !(this.adds || this.moves) || this.eachValueFits(context);
   }
 
-  /** Returns false if a value may outgrow maxmemory by itself, or a longer name may not fit. */
+  /**
+   * Returns false if a value may outgrow maxmemory by itself, or if a RENAME makes a key's name so
+   * much longer that a full cache could refuse it.
+   */
   private eachValueFits(context: ApplyContext): boolean {
     const { args, queued } = this;
     const { keyspace } = context;

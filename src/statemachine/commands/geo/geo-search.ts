@@ -1,4 +1,7 @@
-/** Finds the members of a sorted set within an area, in steps, and replies with them. */
+/**
+ * Finds the members of a sorted set within an area, and replies with them. A large search pauses
+ * regularly, so that other clients are served.
+ */
 import { agreedLimits } from '../../../agreed-limits.js';
 import type { ReplySink, StreamedReply } from '../../../resp/reply-sink.js';
 import { Allowance } from '../../bytes/budget.js';
@@ -14,8 +17,9 @@ import { positionOf } from './geo-hash.js';
 import { scoresWithin } from './search-cells.js';
 import type { SearchOptions } from './search-options.js';
 
-/** Number of members whose distances are computed in one step. */
+/** The number of members whose distances are computed between two pauses. */
 const stepMembers = 4096;
+/** The budget steps charged for computing one distance. */
 const distanceSteps = 20;
 /** The budget steps charged for sorting and storing one matching member. */
 const foundSteps = 30;
@@ -37,6 +41,7 @@ export class GeoSearch {
   order: Uint32Array = new Uint32Array(0);
   /** Number of members that may have to be read. */
   readonly candidates: number;
+  /** The members of each geohash cell that overlaps the area. A cell is a range of scores. */
   private readonly cells: readonly HeldTree[];
   readonly allowance: Allowance;
 
@@ -66,7 +71,7 @@ export class GeoSearch {
     return held + this.members.byteLength + foundBytes * this.members.count;
   }
 
-  /** Runs the search and sorts the matches, yielding after each step. */
+  /** Runs the search and sorts the matches, yielding at each pause. */
   *run(): Generator<void, void> {
     const { count, order } = this.options;
     try {

@@ -44,9 +44,12 @@ const SHORT_STRING_BYTES_MAX = 63;
 const INT12 = 0xd0;
 const NEGATIVE = 0xe0;
 export const STUB_BYTES = 16;
-/** The length of the longest head of an array or object. */
+/** The maximum length of an array's or object's head: its Tag, content length and entry count. */
 export const HEAD_BYTES_MAX = 11;
-/** Containers with at least this much content use the longest head, so the content never moves. */
+/**
+ * Containers with at least this much content always use the longest head, so that a change in their
+ * length or count never requires moving that much content.
+ */
 const LONG_CONTENT_BYTES = 0x4000;
 const WORD_RANGE = 2 ** 32;
 

@@ -19,6 +19,7 @@ import type { Work } from './work.js';
 
 /** An exclusive upper bound on the number of members in an object. */
 const MEMBER_RANGE = 2 ** (21 + HASH_SHIFT);
+/** The steps charged for writing a page, in addition to those for its bytes. */
 const PAGE_STEPS = 8;
 /** The maximum length of a member's packed sequence number. */
 const ORDER_BYTES_MAX = 5;
@@ -33,7 +34,10 @@ function lengthInPage(bytes: Uint8Array, at: number): number {
   return length <= PAGE_BYTES ? length : STUB_BYTES;
 }
 
-/** Describes one level of a container's B+ tree. Its entries' pages already start at `rank`. */
+/**
+ * Describes one level of a container's B+ tree. `rank` is where that level's first page goes. The
+ * pages that its entries refer to must already be stored, starting at that rank.
+ */
 export interface Level {
   readonly isObject: boolean;
   /** 0 for the leaves, which hold elements or members. Higher levels hold references. */

@@ -37,7 +37,8 @@ export function openSet(
 
 /**
  * Returns the sets in arguments `first` to `end`, with null for missing keys. If a key has another
- * type or the budget refuses the operation, sends an error reply and returns null.
+ * type or the budget refuses the operation, sends an error reply and returns null. `isStored` is
+ * true for commands that store their result, such as SUNIONSTORE.
  */
 export function findSets(
   context: ReadContext,
@@ -58,6 +59,8 @@ export function findSets(
   }
   const { budget } = keyspace;
   if (!admitsOperands(budget, operation, sets, isStored, reply)) return null;
+  // Small sets are combined by looking up each member, which is charged here. Large ones are merged
+  // instead.
   if (!budget.countsRealCost || areLarge(operation, sets)) return sets;
   return budget.admits(stepsOfSearches(operation, sets), 0, reply) ? sets : null;
 }

@@ -124,7 +124,10 @@ function isWanted(options: AddOptions, before: number, score: number): boolean {
   return !(options.onlyGreater && score <= before) && !(options.onlyLess && score >= before);
 }
 
-/** Call directly after score() has returned `before`. Returns true if the member is new. */
+/**
+ * Sets a member's score. Call it right after `set.score()` has looked that member up and returned
+ * `before`, because it relies on that lookup. Returns true if the member is new.
+ */
 function put(
   set: SortedSetItems,
   before: number,

@@ -80,6 +80,7 @@ export class TextWeights implements Weights {
 
   add(weight: Weight): boolean {
     if (weight === null) this.isMissing[this.texts.count] = 1;
+    // A missing weight is stored as an empty range, for which any buffer will do.
     if (weight === null) this.texts.add(this.isMissing, 0, 0);
     else this.texts.add(weight.bytes, weight.start, weight.end);
     return true;

@@ -41,6 +41,7 @@ export function olderDump(payload: DumpReader, onLost: (part: string) => void): 
   if (seconds !== usualSettings.seconds || messagesMax !== usualSettings.messagesMax) {
     onLost(newerParts.xcfgset);
   }
+  // `Kind.counted` is Redis 7.0's stream format.
   return dumpOf(Kind.counted, parts);
 }
 

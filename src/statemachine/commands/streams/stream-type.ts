@@ -54,6 +54,7 @@ const json: JsonForm = {
     // This form can't express empty streams, groups, producers, or a deleted last ID that must not
     // be reused. Those streams need a DUMP payload.
     const facts = readHead(payload);
+    // `Kind.counted` is Redis 7.0's format, which has no idempotent producers.
     const isPlain = payload.kind === Kind.counted && facts?.groups === 0;
     const isWhole = isPlain && entries.length > 0 && facts.lastId === newestId;
     return isWhole ? entries : null;
@@ -136,7 +137,8 @@ const memberCommands: MemberCommands = {
   commandsFor(keyspace, record, members, sent) {
     const stream = open(keyspace, record);
     const names = members.map((member) => latin1Text(member));
-    // Each name is a mark for the kind of change (`Reported`), followed by what it affects.
+    // For a stream, each "member" describes a change. It starts with the kind of change
+    // (`Reported`), followed by what it affects, so `+5-0` means that the entry 5-0 was added.
     const idsAfter = (mark: string) =>
       names
         .flatMap((name) => (name.startsWith(mark) ? (parseId(name.slice(1)) ?? []) : []))
@@ -184,8 +186,9 @@ function groupCommand(keyspace: StreamedView, { groups }: StreamItems, member: s
 }
 
 /**
- * Returns commands that add every entry from `first` onward. That includes entries that are only
- * reported later, because the closing XSETID sets the stream's current last ID.
+ * Returns commands that add every entry from `first` onward. That includes entries whose changes
+ * the link hasn't reached yet: the closing XSETID sets the stream's current last ID, after which
+ * they couldn't be added. `sent` records them, so that they aren't sent again.
  */
 function tailFrom(stream: StreamItems, first: StreamId, sent: Set<string>): Words[] {
   const { lastId, added, deletedId } = stream;

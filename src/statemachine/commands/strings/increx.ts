@@ -137,6 +137,7 @@ function check(args: Args): string | null {
   const change = options.float > 0 ? floatChange(args, options) : integerChange(args, options);
   if (typeof change === 'string') return change;
   const { unit, expireAt } = options;
+  // The last argument rejects times that are zero or negative.
   return unit === null ? null : checkExpire(args, expireAt, unit, 'increx', true);
 }
 

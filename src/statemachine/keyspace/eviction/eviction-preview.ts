@@ -53,7 +53,10 @@ export class EvictionPreview {
     return this.state.duel.seesLoop;
   }
 
-  /** The share of the nearer limit that probation may hold under TLRU, from 0 to 1. */
+  /**
+   * The share of `maxmemory` or `maxkeys`, whichever is closer to being reached, that probation may
+   * hold under TLRU, from 0 to 1.
+   */
   get probationShare(): number {
     const { state } = this;
     const { nums, ints } = state.header;
@@ -68,7 +71,8 @@ export class EvictionPreview {
   }
 
   /**
-   * The next key to be evicted. Null if no key may be evicted or it is not among the first keys.
+   * The next key to be evicted. Null if no key may be evicted, or if the preview gives up before it
+   * finds one.
    */
   get nextToLeave(): NextKey | null {
     return this.next(stayingMax + 1).find(({ leaves }) => leaves) ?? null;

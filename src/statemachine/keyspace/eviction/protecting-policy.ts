@@ -33,6 +33,7 @@ export class ProtectingPolicy implements EvictionPolicy {
     this.policy.touched(record);
   }
 
+  /** Called when a key's due time has changed. `had` is true if it had one before. */
   dueChanged(record: number, had: boolean): void {
     const protection = this.state.records.protection(record);
     if (protection === Protection.none) this.policy.dueChanged(record, had);
@@ -123,7 +124,8 @@ export class ProtectingPolicy implements EvictionPolicy {
     if (names.size > 0) {
       const { bytes, start } = state.valueAt(record);
       const from = start - records.keyLength(record);
-      // The stored hash includes a seed per database. Names apply to all databases, so remove it.
+      // The stored hash includes a seed per database. A protected name applies to all databases, so
+      // hashOfName() removes that seed.
       const seed = state.databases.seed(records.database(record));
       const hash = hashOfName(records.get(record, Field.hash), seed);
       if (names.isWaitedFor(bytes, from, start, hash)) return Protection.waitedFor;

@@ -47,7 +47,10 @@ export class Databases {
     this.ints = header.ints;
   }
 
-  /** Returns the number that records store. The map is XORed, so all zeros means no swaps. */
+  /**
+   * Returns the number that records store. Each entry in the map holds that number XORed with the
+   * client's number, so a map of all zeros means that nothing has been swapped.
+   */
   internal(database: number): number {
     const word = this.ints[DATABASE_MAP + (database >>> 3)]!;
     return ((word >>> ((database & (PLACES_PER_WORD - 1)) * PLACE_BITS)) & PLACE_MASK) ^ database;

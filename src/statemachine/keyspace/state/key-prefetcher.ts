@@ -23,7 +23,10 @@ import type { Nodes } from '../trees/nodes.js';
 
 /** Maximum number of keys that are prefetched together. */
 export const AHEAD_MAX = 16;
-/** Maximum number of bytes to prefetch per entry. The processor prefetches the rest by itself. */
+/**
+ * Maximum number of bytes to prefetch of each key and its value. The processor prefetches the rest
+ * by itself.
+ */
 const AHEAD_BYTES = 160;
 
 /** Roots up to this size are prefetched whole, one cache line after the other. */

@@ -63,6 +63,7 @@ export class RemovalHistory {
   /** Invalidates all keys with this prefix, by default all. */
   fence(prefix: Uint8Array = allKeys): void {
     if (!this.hasBegun) return;
+    // If there are too many fences, add one last fence for all keys, which covers any further ones.
     const isFull = this.fences.length >= 2 * this.limits.historyFencesMax;
     if (isFull && this.fences.at(-1)!.prefix.length === 0) return;
     const length = isFull ? 0 : Math.min(prefix.length, agreedLimits.fenceBytesMax);
@@ -75,7 +76,8 @@ export class RemovalHistory {
     const { pending, fences, versions, removalCounts } = this;
     const before = this.hasBegun ? removalCounts.at(0) : 0;
     const count = before + pending.length;
-    // Both numbers wrap at 32 bits, so no two that are compared may be that far apart.
+    // Versions and removal counts wrap at 32 bits, so values that are very far apart can't be
+    // compared. To rule that out, invalidate all keys whenever either passes a multiple of 2^30.
     if (this.hasBegun && ((version ^ versions.at(0)) | (count ^ before)) >>> 30 !== 0) this.fence();
     for (const hash of pending) this.removals.push(hash);
     pending.length = 0;

@@ -49,13 +49,16 @@ function select(given: Arguments): Results {
 const loadSteps = 5000;
 /** Stack space for compiling a chunk with the maximum number of nested levels. */
 const loadBytes = 200_000;
-/** V8's parser can use that space too, plus most of the node's stack beyond `stackBytes`. */
+/**
+ * The least stack space that V8's parser has for a chunk from load(). It can reuse `loadBytes`, and
+ * part of V8's real stack beyond the amount that scripts are allowed to use.
+ */
 const parserBytesMin = loadBytes + 150_000;
 /** Steps for throwing and catching an error. */
 const caughtSteps = 200;
 /** The most values that unpack() may return. */
 const unpackedMax = 8000;
-/** Maximum length of a chunk's name in error texts. */
+/** The maximum length of a chunk's name in runtime errors and in syntax errors. */
 const nameBytes = { running: 60, compiling: 80 } as const;
 
 export function unpack(given: Arguments): Results {
@@ -196,8 +199,8 @@ function rawFunctions(machine: Machine): Functions {
 }
 
 /**
- * Defines next(), and returns pairs() and ipairs(). Loops recognize next(), and iterate over the
- * table without calling it.
+ * Defines next(), and returns pairs() and ipairs(). Compiled `for` loops recognize next(), and
+ * iterate over the table without calling it.
  */
 function walkFunctions(machine: Machine, globals: Table): Functions {
   const next = native((...values) => {

@@ -65,7 +65,7 @@ class Encoder {
   private readonly growing: GrowingText;
   /** The tables that are being encoded. */
   private readonly open: Table[] = [];
-  /** The part of the text that has been counted as allocated. */
+  /** How many bytes of the JSON text have already been charged to the script's memory. */
   private countedBytes = 0;
 
   constructor(
@@ -112,7 +112,7 @@ class Encoder {
     this.machine.budget.work(table.placeCount);
     this.growing.add('{}');
     // Looking up the array mark may run a metamethod, which could remove this table from its
-    // parent.
+    // parent. Keeping it in `open` ensures that it still counts toward the script's memory.
     this.open[depth - 1] = table;
     const isMarked = this.isMarked(table, depth);
     const length = isMarked ? table.length : this.lengthOfList(table);

@@ -31,6 +31,8 @@ export const shardsPart: Part<Shards> = {
     name: 'shard-state',
     chunkKind,
     openView({ state, formerEpoch }) {
+      // A cluster that has never been a shard has no state and a `formerEpoch` of 1, and stores
+      // nothing.
       const text = state === null && formerEpoch === 1 ? '' : jsonText({ state, formerEpoch });
       return tableView(chunkKind, text.length, [text]);
     },
