@@ -42,7 +42,8 @@ function select(given: Arguments): Results {
   if (values[0] === '#') return values.length - 1;
   const at = given.int32(1);
   if (at === 0 || at < -(values.length - 1)) throw given.fault(1, 'index out of range');
-  return at > 0 ? values.slice(at) : values.slice(at);
+  // A negative index counts from the end, in Lua as in slice().
+  return values.slice(at);
 }
 
 /** Steps for compiling the shortest chunk. */
