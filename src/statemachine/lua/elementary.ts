@@ -103,7 +103,10 @@ export function log10(value: number): number {
 
 const exactMax = 2 ** 53;
 
-/** Returns true if the power is so fast to compute that it costs no additional steps. */
+/**
+ * Returns true if the power costs no additional steps. These are fast to compute, except for
+ * integer powers with a negative exponent or a result of 2^53 or more.
+ */
 export function isQuickPower(base: number, exponent: number): boolean {
   return (
     exponent === 2 || exponent === 0.5 || (Number.isInteger(exponent) && Number.isInteger(base))
