@@ -25,7 +25,7 @@ export interface OfflineOptions {
 export class ShorterLog {
   /** True once the log has been found to be missing its last entries. */
   isFound = false;
-  /** The callback that accepts a truncated log. Without the flag it is undefined, so none is. */
+  /** The callback that accepts a truncated log. If it is undefined, such a log is refused. */
   readonly accept: OnShorterLog | undefined;
 
   constructor({ acceptShorterLog }: OfflineOptions) {

@@ -70,6 +70,7 @@ export async function healAll(harm: FaultTargets): Promise<void> {
     clocks.set(id, 0);
     if (typeof slowDisks !== 'string') slowDisks.delay(id, 0);
     if (cluster.isRunning(id)) cluster.resume(id);
+    // heal() returns true if the file system was beyond repair, so the node starts without data.
     if (await disks?.heal(id, () => cluster.kill(id))) cluster.wipe(id);
     if (!cluster.isRunning(id)) cluster.restart(id);
   }

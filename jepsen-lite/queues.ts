@@ -17,7 +17,8 @@ const timeout = '0.5';
 /** The reply timeout is long, because a worker that gave up could lose a job that is in flight. */
 const workerTimeoutMs = 120_000;
 /**
- * The margin that `JobHistory` adds around faults. A busy machine needs more than the simulator.
+ * A job may be delivered twice during a fault, and for this long before and after it. Real nodes on
+ * a busy machine need a wider margin than simulated ones.
  */
 const settleMs = 3000;
 /** How long to wait for the remaining jobs to be delivered once all nodes agree. */

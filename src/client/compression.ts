@@ -48,7 +48,10 @@ export class TooLargeError extends RangeError {
     this.#plain = plain;
   }
 
-  /** Returns bytes from which the codec decodes the value, or null if there are none. */
+  /**
+   * Returns the uncompressed bytes, from which the codec can still decode the value. Returns null
+   * if they aren't known, or if they would be mistaken for a compressed value.
+   */
   readableBytes(): Buffer | null {
     return this.#plain === null || hasHeader(this.#plain) ? null : Buffer.from(this.#plain);
   }
@@ -57,7 +60,10 @@ export class TooLargeError extends RangeError {
 interface Compressor {
   readonly pack: (plain: Uint8Array) => Uint8Array;
   readonly unpack: (bytes: Uint8Array) => Uint8Array;
-  /** Returns the inflated length, or that of the bytes if `unpack` would refuse their header. */
+  /**
+   * Returns a stored value's uncompressed length. If its header claims an impossible length or more
+   * than `maxBytes`, returns the stored length instead.
+   */
   readonly sizeOf: (bytes: Uint8Array) => number;
 }
 

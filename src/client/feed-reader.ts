@@ -77,7 +77,10 @@ export interface FeedOptions {
    * together.
    */
   readonly restMs: number;
-  /** Lets the server hold back fills and evictions until another change, for at most `idleMs`. */
+  /**
+   * Lets the server postpone reporting fills and evictions until it has some other change to
+   * report, or for at most `idleMs`.
+   */
   readonly delaysFills?: boolean;
 }
 
@@ -118,7 +121,11 @@ export class FeedReader {
   private lagMs: number | null = null;
   /** The newest mark from the current log, or null. */
   private mark: FeedEntry | null = null;
-  /** A node that started before this time has the same log that this feed has been reading. */
+  /**
+   * When the last accepted reply was requested, or the feed started on a new log. A node that has
+   * been running since then has the log that this feed has been reading. One that started later may
+   * have been restored from an older disk.
+   */
   private knownAtMs = elapsedMs();
   /** Incremented when the log is replaced, so that replies to earlier requests are ignored. */
   private generation = 0;
@@ -251,7 +258,8 @@ export class FeedReader {
         return;
       }
     } catch {
-      // The first connection gives the same proof a moment later, or reports why it cannot.
+      // Ignore the error. The main connection will soon advance `provenAtMs`, or report its own
+      // error.
     }
     this.closeSecond();
     await pause(secondRetryMs, false);
@@ -285,7 +293,8 @@ export class FeedReader {
     ]);
     await this.options.identity.admit(address, node);
     if (this.isClosed || generation !== this.generation) return;
-    // All nodes may have started from older disks, and their log may have passed our ID since.
+    // This node started after our last reply, so the whole cluster may have restarted from older
+    // disks. Its log may since have grown past our ID with different entries, so start over.
     if (node.startedAtMs > this.knownAtMs) this.restart(true);
     else this.nextQuestion = first;
   }
@@ -310,12 +319,18 @@ export class FeedReader {
       return;
     }
     // More entries follow. The next request is sent first, so that the node prepares its answer
-    // while this one is processed. Clients write at the end of an event loop iteration.
+    // while this one is processed. Redis clients only write to the socket at the end of an event
+    // loop iteration, so wait for that.
     this.nextQuestion = this.request(connection, null);
     await new Promise<void>((resolve) => setImmediate(resolve));
     if (!this.isClosed && generation === this.generation) this.deliver(received, request.sentAtMs);
   }
 
+  /**
+   * Waits for a reply. `TOOOLD` means that the node no longer has the changes after the request's
+   * ID. `noReply` means that the node's release doesn't know DELAYFILLS, so the request has to be
+   * repeated without it.
+   */
   private replyTo({ id, answer }: Request): Promise<Reply | typeof noReply> {
     return answer.catch((error: unknown) => {
       if (codeOf(error) === 'TOOOLD' && id !== this.options.from) return 'TOOOLD';

@@ -12,7 +12,10 @@ export const codecLimits = {
   smallEntryBytesMin: 128,
   /** A page holds two entries with a full batch of commands, which is about 1 MiB each. */
   entryPageBytes: 2 * MiB + 128 * KiB,
-  /** How many full pages may be awaiting release, on top of what the memory plan allows. */
+  /**
+   * How many full pages are tracked for reuse once their entries are no longer needed, on top of
+   * what the memory plan allows. Older ones are left to the garbage collector.
+   */
   entryPagesMax: 12,
   /** How many free pages may be kept, even if the memory plan allows fewer. */
   spareEntryPagesMin: 3,

@@ -11,7 +11,9 @@ export const leadershipHistorySetting = 'leader-story';
  * it couldn't report to its clients.
  */
 export interface UncertainWrites {
-  /** The node's term when it started. Its counts only cover later terms. */
+  /**
+   * The Raft term at the time when the node's process started. `counts` only covers later terms.
+   */
   readonly afterTerm: number;
   /** Number of uncertain writes, by the term in which they were logged. */
   readonly counts: readonly (readonly [term: number, count: number])[];
@@ -47,8 +49,8 @@ export function countUncertainWrites(
   next: Pick<LeaderTerm, 'term' | 'why'>,
   answers: ReadonlyMap<string, unknown>,
 ): number | null {
-  // Another node led in between, too briefly to record it.
-  // `why.node` is the leader that the next one replaced.
+  // `why.node` is the leader that `next` replaced. If that isn't `leader`, another node led in
+  // between, too briefly to add itself to the history.
   if ('node' in next.why && next.why.node !== leader) return null;
   const itself = answers.get(leader);
   if (!isUncertainWrites(itself) || itself.afterTerm >= term) return null;

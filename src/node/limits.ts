@@ -40,7 +40,10 @@ export const nodeLimits = {
   logWindowBytesMax: 6 * MiB,
   /** Maximum number of ReadIndex requests that wait in the Raft core. */
   readTokensMax: 4096,
-  /** Maximum number of log writes whose arrival time is kept until they are applied. */
+  /**
+   * An entry may be applied long after it was stamped, so a node remembers when each log write
+   * arrived, in order to work out the current log time. This limits how many it remembers.
+   */
   arrivalsMax: 1024,
   /**
    * Maximum number and total argument size of the reads that wait for a ReadIndex round at one
@@ -50,7 +53,10 @@ export const nodeLimits = {
   pendingReadBytesMax: 64 * MiB,
   /** Maximum number of reads that one event loop iteration runs after their ReadIndex round. */
   readsPerIterationMax: 4096,
-  /** Maximum argument size of a read that is grouped with the other reads of its iteration. */
+  /**
+   * A read may be copied into a group with others from the same iteration, so that their keys can
+   * be loaded into the CPU cache together. A read with larger arguments than this is left out.
+   */
   iterationReadBytesMax: 4 * KiB,
   /**
    * After each chunk of a snapshot, the writer pauses for this many times as long as the chunk
@@ -74,13 +80,14 @@ export const nodeLimits = {
   longValueWeight: 1 / 4,
   uncountedLogBytesMax: 512 * MiB,
   /**
-   * When the log gets too far ahead of the snapshot in progress, very large commands wait. Each
-   * byte that the snapshot writes then lets the log grow by this fraction of a byte.
+   * If the log grows too much while a snapshot is being written, very large commands are made to
+   * wait. Each byte that the snapshot writes then lets the log grow by this fraction of a byte.
    */
   snapshotLeadShare: 0.75,
   /**
-   * A snapshot's copy-on-write view is moved to a temporary file, the spool, before it has copied
-   * this much, even if the memory plan allows more (snapshots/spooled-view.ts).
+   * While a snapshot is being written, data that changes is first copied in memory. Before those
+   * copies reach this size, the rest of the snapshot is quickly dumped to a temporary file, the
+   * spool, even if more memory is available (snapshots/spooled-view.ts).
    */
   viewChangedBytesMax: 8192 * MiB,
   /** The spool is filled at least this many times as fast as the data changes. */
@@ -94,22 +101,25 @@ export const nodeLimits = {
   /** Early snapshots are spaced so that they write at most this many bytes per ms on average. */
   quietSnapshotBytesPerMs: 1 * KiB,
   /**
-   * The same check takes a snapshot if it would be smaller than the last one by a third, and by at
-   * least this many bytes.
+   * The check at `quietCheckMs` also takes a snapshot if it would be smaller than the last one by a
+   * third, and by at least this many bytes.
    */
   shrunkSnapshotBytesMin: 16 * MiB,
   /**
-   * Slow entries make a snapshot due once they have taken `slowLogMsMin` in total, and also one ms
-   * per `slowLogBytesPerMs` of state. That is about twenty times as long as the snapshot takes.
+   * A short log can still be slow to replay. So a snapshot is also due once applying the entries
+   * since the last one has taken both `slowLogMsMin` and one ms per `slowLogBytesPerMs` of state.
+   * The latter is about twenty times as long as writing the snapshot takes.
    */
   slowLogMsMin: 1000,
   slowLogBytesPerMs: 10 * KiB,
   /**
-   * An entry is slow if it is applied below this rate. Job queues' scripts are several times as
-   * fast.
+   * An entry counts as slow if applying it takes more than one ms per this many bytes. Typical Lua
+   * scripts, such as those of job queues, are several times as fast.
    */
   usualEntryBytesPerMs: 128,
-  /** The time of entries that aren't slow counts toward the next snapshot with this weight. */
+  /**
+   * For entries that aren't slow, only this fraction of their time counts toward `slowLogMsMin`.
+   */
   usualTimeWeight: 1 / 64,
   /**
    * Maximum number of undo copies, which keep the data from before a flush
@@ -129,8 +139,8 @@ export const nodeLimits = {
    */
   firstCheckMs: 600_000,
   /**
-   * After a consistency check, one that a node requests waits for at least `checkGapMs`, and for
-   * `checkPauseFactor` times as long as the last one took.
+   * A node that suspects wrong data can request a consistency check. The leader waits at least
+   * `checkGapMs` after the previous check, and at least `checkPauseFactor` times its duration.
    */
   checkGapMs: 60_000,
   checkPauseFactor: 20,
@@ -160,8 +170,8 @@ export const nodeLimits = {
   /** Maximum size of forwarded commands that a leader holds while it transfers leadership. */
   heldForwardBytesMax: 16 * MiB,
   /**
-   * Nodes exchange their subscriptions in pieces of this size. Channels with longer names are left
-   * out.
+   * Nodes exchange their pub/sub subscriptions in pieces of this size. Channels with longer names
+   * are left out.
    */
   subscribersPieceBytes: 64 * KiB,
   subscribedChannelBytesMax: 64 * KiB,
@@ -173,8 +183,9 @@ export const nodeLimits = {
   /** Publishers stop waiting for a node that takes longer than this to report its backlog. */
   backlogReportMsMax: 1000,
   /**
-   * A node with a larger backlog only gets the messages that it is known to have subscribers for.
-   * This is half of what its connection can buffer.
+   * Published messages normally go to all nodes. A node with more undelivered messages than this
+   * only gets those that it is known to have subscribers for. This is half of what the connection
+   * to it can buffer.
    */
   unwantedMessageBytesMax: 64 * MiB,
   /** Maximum number of leader changes in the leadership history. */
@@ -212,7 +223,8 @@ export const nodeLimits = {
   logHeldSnapshots: 2,
   logHeldBytesMin: 1024 * MiB,
   /**
-   * Interval, in bytes of log, between the positions at which the kept part of the log may start.
+   * A node notes the log index after every this many bytes of entries. When it discards old
+   * entries, it cuts the log at one of those indexes.
    */
   logMarkBytes: 1 * MiB,
   /** The keyspace's unused pages are returned to the system after this long. */

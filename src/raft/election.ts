@@ -30,7 +30,7 @@ export class Election {
     { lastLeader, leaderContactTick }: LastLeader,
     private readonly begunTick: number,
     private readonly kind: ElectionKind,
-    /** Filled by the candidate. */
+    /** Whether each node that has answered granted its vote. The candidate adds to this map. */
     private readonly votes: Map<NodeId, boolean>,
   ) {
     this.before = lastLeader;

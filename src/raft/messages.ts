@@ -1,6 +1,7 @@
 /**
  * Messages between the cores of one group. Each has the group, sender, receiver and the sender's
- * term. The rules on terms are checked before the kind of the message.
+ * term. A receiver first compares that term with its own, and only then handles the message by its
+ * kind.
  */
 import type { Entry, GroupId, LogIndex, NodeId, Term } from './types.js';
 
@@ -33,7 +34,10 @@ export interface VoteResponse extends Envelope {
    * election.
    */
   readonly requestTerm: Term;
-  /** For how long leases that the voter has helped to confirm may be valid. Absent if none is. */
+  /**
+   * How much longer an earlier leader's leases may last, as far as this voter knows. The new leader
+   * needs that to know when it may commit. Absent if they have all expired.
+   */
   readonly leaseMs?: number;
 }
 

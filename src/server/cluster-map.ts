@@ -52,7 +52,10 @@ export class ClusterMap {
     group.onChange(() => this.check());
   }
 
-  /** The error that tells clients why the map has no slots or other shards. Normally null. */
+  /**
+   * Normally null. If this cluster can't serve any slots yet, for example because it is waiting to
+   * become a shard, this is the error that tells clients why.
+   */
   get refusal(): string | null {
     return this.extensions.router?.mapRefusal ?? null;
   }
@@ -132,7 +135,8 @@ function allShards(
       }),
     );
   const own = [leader, ...members.filter((node) => node !== leader)];
-  // A restored copy may be for testing, so its clients must not be sent to the live shards.
+  // A shard that was restored from a backup may just be a test copy, so its clients must not be
+  // sent to the live shards.
   if (mapRefusalOf(state) !== null) return [described(state.id, [], own)];
   return [
     described(state.id, ownSlots(state), own),

@@ -25,8 +25,9 @@ const expectedMs = 5000;
 const announceMsMax = 400;
 
 /**
- * Returns the marks that identify a client, most reliable first. The library comes first because a
- * client's address may differ between nodes. Suffixes that programs add to its name are dropped.
+ * Returns the marks that identify a client, most reliable first. A mark is its library's name
+ * (CLIENT SETINFO) or its host. The library comes first because a client's address may differ
+ * between nodes. Any suffix in parentheses is dropped from the library's name.
  */
 function marksOf({ session, host }: Client): readonly string[] {
   const library = /^[^(]{1,64}/.exec(session.libraryName);

@@ -1,13 +1,16 @@
 /**
  * Decides how much disk space the journal may borrow. Holding entries there only saves work, so it
- * must never take space that something else needs, not even while the entries are in both the
- * journal and LevelDB on their way back.
+ * must never take space that something else needs, not even while they are being moved to LevelDB
+ * and are briefly stored twice.
  */
 import { limits } from '../limits.js';
 
 /** The journal takes at most this share of the space that would be free without it. */
 const freeShareMax = 1 / 8;
-/** The journal stays this many percentage points away from the `full-disk` finding. */
+/**
+ * The journal leaves this many percentage points more free space than the threshold at which the
+ * node warns that its disk is nearly full (`full-disk`).
+ */
 const marginPercent = 5;
 
 export interface Space {

@@ -189,7 +189,8 @@ async function hasWholeBlocks(table: FileBytes): Promise<boolean> {
 
 /**
  * Returns a block's contents, decompressing them if necessary. We don't compress tables, but
- * release 0.5.0's `restore` did, even when it was declined.
+ * release 0.5.0's `restore` command left compressed ones behind, even if the operator answered no
+ * at its prompt.
  */
 async function contentOf(table: FileBytes, { at, bytes }: Block): Promise<Buffer> {
   const block = await table.read(at, bytes + 1);

@@ -12,7 +12,10 @@ export const storageLimits = {
   journalDelayMs: 1000,
   /** Larger records stay in the journal while it has space, since copying them blocks the node. */
   movedRecordBytesMax: 16 * MiB,
-  /** Entries over `limits.movedEntryBytesMax` stay in the journal until this much is waiting. */
+  /**
+   * Entries over `limits.movedEntryBytesMax` (4 MiB) are expensive to move, so they stay in the
+   * journal until this many bytes are waiting there.
+   */
   unmovedBytesMax: 512 * MiB,
   /** Under heavy load, the journal grows in steps of this size, up to `heldJournalBytesMax`. */
   holdStepBytes: 64 * MiB,
@@ -28,7 +31,10 @@ export const storageLimits = {
   heavyPeriodBytes: 4 * MiB,
   heavyPeriodsMin: 2,
   quietPeriodsMin: 10,
-  /** How long a stopping node moves entries to LevelDB. Deployments kill it after 40 seconds. */
+  /**
+   * How long a stopping node moves entries to LevelDB. Our example deployments kill a node that
+   * takes more than 40 seconds to stop.
+   */
   stopDrainMsMax: 5000,
   /** The size range of new tables and of LevelDB's write buffer. Two buffers can be in memory. */
   tableBytesMin: 2 * MiB,

@@ -13,8 +13,9 @@ const sticky = 0o1000;
 /**
  * Restricts the directory to its owner if all users have access, which is how releases before 0.4
  * left it. A directory that is only shared with its group is left alone, since an administrator
- * must have chosen that. With `isTool`, a root-owned directory that others can write to is also
- * left alone, because the node may be running as one of those users.
+ * must have chosen that. `isTool` means that the caller is a command such as `restore`, and not the
+ * node. Such a command also leaves a root-owned directory alone if others can write to it, because
+ * the node may be running as one of those users.
  *
  * Returns false if other users still have access.
  */

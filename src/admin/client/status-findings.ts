@@ -12,7 +12,8 @@ export function findingsIn(nodes: readonly NodeStatus[]): Finding[] {
   const isBlind = nodes.every(({ term }) => term === null);
   const seen = nodes.flatMap((node) => findingsAbout(node, isBlind));
   const leadership = leadershipIn(nodes);
-  // The state is `unreachable` if the responding nodes have no leader, but the others might.
+  // `leadership.state` is `unreachable` if the nodes that responded have no leader, although the
+  // silent ones may have elected one behind a network partition.
   const mayHaveLeader = leadership.state === 'elected' || leadership.state === 'unknown';
   const merged = mergeFindings([...reported, ...seen], mayHaveLeader);
   if (leadership.state !== 'unreachable') return merged;

@@ -115,7 +115,10 @@ interface Answer {
   readonly shardId: string | null;
   /** ID=HOST:PORT for the HTTP ports of the node's peers. */
   readonly peerHttp?: readonly string[];
-  /** If the connection failed, how much of the timeout is left for trying the HTTP port. */
+  /**
+   * If the connection failed, how much of the timeout is left for asking the node's HTTP port
+   * whether it is still starting.
+   */
   readonly leftMs?: number;
 }
 
@@ -376,7 +379,8 @@ async function membersOf(address: HostPort, login: Login) {
   }));
   const self = found.find(({ isSelf }) => isSelf);
   const own = found.filter(({ master }) => self === undefined || master === self.master);
-  // In a sharded cluster, other masters belong to other shards. Otherwise, they are members too.
+  // `own` has this node's master and its replicas. Any other master belongs to another shard,
+  // unless the cluster has no shards and presents each of its members as a master.
   const info = own.length < found.length ? await lastReply(['INFO', 'cluster']) : '';
   const shard = parseInfo(String(info)).get('shard_name') ?? null;
   const members = typeof info === 'string' && shard === null ? found : own;
@@ -402,7 +406,10 @@ export async function rankedNodes(
   return sorted.map(({ address }) => readHostPort(address)!);
 }
 
-/** A node with one of these findings may be unable to confirm a login. */
+/**
+ * Before a node fully accepts a login, it catches up with the leader to learn the current
+ * passwords. A node with one of these findings may be unable to do that.
+ */
 const sickChecks = ['hung-disk', 'wrong-data', 'unrepaired-data', 'lagging'];
 
 /** Ranks healthy followers first, then the leader, and then unhealthy, lagging or silent nodes. */

@@ -1,6 +1,7 @@
 /**
- * The connections to one shard during a backup of all shards. One goes to the leader, which holds
- * writes, and the other to the node that produces the backup.
+ * The connections to one shard during a backup of all shards. One goes to the leader, which delays
+ * its clients' writes while the shards open their snapshots, and the other to the node that
+ * produces the backup.
  */
 import { formatHostPort, type HostPort, readHostPort } from '../../net/host-port.js';
 import { ErrorReply } from '../../net/resp-client.js';
@@ -22,7 +23,10 @@ export interface ListedShard {
 export const olderRelease = 'runs a version that cannot back up all shards together: upgrade it';
 export const isUnknownStep = ({ message }: Error) => /unknown subcommand/i.test(message);
 
-/** The timeout for one step. PAUSE may have to wait for a slot handover to finish. */
+/**
+ * The timeout for one step. PAUSE may have to wait for a slot handover, the moment in a migration
+ * when the slots change their owner.
+ */
 const stepMs = 8000;
 
 export class ShardLink {

@@ -50,7 +50,12 @@ export class JobRecovery {
   private undelivered: Kept[] = [];
   private pops = 0;
 
-  /** Returns the parts of an operation that recovers its job, or receives an earlier pop's job. */
+  /**
+   * Returns the callbacks for a pop's operation. `send` delivers a job that was kept from an
+   * earlier pop, if there is one, instead of sending this pop. `asksFirst` is true in that case,
+   * because the job may have to be checked with the node first. `onAbandoned` recovers this pop's
+   * own job after a timeout.
+   */
   protect(pop: Pop, send: Send): Pick<Operation, 'send' | 'onAbandoned' | 'asksFirst'> {
     const nth = ++this.pops;
     let wasSent = false;
@@ -141,7 +146,8 @@ export class JobRecovery {
 }
 
 /**
- * Fetches the reply that is stored under a pop's number. If there is none, the no-op uses up the
+ * Fetches the reply that is stored under a pop's number. It does that by sending a harmless
+ * command, `noOp`, under the same number. If there is no stored reply, that command uses up the
  * number, so a copy of the pop that is still waiting somewhere can't take a job later.
  */
 function lookUp({ args, blockTime, reading }: Pop, { noOp }: JobCommand): Send {
@@ -169,7 +175,10 @@ function newStep(
   return new Operation(kind, database, Number.POSITIVE_INFINITY, send, resolve, reject, [args]);
 }
 
-/** Returns true if a node has replied that the command failed, so that it had no effect. */
+/**
+ * Returns true if a node has replied that the command failed, so that it had no effect. The error
+ * `DONE` instead means that the command ran, but its reply was too large to store.
+ */
 function isDefinite(error: unknown): boolean {
   return ![null, 'DONE'].includes(codeOf(error));
 }

@@ -37,7 +37,7 @@ export interface Traffic {
   hold(): () => void;
   /** Resolves with true once nothing is in flight, or with false after `msMax`. */
   drained(msMax: number): Promise<boolean>;
-  /** True if an operation depends on the present connection. */
+  /** True if the route must not switch to a better node, as during WATCH or a blocking command. */
   readonly mustStay: boolean;
   /** Called when a new connection is ready, so that sending can resume. */
   flow(): void;

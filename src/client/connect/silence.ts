@@ -13,7 +13,7 @@ import type { Route } from './route.js';
 
 /**
  * How much longer a silent connection is kept after its node has served a read on the spare
- * connection.
+ * connection. `uploading` applies while a large command is being sent, and `dead` otherwise.
  */
 const lastChanceMs = { dead: 400, uploading: 800 };
 /**
@@ -109,12 +109,18 @@ export class SilenceDetector {
       for (const operation of open) operation.silences++;
       connection.close(new Error('the node answers only on other connections'));
     } else if (isStalled || nowMs - connection.aliveAtMs >= probeAfterMs) {
+      // Closing a fragile connection would fail commands that can't be resent, so the prober is
+      // more patient with it.
       const isFragile = (!canRepeat || isNeeded) && !isWaiting(inFlight.oldest!);
       void route.prober.probe(connection, suspicion, isFragile);
     }
   }
 
-  /** Decides whether this much silence is suspicious, given the oldest operation in flight. */
+  /**
+   * Decides whether this much silence is suspicious, given the oldest operation in flight. Returns
+   * `none` if it isn't, and `dead` if the connection seems to be broken. An object describes a
+   * large command that may still be uploading, which the probe then asks the node about.
+   */
   private judge(operation: Operation, silentMs: number): Suspicion {
     const { silences } = operation;
     // Without a byte count, a large reply can't be told from silence.

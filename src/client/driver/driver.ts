@@ -33,9 +33,12 @@ export interface OwnConnection extends Sender {
 }
 
 export interface Driver extends Sender {
-  /** True if the client itself executes each write once, at a node that answers. */
+  /** True if the client fails over by itself and never executes a write twice, like `connect()`. */
   readonly isSafe: boolean;
-  /** The `ClusterIdentity` of a client of `connect()`, possibly of another copy of the package. */
+  /**
+   * For a client from `connect()`, the object that decides whether a node belongs to our cluster.
+   * Its type is `unknown` because another installed copy of this library may have created it.
+   */
   readonly identity?: unknown;
   /** The time limit in ms that the application has set for commands, or null if it has none. */
   readonly timeoutMs: number | null;
@@ -62,7 +65,7 @@ export interface Driver extends Sender {
  * and replicas don't have to take care of that.
  */
 export const isSafe = Symbol.for('tgcache.isSafe');
-/** The member of such a client that has its `ClusterIdentity`. */
+/** The property under which such a client exposes the object for `Driver.identity`. */
 export const identityOfClient = Symbol.for('tgcache.identity');
 
 /**

@@ -7,15 +7,17 @@ import { safeSearchPath, tableOf } from './sql-text.js';
 
 /**
  * Returns an aggregate that hashes the selected rows' versions. Any update of a row changes its
- * `xmin`, even if a later update restores its contents.
+ * `xmin`, even if a later update restores its contents. `seed` is an SQL expression that identifies
+ * the row.
  */
 export function hashOfRows(seed: string): string {
   return `sum(hashtextextended(xmin::text COLLATE "C", ${seed}))`;
 }
 
 /**
- * True for a trigger of one of the watches in `names`. The first 32 characters leave out the suffix
- * `_truncate`. `IS TRUE` makes the planner use a hash lookup instead of a join.
+ * True for a trigger of one of the watches in `names`. A watch's name has 32 characters, and its
+ * triggers are called `NAME` and `NAME_truncate`. `IS TRUE` makes the planner use a hash lookup
+ * instead of a join.
  */
 const isOwnTrigger = '(left(tgname, 32) IN (SELECT unnest(names))) IS TRUE';
 

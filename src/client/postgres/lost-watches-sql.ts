@@ -68,8 +68,9 @@ END IF;`;
 
 /**
  * Recreates the missing rows from the trigger functions' code. It runs inside a PL/pgSQL block, and
- * doesn't lock any watched table. A column that can no longer be part of a key gets the type NULL,
- * so the relay reports it just as it did in the original database.
+ * doesn't lock any watched table. Each row records the types of the columns that its templates use.
+ * If a column is no longer usable in a key, its type is recorded as NULL, so that the relay reports
+ * the watch as broken, just as it did in the original database.
  */
 export const rebuildWatches = `
 IF ${hasLostWatches} THEN

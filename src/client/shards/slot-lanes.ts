@@ -12,12 +12,16 @@ interface Lane {
   /** The number of operations at that pipeline. */
   sent: number;
   /**
-   * False until the pipeline has answered one. A node that lags could redirect an operation and run
-   * the next one, so the first is sent alone.
+   * False until the pipeline has answered one of this slot's operations. Until then, only one is
+   * sent at a time. Otherwise, a node that is just learning that it owns the slot could redirect
+   * the first operation and run the second.
    */
   isConfirmed: boolean;
   waiting: Operation[];
-  /** True if a pipeline has returned operations since the last time that `sent` was 0. */
+  /**
+   * True if a pipeline has handed operations back unexecuted, as after MOVED, since the last time
+   * that `sent` was 0.
+   */
   hasReturns: boolean;
   readonly settled: () => void;
 }

@@ -10,14 +10,17 @@ import type { Candidate } from './proofs.js';
 import type { Records } from './records.js';
 import type { DatabaseCheck, Finding, Origin } from './source.js';
 
-/** The pool's address can move to another server while the relay stays at the old one. */
+/**
+ * The check is repeated this often, because this process's database address may come to point at
+ * another server, while the relay stays connected to the old one.
+ */
 const recheckMs = 60_000;
 /** While proofs are refused, the time between checks doubles within these bounds. */
 const retryMs = { min: 500, max: 16_000 };
 /** A check is delayed by at most this share of `maxLag`, and by at most this time. */
 const delayMax = { share: 0.1, ms: 500 };
 
-/** Processes that have just checked together repeat their checks at different times from now on. */
+/** The first interval is random, so that processes that checked together don't stay in step. */
 const firstRecheckMs = () => recheckMs * (0.5 + Math.random() / 2);
 
 const otherDatabase =
@@ -32,7 +35,10 @@ export class Verifier {
   failure: Error | null = null;
   /** What the last successful check found in this process's database. */
   private finding: Finding | null = null;
-  /** The proofs that the last check applies to, and the revision of the requests at that time. */
+  /**
+   * Describes the last check: the origins that it applies to (see `subjectOf`), how often this
+   * process had changed its watches by then (`revision`), and when it finished.
+   */
   private checked = { subjects: [] as string[], revision: -1, atMs: 0 };
   /** Every check since this time has found all the templates. */
   private completeSinceMs = Number.POSITIVE_INFINITY;
@@ -42,7 +48,7 @@ export class Verifier {
   private recheckAfterMs = firstRecheckMs();
   /** True if the last proof that was compared with a check's result wasn't accepted. */
   private isRefusing = false;
-  /** Only the newest proof waits for its turn. */
+  /** The next proof to judge. A newer proof replaces it. */
   private waiting: Candidate | null = null;
   private isJudging = false;
   /** The latest series of passes by 0.10.0 relays that were not separated by a clear. */
@@ -82,7 +88,10 @@ export class Verifier {
     this.check.close();
   }
 
-  /** Accepts the proof, rejects with the reason for refusing it, or leaves it for the next one. */
+  /**
+   * Accepts the proof, or rejects with the reason for refusing it. If the check doesn't cover this
+   * proof, it does neither, and a later proof has to decide.
+   */
   private async judge(candidate: Candidate, canDelay: boolean): Promise<void> {
     const { pass, atMs, origin, accept } = candidate;
     // True if this process has called `watch()`.
@@ -113,7 +122,8 @@ export class Verifier {
     if (origin !== null && origin.database !== finding.database) throw new Error(otherDatabase);
     // `missing` describes a watch whose templates aren't installed.
     if (finding.missing !== null) throw new Error(missingTemplates(finding.missing));
-    // The templates may have come back after this pass, and only the next one clears the cache.
+    // The check found the templates, but they may still have been missing during this pass. Changes
+    // from that time would stay cached until the next pass clears the prefix.
     const isCovered =
       origin === null
         ? atMs >= this.completeSinceMs

@@ -41,7 +41,7 @@ export class Backups {
    */
   begin(client: Client, opened = this.parts.report.openBackup()): void {
     this.forget(client);
-    // The request for the first piece gets the error.
+    // Avoid an unhandled rejection. The client gets the error when it asks for the first piece.
     opened.catch(() => {});
     const usedAtMs = this.parts.clock.monotonicMs();
     this.transfers.set(client, { opened, next: null, isRead: false, usedAtMs });
@@ -64,8 +64,8 @@ export class Backups {
   }
 
   /**
-   * Resets the timeout for a client that is busy with other shards. Returns false if it has no
-   * backup.
+   * Resets a client's timeout. In a backup of all shards, a client may not read from this node for
+   * a long time, while it downloads from the others. Returns false if it has no backup.
    */
   keep(client: Client): boolean {
     const transfer = this.transfers.get(client);

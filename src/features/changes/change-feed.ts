@@ -43,9 +43,9 @@ import { changeLimits } from './limits.js';
 import { ShardLabel } from './shard-label.js';
 
 /**
- * The reason why a reader is refused. `too-old` is explained in change-reader.ts. `not-now` means
- * that this node does not have everything that was acknowledged. `full` means that the maximum
- * number of readers is reached.
+ * The reason why a reader is refused. `too-old` means that the changes after its position are no
+ * longer available. `not-now` means that this node does not have everything that was acknowledged.
+ * `full` means that the maximum number of readers is reached.
  */
 export type NoReader = 'too-old' | 'not-now' | 'full';
 
@@ -208,8 +208,8 @@ export class ChangeFeed implements KeyListener {
 
   /**
    * Starts a reader with the changes after `after`. If that is null, it starts with new changes, or
-   * with those that are held if the reader wants only the newest. Other nodes can continue from
-   * each position that the reader receives.
+   * with the oldest one in the ring if `wanted.newest` asks for just the latest few. Other nodes
+   * can continue from each position that the reader receives.
    */
   async follow(
     wanted: Wanted,
@@ -262,7 +262,8 @@ export class ChangeFeed implements KeyListener {
     const read = new FeedRead(wanted, {
       group,
       wallMs: () => clock.wallMs(),
-      // A cache must learn of changes to all keys that it can have read.
+      // Values need permission for GET. Without values, any read command will do (null), because a
+      // cache must hear about every key that it could have read.
       readable: new ReadableKeys(user, wanted.hasValues ? table.named('get') : null),
       // `due: 0` means that there are no existing keys to scan.
       from: from ?? { ...this.now, place: 0, due: 0 },
@@ -383,7 +384,8 @@ export class ChangeFeed implements KeyListener {
   private letFollow(reader: Reader): boolean {
     if (!(reader instanceof FeedRead) || !reader.isWaiting) return false;
     if (!this.followers!.add(reader, this.ring!.last)) {
-      // Nothing else would release its delayed changes.
+      // The reader has collected fills or evictions whose reporting may be delayed. Only
+      // `followers` would end that delay, so make the reader reply soon.
       if (reader.firstDelayed !== null) reader.endSoon();
       return false;
     }

@@ -22,7 +22,10 @@ import type { ChangeFeed, NoReader } from './change-feed.js';
 import type { ChangeConsumer, ChangeReader, Ending, Wanted } from './change-reader.js';
 import type { ChangesPart, ShownChange } from './shapes/changes.js';
 
-/** How often readers that pass `newest` get a batch. People watch these, so there's no hurry. */
+/**
+ * The `newest` parameter asks for just the latest few changes, for people to watch. Such readers
+ * get a batch at this interval.
+ */
 const newestIntervalMs = 200;
 
 const endings: Readonly<Record<Ending, string>> = {
@@ -199,7 +202,7 @@ async function giveChanges(exchange: Exchange<Parts>): Promise<void> {
   // Mark the client as one that receives changes without asking for each.
   caller.client.session.follows = true;
   try {
-    // A reader of `newest` may hold changes that are older than this first id.
+    // With the `newest` parameter, the first batch may include recent changes from before this ID.
     stream.begin(reader, after ?? changes.now);
     await over;
     if (!caller.client.isAuthenticated) stream.end('denied');

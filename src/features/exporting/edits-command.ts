@@ -77,6 +77,7 @@ async function read(
   after: Position | undefined,
   wanted: readonly KeyName[],
 ): Promise<void> {
+  // Make all nodes record changes, so that the reader can continue on any of them.
   await editLog.holdEverywhere();
   if (!(await group.catchUp())) return client.reply.error(notNow);
   const { now } = editLog;
@@ -108,7 +109,9 @@ class EditBatch {
   /** The number of changes from the ring that this batch has processed. */
   private checked = 0;
   private bytes = 0;
-  /** The keys whose present state is in the batch, after the last flush. */
+  /**
+   * The keys whose current state has been added to the batch since its last FLUSHDB or FLUSHALL.
+   */
   private readonly whole = new Set<string>();
 
   constructor(

@@ -24,8 +24,8 @@ export function memberOrigins(
 }
 
 /**
- * Returns whether the request comes from a page that this node served. Only browsers add these
- * headers by themselves.
+ * Returns whether the request comes from a page that this node served. Browsers add
+ * `Sec-Fetch-Site` and `Cookie` automatically, whereas other HTTP clients normally send neither.
  */
 export function isConsoleRequest({ headers }: IncomingMessage): boolean {
   return headers['sec-fetch-site'] === 'same-origin' || headers.cookie !== undefined;

@@ -37,6 +37,7 @@ function partsOf(path: string): readonly string[] {
   return path.slice(1).split('/');
 }
 
+/** A pattern's last part may be like `{name...}`, which matches the whole rest of the path. */
 const isRest = (part: string | undefined) => part?.endsWith('...}') === true;
 
 function fits(pattern: readonly string[], parts: readonly string[]): boolean {

@@ -30,7 +30,8 @@ export interface LinkChangesParts {
 }
 
 /**
- * An attempt only fails if another change succeeded, and every reader may be registering at once.
+ * An attempt only fails because a concurrent change succeeded. In the worst case, all the clusters
+ * that copy from this one register at once, so allow one attempt for each of them.
  */
 const attemptsMax = linkLimits.linkReadersMax;
 const notCurrent = 'TRYAGAIN no leader confirmed in time that this node knows the present links';
@@ -60,6 +61,7 @@ export class LinkChanges {
   async advance(): Promise<string | null> {
     const { group, sharedSettings, logWriter } = this.parts;
     const name = sharedSettings.clusterSetting(ownNameSetting) ?? '';
+    // The arguments are a setting, its expected value and its new value, so this changes nothing.
     const outcome = await logWriter.write(linkSetSpec, [ownNameSetting, name, name]);
     if ('refusal' in outcome) return refusalText(outcome.refusal, group, linkSetSpec, noArgs);
     return outcome.reply instanceof Error ? outcome.reply.message : null;
@@ -84,8 +86,8 @@ export class LinkChanges {
         .flatMap(([name, value]) => [name, known(name), value])
         .map((text) => Buffer.from(text, 'latin1'));
       if (words.length === 0) return null;
-      // A new cluster serves reads before it has logged its level, which decides whether it uses
-      // lineages. Log a no-op, so that the level is known when the change is computed again.
+      // A new cluster reports the lowest level until it has logged its real one, and the level
+      // decides whether homes get lineages. So log a no-op first, and compute the change again.
       if (group.level === firstLevel && attempt === 1) {
         const error = await this.advance();
         if (error !== null) return error;

@@ -74,8 +74,8 @@ export class LinkHomes {
   }
 
   /**
-   * Returns true if the homes have changed. While we are storing them ourselves, `store` checks
-   * later.
+   * Returns true if the homes have changed. While store() is changing them itself, the comparison
+   * is skipped, and store() makes it when it has finished.
    */
   isOutdated(): boolean {
     if (!this.isStoring) this.compare();
@@ -106,8 +106,8 @@ export class LinkHomes {
   }
 
   /**
-   * Stores the homes from the answer to OPEN. The caller must first remove the prefixes that start
-   * over from the link's position.
+   * Stores the homes that the source reported when the connection was opened. If a prefix is about
+   * to be copied in full, the caller must first remove it from the link's stored position.
    */
   open(opened: Opened): Promise<void> {
     const { link } = this;
@@ -121,8 +121,8 @@ export class LinkHomes {
   }
 
   /**
-   * Stores a batch's homes before its keys. Homes of served prefixes are held until all keys are
-   * here.
+   * Stores the homes that a batch reports. Call it before logging the batch's keys. If this
+   * connection copies a prefix's keys, its new home waits in `offered` until they have all arrived.
    */
   async hear(homes: SentHomes, served: readonly string[]): Promise<void> {
     const found = this.usable(homes);
@@ -153,8 +153,8 @@ export class LinkHomes {
   }
 
   /**
-   * Stores the held homes now that their keys have arrived, except for those that move to this
-   * cluster. Those stay held for as long as any key is lacking.
+   * Stores the homes in `offered`, now that their keys have arrived. Homes that move to this
+   * cluster stay there, because they are logged with the last keys instead (see grants()).
    */
   async complete(): Promise<void> {
     const grants = this.grants();
@@ -164,8 +164,9 @@ export class LinkHomes {
   }
 
   /**
-   * Filters the homes down to our linked prefixes. Throws on a conflict that an older source let
-   * through.
+   * Filters the homes down to our linked prefixes. Throws if one conflicts with the home that we
+   * know, for example by having another lineage. A newer source would have refused the prefix
+   * itself.
    */
   private usable(homes: SentHomes): ReadonlyMap<string, SentHome> {
     const { group, sharedSettings } = this.parts;

@@ -256,8 +256,9 @@ export class LinkReader {
   }
 
   /**
-   * True while someone is waiting for an acknowledgement. It will only come with a request after
-   * those that are already pipelined, so these are answered immediately.
+   * True while someone is waiting for an acknowledgement. The other cluster acknowledges a batch in
+   * a later request, which queues behind those that it has already pipelined. So those requests are
+   * answered immediately, even without changes.
    */
   private get isAwaited(): boolean {
     return this.acknowledged < Math.min(this.urgentIndex, this.parts.group.appliedIndex);

@@ -69,7 +69,7 @@ export async function enable(
   const owners: Beginning['owners'] = [[0, HASH_SLOTS - 1, epoch, id]];
   if (isShared) await parts.store.raiseLevel();
   await begin(parts, { id, key, shards: [shard], owners, isShared: isShared || undefined });
-  // Start the first epoch of the shared users from this cluster's own.
+  // This cluster's users become the first version of the users that all shards share.
   if (isShared) await parts.store.found().catch(unfinished);
   return Answer.ok;
 }
@@ -223,9 +223,10 @@ async function checkBeginning({ log, group, live }: JoiningParts, mayHaveKeys: b
 
 async function begin(parts: JoiningParts, beginning: Beginning): Promise<string> {
   const { log, random, store } = parts;
+  // Remove the shared users' stamp, in case this cluster has been a shard before.
   await store.forget();
-  // Starting as a restored shard or with shared users needs a level above 7. The extra argument
-  // makes the command require that level.
+  // Starting as a restored shard or with shared users needs a level above 7. The command requires
+  // that level whenever it has an extra argument, whatever its value.
   const isLevel7 = beginning.held === undefined && beginning.isShared === undefined;
   const nonce = isLevel7 ? [] : [random.bytes(4).toString('hex')];
   return log.write(shardBeginSpec, jsonText(beginning), ...nonce);

@@ -21,7 +21,7 @@ export class RdbImport implements FileImport {
   /** The file's database whose keys are being sent. `refusal` is the error if SELECT failed. */
   private database = -1;
   private refusal: string | null = null;
-  /** The number of the key in the file. */
+  /** Counts the keys read so far. An RDB file has no lines, so this serves as the line number. */
   private line = 0;
 
   constructor(

@@ -48,8 +48,8 @@ export async function importKeys(file: Input, options: ImportOptions): Promise<v
     if (changes !== null) await confirm(changes);
     const verdict = new Verdict(print);
     const evictions = new Evictions(writer.shards, verdict, evictionAdvice);
-    // Without permission to count evictions, carry on. The operator has just confirmed an import
-    // with unknown settings.
+    // If the eviction count can't be read, as without permission, import without checking it. The
+    // prompt above has already warned the operator if the cluster's settings couldn't be read.
     const canCount = (await evictions.begin().catch(() => null)) !== null;
     const result = await send(file, writer, choice, content === null, verdict, options);
     if (canCount) await evictions.check();

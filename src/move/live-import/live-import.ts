@@ -115,7 +115,10 @@ class LiveImport {
     return this.options.match === undefined && this.options.db.length === 0;
   }
 
-  /** After FAILOVER the old server would follow the cluster, which shards do not allow. */
+  /**
+   * True if the switch can use Redis's FAILOVER. That makes the old server a replica of the
+   * cluster, which isn't possible if the cluster has shards.
+   */
   private get canHandOver(): boolean {
     return this.server.hasFailover && !this.destination.isSharded;
   }
@@ -231,7 +234,8 @@ class LiveImport {
   /** Throws CommandError if clients write to the cluster. */
   private async checkClients(): Promise<void> {
     const foreign = this.foreign!;
-    // During the initial copy, the import's own writes are too many to read through.
+    // Client writes are detected by reading the cluster's change feed. During the initial copy, the
+    // import's own writes would swamp that feed, so skip to its end.
     if (!this.isComplete) await foreign.skip();
     const change = this.isComplete ? await foreign.next() : null;
     if (this.isEnded) return;
@@ -420,7 +424,9 @@ class LiveImport {
   private async switchSteps(): Promise<readonly string[]> {
     const [part] = this.parts;
     const { address } = part!.follower!;
-    // If events may be disabled, Ctrl-C copies all keys again, which could outlast a write pause.
+    // `address` is null if the import follows keyspace events instead of replicating. If those may
+    // be disabled, Ctrl-C copies all keys again, which could outlast a CLIENT PAUSE. So the
+    // operator has to stop the writers instead.
     if (address === null && (await Promise.all(this.readers.map(hasEvents))).includes(false)) {
       return stopSteps;
     }

@@ -18,7 +18,8 @@ const schema = z.object({
   /** The source, and which of its keys are copied. */
   what: z.string(),
   /**
-   * The cluster's fingerprint: one TGCACHE ONCE session per shard, which no other cluster knows.
+   * Identifies the target cluster by the sessions that the import opened there to deduplicate its
+   * writes (TGCACHE ONCE), one per shard. No other cluster would recognize them.
    */
   cluster: z.string(),
   /** The replication position that the cluster has reached. Null if all keys must be copied. */

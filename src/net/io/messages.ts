@@ -9,7 +9,7 @@ import type { ClientCertificates } from '../tls/server-tls.js';
 export const aliveIntervalMs = 1000;
 export const alive = 'alive';
 
-/** Comes with the handle of a connection. */
+/** The node sends this together with a client's socket, to hand that connection to the process. */
 export interface NewConnection {
   readonly id: number;
   /** Absent if the connection does not use TLS. */
@@ -30,7 +30,10 @@ export interface Warning {
   readonly text: string;
 }
 
-/** The first data of a connection with TLS, as JSON in a line of its own. */
+/**
+ * The result of a TLS handshake. The process sends it to the node as one line of JSON, ahead of the
+ * client's own bytes.
+ */
 export interface TlsFacts {
   /** Whether the client has shown a certificate of a trusted authority. */
   readonly authorized: boolean;

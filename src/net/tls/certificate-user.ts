@@ -22,7 +22,7 @@ const nobody: CertificateUsers = { off: null, CN: null, URI: null };
  */
 export function certificateUsers(socket: object): CertificateUsers {
   const certified: Certified = socket;
-  // With `optional`, a client without a certificate is served too.
+  // With `tls-auth-clients optional`, a client without a certificate is served too.
   if (certified.authorized !== true) return nobody;
   const { subject, subjectaltname } = certified.getPeerCertificate!();
   const names = [subject?.CN ?? []].flat();

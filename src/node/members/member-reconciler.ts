@@ -25,15 +25,16 @@ const promises: ReadonlySet<Message['kind']> = new Set([
   'vote-response',
   'append-response',
   'heartbeat-response',
-  // The leader's record of this member's log describes the lost directory, not the new one.
+  // The leader grants a lease based on how much of the log it believes the member to have. That
+  // would describe the lost directory, not the new one.
   'lease-request',
 ]);
 
 export interface MemberReconcilerOptions {
   readonly self: NodeId;
   /**
-   * Returns the peer address that this node advertises, or null if the operator chose `known`, its
-   * address in the configuration.
+   * Returns the peer address that this node advertises, given `known`, its address in the
+   * configuration. Returns null if the operator chose `known`, which then must not be changed.
    */
   readonly ownAddress: (known: string) => string | null;
   readonly moved: Pick<MovedMembers, 'hasMoved'>;

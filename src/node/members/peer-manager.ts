@@ -220,7 +220,8 @@ export class PeerManager {
       httpAddress: config.httpAdvertise === null ? null : formatHostPort(config.httpAdvertise),
       zone: config.zone,
       location: config.location,
-      // Only release 0.4.0 uses this field, and 0 means that this node makes no lease promise.
+      // Release 0.4.0 bases its read leases on this field, which is how long a node promises not to
+      // vote for another leader. Later releases make no such promise.
       leaseMs: 0,
       level: this.options.level.own,
       clusterLevel: this.options.level.logged,

@@ -28,7 +28,10 @@ export interface GarbageOwner {
   heldBytes(): number;
   /** Returns the memory of flushed keys that a snapshot still reads. */
   flushedBytes(): number;
-  /** Returns the buffer bytes that aren't backed by memory, or are freed without a collection. */
+  /**
+   * Returns how much of V8's buffer total isn't garbage to collect: address space that is only
+   * reserved, and buffers that we free explicitly.
+   */
   uncollectedBytes(): number;
 }
 
@@ -133,7 +136,8 @@ export class Garbage {
   };
 
   /**
-   * Returns earlier commands' leftovers to the system if the next one might not fit beside them.
+   * Collects the garbage of earlier commands and returns its memory to the system, if the process
+   * could otherwise exceed its plan by allocating `comingBytes`.
    */
   private checkResident(shares: MemoryShares, comingBytes = 0): void {
     const bytes = this.heap.residentBytes();
@@ -148,7 +152,8 @@ export class Garbage {
 
   private async collectShrunk(): Promise<void> {
     await this.growth.collectShrunk();
-    // A busy node may refill the keyspace long before it is idle enough for the usual trim.
+    // glibc normally only returns its free pages once the node is idle, but a busy node may refill
+    // the keyspace long before that. Reporting an infinite gap makes glibc return them sooner.
     if (!this.isIdle) this.gaps.freed(Number.POSITIVE_INFINITY);
   }
 
@@ -242,8 +247,8 @@ export class Garbage {
 
   private checkBuffers(garbage: number): void {
     const bytes = this.bufferBytes;
-    // Wait for a whole log window of growth, because entries that survive two collections are
-    // promoted.
+    // The newest `logWindowBytesMax` of log entries stay in memory. Collecting more often than that
+    // would let entries survive two collections, which promotes them to the old generation.
     if (this.youngBuffers.hasGrown(bytes, nodeLimits.logWindowBytesMax, this.owner.heldBytes())) {
       this.heap.collectYoung();
     }

@@ -13,7 +13,7 @@ import type { KeyspaceSpec } from '../../statemachine/api/specs.js';
 /** Null for a reply, whose encoded bytes are argument 0. */
 export type DeferredSpec = KeyspaceSpec | SessionReadSpec | null;
 
-/** Most batches have no arguments here and need no buffer. */
+/** Most instances never store an operation, so they share this empty buffer. */
 const noBytes = new Uint8Array(0);
 /** The initial size of the buffer for arguments. */
 const firstBytes = 4096;
@@ -37,6 +37,7 @@ export class DeferredOps {
   /** Position in `ends` at which the arguments of operation i begin. */
   private readonly first: number[] = [];
   private endCount = 0;
+  /** For each stored argument, the offset in `bytes` at which it ends. */
   private readonly ends: number[] = [];
   private bytes = noBytes;
   private used = 0;

@@ -75,7 +75,8 @@ export class Proposer {
 
   /**
    * Returns false if the write filled its batch, which has therefore been proposed. In that case,
-   * `args` may no longer be readable, because the entry can take over a buffer that has an `owner`.
+   * `args` may no longer be readable, because the entry may have taken over its buffer.
+   * `args.owner` is set if that is allowed.
    */
   write(origin: Origin, spec: KeyspaceSpec, args: Args): boolean {
     const { scripts } = this.options.state.machine;
@@ -170,7 +171,7 @@ export class Proposer {
     // time must be logged ahead of the batch, or they would still see that key.
     if (this.queue.hasReadsToConfirm) readTime.floor();
     const stamp = consensus.stamp();
-    // Taking the timestamp catches up on missed ticks, which may already have proposed the batch.
+    // stamp() first runs any ticks that are overdue, and one of those may have proposed the batch.
     if (!this.queue.hasUnlogged) return;
     const data = this.queue.finishBatch(stamp, randomU32(), entryMemory);
     const proposal = consensus.propose(data, stamp, batchRoomBytes);

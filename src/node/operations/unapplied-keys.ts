@@ -49,9 +49,9 @@ export class UnappliedKeys {
     const isSame = core.term === this.term && keyspace === this.keyspace;
     if (isSame && this.applied === appliedIndex && this.scanned === last) return true;
     this.applied = -1;
-    // While the keyspace is correcting deadlines, revisiting all keys after a setting changed, or
-    // late in expiring fields, every entry may change deadlines or fields of keys that it does not
-    // name.
+    // Each entry also does some background work, which can change keys that it doesn't mention.
+    // That happens while the keyspace is shifting expiry times after a wall clock correction,
+    // revisiting all keys after an eviction setting changed, or removing overdue hash fields.
     if (keyspace.isCorrecting || keyspace.isSweeping || keyspace.hasLateTimers) return false;
     if (last - appliedIndex > nodeLimits.leaseUnappliedEntriesMax) return false;
     if (!isSame) {
@@ -101,7 +101,8 @@ export class UnappliedKeys {
   }
 
   /**
-   * Including the entries' timestamps keeps reads linearizable, even if this node's clock is off.
+   * Returns the latest log time that another node may have applied. An unapplied entry's stamp can
+   * be later than this node's estimate, `logMs`, and may already have expired keys elsewhere.
    */
   private latestMs(logMs: number): number {
     return Math.max(logMs, this.newestStampMs);

@@ -89,12 +89,17 @@ export class Verifier {
   /** The index of the snapshot that the current state was loaded from. */
   private loadedIndex: LogIndex = 0;
   /**
-   * False if several snapshots arrived for the newest index, so the stored one's sender is unclear.
+   * False if the last snapshot received wasn't newer than an earlier one. It is then unclear which
+   * peer sent the snapshot on disk, so no sender is recorded.
    */
   private hasOneSender = false;
   /** This node wants a check later than `index`, and may next ask for one at `askAtMs`. */
   private suspected = { index: 0, askAtMs: Number.NEGATIVE_INFINITY };
-  /** For each kind of request to this leader, the index that the check must come after, or -1. */
+  /**
+   * For each kind of request to this leader, the index that the check must come after, or -1.
+   * `urgent` skips the rest between checks, and `clearing` is an operator's request to clear a
+   * dispute.
+   */
   private readonly requested = { urgent: -1, other: -1, clearing: -1 };
   /** The newest mismatch that this node has found, or that a follower has reported to it. */
   private mismatch: Mismatch | null = null;

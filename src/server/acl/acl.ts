@@ -309,8 +309,9 @@ export class Acl {
     const { session } = client;
     if (spec.flags.includes('no_auth')) return false;
     if (spec.kind !== 'local') {
-      // `isSeen` is true if the command needn't wait. The leader refuses forwarded commands from a
-      // node whose users differ from its own (node/shared-settings/current-users.ts).
+      // `isSeen` is true if the command needn't wait. That includes a follower's write from a
+      // client without credentials, because the leader refuses forwarded commands from a node whose
+      // users differ from its own (node/shared-settings/current-users.ts).
       const isSeen = spec.kind !== 'write' || this.parts.group.isLeader || session.login.isOpen;
       if (isSeen) return false;
     } else if (session.login.isOpen && !spec.flags.includes('admin')) return false;
@@ -344,8 +345,9 @@ export class Acl {
   }
 
   /**
-   * Checks a second command that the current one runs on some keys. Returns null if the user may
-   * run it, and otherwise the error.
+   * Checks the permission for a command other than the one that the client sent, ignoring keys. For
+   * example, managing other users' tokens requires ACL SETUSER. Returns null if the user may run
+   * it, and otherwise the error.
    */
   refusalOfOther(client: AclClient, spec: CheckedSpec): string | null {
     const { user } = client.session;
@@ -455,7 +457,8 @@ export class Acl {
   ): Promise<AclOutcome> {
     return this.change(client, args, () => {
       const known = this.users.get(name);
-      // A digest of the user's last rules, which detects a command that is repeated on each shard.
+      // Cluster clients may send the same ACL SETUSER to every shard, although the first has
+      // already changed them all. This digest of the user's last change reveals such a repeat.
       const last = this.parts.sharedSettings.clusterSetting(lastRulesSetting(name));
       const isShared = this.reachesOtherShards;
       if (isShared && known && last === digestOfRules(rules, storedRules(known))) return [];

@@ -127,12 +127,12 @@ export class Selector {
     }
     if (spec.keys.first === 0) return null;
     for (const [nth, index] of keyPositions(spec, args).entries()) {
-      // Some arguments in a key's position need no permission.
+      // An argument in a key's position may not be a real key, such as a change feed in XREAD.
       if (spec.keys.isFree?.(args, index)) continue;
       const { read, write } = rightsFor[useOfKey(spec, args, nth)];
       if (!this.keys.allow(args, index, read, write)) return { reason: 'key', index };
     }
-    // GUARD keys, on which a conditional write depends, are only read.
+    // `SET ... GUARD key value` only compares that key, so read permission is enough.
     for (const index of spec.keys.guardsAt?.(args) ?? []) {
       if (!this.keys.allow(args, index, true, false)) return { reason: 'key', index };
     }

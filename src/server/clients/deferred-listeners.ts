@@ -82,7 +82,8 @@ export class DeferredListeners {
     const { failedChecks, isStalled } = group.status;
     const { read, applied } = this.progress!;
     const position = `${failedChecks} ${read} ${applied}`;
-    // A node with wrong data keeps applying entries, but that doesn't make it ready.
+    // `isStalled` includes a node whose data was found to differ from the other nodes' data. It may
+    // keep applying entries, but that doesn't bring it closer to being ready.
     if (position !== this.position && !isStalled) this.progressedAtMs = clock.monotonicMs();
     this.position = position;
     const needsLeader = failedChecks.includes('leader-known') && !failedChecks.includes('loaded');

@@ -108,7 +108,9 @@ function save(
   });
 }
 
-/** Returns the word for the reply. Inside a transaction, Redis starts only after its end. */
+/**
+ * Returns the reply's last word. Inside MULTI, Redis says `scheduled`, as it waits for EXEC to end.
+ */
 function begun(client: Client): string {
   return client.session.queued === null ? 'started' : 'scheduled';
 }

@@ -29,7 +29,10 @@ interface KeyEvent {
   readonly fields?: readonly string[];
 }
 
-/** The classes that "A" includes: all except "m", "n", "o" and "c". */
+/**
+ * The classes that "A" includes: all except "m" (key miss), "n" (new key), "o" (overwritten) and
+ * "c" (type changed).
+ */
 const classesOfA = 'g$lshzxetd';
 /** Redis reports an overwritten key after these events, and before those of other commands. */
 const beforeOverwritten: ReadonlySet<string> = new Set([
@@ -54,7 +57,10 @@ export class KeyEvents implements KeyListener {
    * Events about an overwritten key. They wait for the command's own event, to get the order right.
    */
   private held: KeyEvent[] = [];
-  /** What the waiting events count towards `serverLimits.eventFieldBytesMax`. */
+  /**
+   * The size of the hash field names in the current command's events. Beyond
+   * `serverLimits.eventFieldBytesMax`, further events aren't sent to the hash field channels.
+   */
   private fieldBytes = 0;
   /** Number of waiting events before each savepoint. */
   private readonly undoableFrom: number[] = [];

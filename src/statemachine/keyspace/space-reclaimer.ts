@@ -1,8 +1,8 @@
 /**
- * Keeps the keyspace within its limits. It removes expired keys (rule 1 in eviction/README.md),
- * evicts keys when a write needs space (rule 4), frees flushed keys and deleted values, and
- * requeues keys after a policy change. Each call does a bounded amount of work, which is the same
- * on every replica, and leaves the rest to later calls.
+ * Keeps the keyspace within its limits. It removes expired keys, evicts keys when a write needs
+ * space, frees flushed keys and deleted values, and requeues keys after a policy change. Each call
+ * does a bounded amount of work, which is the same on every replica, and leaves the rest to later
+ * calls.
  */
 import { agreedLimits } from '../../agreed-limits.js';
 import { Level } from '../../levels.js';
@@ -25,7 +25,11 @@ import { CHARGE_OVERHEAD_BYTES, type KeyspaceState } from './state/keyspace-stat
 const CASCADE_PER_VICTIM = 64;
 /** Maximum number of expired members that are removed instead of a victim. */
 const EXPIRED_PER_VICTIM = 16;
-/** How many spared keys (rule 7) one make() may skip, or its eviction limit if that is higher. */
+/**
+ * A write must not evict the keys that it is writing, so eviction *spares* them, and postpones them
+ * by moving them back in their queue. One call of make() may skip this many such keys, or as many
+ * as it may evict if that is more.
+ */
 const POSTPONED_PER_CALL = 1024;
 
 /** The result of one step of eviction. */
@@ -61,7 +65,7 @@ export class SpaceReclaimer {
     if (!this.areEvictionsOwed) this.state.ownKeys.releaseAll();
   }
 
-  /** Protects the keys of the write that is starting, until the limits are met again (rule 7). */
+  /** Spares the starting write's keys from eviction, until the cache is within its limits again. */
   beginWrite(named: NamedRecords): void {
     const { header, level, ownKeys } = this.state;
     if (level < Level.evictionSparesOwnKeys || !isLimited(header)) return;
@@ -160,7 +164,8 @@ export class SpaceReclaimer {
 
   /**
    * Makes space for `bytes` more bytes and `keys` more keys, by removing at most `most` keys. It
-   * stops early if nothing else may be evicted.
+   * never evicts `protectedRecord`, the key that needs the space, and stops early if nothing else
+   * may be evicted.
    */
   make(
     bytes: number,
@@ -205,7 +210,8 @@ export class SpaceReclaimer {
     const { expiring, capacity, level } = this.state;
     const allowed = level < Level.nodeCapacities ? most : Math.min(most, capacity.removableMembers);
     if (allowed === 0) {
-      // Shared nodes would have to be copied. Until pages are free, reads hide the members.
+      // Removing members can need memory, because nodes that are shared with a COPY must be copied
+      // first. No page is free, so try again later. Until then, reads hide the expired members.
       this.entries.setMemberDue(record, this.state.postponeTimers());
       return 0;
     }
@@ -217,7 +223,8 @@ export class SpaceReclaimer {
       return 0;
     }
     this.nums[Num.expiredMembers] = this.nums[Num.expiredMembers]! + removed;
-    // A new version discards the key's unlogged touches, so this counts as a use in their place.
+    // Changing a key discards any recent reads of it that haven't reached the log yet. Count the
+    // change as a use, so that a popular key doesn't look unused to eviction.
     if (this.state.level >= Level.usesOfAllWrites) this.policy.touched(record);
     this.entries.saveTree(record, expiring);
     this.entries.reportEvent(record, 'h', 'hexpired');
@@ -262,7 +269,7 @@ export class SpaceReclaimer {
     return Step.removed;
   }
 
-  /** Skips a key that a write is sparing (rule 7). If no other key is left, the limits win. */
+  /** Skips a spared key. If only spared keys are left, the oldest ones become evictable again. */
   private postpone(record: number): number {
     const { probation, main, heap, ownKeys } = this.state;
     const inRow = ++this.nums[Num.postponedInRow]!;

@@ -16,8 +16,9 @@ const stringSteps = 12;
 const hashedLengthMax = 16_383;
 const collisionBytesPerStep = 1024;
 /**
- * A string is counted once if it is remembered, and otherwise once per reference. After `short`
- * strings, only long ones are worth remembering. `long` is half of a Map's capacity.
+ * Limits on the size of `strings`, which remembers the strings that have been counted. Any string
+ * that doesn't fit there is counted again for each reference. Once it has `short` entries, it only
+ * accepts strings of at least `longStringMin`, up to `long`, which is half of a Map's capacity.
  */
 const rememberedMax = { short: 2 ** 16, long: 2 ** 23 };
 const longStringMin = 256;
@@ -114,7 +115,7 @@ export class Reachable {
       this.add(value);
       return value;
     }
-    // The replies for many hashes repeat the same few names.
+    // Short strings often repeat, as field names do in HGETALL replies, so keep one copy of each.
     this.steps += lookupSteps;
     const known = this.strings.get(value);
     if (known !== undefined) return known;
@@ -142,7 +143,8 @@ export class Reachable {
     // What a library created while loading is already charged at the start of each call.
     if (table.isFixed && this.library?.owns(table) === true) return;
     this.bytes += table.ownBytes;
-    // The other fixed tables hold nothing of the script, except for KEYS and ARGV.
+    // Other read-only tables, such as the globals, hold nothing that the script has allocated. KEYS
+    // and ARGV are the exception, and the caller counts those separately.
     if (table.isFixed) return;
     if (table.meta !== null) this.add(table.meta);
     const { list, placeCount } = table;

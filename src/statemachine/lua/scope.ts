@@ -116,12 +116,12 @@ export class FunctionScope {
     return 1 + operationsNow - this.operationsBefore;
   }
 
-  /** Stack space of a call, judged by the variables. */
+  /** One estimate of a call's stack space, from the most variables that are in use at once. */
   get bytes(): number {
     return frameBytes + variableBytes * (this.mostActive + this.temporaries);
   }
 
-  /** Stack space of a call, judged by the widest statement. */
+  /** Another estimate of that space, from the statement that needs the most V8 registers. */
   get registerBytes(): number {
     return bareFrameBytes + registerBytes * (this.registers + this.counters.size);
   }

@@ -41,8 +41,9 @@ export class Preparation {
   /** Number of pages needed for short values that are written together. */
   private pagesWanted = 0;
   /**
-   * The length needed for each key, by the key's hash. A thousand short commands may change one
-   * large value, but only the first of them moves it. A hash collision only costs time.
+   * The memory requested for each key, by the key's hash. A thousand short commands may change one
+   * large value, but only the first of them moves it to a new buffer, so one request is enough.
+   * After a hash collision, a value just doesn't get prefaulted memory.
    */
   private readonly wanted = new Map<number, number>();
   private wantedBytes = 0;
@@ -119,7 +120,7 @@ export class Preparation {
     let shortBytes = 0;
     for (let index = first + 1; index < args.count; index++) {
       const length = args.length(index);
-      // A document is stored in short pieces.
+      // Even a large JSON document is stored in small blocks, so it counts as short values.
       if (length <= BLOCK_BYTES_MAX || spec.group === 'json') {
         shortBytes += length;
         continue;

@@ -39,7 +39,8 @@ export const replySamples: ReadonlyMap<string, (reply: ReplySink) => void> = new
       }
     },
   ],
-  // Only clients with RESP3 get the attribute itself.
+  // This is just the reply that follows the attribute. The attribute itself isn't written here,
+  // because only RESP3 clients get it.
   ['attrib', (reply) => reply.text(behindAttribute)],
   ['verbatim', (reply) => reply.verbatim('txt', 'This is a verbatim\nstring')],
   ['true', (reply) => reply.boolean(true)],

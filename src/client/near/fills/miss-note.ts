@@ -8,8 +8,9 @@ import { expiryArguments } from '../../writes.js';
 import type { KeyRead } from './key-read.js';
 
 /**
- * `conditions` has extra SET arguments for the note's key and for its tags' key. Returns false if
- * the note's condition fails.
+ * Writes the note, along with the `versions` that its tags had when the key was read. `conditions`
+ * has extra SET arguments for each of the two keys, such as `IFEQ` and a lease's token. Returns
+ * false if the note wasn't stored because its condition failed.
  */
 export async function writeMissNote<T>(
   { target, versions }: KeyRead<T>,

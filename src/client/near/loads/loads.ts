@@ -24,7 +24,7 @@ export interface LoadsParts<T> extends Pick<LoadParts<T>, 'store' | 'encode'> {
 
 /** After a loader fails, stale values are returned for this long without calling it again. */
 const failurePauseMs = 1000;
-/** Maximum number of keys for which that is remembered. */
+/** Maximum number of keys whose loader failures are remembered. */
 const failuresMax = 10_000;
 /**
  * Limits a key's concurrent loads, because a value that depends on itself would keep adding more.
@@ -70,7 +70,9 @@ export class Loads<T> {
     // The result must reflect all invalidations that were acknowledged by `sinceMs`. A load that
     // couldn't read from the cluster has to meet `directSinceMs` instead.
     const sinceMs = Math.max(nowMs - maxStalenessMs, caughtUpAtMs);
-    // Without a proof, a call may share a loader that began after `agreement.sharedSinceMs`.
+    // A cache with a database source may lag behind it by `maxLag`. While the relay's proof is
+    // overdue, loads bypass the cluster, and a call may share any loader that began within
+    // `maxLag`. `agreement.sharedSinceMs` is the start of that period, and otherwise infinity.
     const sharedSinceMs = Math.max(agreement?.sharedSinceMs ?? sinceMs, caughtUpAtMs);
     const directSinceMs = Math.min(sinceMs, sharedSinceMs);
     // The loader that is making this call, if any. It is tracked to prevent deadlocks.

@@ -1,6 +1,6 @@
 /**
- * Serves /metrics for Prometheus. All values are counted anyway, and a scrape does no work that
- * grows with the number of keys. Other features add their own metrics.
+ * Serves /metrics for Prometheus. The node already keeps all these values up to date, so a scrape
+ * does no work that grows with the number of keys. Other features add their own metrics.
  */
 // Import only the registry. The rest of prom-client is slow to load, and we don't need it.
 
@@ -340,7 +340,10 @@ function bucketsOf(name: string, [histogram, labels = {}]: Timed) {
   ];
 }
 
-/** Each scrape has its own registry, because the names of queues depend on its user. */
+/**
+ * Each scrape has its own registry, because the queue metrics are labeled with key names, and each
+ * user may only see some keys.
+ */
 function registryOf(server: Server, added: readonly Metric[]): Registry {
   const registry = new Registry();
   const register = (name: string, help: string, type: string, values: () => readonly object[]) => {

@@ -21,7 +21,10 @@ interface Found extends Ranked {
   readonly record: number;
 }
 
-/** Names up to this length are kept whole. In a URL they fit into the headers of a request. */
+/**
+ * Names up to this length are kept whole. A page's last name becomes the cursor in the next
+ * request's URL, which must fit within the size limit for HTTP headers.
+ */
 const headBytes = 8 * 1024;
 
 /** The rank of a key in each order. Keys without a TTL expire last. */
@@ -99,7 +102,7 @@ export class TopKeys {
   }
 }
 
-/** Sorts a name before the longer ones that begin with it. */
+/** Lower than any hash, so that a whole name sorts before truncated names with the same bytes. */
 const noHash = -(2 ** 32);
 
 /** Returns true if the key is still in the record where the scan found it. */

@@ -53,7 +53,7 @@ async function listKeys(exchange: Exchange<ScanParts>): Promise<void> {
   await sendJsonPieces(response, server.clock, jsonOfRows('keys', rows.all, page));
 }
 
-/** Without these commands a scan finds no keys. */
+/** The commands that a user must be allowed to run for a scan to find any keys. */
 export const neededForScan = ['type', 'scan'];
 
 /**
@@ -61,8 +61,8 @@ export const neededForScan = ['type', 'scan'];
  * a leader, or if the user may not run SCAN.
  */
 export async function catchUp(caller: Caller): Promise<void> {
-  // Only the read barrier matters. The empty pattern keeps long names from being copied to the
-  // reply.
+  // The reply is ignored. Like any read, SCAN makes this node catch up with the leader first. The
+  // empty pattern keeps long names from being copied to the reply.
   await ask(caller, 'SCAN', '0', 'COUNT', '1', 'MATCH', '');
 }
 

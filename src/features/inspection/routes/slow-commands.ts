@@ -1,4 +1,7 @@
-/** Merges the slow logs of all nodes and adds the reason if it is certain. */
+/**
+ * Merges the slow logs of all nodes into one list, and says why each command was slow if its name
+ * or size makes that obvious.
+ */
 import { limits } from '../../../limits.js';
 import {
   maySeeWords,

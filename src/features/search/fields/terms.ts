@@ -8,7 +8,11 @@ import { NO_TERM } from '../store/dictionary.js';
 import { RowSet } from '../store/row-set.js';
 import { AnyOf, type Condition, type Estimate, type IndexView } from './condition.js';
 
-/** Returns true if reading these rows' terms is faster than reading this many postings. */
+/**
+ * Returns true if reading the terms of the candidate rows, `among`, is faster than reading this
+ * many postings. Visiting a row is taken to cost as much as 32 postings, plus two for each term
+ * that an average row has.
+ */
 export function isFewRows({ rows }: IndexView, among: RowSet, postings: number): boolean {
   return among.size * (32 + (2 * rows.postings.size) / rows.count) < postings;
 }

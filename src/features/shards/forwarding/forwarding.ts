@@ -12,8 +12,8 @@ import { Receiver } from './receiver.js';
 export type Forwarding = ReturnType<typeof createForwarding>;
 
 export function createForwarding({ server, machine, config, use }: FeatureHost, log: ShardLog) {
-  // Forwarding has its own connections, which stay open while a stopping node finishes its
-  // requests.
+  // Forwarding has its own connections, and tells them that the node never stops (`isStopped`).
+  // That way, a stopping node can still finish its HTTP requests.
   const peers = new PeerConnections({
     ...server,
     machine,

@@ -113,7 +113,8 @@ export class Mover {
   }
 
   /**
-   * Closes an open step that nothing is driving. If its slots were given, the target decides how.
+   * Closes a step that a failure or a previous leader has left open. If this shard has already
+   * stopped serving its slots, it asks the target whether it has taken them over.
    */
   private async settle(state: ShardState): Promise<void> {
     const { log } = this.parts;

@@ -30,7 +30,10 @@ export class TransactionRun {
   /** The index of the EXEC argument that holds the next command. */
   private next = 2;
 
-  /** `writes` is the same context, or null if only this node runs the transaction, as a read. */
+  /**
+   * `writes` is the same object as `context`, typed so that it can change keys. It is null for a
+   * read-only transaction, which bypasses the log and only runs on this node.
+   */
   constructor(
     private readonly context: ReadContext,
     private readonly writes: ApplyContext | null,
@@ -46,7 +49,8 @@ export class TransactionRun {
       if (isAtomic) this.runAtomically(reply);
       else this.runOneByOne(reply);
     } finally {
-      // A node survives an exception in a read, and its budget must then still match the others'.
+      // The node keeps running after an exception in a read. If the budget stayed in transaction
+      // mode, later log entries could hit different limits here than on the other nodes.
       keyspace.budget.endTransaction();
     }
   }

@@ -86,6 +86,7 @@ function hrandfield(context: ReadContext, args: Args, reply: ReplySink): void {
   }
   if (hash === null || hash.liveCount === 0) return reply.nil();
   const strings = new HashStrings(hash, 'fields');
+  // Move to a random field that hasn't expired.
   hash.at(new LivePlaces(context, hash, strings.isExpired).random());
   replyItem(context.keyspace, hash.tree, strings, reply);
 }
@@ -99,6 +100,7 @@ function hscan(context: ReadContext, args: Args, reply: ReplySink): void {
     return { items: hash, tree: hash.tree, strings: new HashStrings(hash, 'both'), isCompact };
   };
   const knowsNoValues = !context.isApplied || context.level >= Level.hscanNoValues;
+  // `fields` accepts the NOVALUES option, and `members` rejects it, as older releases do.
   replyScan(context, args, reply, open, knowsNoValues ? 'fields' : 'members');
 }
 

@@ -103,6 +103,10 @@ export class TextWriter {
     yield element;
   }
 
+  /**
+   * Writes an array or an object. A null in `places` is not an entry, but a request to pause, which
+   * the reader makes while it sorts a large object's members.
+   */
   private *entries(opening: number, places: Iterable<Place | null>): Generator<undefined> {
     this.open(opening);
     let count = 0;

@@ -99,7 +99,7 @@ function refuseRounded(_name: string, value: unknown): unknown {
 
 /** A document is exported as text, because JavaScript values lose digits, `.0` and member order. */
 const json: JsonForm = {
-  // write() gets an imported value as it is, even if that text contains JSON.
+  // An import passes a string to write() unchanged, instead of parsing the JSON in it first.
   isText: true,
   read: (payload, toText) => toText(textIn(payload)),
   members: (payload, jsonOf) => [jsonOf(textIn(payload))],
@@ -135,6 +135,7 @@ export const jsonType: ValueType = {
   // The RDB type byte of the payloads, which all module types share.
   dumpKinds: [moduleKind],
   restore,
-  // Estimate low: without quotes, commas and white space, a document can be far smaller.
+  // Estimate an eighth of the text's length. The stored form has no quotes, commas or white space,
+  // so it can be far smaller.
   restoredBytes: (payload) => Math.max(0, new ModuleReader(payload).skipString()) >>> 3,
 };

@@ -83,7 +83,9 @@ export function lpos(context: ReadContext, args: Args, reply: ReplySink): void {
 
 /** The approximate memory of a pending streamed reply, excluding the data that it holds. */
 const overheadBytes = 500;
-/** Bytes that take as long to read as finding the next element does. */
+/**
+ * A piece's work is measured in bytes. Each element that is visited or sent counts as this many.
+ */
 const stepBytes = 16;
 const indexBytes = 8;
 

@@ -43,7 +43,10 @@ const readSteps = 2;
 const tableSteps = 6;
 const cursorSteps = 40;
 const cursorBytes = 1200;
-/** Even a sorted tree goes into the table up to this charge, because a cursor would be larger. */
+/**
+ * A set that is stored in hash order could be read through a cursor. Up to this charge, it goes
+ * into the table anyway, because the cursor would take more memory than the set.
+ */
 const tableChargeMax = 1024;
 
 const isSmall = ({ isSorted, charge }: Operand) => !isSorted || charge <= tableChargeMax;
@@ -51,7 +54,10 @@ const isSmall = ({ isSorted, charge }: Operand) => !isSorted || charge <= tableC
 export class SetMerge {
   /** The budget of the merge together with its result. */
   readonly allowance: Allowance;
-  /** The same allowance, or null at levels that estimate the merge's cost up front. */
+  /**
+   * The allowance to which the merge charges its own work as it goes. It is null at older cluster
+   * levels, which charge an estimate before the merge begins.
+   */
   private readonly own: Allowance | null;
   private readonly aggregate: Aggregate;
   private readonly cursors: Cursor[] = [];
@@ -153,6 +159,8 @@ export class SetMerge {
       table.probes = 0;
       this.countSteps();
     }
+    // Keep the members that were found in this many later sets: all of them for an intersection,
+    // and none for a difference. A union doesn't count hits, so it keeps every member.
     table.sort(operation === 'inter' ? sets.length - 1 : 0);
     table.rank = this.cursors.push(table);
   }

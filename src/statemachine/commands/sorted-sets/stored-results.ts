@@ -199,6 +199,7 @@ function checkKeys(name: string): WriteSpec['check'] {
 
 function zrangestore(context: ApplyContext, args: Args, reply: ReplySink): void {
   const { keyspace } = context;
+  // The name ZRANGESTORE implies no options such as REV (`{}`), and the result is stored (`true`).
   const wanted = wantedRange(args, 2, {}, true) as WantedRange;
   const record = ofType(sortedSetCode, context, context.find(args, 2), reply);
   if (record === null) return;

@@ -304,7 +304,11 @@ function idOf(payload: DumpReader): StreamId | null {
   return time === null || sequence === null ? null : (time << HALF_BITS) | sequence;
 }
 
-/** Reads what follows the entries. Returns false if the payload is damaged. */
+/**
+ * Reads the metadata, groups and producers that follow the entries. Returns false if the payload is
+ * damaged. The oldest format lacks a group's `entries-read`, so `estimate` derives that from the
+ * group's last ID.
+ */
 export function readFacts(
   payload: DumpReader,
   stream: StreamItems,

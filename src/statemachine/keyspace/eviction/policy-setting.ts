@@ -1,8 +1,8 @@
 /**
- * How `maxmemory-policy` is stored in the shared settings. A node of an older release stops at a
- * policy that it does not know, and shards of different releases pass their settings to each other.
- * So a newer policy is stored as the TLRU policy for the same keys, plus a flag that such nodes
- * ignore.
+ * How `maxmemory-policy` is stored in the shared settings. Those are the settings in the log, which
+ * all nodes apply. A node of an older release exits if it finds an unknown policy there, and shards
+ * of different releases pass their settings to each other. So a newer policy is stored as the TLRU
+ * policy for the same keys, plus a flag that such nodes ignore.
  */
 import { firstLevel, Level } from '../../../levels.js';
 

@@ -1,7 +1,8 @@
 /**
  * The hash function for keys, and the bucket arithmetic of linear hashing. The function can never
- * change, because hashes are part of the replicated state. For example, their top bits pick the
- * samples in orders/thrash-duel.ts. Keys that are chosen to collide only make chains longer.
+ * change, because hashes are part of the replicated state. For example, eviction uses their top
+ * bits to choose a sample of the keys (orders/thrash-duel.ts). Keys that are chosen to collide only
+ * make chains longer.
  */
 import { viewOf } from '../../bytes/byte-ranges.js';
 

@@ -71,8 +71,8 @@ const KiB = 1024;
 /**
  * The size of the unit that is copied on its first change while a view is open. Keys that are
  * written together may be scattered, so each may cause several copies, and faulting in the memory
- * for those is the largest cost. With 64 KiB, writing a thousand keys takes 30 ms, and 16 KiB is no
- * better on machines with slow page faults.
+ * for those is the largest cost. With 64 KiB granules, writing a thousand keys would take 30 ms.
+ * Even 16 KiB would be that slow on machines with slow page faults.
  */
 export const GRANULE_BYTES = 4 * KiB;
 /** The granule size for large values, which are written as a whole. */
@@ -129,7 +129,10 @@ export class KeyspaceState {
   readonly capacity: Capacity;
   /** The objects that collection() has created, one per class. */
   private readonly collections: { type: CollectionClass<Collection>; opened: Collection }[] = [];
-  /** Opens trees to expire their members. It is separate, as a command may be using the others. */
+  /**
+   * Opens trees to expire their members. It isn't one of `collections`, because a command may have
+   * a hash open there at the same time.
+   */
   readonly expiring: HashItems;
   readonly timers = new MemberTimers(this);
   readonly late = new StreamedReads(this);
@@ -156,7 +159,8 @@ export class KeyspaceState {
       pagesAlone: machineLimits.slabPagesAloneMax,
     });
     const own = new PagedRegion(views, Kind.own, SLAB_PAGE_BYTES, OWN_GRANULE_BYTES, {
-      // Such buffers become garbage when they are replaced, for which a small cache has no space.
+      // The total size of the large values that get buffers outside the arenas. Replacing such a
+      // value leaves its buffer as garbage, so a small cache only allows a sixteenth of maxmemory.
       longAloneBytes: () =>
         Math.min(
           machineLimits.longValuesAloneBytes,

@@ -99,7 +99,8 @@ function sort(given: Arguments): Results {
   machine.takeRoom(halvingBytes * Math.ceil(Math.log2(table.length + 1)));
   machine.budget.need(table.length * sizes.place);
   const values = Array.from({ length: table.length }, (_, at) => table.get(at + 1));
-  // The comparisons may empty the table, or sort it again.
+  // The script's comparison function may empty the table or start another sort, so this copy of the
+  // values has to count toward the script's memory by itself.
   machine.hold(machine.listed(values));
   for (const [at, value] of merged(values, isLess).entries()) machine.putRaw(table, at + 1, value);
   return none;
