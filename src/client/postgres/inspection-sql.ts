@@ -113,7 +113,8 @@ BEGIN
       GROUP BY tgrelid, tgfoid HAVING count(*) = 1)))));
 END $$;
 
--- It hashes first, so that a change that the inspection is too early to see alters the next hash.
+-- Computes the hash before it looks for faults. If a change comes too late for that search, this
+-- hash doesn't include it either, so the next hash differs and the change is noticed then.
 CREATE OR REPLACE FUNCTION tgcache.checked_identity_of(own text) RETURNS text
 LANGUAGE plpgsql ${safeSearchPath} AS $$
 DECLARE
