@@ -117,7 +117,8 @@ export async function startRig(options: RigOptions): Promise<Rig> {
     const cluster = await NodeCluster.start(own);
     // spare() prepares a node that doesn't belong to the cluster yet.
     for (const id of ids.slice(nodes)) await cluster.spare(id);
-    // Tell the workloads whenever a node's link gets worse.
+    // Tell the workloads when a node's link is cut or degraded. The queue checker, for example,
+    // allows a job to be delivered twice after such a fault.
     network.links.onDisturbed = (id) => cluster.onDisturbed(id);
     const { links } = network;
     const harm = { cluster, links, clocks, disks, slowDisks, surprises, random, holdMs };

@@ -16,6 +16,7 @@
  * - A key's charge is the size that it counts against `maxmemory`.
  * - Probation is the eviction queue in which new keys start. A ghost is the fingerprint of a key
  *   that was evicted from it.
+ * - A shard is one of several clusters that divide the hash slots among themselves.
  * - A touch records in the log that a key was read, for the eviction policy.
  * - A payload is a serialized value, as DUMP returns and RESTORE accepts.
  * - An entry is a log entry. Background work, such as expiry, is spread over many entries.
@@ -50,13 +51,14 @@ export const agreedLimits = {
    */
   streamedValueBytesMin: 16 * KiB,
   /**
-   * A large reply may exceed a command's memory limit by borrowing memory that the data isn't
-   * using, but only up to this total size.
+   * A large reply may exceed `command-memory-limit` by borrowing memory that the data isn't using.
+   * That limit and the borrowed memory together may not exceed this size.
    */
   borrowingBytesMax: 1024 * MiB,
   /**
-   * The total size of the scripts that are stored for EVALSHA, followed by the limits on one run:
-   * its steps, the strings that it creates, and the data that is kept to undo its changes.
+   * The total size of the scripts that are stored for EVALSHA. The next three limit one run of a
+   * script: its steps, the total length of the strings that it creates, and the data that is kept
+   * to undo its changes.
    */
   scriptBytesMax: 16 * MiB,
   scriptStepsMax: 5_000_000,
@@ -121,9 +123,9 @@ export const agreedLimits = {
    */
   unpackedBytesMax: 1024 * MiB,
   /**
-   * A stream remembers the recent messages of each producer (XADD with IDMP). Its payload lists a
-   * producer's name once, but RESTORE stores it with each message. Those copies may total this
-   * multiple of the payload's size, which is enough for names of 3 KB.
+   * To detect retries of XADD with IDMP, a stream remembers each producer's recent messages. A
+   * payload lists a producer's name once, but RESTORE stores a copy of the name with each message.
+   * The copies may total this many times the payload's size, which allows for names of 3 KB.
    */
   producerRepeatsMax: 100,
   /** Maximum number of vertices of a polygon in GEOSEARCH. Each member is compared with all. */
@@ -150,7 +152,8 @@ export const agreedLimits = {
    */
   sortedBytesMax: 1024 * MiB,
   /**
-   * Limits on a JSON document: its stored size, and its nesting depth, which Redis can load too.
+   * Limits on a JSON document: its stored size, and its nesting depth. The depth is low enough that
+   * Redis can load the document too.
    */
   jsonBytesMax: 64 * MiB,
   jsonDepthMax: 127,
@@ -181,16 +184,16 @@ export const agreedLimits = {
   /** The number of 1 MiB pages that a block's address can refer to. */
   slabPagesMax: 2 ** 15,
   /**
-   * The number of those pages that clients' commands can't use. They are for compaction, for the
-   * list of deleted values, and for putting back elements that were popped for a client that has
-   * disappeared.
+   * The number of pages, out of `slabPagesMax`, that clients' commands can't use. They are reserved
+   * for compaction, for the list of deleted values, and for putting back elements that were popped
+   * for a client that has disappeared.
    */
   reservedPages: 512,
   /** The number of further pages that only commands that remove members may use. */
   removalPages: 512,
   /**
-   * Maximum total size of the blocks in these pages. Above it keys are evicted, or writes refused.
-   * The other quarter is for pages that are partly used.
+   * Maximum total size of all blocks in use. Above it, keys are evicted or writes are refused. It
+   * is 24 of the 32 GiB that the pages can hold, because many pages are only partly used.
    */
   blockBytesMax: 24 * 1024 * MiB,
   /**
@@ -262,11 +265,14 @@ export const agreedLimits = {
    * key even if it has been used.
    */
   evictionStepsMax: 256,
-  /** Maximum number of unused steps that evictions save up, to get past a long run of used keys. */
+  /**
+   * An eviction that needs fewer than `evictionStepsMax` steps saves the rest, so that a later one
+   * can get past a long run of used keys. At most this many steps are saved.
+   */
   savedEvictionStepsMax: 16_384,
   /**
-   * Eviction chooses between probation and a main queue. Once it has no steps left, it still tries
-   * this many keys from the other of the two.
+   * Eviction takes its keys from two queues: probation, and a main queue for keys that have been
+   * used. If it runs out of steps in one queue, it still tries this many keys from the other.
    */
   otherQueueSteps: 16,
   /**
@@ -282,8 +288,8 @@ export const agreedLimits = {
   /** The number of buckets in a new hash table of keys. */
   firstBuckets: 1024,
   /**
-   * The hash table of keys and the table of ghosts shrink once they have this many entries more
-   * than twice what the keys need.
+   * The hash table of keys and the table of ghosts shrink once they exceed twice the size that the
+   * keys need by this many elements.
    */
   spareTableEntriesMax: 64 * 1024,
   /** Maximum number of blocks in a page. Real pages never reach it, but tests lower it. */
@@ -304,8 +310,9 @@ export const agreedLimits = {
   /** A batch of touches also reports up to this many evicted keys that reads have missed. */
   touchMissesMax: 8192,
   /**
-   * In the time that it takes to replace all keys once, probation's share of the capacity is
-   * adjusted this many times, and shrinks by this many millionths.
+   * Probation gets an adaptive share of the cache. While as many new keys arrive as the cache
+   * holds, the share is adjusted `probationPeriods` times. Apart from any growth, it shrinks by
+   * `probationShrinking` millionths of the cache, or one percentage point, in that time.
    */
   probationPeriods: 16,
   probationShrinking: 10_000,
@@ -315,13 +322,14 @@ export const agreedLimits = {
    */
   probationKeysPerLoss: 16,
   /**
-   * Clients sometimes fail to reload a missed key. So for this many evicted keys that they do store
-   * again, one that they don't isn't counted as lost.
+   * A client may also leave a missed key unstored because its own load has failed. To allow for
+   * that, one lost key is ignored for every this many evicted keys that clients do store again.
    */
   probationLoadsPerFailure: 32,
   /**
-   * Writes that build up a new key, such as EXPIRE after LPUSH, don't count as uses for eviction.
-   * That applies within a period of at most this length.
+   * Writes that build up a new key, such as EXPIRE after LPUSH, shouldn't make it look popular. So
+   * time is divided into periods of at most this length, and such writes don't count as uses for
+   * eviction during the period in which the key was created.
    */
   creationPeriodMs: 1000,
   /**
@@ -339,9 +347,10 @@ export const agreedLimits = {
    */
   shardMovesMax: 64,
   /**
-   * A hash slot's epoch increases whenever it moves to another shard, and is part of the fencing
-   * tokens that clients get. When shards have lost their logs, the repair skips this many epochs,
-   * in case they were used. A 64-bit token has space for 32,768 epochs.
+   * A hash slot's epoch increases whenever the slot moves to another shard. It is part of a lock's
+   * fencing token, a number that must grow each time the lock is granted. A shard that has lost its
+   * log doesn't know which epochs it has used, so a repair skips this many. A 64-bit token has
+   * space for 32,768 epochs.
    */
   shardEpochsSkipped: 256,
   /**

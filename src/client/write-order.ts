@@ -21,10 +21,12 @@ export interface Turn {
   /** Lets the next write begin before this one has ended. */
   readonly pass: () => void;
   /**
-   * Lets the next write begin only if it overwrites the key. Check `overwrittenBy` before a retry.
+   * Lets the next write begin early, but only if it overwrites the key. If such a write exists,
+   * this one must not be retried, because the retry would replace the newer value. So check
+   * `overwrittenBy` before each retry.
    */
   readonly offer: () => void;
-  /** The result of the later write that has accepted the offer or will accept it, or null. */
+  /** The result of the later write that overwrites the key, or null if there is none. */
   readonly overwrittenBy: Promise<unknown> | null;
   /** True if this write had to wait for an earlier one before it could begin. */
   readonly hasWaited: boolean;
@@ -35,12 +37,16 @@ class Place implements Turn {
   overwrittenBy: Promise<unknown> | null = null;
   hasWaited = false;
   /**
-   * True if a `clear` or tag invalidation waits for this write. Later writes can't use its offer.
+   * True if a `clear` or a tag invalidation is waiting for this write. Later writes to the key then
+   * have to wait for pass(), even if they overwrite it and offer() has been called.
    */
   isAwaited = false;
   private onPass!: (isUnanswered: boolean) => void;
   private onOffer!: (isUnanswered: boolean) => void;
-  /** `passed` and `offered` resolve to true if this write failed because of an outage. */
+  /**
+   * `passed` resolves when pass() is called, and `offered` when either offer() or pass() is. They
+   * resolve to true if this write failed because of an outage.
+   */
   readonly passed = new Promise<boolean>((resolve) => {
     this.onPass = resolve;
   });

@@ -15,7 +15,8 @@ import type { ChangeFiles } from '../storage/change-files.js';
 export interface Feature<Parts extends Extension = Extension> {
   /**
    * Called once for each node, before it starts. Returns what the feature adds to the server,
-   * together with the parts that dependent features may use. The table of commands is still empty.
+   * together with the parts that dependent features may use. The server's command table is only
+   * filled afterwards, so don't look up commands here.
    */
   create(host: FeatureHost): Parts;
 }
@@ -25,9 +26,9 @@ export interface Machine {
   readonly network: Network;
   /** The files in which links record the names of changed keys (links/key-log.ts). */
   readonly changeFiles: ChangeFiles;
-  /** Returns the certificates of this node, also if none of its ports uses TLS. */
+  /** Returns this node's certificates, even if none of its ports uses TLS. */
   readonly loadCredentials: () => Promise<Credentials>;
-  /** Returns null if the settings of this node turn TLS on for no port. */
+  /** Returns null if this node's settings don't enable TLS on any port. */
   readonly tlsFor: (port: TlsPort) => ServerTls | null;
 }
 

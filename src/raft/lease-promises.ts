@@ -1,15 +1,20 @@
 /**
- * The leases that limit what one leader may commit: those that it has granted, and those that
- * earlier leaders may have granted. Times are in ms, because missed ticks are made up for, which
- * would end a promise early.
+ * Tracks the leases that limit what one leader may commit: those that it has granted, and those
+ * that earlier leaders may have granted. A lease comes with the leader's promise not to commit
+ * anything that its holder lacks.
+ *
+ * Times are in ms rather than ticks. After a delay, the driver runs the missed ticks in a burst, so
+ * a promise made just before that burst would end early if it were counted in ticks.
  */
 import type { Progress } from './progress.js';
 import type { CoreState } from './state.js';
 import type { LogIndex, NodeId } from './types.js';
 
-/** A node gets a lease only if it has all entries that are older than this share of a lease. */
+/** A node only gets a lease if it has every entry that is older than this fraction of `leaseMs`. */
 const lagShare = 1 / 3;
-/** A node that has delayed commits until its lease ended gets none for this many lease times. */
+/**
+ * If a node is lagging when its lease expires, it gets no new one for this many times `leaseMs`.
+ */
 const penaltyLeases = 10;
 
 interface Given {
@@ -18,14 +23,21 @@ interface Given {
 }
 
 export class LeasePromises {
-  /** By the process that holds the lease. */
+  /** The leases that this leader has granted, by the random ID of the process that holds each. */
   private readonly given = new Map<number, Given>();
   private readonly refusedUntilMs = new Map<NodeId, number>();
   /** Leases of earlier leaders end by this time. */
   private readonly inheritedUntilMs: number;
-  /** Nodes that may hold such a lease. Null stands for those that this leader does not know. */
+  /**
+   * The nodes that may still be using an earlier leader's lease, because they haven't responded in
+   * this term. Null stands for any node that an uncommitted configuration has removed. This leader
+   * doesn't contact such a node, so it has to wait until `inheritedUntilMs`.
+   */
   private readonly unheard: Set<NodeId | null>;
-  /** When the end of the log has moved recently, oldest first. */
+  /**
+   * Recent samples of the log's last index, oldest first, which show how far a follower lags in
+   * time.
+   */
   private readonly ends: { readonly atMs: number; readonly index: LogIndex }[] = [];
   /** The holder for which a commit waits, and since when. */
   private awaited: { readonly id: NodeId; readonly sinceMs: number } | null = null;
@@ -44,7 +56,9 @@ export class LeasePromises {
     return [...new Set([...this.given.values()].map(({ progress }) => progress.id))];
   }
 
-  /** True while only the end of a lease may allow the next commit. */
+  /**
+   * True while a commit may be waiting for a lease to expire, so that ticks must not be skipped.
+   */
   get delaysCommit(): boolean {
     return this.awaited !== null || this.unheard.size > 0;
   }
@@ -98,7 +112,7 @@ export class LeasePromises {
     this.given.delete(holder);
   }
 
-  /** Holders get entries at once, also learners. */
+  /** Makes the next flush send lease holders their missing entries, even if they are learners. */
   markDue(): void {
     if (this.given.size === 0) return;
     for (const { progress } of this.given.values()) {
@@ -106,7 +120,10 @@ export class LeasePromises {
     }
   }
 
-  /** Returns how much may be committed of what a majority has stored. */
+  /**
+   * Returns the highest index that the leases allow to be committed, given that a majority has
+   * stored the log up to `stored`.
+   */
   commitMax(stored: LogIndex): LogIndex {
     if (this.waitsForEarlier()) return 0;
     if (this.given.size === 0 && this.awaited === null) return stored;

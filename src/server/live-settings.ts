@@ -23,7 +23,8 @@ export interface OutputLimit {
 }
 
 /**
- * No limit except `connectionOutputHardMax`, which includes the memory of streamed replies.
+ * Turns `client-output-buffer-limit` off. A client is still closed at a fixed limit of 2 GiB of
+ * unread output (`connectionOutputHardMax`), which includes the memory of its streamed replies.
  */
 const noOutputLimit: OutputLimit = {
   hardBytes: Number.POSITIVE_INFINITY,
@@ -47,7 +48,10 @@ export class LiveSettings {
   clientsBytesMax!: number;
   /** The part of `clientsBytesMax` that commands in flight may take, in bytes. */
   inputBytesMax!: number;
-  /** The factor, up to 1, by which the byte limits on searches are scaled down. */
+  /**
+   * A factor of up to 1 that scales down the memory limits of FT.SEARCH and FT.AGGREGATE on a node
+   * with little memory.
+   */
   searchesShare!: number;
   /** Maximum size of unread output, by client class (Redis: client-output-buffer-limit). */
   normalOutput!: OutputLimit;

@@ -5,8 +5,12 @@
  * need that, and are simply executed.
  *
  * A session belongs to a user: its name ends in a mark, which is a short hash of the user's name.
- * The mark is checked here, so the log doesn't need to know the user. A dot before the mark means
- * that all members understand `number:oldest`, so clients may use that form in this session.
+ * The mark is checked here, so the log doesn't need to know the user.
+ *
+ * A client may send `number:oldest` instead of the number. `oldest` is the lowest number whose
+ * reply it still lacks, so `7:5` confirms that it has received all replies below 5. Older releases
+ * don't understand that form, so it is only allowed if the session's name has a dot before the
+ * mark, which is added once all members support it.
  */
 
 import { createHash } from 'node:crypto';

@@ -8,18 +8,19 @@ import { KiB, limits, MiB } from '../limits.js';
 
 export const machineLimits = {
   /**
-   * The size of the pieces in which a value is streamed unchanged. One large write is faster than
-   * several small ones.
+   * The size of the pieces in which a large value's bytes are sent to a client, if they need no
+   * conversion. One large socket write is faster than several small ones.
    */
   streamedValuePieceBytes: 512 * KiB,
   /**
-   * Maximum number of tree nodes and large members that one streamed reply tracks, beyond which it
-   * fails. A Map can hold twice as many, but its deleted entries count too.
+   * While a hash or another collection is streamed to a client, a Map tracks the blocks that the
+   * reply hasn't read yet. The reply fails if there are more than this. It is half of a Map's
+   * maximum size, because deleted entries also count toward that maximum.
    */
   unreadBlocksMax: 2 ** 23,
   /**
-   * Maximum number of concurrent walks over all keys for streamed replies. Further walks run to
-   * completion in one step.
+   * Maximum number of commands, such as KEYS, that may be scanning the whole keyspace in steps.
+   * Each one slows down writes, so any further ones scan all keys in one go.
    */
   keyWalksMax: 64,
   /**
@@ -35,7 +36,10 @@ export const machineLimits = {
    * a snapshot counts as one command toward that limit.
    */
   applyCopiedPieceBytes: 1 * KiB,
-  /** An entry that frees flushed keys takes about as long as this many commands. */
+  /**
+   * After FLUSHDB ASYNC, later entries free the keys. Each such entry counts as this many commands
+   * toward the limit per iteration.
+   */
   applyCommandsPerFreeingEntry: 2048,
   /**
    * Entries of at least `preparedBytesMin`, which is more than a batch of short commands, have
@@ -51,8 +55,9 @@ export const machineLimits = {
    */
   readyBytesMax: 640 * MiB,
   /**
-   * How many keys the eviction preview checks, and how many it samples for its statistics. The
-   * former exceeds the steps that one eviction may take, so that the preview finds its victim.
+   * The eviction preview shows operators which keys would be evicted next. It checks at most
+   * `previewStepsMax` keys, and samples `previewSampleKeys` for its statistics. A real eviction
+   * checks fewer keys before it picks one, so the preview always gets far enough to find that key.
    */
   previewStepsMax: 20_000,
   previewSampleKeys: 2048,
@@ -71,8 +76,9 @@ export const machineLimits = {
   longValuesAloneBytes: 16 * MiB,
   pooledValueBytesMax: 8 * MiB,
   /**
-   * From this size on, a pooled value has an arena to itself. A full cache of mixed sizes gives up
-   * a page for almost every write, and would otherwise have to move all the others in its arena.
+   * From this size on, a pooled value has an arena to itself. In a full cache with values of mixed
+   * sizes, almost every write evicts a value of some other size. To release that value's memory
+   * from a shared arena, we would have to move all the other values out of it.
    */
   unsharedPageBytesMin: 1 * MiB,
   /**
@@ -95,8 +101,9 @@ export const machineLimits = {
   /** Maximum number of open copy-on-write views, which serve snapshots, transfers and digests. */
   snapshotViewsMax: 4,
   /**
-   * Maximum numbers of changed leaves and large items to track while trees are copied to another
-   * shard. Beyond these, unchanged items are sent again too.
+   * While a large hash or another collection migrates to another shard, we track which of its B+
+   * tree leaves and large members change, so that only those are sent again. Beyond these numbers,
+   * unchanged members are sent again too.
    */
   changedLeavesMax: 4096,
   changedLongItemsMax: 250_000,

@@ -9,8 +9,8 @@ import { isAmple } from './journal-space.js';
 const pieceBytes = 1024 * 1024;
 /**
  * Each piece is written in several writes of this size. Linux caches a file in units as large as
- * the writes that created it, and charges the process for writing a whole unit whenever one record
- * in it changes.
+ * the writes that created it. Whenever one record changes, the process's I/O statistics count its
+ * whole unit as written, so the units should be small.
  */
 const writeBytes = 64 * 1024;
 export const fileMode = 0o644;

@@ -243,13 +243,15 @@ export class FrameReader {
   #measure(): void {
     const { bytes, begin } = this.#continued;
     const needed = bytes + this.#missing;
+    // Wait until the length can be read, and keep any reusable memory that is still large enough.
     if (begin.length < announcementBytes || this.#continued.hasBorrowedFor(needed)) return;
     const type = this.#header[typeAt]! & ~CONTINUES;
     const said = this.#options.announced?.(type, begin) ?? 0;
     const estimate = said >= needed ? said : Math.ceil(needed * estimateGrowth);
     const memory = this.#options.memoryFor?.(type, estimate, false);
     if (memory != null) return this.#continued.borrow(memory);
-    // A payload of unknown length only gets a block of the maximum size once it is this large.
+    // No reusable memory is available. If the length is unknown, a single block has to be as large
+    // as the largest possible message, so don't allocate that until several MiB have arrived.
     if (said === 0 && bytes < limits.wholeRoomFromBytes) return;
     this.#measured = true;
     const max = this.#messageBytesMax;

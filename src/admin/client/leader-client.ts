@@ -16,7 +16,10 @@ export interface LeaderRequest extends Nodes {
   readonly command: readonly string[];
   /** How long to keep retrying. */
   readonly withinMs: number;
-  /** Extends the reply timeout once the node has answered a PING, which is sent first. */
+  /**
+   * Extra time for a slow command's reply. If this is set, a PING is sent first, and the timeout is
+   * only extended once the node has answered it.
+   */
   readonly extraTimeMs?: number;
 }
 

@@ -71,10 +71,12 @@ export interface LinksReport {
   /** Maps each prefix to the name of its home. */
   readonly homes: Readonly<Record<string, string>>;
   /**
-   * Maps each prefix to its lineage, the ID of its history. Nodes that run 0.5.0 or earlier don't
-   * report `lines` or `pending`.
+   * Maps each prefix to its lineage: a random ID that clusters share if their keys under that
+   * prefix stem from the same original home. Nodes that run 0.5.0 or earlier don't report `lines`
+   * or `pending`.
    */
   readonly lines?: Readonly<Record<string, string | null>>;
+  /** The prefixes whose home cluster isn't known yet. */
   readonly pending?: readonly string[];
   /** The clusters that copy from this one. */
   readonly readers: readonly string[];

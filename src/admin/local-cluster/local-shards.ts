@@ -98,6 +98,10 @@ export async function prepareShards(
   return clusters;
 }
 
+/**
+ * Returns true if the names can serve as directory names: they have only simple characters, and
+ * differ from each other and from `tls` even if case is ignored.
+ */
 function areFolderNames(names: readonly string[]): boolean {
   const distinct = new Set(['tls', ...names.map((name) => name.toLowerCase())]);
   return distinct.size > names.length && names.every((name) => /^\w[\w-]*$/.test(name));

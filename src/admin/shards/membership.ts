@@ -32,7 +32,8 @@ export async function enableShards(
   await enabled.catch(async (error) => {
     const status = isShardAlready(error) ? await shardStatus(nodes) : null;
     if (status === null || askedShard(status).name !== name) throw error;
-    // `orderingShard`, which orders changes to users, is only set if they are already shared.
+    // If the shards share their users, one of them decides the order of all changes to users.
+    // `orderingShard` identifies that shard, so if it is set, sharing is already on.
     if (!isShared || status.orderingShard) return;
     if (status.shards.length > 1) {
       throw new CommandError(`${error.message}: use 'tgcache-node shard share --from ${name}'`);
@@ -81,7 +82,10 @@ function freeName({ shards }: ShardsReport): string {
   return shardName(nth);
 }
 
-/** Resolves when the shard is empty and no other shard depends on it, so its nodes can stop. */
+/**
+ * Resolves when the shard is empty and no other shard depends on it, so its nodes can stop. With
+ * `mayEvict`, the remaining shards may evict keys to make space for the ones that they take over.
+ */
 export async function removeShard(
   nodes: NodeFinder,
   name: string,

@@ -38,8 +38,10 @@ export class Prober {
   ) {}
 
   /**
-   * Checks a silent connection's node. Sets the connection's `aliveAtMs` if the node answers, and
-   * its `servesAtMs` if the node also serves a read while the connection appears to be dead.
+   * Checks a silent connection's node over a spare connection, and records the result on the silent
+   * one, where silence.ts acts on it. `aliveAtMs` is when the node last answered a ping. If the
+   * connection appears to be dead, the node is also sent a read, and `servesAtMs` is when it first
+   * answered one. That shows that a new connection to the same node would work.
    *
    * A connection is *fragile* if closing it would fail commands that can't be resent. It gets its
    * own probe, so that it isn't closed because another client's probe failed.

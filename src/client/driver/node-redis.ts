@@ -16,7 +16,10 @@ import {
 } from './driver.js';
 import { ClientConnection, type SingleConnectionClient } from './own-connection.js';
 
-/** How RESP types are returned: strings as bytes, maps as flat arrays. */
+/**
+ * Returns strings as bytes, and maps as flat arrays. The numbers are the character codes of the
+ * RESP types `$` (bulk string), `=` (verbatim string) and `%` (map).
+ */
 const sendOptions = { typeMapping: { 36: Buffer, 61: Buffer, 37: Array } };
 
 /** The options that node-redis sends commands with, which are not public. */
@@ -96,7 +99,10 @@ export function nodeRedisPool(pool: Pool): Driver {
   );
 }
 
-/** The leader is the master of all keys, so any argument of the command routes to it. */
+/**
+ * node-redis needs a key to route a command. The leader is the master for all of its cluster's hash
+ * slots, so we pass the command's first argument, even if that isn't a key.
+ */
 export function nodeRedisCluster(cluster: Cluster): Driver {
   const nodes = () => [...cluster.masters, ...cluster.replicas];
   return driver(

@@ -1,7 +1,11 @@
 /**
- * Remembers recently evicted keys (ghost entries), like rule 5 of the server's TLRU. It stores
- * their fingerprints in a four-way set-associative table, until about as many other keys have been
- * evicted as the cache holds. A false match is harmless: it only gives a key a better position.
+ * Remembers the keys that a near cache has recently evicted (ghost entries). A key that comes back
+ * has evidently been evicted too early, so it goes straight to the main queue, where it stays
+ * longer than a new key would.
+ *
+ * The keys' fingerprints are kept in a four-way set-associative table, until 1.35 times as many
+ * keys have been evicted as the cache holds. A false match is harmless, because it only lets a new
+ * key stay longer.
  */
 const waysPerSet = 4;
 /**

@@ -19,8 +19,9 @@ const canShareFunction = `has_schema_privilege(pronamespace, 'USAGE')
     AND has_function_privilege(oid, 'EXECUTE WITH GRANT OPTION')`;
 
 /**
- * Creates `tgcache.allow`. Outside our schema, it only grants privileges that the role lacks, which
- * happens if they have been revoked from PUBLIC.
+ * Creates `tgcache.allow`, which grants a role everything that it needs. The `publicFunctions` are
+ * outside the `tgcache` schema, and every role can normally call them. So privileges on them and
+ * their schema are only granted if the role lacks them, because they were revoked from PUBLIC.
  */
 export const allowFunction = `
 -- Lets a role run the relay, invalidate, watch its own tables and dump ours.
@@ -68,9 +69,12 @@ const isWithheldByDefault = `EXISTS (SELECT FROM pg_default_acl
     AND NOT bool_or(0 IN (SELECT grantee FROM aclexplode(defaclacl))))`;
 
 /**
- * Makes the grants that the old `allow` left out, if the owner's default privileges withhold new
- * functions from PUBLIC. Otherwise, or if a role may run some of the functions, a missing grant
- * is an administrator's choice.
+ * The old `allow` didn't grant EXECUTE on the `publicFunctions`. This grants it to the roles that
+ * were passed to it, which we recognize by their INSERT privilege on the outbox.
+ *
+ * It only does so if the owner's default privileges keep PUBLIC from running new functions, and the
+ * role can't run any of the three. In all other cases, we assume that an administrator has withheld
+ * the privilege on purpose.
  */
 export const completeOldAllows = `
 FOR item IN SELECT signature, grantee::regrole

@@ -22,6 +22,19 @@ export function searchedSchemas(parts: string): string {
     ELSE ARRAY[${parts}[cardinality(${parts}) - 1]] END`;
 }
 
+/**
+ * Applications call `tgcache.watch` and `tgcache.unwatch`, and the other functions are their
+ * helpers. `wanted` is the row of `tgcache.watches` that describes the requested watch, and
+ * `watched` is a watch's name, which its trigger function and row trigger share.
+ *
+ * `tgcache.unwatch` takes the table's name as text, because the table may have been dropped. It
+ * resolves that name with the caller's `search_path`.
+ *
+ * These functions are defined in other files. `tgcache.family` returns a table and its partitions.
+ * `tgcache.templates_of` extracts the key and tag templates from a trigger function's code.
+ * `tgcache.find_fault` returns why a watch may miss changes, or NULL. `tgcache.check_restored`
+ * keeps us from adding rows to our tables while a dump is being restored.
+ */
 export const watchFunctions = `
 CREATE OR REPLACE FUNCTION tgcache.watch_name(target regclass, prefix text) RETURNS text
 LANGUAGE sql STABLE STRICT ${safeSearchPath} AS $$

@@ -29,10 +29,15 @@ const pollMs = 100;
 const stepMsMin = 40;
 /** Maximum time in ms for which the relay waits for its own message in the feeds. */
 export const echoMsMax = 5000;
-/** A backlog with more distinct names becomes one clear. */
+/**
+ * If the outbox has more distinct keys and tags to invalidate, the whole prefix is cleared instead.
+ */
 const rowsMax = 50_000;
 const keysPerDeletion = 2000;
-/** Each clear scans all keys, so more than this number become one. */
+/**
+ * Each clear scans all keys. So if there are more clears than this, they are merged into a single
+ * one for their common prefix.
+ */
 const clearsMax = 4;
 
 const claimOf = (pass: string) => `claim:${pass}`;
@@ -61,11 +66,14 @@ export class Relay {
     const { keyspace, proofs, renewMs } = this.parts;
     while (!this.isStopped) {
       const startMs = elapsedMs();
-      // After a slot migration, the new records need a receipt before the remaining old ones move.
+      // A shard's records are stored in its first and last hash slot, so a slot migration can
+      // change which keys they are. Start a pass right away, so that the new records get a receipt
+      // before another migration takes away the old records that still have it.
       const hasMoved = keyspace.directory.version !== this.directoryVersion;
       const isDue = this.isAsked || hasMoved || startMs - this.passedAtMs >= renewMs;
       if (isDue || this.applied === null) await this.pass();
       else await this.poll(this.applied);
+      // Here and below, `false` means that the wait doesn't keep the Node.js process alive.
       await pause(Math.max(1, startMs + stepMsMin - elapsedMs()), false);
       const leftMs = startMs + pollMs - elapsedMs();
       if (leftMs >= 5) await proofs.until(() => this.isAsked, leftMs, false);
@@ -114,7 +122,8 @@ export class Relay {
     if (continues) await this.apply(batch.invalidations);
     const reached = continues ? batch : await this.startAgain(pass, found);
     if (reached === null) return;
-    // The old receipt stays valid, because the database may never get the new one.
+    // The records keep the database's current receipt alongside the new one, because the relay may
+    // fail before it stores the new one in the database.
     const receipts = continues ? [pass, reached.receipt] : [pass];
     const origin = outbox.origin ? { ...outbox.origin, hasCleared: !continues } : null;
     if (!(await records.end(places, pass, receipts, origin))) return;
@@ -126,6 +135,8 @@ export class Relay {
   /** Returns true if neither the cluster nor the database has gone back. */
   private continuesFrom(found: readonly Found[], receipt: string): boolean {
     const newest = found[0]!.receipts[0];
+    // The database has gone back if it lacks a receipt that this relay has stored there, although
+    // the records show that no other relay has made a pass since.
     const isLost = this.settled !== null && this.settled.receipt === newest && receipt !== newest;
     return !isLost && haveReceipt(found, receipt);
   }

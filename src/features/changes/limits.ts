@@ -4,8 +4,9 @@ import { KiB, MiB } from '../../limits.js';
 
 export const changeLimits = {
   /**
-   * Limits for each client that reads a feed of changes: prefixes that are remembered, and length
-   * of a text that it reports.
+   * For the console, a node remembers which prefixes each client follows, and what the client says
+   * about itself with TGCACHE NEAR. These limit the number of prefixes per client, and the length
+   * of each prefix or reported string.
    */
   nearPrefixesMax: 10,
   nearTextBytesMax: 1 * KiB,
@@ -29,14 +30,17 @@ export const changeLimits = {
   /** Maximum number of prefixes for which XREAD remembers the newest change. */
   feedPrefixesMax: 20_000,
   /**
-   * The readers' work budget per event loop iteration. After a run, they pause for
-   * `changesRestShare` times as long as it took, up to `changesRestMsMax`. So a few changes arrive
-   * immediately, and a flood arrives in batches.
+   * The approximate number of changes and keys that all readers together may examine per event loop
+   * iteration. Afterwards, they pause for `changesRestShare` times as long as that took, up to
+   * `changesRestMsMax`. So a few changes arrive immediately, and a flood arrives in batches.
    */
   changesWorkPerIterationMax: 10_000,
   changesRestShare: 10,
   changesRestMsMax: 50,
-  /** Minimum interval between the extra replication rounds that serve readers on followers. */
+  /**
+   * While a feed is being read on a follower, the leader tells the followers about each commit
+   * immediately, instead of at the next tick. This is the minimum interval between those messages.
+   */
   changesHurryMs: 2,
   /**
    * Limits of one reply to XREAD on a feed of changes: entries, bytes, and the approximate number
@@ -45,7 +49,11 @@ export const changeLimits = {
   feedEntriesMax: 10_000,
   feedBytesMax: 1 * MiB,
   feedChecksMax: 100_000,
-  /** Maximum size of the delayed changes of all waiting reads. Each read has an equal share. */
+  /**
+   * A blocked XREAD may ask not to be woken for less urgent changes, such as fills, which then
+   * collect in its reply. This limits their total size over all blocked reads. Each read has an
+   * equal share, and is answered once it exceeds that.
+   */
   delayedBytesMax: 4 * MiB,
 } as const;
 

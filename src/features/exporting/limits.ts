@@ -3,8 +3,10 @@ import { KiB, MiB } from '../../limits.js';
 
 export const exportLimits = {
   /**
-   * Limits for the edits that a node records for PSYNC replicas: the ring's size, the size of one
-   * piece, and the members per edit. An edit larger than half a piece is sent as the whole value.
+   * While an export is following the changes, a node records them in a ring buffer, which discards
+   * its oldest changes one piece at a time. These are the sizes of the ring and of a piece, and the
+   * maximum number of changed members that are tracked for one edit. If an edit is larger than half
+   * a piece, the whole value is sent instead.
    */
   editsBytesMax: 64 * MiB,
   editsPieceBytes: 8 * MiB,

@@ -22,8 +22,9 @@ export function counter(name: string, help: string, samples: Samples): Metric {
 }
 
 /**
- * Omits samples until the node has caught up after its start. Prometheus would take a smaller value
- * for a counter reset, and then count everything twice.
+ * Wraps the samples of a metric that comes from the replicated state, and omits them until the node
+ * has caught up after its start. While the node replays its log, a counter is lower than it was
+ * before the restart. Prometheus would take that for a reset, and count everything twice.
  */
 export function ofState(server: { sharedSettings: SharedSettings }, samples: Samples): Samples {
   return server.sharedSettings.settingsKnown === 'current' ? samples : null;

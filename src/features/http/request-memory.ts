@@ -53,8 +53,9 @@ export class RequestMemory implements AccountOwner {
   }
 
   /**
-   * Resolves when there is memory for a body of which `filled` bytes have arrived. Throws HttpError
-   * 503 if it needs some and its client is closed, and 507 if the node has too little memory.
+   * Reserves `bytes` for the request's body, of which `filled` bytes have already arrived, and
+   * resolves once the memory is granted. Throws HttpError 503 if the client is closed before then,
+   * and 507 if the node has too little memory for such a body.
    */
   async reserveBody(bytes: number, filled: number): Promise<void> {
     this.bodyBytes = filled;
@@ -69,7 +70,10 @@ export class RequestMemory implements AccountOwner {
     if (client.closed) throw busy('the node has closed the client of this request');
   }
 
-  /** Returns whether there is memory for these replies. If not, `retry` is called later. */
+  /**
+   * Reserves memory for `bytes` of replies, of which `filled` bytes have already been collected.
+   * Returns false if it isn't available yet, in which case `retry` is called later.
+   */
   reserveReplies(bytes: number, filled: number, retry: () => void): boolean {
     if (bytes <= budgetLimits.allowanceBytes) return true;
     const { bodyBytes } = this;

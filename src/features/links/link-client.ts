@@ -301,15 +301,20 @@ export class LinkClient {
   }
 
   /**
-   * Returns true if we should try another node, because this one is the leader and the busiest. It
-   * never does so twice in a row, in case only the leader can be reached.
+   * Returns true if we should try another of the source's nodes, because we have reached its
+   * leader, which is its busiest node. It never does so twice in a row, in case only the leader can
+   * be reached.
    */
   private leaves({ isLeader }: Opened): boolean {
     this.hasLeftLeader = isLeader && !this.hasLeftLeader && this.servers.length > 1;
     return this.hasLeftLeader;
   }
 
-  /** Sends OPEN and returns the answer, or null if another node should be tried. */
+  /**
+   * Sends OPEN and returns the answer, or null if another node should be tried. `asked` lists the
+   * prefixes whose keys we want, and `continued` those for which our stored position is still
+   * valid.
+   */
   private async open(
     connection: LinkConnection,
     { asked: prefixes, known: homes, continued }: LinkHomes,
@@ -379,8 +384,10 @@ export class LinkClient {
    */
   private async readBatches(session: Session): Promise<void> {
     const { connection } = session;
-    // A home asks for no keys, so it normally counts as up to date. But it mustn't acknowledge
-    // anything if the source believes in another home, because it then lacks the source's writes.
+    // Each request acknowledges an index in the source's log (or 0 for none), which says that we
+    // have all changes up to there. If we are a prefix's home, we ask for none of its keys, and can
+    // normally acknowledge anyway. But if the source has refused the prefix because it believes in
+    // a different home, we lack its writes, and must not acknowledge anything.
     const agrees = Object.values(session.refused ?? {}).every(
       (reason) => reason === 'pending' || reason === 'unlinked',
     );
@@ -437,8 +444,8 @@ export class LinkClient {
     // Store what the batch says about the homes before its keys.
     await linkHomes.hear(batch.homes, served);
     if (isEnd) await this.removeOthers();
-    // Offers are homes that the source has reported, but that can only be stored with all their
-    // keys.
+    // hear() holds back a new home for a prefix that this link supplies, because it may only be
+    // stored once we have all of that prefix's keys. `hasOffers` is true while any is held back.
     const hasHomes = copying.length === 0 && linkHomes.hasOffers;
     // `grants` are the homes that are moving to this cluster, which are logged with the last keys.
     const homes = hasHomes && this.lacking.isEmpty ? linkHomes.grants() : {};
@@ -451,6 +458,7 @@ export class LinkClient {
       if (!(await this.write(next, homes, words))) {
         return this.onlyDelete(completeIndex(batch.at) + batch.behind, batch, words);
       }
+      // Each key takes three words: its form, its name and its value.
       this.keys += words.length / 3;
     }
     if (hasHomes) await linkHomes.complete();

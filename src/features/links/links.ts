@@ -108,6 +108,8 @@ export class Links {
     }
     const { sharedSettings, linkChanges, clock } = this.parts;
     const all = allPrefixStates(sharedSettings);
+    // Ask the source about the prefixes that may conflict with ours: those that are already linked
+    // and would be replaced, and those that overlap a prefix whose home is this cluster.
     const shared = link.prefixes.filter(
       (prefix) => (link.replaces && all.has(prefix)) || isHomeAround(all, prefix),
     );
@@ -145,7 +147,9 @@ export class Links {
       return !links.includes(link.name) && !(home?.home === own && readers.includes(link.name));
     });
     if (!(await hasKeys(this.parts, prefixes))) return false;
-    // Keys that no link supplies may have been written here, even if their home is now elsewhere.
+    // There are keys, but replacing them is harmless if they are copies of the same data that the
+    // source has. That is only possible if we are their home or a link already supplies them. Any
+    // other keys may have been written here, even if their home is now elsewhere.
     const shared = prefixes.filter((prefix) => {
       const { own, home, links } = prefixStateOf(prefix);
       return home?.home === own || (links.length > 0 && !isPending(home));
@@ -432,7 +436,8 @@ export class Links {
     const untilMs = clock.monotonicMs() + copiedWithinMs;
     const evicted = await this.waitForChanges(to, untilMs);
     if (typeof evicted === 'string') return evicted;
-    // `makeEqual` requires the level `protectedCopies`.
+    // Below this level, the cluster doesn't support the extra full copy that makeEqual() relies on,
+    // so the home moves even if evictions have left the two clusters with different keys.
     const mayDiffer = isIncomplete || group.keyspace().level < Level.protectedCopies;
     const error = mayDiffer ? null : await this.makeEqual(prefix, to, evicted, untilMs);
     if (error !== null) return error;
@@ -488,7 +493,9 @@ export class Links {
       const { epoch } = homesIn(sharedSettings).get(prefix)!;
       return [
         [movePrefix + prefix, jsonText({ to, epoch, evicted })],
-        // No position can reach this index, which forces a full copy.
+        // This setting holds the log index since which changes have been recorded for the reader.
+        // The reader's position is certainly before the index given here, so it must copy all keys
+        // again.
         [readerPrefix + to, jsonText({ ...prefixes, [prefix]: Number.MAX_SAFE_INTEGER })],
       ];
     });
@@ -507,6 +514,10 @@ export class Links {
     );
   }
 
+  /**
+   * Returns the changes that hand a prefix's home to the cluster `to`, or an error message. There
+   * are no changes if the home is already there.
+   */
   private givenHome(prefix: string, to: string): readonly SettingChange[] | string {
     const { sharedSettings } = this.parts;
     const own = ownName(sharedSettings);

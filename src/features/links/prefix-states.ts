@@ -32,6 +32,7 @@ export function prefixStatesIn(
       readers: readers.flatMap(({ name, prefixes }) =>
         Object.hasOwn(prefixes, prefix) ? [name] : [],
       ),
+      // `past` is what this cluster remembers about a prefix after its links and readers are gone.
       past: jsonIn(settings.clusterSetting(pastPrefix + prefix) ?? '') ?? {},
       origins: (jsonIn(settings.clusterSetting(originsPrefix + prefix) ?? '') ??
         undefined) as PrefixState['origins'],
@@ -63,6 +64,10 @@ export function prefixesOf(settings: Settings, link: string): readonly string[] 
   return linked.filter((prefix) => sourceLinkOf(prefixStateOf(prefix)) === link);
 }
 
+/**
+ * Extracts what a connecting reader says about one prefix: which home it knows, and whether it
+ * wants the keys or only news about the home.
+ */
 export function callerOf({ reader, homes, prefixes }: LinkRequest, prefix: string): Caller {
   const home = Object.hasOwn(homes, prefix) ? homes[prefix]! : null;
   return {

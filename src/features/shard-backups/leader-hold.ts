@@ -25,7 +25,10 @@ interface Pause {
   cancelTimer: () => void;
 }
 
-/** Holds every write. `isBrief` makes followers' forwarded writes wait instead of being refused. */
+/**
+ * Holds every write. `holds` decides for each command from this node's clients, and `mayHold` for
+ * followers' forwarded writes, which `isBrief` makes wait instead of being refused.
+ */
 const allWrites: WriteGate = { holds: () => true, mayHold: true, isBrief: true };
 const lostLeader = 'TRYAGAIN the leader has changed';
 

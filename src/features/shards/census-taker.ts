@@ -113,6 +113,8 @@ export class CensusTaker {
       if (all.some(({ id }) => id === news.id)) return;
       this.places.set(news.id, { ...place, id: news.id, name: ownShard(news).name });
       const heard = [...all, news];
+      // Ignore a cluster's news if a repair has since put another cluster in its place as that
+      // shard.
       all = heard.filter((each) => !wasReplaced(each, heard));
       for (const each of heard) if (!all.includes(each)) this.places.delete(each.id);
       if (all[0] === own) return;

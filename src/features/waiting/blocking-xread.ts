@@ -88,7 +88,8 @@ async function waitForEntries(
         return true;
       else if (isOver) replyNothing(client, wait);
       else {
-        // Nothing was written, so push messages need not wait for the reply.
+        // Accessing `client.reply` has begun a reply, and push messages are held back until it
+        // ends. We haven't written anything, so end it, or they would be held for the whole wait.
         client.replies.end();
         return false;
       }

@@ -84,7 +84,10 @@ export class LargeValues {
   readonly has = (database: number, name: string): boolean =>
     this.values.size > 0 && this.values.has(`${database} ${name}`);
 
-  /** Call it for the keys of a full copy, before the changes after it arrive. */
+  /**
+   * Records a key as large if its value has this many `bytes`. Call it for each key of a full copy,
+   * so that the commands that follow the copy are kept for replay.
+   */
   expect(database: number, key: Uint8Array, bytes: number): void {
     if (bytes <= smallValueBytesMax || this.values.size >= moveLimits.importLargeValuesMax) return;
     const id = `${database} ${Buffer.from(key).toString('latin1')}`;
@@ -119,7 +122,8 @@ export class LargeValues {
     if (!isKnown && (!isLarge || this.values.size >= moveLimits.importLargeValuesMax)) return;
     const id = `${database} ${name}`;
     if (!isLarge) return void this.values.delete(id);
-    // Type codes from `expiringFieldsKind` on may be hashes whose fields can expire.
+    // Hashes with expiring fields have RDB type codes of `expiringFieldsKind` or higher. Other new
+    // types do too, but that only costs an unnecessary existence check before HINCRBY.
     const hasExpiringFields = kindOfDump(state.payload, newestLevel()) >= expiringFieldsKind;
     this.values.set(id, { offsets: state.offsets, hasExpiringFields });
   }

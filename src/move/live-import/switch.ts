@@ -57,7 +57,10 @@ export async function rightsFor(
   return [`First, ask the source's administrator to run: ACL SETUSER ${user} ${missing.join(' ')}`];
 }
 
-/** The switch of a source that hands over with FAILOVER. */
+/**
+ * Guides a switch that uses Redis's FAILOVER command. The import listens at `address` and poses as
+ * the source's new master. `master.password` is the password that the source needs to log in there.
+ */
 export class Failover {
   private readonly cli: string;
   /** True if the last check found the FAILOVER hanging. */

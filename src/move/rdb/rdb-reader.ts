@@ -49,7 +49,13 @@ export type RdbRecord = RdbKey | RdbOther;
 /** The file is damaged, truncated or in a newer format. The message gives the position. */
 export class RdbError extends FileError {}
 
-/** The opcodes and layouts of records that only matter to Redis's internals, and are skipped. */
+/**
+ * The opcodes and layouts of records that only matter to Redis's internals, and are skipped.
+ *
+ * A `Shape` lists a layout's parts. `string` is an RDB string, `length` a length-encoded number,
+ * and `module` a module value's fields. A number stands for that many raw bytes, and a nested list
+ * for a count followed by that many repetitions of the list.
+ */
 const ignored: ReadonlyMap<number, Shape> = new Map<number, Shape>([
   // A database's size hint, a key's LFU frequency and LRU idle time, and a hash slot's size.
   [251, ['length', 'length']],

@@ -65,8 +65,9 @@ export interface RaftDriverOptions {
   /** Configuration at the index from which the state machine starts. */
   readonly configuration: Configuration;
   /**
-   * Returns the lowest index that a new read must wait for, so that it can't see an expired key.
-   * Called right before each read request.
+   * Returns the lowest index that a new read must wait for. Keys only expire when an entry advances
+   * the log's time, so if a key is overdue, the read has to wait for such an entry. Called right
+   * before each read request.
    */
   readonly readFloor: () => LogIndex;
   /**
@@ -312,7 +313,8 @@ export class RaftDriver {
 
   /**
    * Tells the applier that the snapshot's index has been applied, because the next entry may be a
-   * long time coming. If this node was the leader, its role change is reported first.
+   * long time coming. This waits until the core's pending effects have run, so that if the snapshot
+   * has ended this node's leadership, the role change is reported first.
    */
   private reportInstalled(index: LogIndex): void {
     this.schedule();

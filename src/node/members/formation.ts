@@ -32,7 +32,10 @@ export type FormationVerdict =
     }
   /** All initial members are empty, and the node `by` restores a backup for them. */
   | { readonly kind: 'restore'; readonly by: NodeId; readonly configuration: Configuration }
-  /** `peer` is in a cluster. Stay empty until its first snapshot arrives or its leader connects. */
+  /**
+   * `peer` is in a cluster. Stay empty until that cluster's first snapshot arrives or its leader
+   * connects. `isFirstMember` is true if this node is one of that cluster's initial members.
+   */
   | { readonly kind: 'expect'; readonly peer: NodeId; readonly isFirstMember: boolean }
   /** The other nodes have already formed a cluster. Adopt its ID and wait for its leader. */
   | { readonly kind: 'adopt'; readonly clusterId: string };
@@ -143,9 +146,11 @@ export class Formation {
   }
 
   /**
-   * During a restore, forgets a disconnected peer's hello, because the peer may receive the data
-   * while it is out of contact. The exception is a peer that has data and isn't an initial member,
-   * because it may have been stopped for a recovery.
+   * If a restore is possible, forgets a disconnected peer's hello. The peer may receive the
+   * restored data while it is out of contact, so we can no longer assume that it is empty.
+   *
+   * We keep the hello of a peer that has data and isn't an initial member. An operator may have
+   * stopped that peer in order to run `recover` on it, so its cluster must still prevent a restore.
    */
   peerDown(id: NodeId): void {
     const isFirst = this.initial.some((member) => member.id === id);
@@ -187,10 +192,12 @@ export class Formation {
     if (isFirstMember && configuration !== null && clusterIdOf(configuration) === clusterId) {
       return { kind: 'bootstrap', clusterId, configuration };
     }
-    // A leader never contacts a non-member, so such a node can't wait for that.
+    // `expect` waits for the cluster's leader to connect, but a leader only contacts members. So a
+    // node that isn't a member adopts the cluster's ID right away.
     const isOutside = this.initial.length === 0 || (configuration !== null && named === undefined);
     if (isOutside || !(this.mayRestore || isFirstMember)) return { kind: 'adopt', clusterId };
-    // A node that only asks to join, such as a new spare, has no data to protect.
+    // Ignore a peer that knows the cluster's ID only because it is asking to join, such as a new
+    // spare. It has no data, so it is no reason to hold back a restore.
     if (peer.joining && configuration === null) return null;
     return { kind: 'expect', peer: nodeId, isFirstMember };
   }

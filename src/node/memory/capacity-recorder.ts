@@ -38,11 +38,12 @@ export class CapacityRecorder {
     const isCurrent = level.lowestKnown >= Level.commandBudgets;
     const maxmemory = memory.settingsFor(new Map(given).get('maxmemory')!, level.lowestKnown);
     const all = new Map([...given, ...maxmemory]);
-    // A new cluster goes by the hard limits. The two settings below limit the work and the memory
-    // of a single command.
+    // Make the new cluster use each voter's hard limit, rather than the limit of its innermost
+    // cgroup, which is what older releases detect.
     if (isCurrent) all.set(hardLimitsSetting, 'yes');
-    // With an older member, omit these limits, or they would start refusing commands once it
-    // upgrades.
+    // These two settings limit a single command's work and memory, but have no effect until all
+    // members support them. Omit them, or commands that worked before would suddenly be refused
+    // after the older member's upgrade.
     else for (const name of [workLimitSetting, memoryLimitSetting]) all.delete(name);
     if (level.lowestKnown < Level.memoryCapacity) return [...all];
     // Make detected limits binding.

@@ -104,8 +104,9 @@ export class Applier implements EntryApplier {
     if (work === null) return null;
     if (state.loading) state.loadingProgress.addLoaded(bytes);
     this.observeTime(entry);
-    // Size alone isn't enough. JSON documents and RESTORE payloads are large too, but they take far
-    // longer to apply than a plain copy.
+    // Large values count for less toward the next snapshot, because they are quick to replay. So
+    // the entry must have been quick to apply, too. That rules out JSON documents and RESTORE
+    // payloads, which are large but take far longer than a plain copy.
     const hasLongValues =
       bytes >= longValueBytesMin * Math.max(1, work) &&
       bytes >= longValueBytesPerMsMin * (clock.monotonicMs() - begunMs);
@@ -179,10 +180,11 @@ export class Applier implements EntryApplier {
     const cameMs = arrivals.take(entry.index);
     logWatch.applied(entry, cameMs, isReplay);
     if (entry.kind !== 'command') return;
-    // The stamp is fresh if this node has caught up and the entry is from the current term. It only
-    // starts a stopped clock if the leader's release is too old to answer clock requests.
-    // replayed() takes a stamp as a lower bound, while led() and observed() take it as the current
-    // time.
+    // The stamp is fresh if this node has caught up and the entry is from the current term. But a
+    // process that doesn't know the log's time yet (`!isRunning`) asks the leader for it, because a
+    // stamp may have been delayed. It only relies on stamps if the leader's release is too old to
+    // answer. replayed() takes a stamp as a lower bound for the current time, while led() and
+    // observed() take it as the current time.
     const isCurrent =
       !isReplay &&
       entry.term === consensus.core!.term &&

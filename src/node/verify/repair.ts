@@ -53,6 +53,8 @@ export class Repair {
   private async ask(): Promise<void> {
     const { consensus, peerRpc, clock, electionTimeoutMs } = this.options;
     const { id: node, commitIndex } = consensus.core!;
+    // While this is on, the core applies no more entries, and accepts a snapshot even if it is at
+    // or below the commit index.
     consensus.driver!.act((core) => core.awaitRepair(true));
     this.attempt ??= {
       after: commitIndex,
@@ -80,6 +82,7 @@ export class Repair {
   serve({ node, after }: RepairRequest): boolean {
     const { consensus, snapshotter } = this.options;
     const { lastApplied, snapshotIndex } = consensus.core!.status();
+    // takeNow() starts a snapshot, and returns null if one is already being written.
     if (lastApplied <= after) consensus.pulse();
     else if (snapshotIndex > after) snapshotter.send(node);
     else return snapshotter.takeNow() === null || !snapshotter.info().failed;

@@ -208,7 +208,8 @@ export class Client implements Origin, Subscriber, Recipient {
   /** Monotonic time in milliseconds of the first MOVED; null if there was none. */
   private redirectedAtMs: number | null = null;
   /**
-   * Caches the sender number (senders.ts), with the user and client name that it was issued for.
+   * Caches the number by which the key history identifies this client (senders.ts), with the user
+   * and client name that it was issued for.
    */
   private sentAs = { number: 0, user: '', name: '' };
 
@@ -234,7 +235,8 @@ export class Client implements Origin, Subscriber, Recipient {
       this.replies.output.replyBytesMax = () => this.replyBytesMax;
     }
     if (this.isEncrypted) {
-      // The state machine does not know which port its client uses.
+      // The state machine's MOVED errors contain a plain-text address, because it doesn't know how
+      // the client is connected. Replace it with the TLS address.
       const withTls = (error: string) => parts.extensions.router?.movedWithTls(error) ?? error;
       this.replies.output.adaptError = this.replies.later.adaptError = withTls;
     }
@@ -374,7 +376,9 @@ export class Client implements Origin, Subscriber, Recipient {
     const stall = this.parts.dispatcher.dispatch(this, args);
     this.stall = stall;
     if (!this.isListedActive) this.parts.activeClients.add(this);
-    // Each command gets its own refresh of the users, unless one is still in progress.
+    // Before a login or an ACL refusal, the node asks the leader for changes to the users, and
+    // `secondCheck` records the result. Clear that result so that the next command asks again, but
+    // not while the request is still in progress (`asked`).
     if (session.secondCheck !== 'asked') session.secondCheck = 'none';
     if (skips === 'next' && (stall === null || stall === 'busy')) replies.skips = 'this';
     if (session.caching === 'next' && stall === null) this.endCaching();
@@ -483,8 +487,9 @@ export class Client implements Origin, Subscriber, Recipient {
   }
 
   /**
-   * After TGCACHE FORWARD, a client sends failed commands again. Later commands must not overtake
-   * them, so the connection accepts no more.
+   * Called when operations have failed because the leader was lost. tgcache's own clients, which
+   * send TGCACHE FORWARD, will resend those commands. Later commands in their pipeline must not run
+   * first, so the connection accepts no more.
    */
   leaderLost(): void {
     if (this.session.goesToLeader) this.finish();
@@ -506,7 +511,8 @@ export class Client implements Origin, Subscriber, Recipient {
   /** Like denied(), but only checks if the user has changed since log index `index`. */
   deniedSince(index: number, spec: SpecBase, args: Args): string | null {
     if (this.session.user.changedIndex <= index) return null;
-    // Scripts carry the permissions that they run with, including scripts in transactions.
+    // A script, even one in a transaction, was submitted with a copy of its user's permissions.
+    // That copy may now be outdated, so ask the client to retry.
     return spec.group === 'scripting' || isExec(spec) ? usersChanging : this.denied(spec, args);
   }
 
@@ -537,7 +543,9 @@ export class Client implements Origin, Subscriber, Recipient {
     const { group } = this.parts;
     // This `budget` is the limit on one command's memory (`command-memory-limit`).
     const { budget, level } = group.keyspace();
-    // Feeds, links and exports read through XREAD and TGCACHE, and bound their batches themselves.
+    // A local command's reply is only limited here if the command has no keys and isn't a TGCACHE
+    // subcommand. That exempts XREAD on a change feed, and the TGCACHE subcommands that copy keys
+    // to other servers, which limit the size of their replies themselves.
     const isUnchecked = this.isReplyLocal
       ? this.lastSpec?.keys.first === 0 && this.lastSpec.container !== 'tgcache'
       : level < Level.writeReplyLimit && group.hooks.applyingOrigin === this;

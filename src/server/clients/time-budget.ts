@@ -9,14 +9,17 @@ import type { Clock } from '../../ports.js';
 import { serverLimits } from '../limits.js';
 
 /**
- * Another client's write takes several iterations, and each one could start with a slow command. So
- * a turn this long is followed by a timed pause, which lasts `pauseShare` of the turn but at most
- * `pauseMsMax`.
+ * A rest normally lasts one event loop iteration. But another client's write needs several
+ * iterations to commit, and this client could run a slow command in each of them. So after a turn
+ * of at least `longTurnMs`, it rests for `pauseShare` of that time, up to `pauseMsMax`.
  */
 const longTurnMs = 20;
 const pauseShare = 0.2;
 const pauseMsMax = 50;
-/** The expected time jumps up to a slower command, but moves only this far toward a faster one. */
+/**
+ * `expectedMs` rises immediately to the time of a slower command. After a faster one, it only drops
+ * by this fraction of the difference.
+ */
 const fasterWeight = 0.5;
 
 export class TimeBudget {

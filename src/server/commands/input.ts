@@ -22,7 +22,8 @@ export function inputCommand({ clients, senders, clock }: InputCommandParts): Lo
     {
       group: 'server',
       acl: ['connection', 'fast'],
-      // Like IDENTITY, it needs a login but no permission, so it works for all existing users.
+      // `no_auth` skips the ACL check, so that existing users need no new permission. The handler
+      // still requires a login.
       flags: ['fast', 'loading', 'stale', 'noscript', 'no_multi', 'no_auth'],
       since: '7.2.4',
       summary: "Returns this connection's handle, or the state of another connection's input.",
@@ -47,7 +48,10 @@ export function inputCommand({ clients, senders, clock }: InputCommandParts): Lo
   );
 }
 
-/** `busy` means that the node itself is the reason why nothing is read or answered. */
+/**
+ * `busy` means that the node itself is the reason why nothing is read or answered. Otherwise, the
+ * state is `partial` if part of a command has arrived, and `idle` if no input is waiting.
+ */
 function stateOf(client: Client): 'busy' | 'partial' | 'idle' {
   const { pending, isReady, memory, unreadBytes, isLastInPipeline } = client;
   // The client is waiting for memory, or has used up its share of the clients' budget.

@@ -96,11 +96,14 @@ function answerWhenStored(
   if (replicas >= wanted) return answer(reply, replicas);
   const ms = Number(args.text(wantedAt + 1));
   const untilMs = ms === 0 ? Number.POSITIVE_INFINITY : parts.clock.monotonicMs() + ms;
-  // Replying before the timeout could report too low a count.
+  // Other blocking commands end early if the client should move to another node. This one must not,
+  // because the client would take the count so far as the result of its full timeout.
   const options = { clock: parts.clock, ms, isUninterruptible: true };
   return whileWaiting(client, options, async (wait) => {
     let isKnown = true;
     for (let nth = 0; isKnown && writes.replicas < wanted && !wait.isOver; nth++) {
+      // refresh() waits briefly and counts the replicas again. `nth` is the number of earlier
+      // calls.
       isKnown = await writes.refresh(nth, untilMs);
     }
     // A node that is no longer the leader does not know what the others have stored.

@@ -40,7 +40,8 @@ export function memoryStats({ report, stats, activeClients, budget }: MemoryPart
   const heap = getHeapStatistics();
   const used = usedBytes(heap) - untouchedBytes;
   stats.notePeak(used);
-  // Clients share their waiting messages.
+  // A push message that is queued for many clients is only stored once. So count all of them here,
+  // and leave them out of each client's total.
   let bytesOfClients = budget.pushes.bytes;
   for (const client of activeClients.values())
     bytesOfClients += client.totalBytes - client.replies.pushBytes;

@@ -117,8 +117,9 @@ export class LimitedGlob {
    */
   finish(isStreamed = false): string | null {
     const steps = (this.given - this.left) / patternBytesPerStep;
-    // Depending on the level, an enclosing transaction counts either the work that every node does
-    // (visitedByAll) or all the work for the reply (visitedForReply). A script counts the latter.
+    // Report the steps to any enclosing transaction or script, which has a limit of its own. Below
+    // level 10, a transaction only counts work that every node does (visitedByAll). Since then, it
+    // counts all the work for the reply (visitedForReply), as a script does.
     if (!isStreamed) this.budget.visitedByAll(steps);
     if (this.left < 0) return this.budget.refuseWork();
     this.budget.visitedForReply(steps);

@@ -41,7 +41,7 @@ export class PackedStrings {
     const end = start + to - from;
     if (this.allowance !== null) this.charge(this.allowance, start, end);
     if (end > this.bytes.length) {
-      // This limit is about the maximum length of a byte array.
+      // This limit is just below the maximum length of a Uint8Array.
       const most = agreedLimits.collectedBytesMax;
       if (end > most) {
         const refusal = capacityText(`a result has at most ${most} bytes`);

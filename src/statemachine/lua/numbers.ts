@@ -102,7 +102,8 @@ export function textOfNumber(value: number, digits = usualDigits): string {
 
 /** Returns value * 2^power, even if 2^power itself is out of range. */
 export function scaledBy(value: number, power: number): number {
-  // The power may be so large that subtracting a step does not change it.
+  // Scaling doesn't change these values. The loops below also stop once they reach one, because
+  // `power` may be so large that subtracting `step` would never reduce it.
   if (value === 0 || !Number.isFinite(value)) return value;
   const step = 1000;
   let scaled = value;

@@ -153,9 +153,9 @@ function describe(spec: KeyspaceSpec): ScriptCommand {
 /** Finds the commands that scripts send, at one level of the cluster. */
 export class ScriptCommands {
   /**
-   * The results of sent() that only depend on the first word, because a lookup would take a third
-   * of the time of a short command. Nodes differ in what they have cached, so no answer may depend
-   * on it.
+   * Caches the results of sent() by the first word, except for subcommands, which also depend on
+   * the second. A lookup would take a third of a short command's time. Nodes differ in what they
+   * have cached, so the cache must never change a result.
    */
   private readonly known = new Map<string, ScriptCommand>();
 

@@ -13,7 +13,10 @@ export type ScriptFlag = (typeof scriptFlags)[number];
 const ignoredFlags = ['allow-key-locking'];
 
 export interface FirstLine {
-  /** Null if the script has no shebang line, in which case each command is checked separately. */
+  /**
+   * Null if the script has no shebang line. Such a script doesn't declare whether it writes, so
+   * checks such as the one for full memory apply to each command that it calls instead.
+   */
   readonly flags: readonly ScriptFlag[] | null;
   /** The source with an empty first line instead, so that the line numbers stay the same. */
   readonly body: string;

@@ -65,8 +65,9 @@ export class GuardedFill<T> implements Fill<T> {
   async storeMiss(ttlMs: number): Promise<boolean> {
     if (this.notePosition === null) return false;
     const condition = this.condition(this.notePosition);
-    // The tags are written as a guarded fill too, because feeds delay those instead of waking every
-    // process.
+    // The miss note and the key that lists its tags are both written as guarded fills. A feed may
+    // delay reporting a guarded fill, whereas a plain write would immediately wake every process
+    // that follows the prefix.
     return writeMissNote(this.read, ttlMs, { ofNote: condition, ofTags: condition });
   }
 

@@ -143,7 +143,8 @@ export async function queueMetrics(exchange: Exchange<QueueParts>): Promise<Metr
   const report = queueWatch.mayHaveQueues
     ? await reportQueues(exchange, inspectionLimits.queueSeriesMax)
     : noQueues;
-  // The sum of the other queues would fall when one is forgotten, so there is no such series.
+  // This counter has no unlabeled series for the remaining queues. Their sum would drop whenever
+  // the node stops tracking one of them, and a Prometheus counter must never decrease.
   const returned = ofQueues(report, (row) => row.returned);
   return [
     // `ofState` omits the samples until the node has caught up after its start.

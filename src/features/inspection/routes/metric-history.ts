@@ -26,9 +26,10 @@ async function sendMetricHistory({
   const isMember = server.group.nodes().some(({ id }) => id === node);
   if (node !== null && !isMember) throw new HttpError(404, 'no such node');
   const count = (minutes * 60_000) / rowMs;
-  // One more row than requested: if another node has not started the newest row yet, the answer
-  // ends with the row before.
+  // A row holds all metrics for one five-second interval. Ask for one more than we need, because if
+  // another node hasn't started the newest row yet, the response ends one row earlier.
   const { byNode, silent } = await collect(server, 'last-hour', count + 1, parseMetricRows, node);
+  // take(0) returns no rows, but still gives the number of this node's newest one.
   const merged = mergeMetrics(byNode, parts.metricHistory.take(0).newest, count);
   const history: MetricHistoryResponse = { ...merged, silent };
   sendJson(response, 200, history);

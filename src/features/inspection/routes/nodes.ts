@@ -51,6 +51,7 @@ async function giveNodes({ response, server }: Exchange): Promise<void> {
   // A leader that is slow to answer this request may still be in contact with its followers.
   const hasLeader = standings.some(({ leader }) => leader !== null);
   const answering = shape.voters.filter((id) => said.get(id)?.standing);
+  // Only claim that the cluster has no leader if a majority of the voters have answered.
   const isCertain = answering.length > shape.voters.length / 2;
   const findings = mergeFindings(findingsOf(shape.nodes, now), hasLeader, isCertain);
   const notices = mergeNotices(shape.nodes.flatMap(({ says }) => says?.notices ?? []));
@@ -58,6 +59,7 @@ async function giveNodes({ response, server }: Exchange): Promise<void> {
 }
 
 function findingsOf(nodes: readonly NodeRow[], now: number): Finding[] {
+  // `silentSince` comes from lastContact(), so 0 means never connected, and 1 an unknown time.
   const silent = nodes.flatMap(({ id, silentSince: since }) =>
     since ? unreachable(id, since === 1 ? null : now - since) : [],
   );
@@ -116,7 +118,8 @@ function lastContact(
   // Each node reports the last leader that it `heard` from, and a leader reports its followers.
   const heard = standings.flatMap(({ heard: leader, followers, lastIndex }) => [
     ...(leader?.node === id ? [now - leader.msAgo] : []),
-    // For a follower that has confirmed no entry, a leader reports the time of its own election.
+    // Skip a follower that has acknowledged no entries to this leader. Its `heardMsAgo` may just be
+    // the time since the leader's election, rather than since any real contact.
     ...followers
       .filter((each) => each.node === id && each.lacksEntries < lastIndex)
       .map((each) => now - each.heardMsAgo),

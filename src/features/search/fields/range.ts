@@ -31,12 +31,14 @@ export class Range implements Condition {
     this.withSeveral = new Terms([termOfSeveral]);
   }
 
+  /** Returns the rows in `among` that match. */
   *match(index: IndexView, among: RowSet): Steps<RowSet> {
     const { test } = this;
     const found = new RowSet(index.rows.count);
     const visit = (row: number) => {
       if (among.has(row) && test.fitsFirst(row)) found.add(row);
     };
+    // Use the sorted column if over an eighth of the rows are candidates, or else test each one.
     if (8 * among.size > index.rows.count) yield* this.column.eachRow(test.low, test.high, visit);
     else {
       for (const batch of among.batches()) {
@@ -54,6 +56,10 @@ export class Range implements Condition {
     return found;
   }
 
+  /**
+   * Estimates how many of `among` candidates match, and the work to find them. The unit of work is
+   * reading one posting, and reading a key costs `KEY_WORK` units.
+   */
   *estimate(index: IndexView, among: number): Steps<Estimate> {
     const first = Math.min(among, this.column.estimateCount(this.test.low, this.test.high));
     const { rows: several } = yield* this.withSeveral.estimate(index, among);

@@ -33,8 +33,9 @@ export class RowSet {
   }
 
   /**
-   * Adds the first number of each pair, if it is in `among`. This set must already be large enough
-   * for all rows. The loop avoids branching on membership, because the CPU couldn't predict it.
+   * Adds the rows from a run of postings, if they are in `among`. Each posting is a pair of numbers
+   * that starts with its row. This set must already be large enough for all rows. The loop avoids
+   * branching on membership, because the CPU couldn't predict it.
    */
   addPairs(pairs: Int32Array, start: number, end: number, among: RowSet): void {
     const { words } = this;

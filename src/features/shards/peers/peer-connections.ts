@@ -30,7 +30,10 @@ interface PeerParts {
   readonly clock: Clock;
   readonly random: Random;
   readonly machine: Machine;
-  /** The cluster secret, and the second one if there is one. */
+  /**
+   * `cluster-secret`, followed by `second-cluster-secret` if that is set. The second one is
+   * accepted too, so that operators can rotate the secret.
+   */
   readonly secrets: readonly string[];
 }
 

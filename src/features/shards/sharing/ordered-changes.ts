@@ -31,9 +31,12 @@ type OrderMethod = ShardMethods['order'];
 const stampOf = ({ epoch, founder, version }: Stamp): Stamp => ({ epoch, founder, version });
 
 /**
- * Returns the settings in `pairs` that differ from `present`. Setting the eviction policy always
- * includes all its flags, because a shard drops a flag when its level rises, and an older shard
- * doesn't send that flag at all.
+ * Returns the settings in `pairs` that differ from `present`.
+ *
+ * A newer eviction policy is stored as an older policy's name plus a flag. For example,
+ * `allkeys-lru` is `allkeys-tlru` with `evicts-by-lru`. A change of policy includes all such flags,
+ * even those that look unchanged here, because other shards' flags may differ: a shard clears a
+ * flag on reaching the level that gives it effect, and an older release never sends it.
  */
 export function changesToOrder(present: SettingPairs, pairs: SettingPairs): SettingPairs {
   const changes = new Map(changesBetween(present, pairs));

@@ -38,6 +38,8 @@ function encodingOf(keyspace: StreamedView, record: number): string {
 
 const json: JsonForm = {
   read(payload, textOf) {
+    // A plain JSON object can't express the fields' deadlines, so use members() if there may be
+    // any.
     if (isTimed(payload)) return null;
     const fields: [string, string][] = [];
     readFields(payload, (field, value) => fields.push([textOf(field), textOf(value)]));

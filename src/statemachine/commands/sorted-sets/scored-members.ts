@@ -19,6 +19,7 @@ const manyMembers = 1000;
 const memberBytes = 16;
 /** The memory per member for its score and index during the sort. */
 const sortingBytes = 40;
+/** The steps that sorting costs per member, toward the command's budget. */
 const sortingSteps = 20;
 export const sorting = { steps: sortingSteps, bytes: sortingBytes } as const;
 

@@ -54,14 +54,17 @@ export function replyStrings(
 ): void {
   const { keyspace } = context;
   if (!keyspace.budget.isCommandAlone) {
-    // Reply key by key: a limit may stop a script at any value, and later keys then aren't "used".
+    // In a script or a transaction, a limit may stop the command at any value. So look up each key
+    // only when its turn comes, and the keys after that point don't count as used for eviction.
     begin(reply);
     for (let at = first; at < args.count; at++) {
       replyString(keyspace, stringRecord(context, args, at), reply);
     }
     return;
   }
-  // Add up the values' lengths first, which shows that most replies fit and needn't be held back.
+  // Estimate the reply's memory. If it may exceed the command's limit, replyLimited() buffers the
+  // reply so that it can send an error instead. A streamed value isn't copied, so it only counts as
+  // `streamedValueBytesMin`.
   const records = new Array<number>(args.count - first);
   let bytes = first * agreedLimits.streamedValueBytesMin;
   for (let at = 0; at < records.length; at++) {
@@ -70,8 +73,9 @@ export function replyStrings(
     const length = record === ABSENT ? 0 : keyspace.valueLength(record);
     bytes += Math.min(elementBytes + length, agreedLimits.streamedValueBytesMin);
   }
-  // The sink only streams so many values, and would copy the rest even for a client that isn't
-  // reading. In that case, assume the worst size, so that a large reply is held instead.
+  // If a client has no memory for more replies, even its small values are streamed, but only up to
+  // `streamableCount` of them. The rest would be copied. So if there are more values than that,
+  // assume the largest possible size, which makes replyLimited() buffer a large reply.
   if (records.length > (reply.streamableCount ?? 0))
     bytes = args.count * agreedLimits.streamedValueBytesMin;
   replyLimited(keyspace, bytes, reply, (sink) => {

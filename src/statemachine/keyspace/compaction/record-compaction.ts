@@ -41,7 +41,10 @@ export class RecordCompaction {
     return this.keyless - nums[Num.settledRecords]! > least;
   }
 
-  /** Call for each entry, so that free records that get reused count as new when freed again. */
+  /**
+   * Call for each log entry. When new keys reuse free records, this lowers the settled count to
+   * match. If those keys are deleted later, their records then count toward starting another pass.
+   */
   followShrinking(): void {
     const { nums } = this;
     if (nums[Num.packingPage] !== 0) return;

@@ -106,6 +106,9 @@ export class TlruPreview {
       const usesForSize = fromProbation ? Math.min(uses, first) : 0;
       const stays = fromProbation ? isProven(uses) : left >= 0;
       if (!stays || step >= last) {
+        // `rounds-given`: the key has enough uses, but this eviction may spare no more keys.
+        // `unproven`: it has too few uses to leave probation. `unpaid`: it has too few for another
+        // round in the main queue.
         const why: EvictionCause = stays ? 'rounds-given' : fromProbation ? 'unproven' : 'unpaid';
         yield { record, uses, usesForSize, leaves: true, why };
         this.spentSteps = spentAfter(this.spentSteps, step);
@@ -129,7 +132,10 @@ export class TlruPreview {
     return isProbationNext(state, shortage, this.probationBytes, oldest, search);
   }
 
-  /** Returns null if the only other keys on probation do not exist yet. */
+  /**
+   * Returns null once all real keys on probation have been considered. Any that remain are the new
+   * keys that come() has simulated.
+   */
   private nextOnProbation(): Waiting | null {
     const record = this.probationRecord;
     this.probationRecord = this.probation.next().value;

@@ -64,7 +64,10 @@ export interface KeyListener {
    * follows.
    */
   readonly members?: MemberListener;
-  /** A write has ended, also within a script or a transaction. No value is open now. */
+  /**
+   * Called after each write command, including those in a script or a transaction. The command has
+   * finished with its trees, so the listener may open any value.
+   */
   applied?(command: CommandName, args: Args): void;
   /**
    * Ends a group of changes that belong together. They come either from one command, whose reply is

@@ -1,8 +1,8 @@
 /**
  * Lets a streamed reply (StreamedReply) keep reading the keyspace after its command has finished,
- * and still see the state as of that command. `Entries` reports each change here before making it,
- * and whatever a reply still needs is copied first. This is local to the node, and isn't
- * replicated.
+ * and still see the state as of that command. The code that changes keys (entries.ts) reports each
+ * change here before making it, and whatever a reply still needs is copied first. This is local to
+ * the node, and isn't replicated.
  *
  * After a flush, a walk over the keys keeps the old state in memory. Single values are copied out
  * instead, so that one slow client reading a value can't pin the memory of all keys.
@@ -39,7 +39,10 @@ export class StreamedReads {
   private readonly trees = new Set<HeldTree>();
   /** The readers that are notified before a tree's block changes, so that they can copy it. */
   private readonly keepers = new Set<NodeKeeper>();
-  /** All readers share the copies for one change, as a transaction may read a value many times. */
+  /**
+   * The copies that have been made for the current change to a tree. All readers share them,
+   * because a transaction may have many streamed replies for the same value.
+   */
   private readonly copies = new Map<number, Uint8Array>();
   private readonly treeKeeper: NodeKeeper = {
     keep: (address, large, length) => {
@@ -147,7 +150,10 @@ export class HeldValue {
   readonly length: number;
   /** Number of replies that read it. */
   uses = 0;
-  /** Notified of a copy if the running transaction's reply includes this value. */
+  /**
+   * Set if the running transaction's reply includes this value. It is notified when the value is
+   * copied, so that it can count that memory.
+   */
   watcher: CopyWatcher | null = null;
   private copy: Uint8Array | null = null;
   /** Null once the value has been copied. */

@@ -2,8 +2,10 @@
  * The internal log commands that change a shard's state. features/shards/ writes them, and clients
  * can't send them.
  *
- * - SHARD-BEGIN takes a `Beginning` as JSON, and makes the cluster a shard. If the `Beginning` has
- *   `held` or `isShared`, a random hexadecimal number follows it.
+ * - SHARD-BEGIN takes the new shard's initial state (`Beginning`) as JSON, and makes the cluster a
+ *   shard. If it replaces a lost shard (`held`), or the shards share their users (`isShared`), a
+ *   random hexadecimal number follows. That argument makes the command need a newer level, and
+ *   gives a replacement the offset for its key versions.
  * - SHARD-END makes the shard an ordinary cluster again.
  * - SHARD-RULE takes a rule's name, and its details as JSON. For `take`, these are followed by the
  *   slots' search indexes as JSON, and by the names of their keys that clients have blocked on.
@@ -50,8 +52,8 @@ function begin(shards: Shards, args: Args, { parts }: ApplyContext): string {
   const mayHaveKeys = heldSlots(state).length > 0;
   const error = beginError(shards, parts.get(LinkState).homes, mayHaveKeys);
   if (error !== null) return error;
-  // Each shard starts its key versions at a random offset, so one shard's ETags don't match in
-  // another.
+  // A key's version is its ETag in the HTTP API. Each shard starts its versions at a random offset,
+  // so that one shard's ETags don't match in another.
   const random = state.isRestored ? args.text(2) : state.id;
   if (!mayHaveKeys) shards.keyspace.skipVersions(Number.parseInt(random.slice(0, 7), 16) * 4);
   shards.use(state);
@@ -61,6 +63,7 @@ function begin(shards: Shards, args: Args, { parts }: ApplyContext): string {
 function end(shards: Shards, state: ShardState): string {
   const error = disableError(state);
   if (error !== null) return error;
+  // A restored shard may have used epochs that its backup doesn't know about, so skip past them.
   const skipped = state.isRestored ? agreedLimits.shardEpochsSkipped : 0;
   const isLevel7 = shards.keyspace.level < Level.shardRepairs;
   const epoch = isLevel7 ? highestEpoch(state.owners) : topEpoch(state) + skipped;

@@ -1,6 +1,12 @@
 /**
  * Decodes a batch of migrating keys, in the format that moved-keys.ts describes, and stores them on
  * the target. The keys stay hidden from clients until the step is taken.
+ *
+ * Each entry in a batch has a `RecordKind`. `whole` is a complete value, and `gone` a deletion. A
+ * large value arrives in several entries: `open` creates it empty, `range` writes part of a string,
+ * `splice` replaces some of a tree's items, and `seal` completes it. In a step that may evict,
+ * `openMarked` is used instead of `open`, and also carries the key's *marks*. Those are flags for
+ * its TTL, its protection from eviction and its use count (`KeyMark`).
  */
 import { TgError } from '../../../errors.js';
 import { Level } from '../../../levels.js';
@@ -197,8 +203,8 @@ class BatchReader {
   }
 
   /**
-   * Reads the key's facts, and stores the tree. The source's handle is reused with the new root,
-   * because the same items take up the same memory here.
+   * Reads the key's marks, deadline and handle, and stores the tree. The source's handle is reused
+   * with the new root, because the same items take up the same memory here.
    */
   private putTree(type: number, root: number): void {
     const { handle, value } = this;
