@@ -25,8 +25,9 @@ export async function extract(file: string, options: HistoryOptions): Promise<vo
   // This loads the whole server, which `log list` doesn't need.
   const { replayHost } = await import('../src/assembly/replay-host.js');
   await readHistory(options, async (history, directory) => {
-    // `pieces` are the backup's bytes, and `notes` are messages for the operator. The replay host
-    // gives the log's scripts the same permissions as on a running node.
+    // `pieces` are the backup's bytes, and `notes` are messages for the operator. Extracting
+    // replays the log, including its Lua scripts. `replayHost` supplies the ACL checks for the
+    // commands that those scripts call, so that they behave as they did on a running node.
     const { pieces, notes } = await extractBackup(history, before, await replayHost(directory));
     await outputOf(file).write(pieces);
     for (const note of notes) say(note);

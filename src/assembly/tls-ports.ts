@@ -30,6 +30,7 @@ export class TlsPorts {
     this.credentials = new Credentials({ settings, logger });
     // watch() reloads the files whenever they change, and returns a function that stops that.
     this.stop = this.credentials.watch(clock);
+    // When CONFIG SET changes one of these settings, reload the files, and fail if they're invalid.
     settings.addCheck(credentialSettings, () => this.credentials.checkNow());
     this.checkCertificates();
     this.credentials.onChange(() => this.checkCertificates());

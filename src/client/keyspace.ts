@@ -43,8 +43,9 @@ export class Keyspace {
   readonly write = (command: Command): Promise<Reply> => this.sender.write(command);
 
   /**
-   * Returns the full name of the library key `own`, which contains the name `key` and is used
-   * together with it. With shards, it gets a hash tag that puts it in the same slot as `key`.
+   * Returns the full name of a library key (`own`) that belongs to the application's `key`, such as
+   * the lease for loading that key. With shards, it gets a hash tag for the same slot as `key`,
+   * unless `key` has a hash tag itself, which `own` then shares because it contains the key's name.
    */
   beside(key: string, own: string): string {
     const { prefix, directory } = this;

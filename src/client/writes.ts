@@ -85,8 +85,8 @@ export class Writes<T> {
     ttlMs: number | null,
     send: (versions: Versions) => Promise<unknown>,
   ): (turn: Turn) => Promise<unknown> {
-    // Fetch the versions before this write's turn, so that a key's queued writes share a round
-    // trip.
+    // A key's writes take turns. Fetch the tags' versions before this write's turn, so that the
+    // writes that are queued for a key share a round trip.
     const first = this.tags.of(tags, ttlMs);
     // Avoid an unhandled rejection. If the write never gets its turn, it fails with its own error.
     first.catch(() => {});
@@ -144,7 +144,8 @@ export class Writes<T> {
     const { directory } = keyspace;
     const wasSharded = directory.isSharded;
     await Promise.all([keyspace.delete(keys.map(loadKey)), directory.known()]);
-    // With shards, leases have other names.
+    // If we have only just learned that there are shards, we used the wrong names, because a
+    // lease's name then includes a hash tag.
     if (directory.isSharded !== wasSharded) await keyspace.delete(keys.map(loadKey));
   }
 
@@ -163,7 +164,8 @@ export class Writes<T> {
   ): Promise<void> {
     const { directory } = this.keyspace;
     await directory.known();
-    // Keys that move meanwhile may escape the scans of both shards.
+    // A key that migrates during the scans may be missed on both shards, so repeat them whenever
+    // the shard list has changed.
     for (let version = -1; version !== directory.version; ) {
       version = directory.version;
       const isFenced = await this.fence(start);
@@ -186,6 +188,8 @@ export class Writes<T> {
     // isAvailableFor() checks whether a key's shard allows guarded fills, and so also fences.
     const answers = ['', ...hashTags].map((tag) => fills.isAvailableFor(prefix + guardKeys + tag));
     if ((await Promise.all(answers)).includes(false)) return false;
+    // Fence these keys' leases and miss notes too. With shards, their names may start with a NUL
+    // and a hash tag.
     const notes = start === '' ? [] : [loadKey(start), ...(directory.isSharded ? ['\0{'] : [])];
     try {
       await Promise.all(

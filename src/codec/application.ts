@@ -106,7 +106,8 @@ const ailments = [null, 'hung-disk', 'slow-disk', 'pauses', 'wrong-data'] as con
 /**
  * Encodes a node's health. `isStuck` means that it is turning clients away, and `isResting` that it
  * recently gave up leadership. `diskMs` and `worstDiskMs` are the typical and the longest duration
- * of its recent log writes.
+ * of its recent log writes, and `pausedPercent` is how much of the recent time its process was
+ * paused.
  */
 export function encodeHealth(health: ReturnType<typeof decodeHealth>): Uint8Array {
   const message = begin('health');

@@ -207,7 +207,10 @@ export class RaftLog {
     this.firstOnDisk = Math.max(this.firstOnDisk, firstOnDisk);
   }
 
-  /** A received snapshot is durable. `applied` follows when the state machine is restored. */
+  /**
+   * Call when a received snapshot is durable. `keepsLog` is true if the log matches the snapshot,
+   * so that its entries stay. `applied` only advances in restored(), once the snapshot is loaded.
+   */
   restore(meta: SnapshotMeta, keepsLog: boolean): void {
     this.snapshotIndex = meta.lastIncludedIndex;
     this.snapshotTerm = meta.lastIncludedTerm;

@@ -44,10 +44,17 @@ export class CoreState {
   ledTick = Number.NEGATIVE_INFINITY;
   /** The newest election in which this node was a candidate. */
   election: Election | null = null;
-  /** Commit state from the newest heartbeat of the current leader, or null if none has arrived. */
+  /**
+   * From the current leader's newest heartbeat, or null if none has arrived. `committed` is an
+   * upper bound on the cluster's commit index, and `answered` is the newest round that both this
+   * node and a majority have answered.
+   */
   leaderStatus: Pick<HeartbeatRequest, 'from' | 'committed' | 'answered'> | null = null;
   /** Newest heartbeat round of the current leader that this node answered, or 0. */
   answeredRound = 0;
+  /**
+   * Finds this node's newest heartbeat response after which a majority still followed the leader.
+   */
   readonly confirmedAnswers = new ConfirmedAnswers();
   /**
    * The value of `answeredRound` when this node last finished a slow entry. Once the leader
@@ -69,7 +76,9 @@ export class CoreState {
   readFloor: LogIndex = 0;
   messages: Message[] = [];
   reads: ReadReady[] = [];
+  /** Requests for the driver to read entries from disk, because they are no longer in memory. */
   oldEntries: OldEntriesRequest[] = [];
+  /** The followers to which the driver must send a snapshot. */
   snapshots: NodeId[] = [];
   /** True if any configuration in the log named this node. */
   wasMember: boolean;

@@ -181,7 +181,8 @@ export class Dispatcher {
     }
     const diversion = this.parts.extensions.router?.route(client, spec, args) ?? null;
     if (diversion !== null) return this.divert(client, spec, args, diversion);
-    // A transaction waits while its PUBLISH is queued, because EXEC can't pause halfway.
+    // PUBLISH waits while subscribers or other nodes can't keep up. Inside MULTI, it waits here,
+    // before it is queued, because EXEC can't pause halfway.
     if (this.parts.publishers.holds(client, spec, args)) return 'wait';
     if (client.session.queued !== null && !notQueued.has(spec.name)) {
       return this.enqueue(client, spec, args);
@@ -261,8 +262,9 @@ export class Dispatcher {
       const blocks = waiting !== undefined && waiting.reads?.timeoutMs(args) !== null;
       const writes = blocks ? this.parts.extensions.blockingWrites : null;
       if (writes !== null) return this.runBlocking(writes, client, spec, args);
-      // A large command's buffer can become the log entry. MONITOR reads the command afterward, so
-      // it needs the batch to copy the bytes instead.
+      // A large command's buffer can become the log entry. But MONITOR still has to read the
+      // command afterward, so clear `owner`, which makes the log copy the bytes instead of taking
+      // the buffer.
       if (this.parts.monitors.any) args.owner = null;
       // A write that changes nothing with these arguments, such as SORT without STORE, is a read.
       const read =
@@ -294,6 +296,7 @@ export class Dispatcher {
     const bytes = args.byteLength;
     const isLarge = bytes >= serverLimits.largeWriteBytesMin && spec.kind === 'write';
     if (isLarge && this.parts.largeWrites.holds(client, bytes)) return 'wait';
+    // If a restricted user runs a script, withRights() attaches the user's ACL rules to it.
     const sent =
       spec.group === 'scripting' ? withRights(this.parts.nodeId, client, spec, args) : null;
     const refusal = sent === null ? client.submit(spec, args) : client.submit(sent.spec, sent.args);
@@ -330,7 +333,8 @@ export class Dispatcher {
   ): Stall | null {
     const refusal = this.parts.group.writeRefusal(spec, args, client);
     if (redirectsClient(refusal)) return this.sendAway(client, spec, args, refusal);
-    // The leader would hand an element to a node that cannot deliver it.
+    // While this node's disk hangs, it can't apply entries, so it couldn't deliver an element that
+    // the leader popped for this client.
     if (refusal === 'hung-disk' && this.mayWait(client, refusal)) return 'wait';
     if (refusal === null || isTransient(refusal)) {
       return this.runLocal(client, writes.blocking(spec), args);

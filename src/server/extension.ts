@@ -46,7 +46,8 @@ export interface BlockingWrites {
   /** Called when the node stops. Unblocks all clients within `ms`, and passes them to `dismiss`. */
   dismissAll(dismiss: (client: Client) => void, ms: number): Promise<void>;
   /**
-   * Called after the last client closes. Logs whether their replies were delivered, within `ms`.
+   * Called after the last client closes. Takes up to `ms` to record in the Raft log which popped
+   * elements reached their clients, so that the others can be put back.
    */
   settleAll(ms: number): Promise<void>;
 }
@@ -84,7 +85,10 @@ export interface Extension {
   readonly info?: readonly InfoAddition[];
   /** Further sources of clients. */
   readonly listeners?: readonly ClientListener[];
-  /** Periodic work (periodic-checks.ts). An exception stops the node, unless Faults guards it. */
+  /**
+   * Functions that the server calls periodically. An exception in one stops the node, unless it is
+   * wrapped in `server.faults.guarded()`.
+   */
   readonly checks?: readonly (() => void)[];
   /** Returns what is wrong now. It is called every second, so it must be cheap. */
   findings?(): readonly Finding[];

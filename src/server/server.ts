@@ -125,6 +125,8 @@ export function createServer(options: ServerOptions): Server {
   group.onChange(() => clientScheduler.wakeSoon());
   announceLeaders(group, pubsub, server.live);
   server.clusterRpc.register({
+    // These return the writes that got UNCERTAIN, the number of replicas that have a log index (for
+    // WAIT), and the size of a node's published messages that are still queued here.
     'lost-writes': () => uncertainWrites(server),
     'replicas-with': (index) => countReplicas(group, index),
     'undelivered-messages': (sender) => server.peerMessages.bytesFrom(sender),
@@ -306,7 +308,10 @@ function createBasics(options: ServerOptions) {
     checks: new PeriodicChecks(clock, clients),
     deferredListeners: new DeferredListeners(options),
     clusterMap: new ClusterMap(group, live, extensions),
-    /** The state of BGREWRITEAOF, which INFO shows. */
+    /**
+     * The state of BGREWRITEAOF, which INFO shows. `savesNext` means that a BGSAVE is scheduled to
+     * follow it.
+     */
     logRewrite: { isRunning: false, savesNext: false },
     /**
      * The address and ports on which this node listens for Redis clients. RespListener sets them. A

@@ -327,8 +327,8 @@ export class StateMachine {
     if (holds && !sessions.makeRoomToHold(nowMs)) return reply.error(noSpaceToHold);
     const recorder = holds ? this.heldRecorder : this.recorder;
     recorder.begin(reply);
-    // The leader could not know whether this attempt had already been executed, so it did not check
-    // the memory.
+    // The leader normally refuses a write before logging it if memory is full. It can't do that for
+    // one that may be a retry, which must get its stored reply, so the check happens here.
     const isRefused =
       mayGrow(spec, this.args) &&
       !this.applyContext.hasRoomFor(this.args.byteLength) &&
@@ -482,8 +482,10 @@ export class StateMachine {
     const before = this.level;
     if (level <= before) return;
     this.settings.set(levelSetting, String(level));
-    // Clear the flags that would take effect now, so that an upgrade doesn't change the policy. A
-    // new cluster logs its settings before its level, so it keeps those it was formed with.
+    // A policy flag is a shared setting that selects an eviction policy, but only from a certain
+    // level on. Clear the flags that would take effect now, so that an upgrade doesn't change the
+    // policy. A new cluster logs its settings before its level, so flags up to the level at which
+    // it was formed (`formedSetting`) stay.
     const earlier = Math.max(before, Number(this.settings.get(formedSetting)));
     for (const flag of policyFlagsBetween(earlier, level)) this.settings.set(flag, '');
     this.settingsEntries++;

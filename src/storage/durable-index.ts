@@ -86,8 +86,8 @@ export class DurableIndex {
   recordApplying(index: LogIndex): void {
     if (index > this.#index || index === this.#applying) return;
     this.#applying = index;
-    // Sync when overwriting the previous process's hint, or a power failure could bring it back
-    // after it has been reported.
+    // A hint left by the previous process makes this one report that it died in that entry. Sync
+    // when overwriting it, or a power failure could bring it back and cause the same report again.
     this.writeHint(index, applyingAt, this.#isInherited);
     this.#isInherited = false;
   }

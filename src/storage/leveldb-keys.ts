@@ -44,6 +44,7 @@ export function manifestKey(group: number, index: number, term: number): Uint8Ar
   return key;
 }
 
+/** `snapshot` is the ID from the snapshot's manifest, and `sequence` numbers its chunks from 0. */
 export function chunkKey(group: number, snapshot: number, sequence: number): Uint8Array {
   const key = prefix(group, KeyKind.chunk, 12);
   key.writeBigUInt64BE(BigInt(snapshot), 5);

@@ -67,7 +67,8 @@ export class FrameSocket {
     this.#reader = new FrameReader({
       frameBytesMax: helloBytesMax,
       messageBytesMax: helloBytesMax,
-      // A set that starts with one large entry reveals its size in its first bytes.
+      // Returns the payload size that its first bytes (`begin`) announce, or 0 if it isn't known.
+      // Raft messages that start with one large entry reveal their size this way.
       announced: (type, begin) =>
         type === frameType.messages || type === frameType.bulk ? announcedBytes(begin) : 0,
       memoryFor: (type, bytes, isWhole) => this.#memoryFor(type, bytes, isWhole),
@@ -81,6 +82,10 @@ export class FrameSocket {
     socket.on('close', () => this.close('closed by the peer'));
   }
 
+  /**
+   * Returns pooled memory to receive a payload into, or null to use an ordinary buffer. `isWhole`
+   * is true if the payload fits in a single frame.
+   */
   #memoryFor(type: number, bytes: number, isWhole: boolean): Uint8Array | null {
     const memory = this.#isTrusted ? this.#events.memory() : undefined;
     if (memory === undefined) return null;
@@ -158,7 +163,8 @@ export class FrameSocket {
   }
 
   /**
-   * Writes directly, as Node's stream costs more than the system call. Only the rest is streamed.
+   * Writes directly to the kernel, because Node's stream costs more than the system call. Whatever
+   * the kernel doesn't accept is queued in the stream.
    */
   #sendCollected(): void {
     const parts = this.#collected;

@@ -11,8 +11,9 @@ const checkMsMax = 3_600_000;
 type NodeResult = [id: string, result: string, detail: string];
 
 /**
- * Compares the nodes' data. With `clears`, it also accepts the data after a dispute and deletes the
- * saved copies. Throws CommandError if the check has no result.
+ * Compares the nodes' data. If an earlier check couldn't tell which node was right (a dispute),
+ * `clears` declares the current data correct, and deletes the copies of the disputed data that
+ * nodes have saved. Throws CommandError if the check has no result.
  */
 export async function verifyCluster(
   { addresses, ...login }: Nodes,

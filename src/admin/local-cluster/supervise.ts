@@ -69,6 +69,7 @@ export async function supervise(
     await Promise.race([sleep(watchEveryMs), interrupt.promise]);
   }
   cluster.say('\nStopping the nodes. Press Ctrl-C again to kill them.');
+  // With shards, several clusters share `interrupt`, so keep the handlers that the others have set.
   const killOthers = interrupt.onSecond;
   interrupt.onSecond = () => {
     killOthers();

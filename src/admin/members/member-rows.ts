@@ -11,6 +11,9 @@ export interface MemberRow {
   readonly peerAddress: string;
   readonly clientAddress: string | null;
   readonly connected: boolean;
+  /**
+   * The number of log entries that the member lacks, or null if the answering node doesn't know.
+   */
   readonly lag: number | null;
 }
 

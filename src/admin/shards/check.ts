@@ -6,7 +6,10 @@ import type { Operator } from '../operator.js';
 import { type CheckReport, CheckTally } from './check-report.js';
 import { sendCommand } from './shards.js';
 
-/** How often to renew the check and collect results. A node that dies loses any newer findings. */
+/**
+ * How often to repeat TGCACHE SHARD-CHECK, which keeps the check running and returns what the nodes
+ * have found. If a node dies, whatever it found since the last call is lost.
+ */
 const renewMs = 2000;
 
 /** Ctrl-C stops the check early, and returns the results so far. */

@@ -18,6 +18,7 @@ export interface MoveRow {
   readonly left: SlotRanges;
   readonly state: 'running' | 'success' | 'cancelled' | 'failed';
   readonly message: string;
+  /** The size of the keys when the move was requested, and how much of that has been copied. */
   readonly bytes: number;
   readonly copiedBytes: number;
 }
@@ -43,6 +44,7 @@ export interface ShardRow {
     readonly freeBytes?: number | null;
     /** The memory reserved for search indexes, which has been subtracted from `maxmemory`. */
     readonly indexBytes?: number;
+    /** True if the shard has evicted keys, and is still at least half full. */
     readonly isEvicting?: boolean;
     /** The slots that another shard claims too. */
     readonly contestedSlots?: SlotRanges;
@@ -64,6 +66,7 @@ export interface ShardsReport {
   readonly sharesUsers?: boolean;
   /** The name of the shard that orders changes to shared users. */
   readonly orderingShard?: string | null;
+  /** The users that `shard block` has locked out. */
   readonly blockedUsers?: readonly string[];
   readonly shards: readonly ShardRow[];
   readonly unservedSlots: SlotRanges;
@@ -79,7 +82,10 @@ const extraTimeMs = 120_000;
 export const settleMs = 15_000;
 export const pollMs = 100;
 
-/** Sends a command that may run twice to one of these nodes. Throws CommandError if it fails. */
+/**
+ * Sends a command to one of these nodes. It may be retried, so it must be safe to run twice. Throws
+ * CommandError if it fails.
+ */
 export async function sendCommand(
   nodes: NodeFinder,
   ...command: readonly string[]
@@ -179,6 +185,7 @@ export const isNoShard = ({ message }: Error) => message.startsWith(noShard);
 /** Returns a NodeFinder for other addresses, with the same login. */
 export function nodesAt(nodes: NodeFinder, addresses: readonly HostPort[]): NodeFinder {
   const found = { ...nodes.find(), addresses };
+  // `isGuess` would mean that we're trying the default address because none was specified.
   return { find: () => found, isGuess: false };
 }
 

@@ -286,6 +286,8 @@ class SafeClient {
       const work = { kind, send, commands: [words], database, to, blockTime };
       if (!kind.mayBlock && kind.name !== 'xreadgroup') return work;
       const pop = { name: kind.name, args, database, reading, blockTime };
+      // protect() adds the hooks that recover the job if this pop times out with an unknown
+      // outcome.
       return { ...work, ...this.jobs.protect(pop, send) };
     };
     switch (kind.name) {
@@ -317,8 +319,8 @@ class SafeClient {
     this.checkWatchedSlot(work.commands);
     this.watches = work.commands;
     const send: Send = async (connection, attempt) => {
-      // Check for the MULTI permission now. The check clears all watches, so it can't wait until
-      // the transaction.
+      // If MULTI was refused before, check whether that is still so. tryMulti() runs an empty
+      // transaction, which would clear any WATCH, so it has to come first.
       if (connection.refusesMulti !== null && !connection.isWatching) await connection.tryMulti();
       connection.isWatching = true;
       const answer = await work.send(connection, attempt);
@@ -369,6 +371,8 @@ class SafeClient {
       const { repeat, mayBlock } = kinds.of(args);
       return repeat !== 'never' || mayBlock;
     });
+    // With `needsConnection`, a new connection may only fetch the reply to an earlier attempt, and
+    // never executes the transaction.
     const kind = { ...execKind, needsConnection: !mayRepeat || watchedOn !== null };
     const send = transaction({
       commands,

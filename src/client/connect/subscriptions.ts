@@ -35,7 +35,7 @@ function clientOf(connection: Connection): redis.RedisClientType {
 }
 
 export class Subscriptions implements Traffic {
-  /** True, because messages could be lost in a move to a better node. */
+  /** Tells the route not to switch to a better node, because messages could be lost in between. */
   readonly mustStay = true;
   readonly route: Route;
   private readonly pinger: Timer;

@@ -1,7 +1,8 @@
 /**
  * Implements `guardFills`. Keyv doesn't say which `get` a `set` belongs to, or whether it belongs
- * to one at all. So a `set` uses the ticket from its key's oldest unanswered miss, which is safe
- * whichever miss it belongs to.
+ * to one at all. So a `set` uses the ticket from its key's oldest *open* miss, which is a `get`
+ * that found nothing and hasn't been followed by a `set` yet. That is safe whichever miss it
+ * belongs to.
  */
 
 import { monotonicMs } from '../clock.js';
@@ -73,11 +74,12 @@ export class GuardedAccess implements Access {
     if (misses.count === 0) this.forget(key);
     if (held !== undefined) {
       const fill = this.fill(key, held, text, ttlMs);
+      // Other `set` calls for the same misses have no ticket, so they wait for this fill.
       misses.fill = Promise.allSettled([fill]);
       if (await fill) return;
     } else await misses.fill;
     // A `set` this long after the miss is probably a real write, so it must also stop other
-    // processes' loads.
+    // processes' loads. Otherwise, `wasRefused` records if this `set` left the key without a value.
     if (misses.ageMs >= ticketMsMax) await this.delete(key);
     else if (!(await this.deleteIfDifferent(key, text))) misses.wasRefused = true;
   }

@@ -192,6 +192,7 @@ export class NearStore<T> implements FeedsUser {
       identity,
       stream,
       from: '$',
+      // The node may report fills and evictions late, together with the next other change.
       delaysFills: true,
       ...times,
     } as const;
@@ -247,6 +248,7 @@ export class NearStore<T> implements FeedsUser {
         const text = 'the cluster is unreachable, so the cache cannot catch up';
         throw new TgcacheError('UNREACHABLE', text);
       }
+      // hurry() polls the feeds right away instead of waiting for their next reply.
       await bounded(this.feeds.hurry(sinceMs), { ms: catchUpCheckMs, keepsProcess: true });
     }
     this.caughtUpAtMs = Math.max(this.caughtUpAtMs, sinceMs);
@@ -366,7 +368,8 @@ export class NearStore<T> implements FeedsUser {
 
   /**
    * Caches a value that a guarded fill has stored. `fill.position` is the start of the fill's log
-   * entry, where the fill is the key's first change.
+   * entry, so the feed reports the fill itself at a slightly later position. isFillAt() recognizes
+   * that change, so that it doesn't invalidate the value.
    */
   filled(key: string, fill: Kept<T>, watch: Watch): void {
     const change = watch.onlyChangeAfter(key, fill.position);
@@ -398,6 +401,7 @@ export class NearStore<T> implements FeedsUser {
     const charge = this.chargeOf(key, value, withTags(bytes, noTags), []);
     const entry = new Entry({ key, value, position: logStart, readAtMs: own.sentAtMs, charge });
     entry.dueMs = own.sentAtMs + (ttlMs ?? Number.POSITIVE_INFINITY);
+    // done() returns false if the key may already have changed again.
     if (unreadable === null && this.own.done(own, entry)) this.entries.put(entry);
     else this.own.forget(key);
   }
@@ -552,6 +556,7 @@ export class NearStore<T> implements FeedsUser {
   }
 
   readonly onError = (error: Error): void => {
+    // `unproven` means that the cache may lag behind its database, which just counts as a miss.
     if (!this.isClosed && error !== unproven) this.errors.report(error);
   };
 
@@ -565,6 +570,8 @@ export class NearStore<T> implements FeedsUser {
   /** Handles a mark: all changes that were acknowledged by `sentAtMs` have been reported. */
   private settle(position: LogPosition, sentAtMs: number): void {
     if (!this.feedStarts.has(position.shard)) this.feedStarted(position);
+    // Values that this process wrote were cached without a log position. Each now gets the one that
+    // the feed reported for its write, or is dropped if that isn't known.
     for (const { entry, position: known } of this.own.settle(sentAtMs)) {
       if (known !== null) entry.position = known;
       else if (this.entries.get(entry.key) === entry) this.entries.delete(entry);
@@ -590,6 +597,7 @@ export class NearStore<T> implements FeedsUser {
     if (isLibraryKey(key)) return this.takeLibraryChange(key, event, position);
     this.watches.changed(key, position);
     const entry = this.entries.get(key);
+    // own.changed() is true if the change is this process's own write, or an older one.
     if (this.own.changed(key, position, entry) || entry === undefined) return;
     if (isFillAt(entry.position, position)) entry.position = position;
     else this.removeIfOlder(entry, position);

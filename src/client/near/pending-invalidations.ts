@@ -24,7 +24,8 @@ export class PendingInvalidations {
   acknowledged = 0;
   private waiting = noNames();
   /**
-   * The names in the current attempt. New failures go to `waiting`, since they are newer than it.
+   * The invalidations that are being retried right now. Any that fail in the meantime go to
+   * `waiting`, because this attempt was sent before them and so can't stand in for them.
    */
   private sending = noNames();
   private attempt: Promise<void> | null = null;

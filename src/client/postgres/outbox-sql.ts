@@ -13,12 +13,15 @@ import { locks, safeSearchPath } from './sql-text.js';
 /** This is below the default deadlock_timeout, so the relay gives way before a migration fails. */
 const tableLockTimeout = `'500ms'`;
 /**
- * A queue table's statistics are always outdated, so these settings force the planner to use the
- * indexes.
+ * The outbox constantly fills and empties, so its statistics are always outdated. These settings
+ * force the planner to use the indexes anyway.
  */
 const relaySettings = `${safeSearchPath} SET lock_timeout = ${tableLockTimeout} SET jit = off
   SET enable_seqscan = off SET enable_bitmapscan = off SET plan_cache_mode = force_generic_plan`;
-/** A relay holds no other lock at this point, so it can wait longer. */
+/**
+ * Takes the advisory lock that makes relays run `claim` and `settle` one at a time. The relay holds
+ * no other lock yet, so it can't cause a deadlock, and may wait longer than usual.
+ */
 const waitForOtherRelays = `SET LOCAL lock_timeout = '2s';
   PERFORM pg_advisory_xact_lock(${locks.relay});
   SET LOCAL lock_timeout = ${tableLockTimeout};`;
@@ -51,6 +54,14 @@ const invalidationList = `json_agg(CASE
       THEN ARRAY[kind, coalesce(tag, ${unprefixed})]
       ELSE ARRAY['clear', left(${unprefixed}, 200)] END)`;
 
+/**
+ * In this SQL, `tgcache.prefixes` has a row per prefix with its cursor (`applied`), its receipt and
+ * the last outbox row that was deleted (`deleted_xid`, `deleted_id`). A `late` transaction is one
+ * that was still running at the previous cursor. `check_restored()` raises an error while a dump is
+ * being restored. `tgcache.incarnation` holds a random ID that is part of the identity. That table
+ * is unlogged, so a crash or a promotion empties it and changes the identity. It is therefore safe
+ * to commit asynchronously: if a commit is lost, the prefix is cleared anyway.
+ */
 export const relayFunctions = `
 -- As it is STABLE, all its queries have the snapshot that it returns as the cursor.
 CREATE OR REPLACE FUNCTION tgcache.read(

@@ -67,7 +67,9 @@ export class PostgresOutbox implements Outbox {
   private async findLostTable(client: Queryable): Promise<string | null> {
     const text = `${limitLockWaits} SET LOCAL jit = off; ${findLostWatches(this.prefix)}`;
     const { exists, example } = await queryRow<LostWatches>(client, text);
-    // A restore creates the triggers last, so keep looking while a function has no trigger yet.
+    // `exists` means that a watch's trigger function has no row in `tgcache.watches`, and `example`
+    // is a table that uses such a function. A restore creates the triggers last, so keep looking
+    // even if there is no such table yet.
     this.mayHaveLostWatches = exists === 'true';
     return example;
   }

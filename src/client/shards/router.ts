@@ -117,6 +117,7 @@ export class Router {
 
   /** Resolves when all submitted operations are answered. */
   async settled(): Promise<void> {
+    // Put a time limit on returning the jobs of timed-out pops, or an outage could block closing.
     for (const pipeline of this.pipelines.all) pipeline.limitRecovery();
     const isBusy = () => [...this.pipelines.all].some(({ isIdle }) => !isIdle);
     while (isBusy() || this.waiting.length + this.lookups > 0) await pause(retryMs);
@@ -143,7 +144,7 @@ export class Router {
     if (this.version === this.directory.version) return;
     this.version = this.directory.version;
     this.moved.clear();
-    // A shard that is gone cannot answer MOVED.
+    // Reroute now instead of waiting for MOVED, which a shard that is gone would never send.
     for (const pipeline of this.pipelines.all) {
       const isForeign = ({ lane }: Operation) =>
         lane !== null && this.pipelineFor(lane.slot) !== pipeline;
@@ -189,6 +190,7 @@ export class Router {
       return 'again';
     }
     this.moved.set(slot, owner.id);
+    // hold() pauses the pipeline, and returns the function that resumes it.
     if (++operation.redirects > 2) setTimeout(this.pipelines.of(owner.id).hold(), retryMs);
     this.lanes!.takeBack(operation, slot);
     void this.directory.refresh();
@@ -198,6 +200,7 @@ export class Router {
   /** Finds out whether a redirect to an unknown node points to this shard's leader or elsewhere. */
   private async identify({ pipeline, connection, error }: Redirect): Promise<void> {
     const { route } = pipeline;
+    // Send nothing more until we know. If the node can't list the shards, leave() switches nodes.
     const release = pipeline.hold();
     this.identifying.add(pipeline);
     const reply = await bounded(connection.send(listShards), { ms: answerMs }).catch((why) => why);

@@ -19,7 +19,7 @@ import {
   shardsOf,
 } from './records.js';
 
-/** For each shard, the message `proven`. Its text is the name of the proof. */
+/** Maps each shard to its `proven` message, whose text starts with the pass's ID. */
 export type Proof = ReadonlyMap<string, Message>;
 
 /** A finished pass. It counts as a proof once `accept` is called. */
@@ -40,7 +40,7 @@ interface Pass {
 }
 
 const never = Number.NEGATIVE_INFINITY;
-/** Maximum number of passes, and of own requests, that are remembered. */
+/** How many passes, and how many of this process's requests for a pass, are remembered. */
 const rememberedMax = 128;
 
 export class Proofs {
@@ -102,7 +102,10 @@ export class Proofs {
     this.wake();
   }
 
-  /** Call before a request for a pass is sent. Passes that follow it in the log begin after now. */
+  /**
+   * Call before sending the `asked` message with this ID. If the feed reports a `begun` message
+   * after that one, its pass must have queried the database later than now.
+   */
   asking(id: string): void {
     remember(this.asksSentAtMs, id, elapsedMs());
   }
@@ -138,6 +141,8 @@ export class Proofs {
 
   private takeMessage(message: Message, feed: ShardId): void {
     const { key, kind, text } = message;
+    // `sourceKeys` is the record's key if there is only one. Otherwise, keys end in their shard's
+    // ID.
     const shard = key === sourceKeys ? onlyShard : String(feed);
     // Ignore a message from the wrong shard. A relay that hasn't heard of a slot migration yet
     // writes one shard's record to another.

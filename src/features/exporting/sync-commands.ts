@@ -156,8 +156,9 @@ export class SyncCommands {
   }
 
   /**
-   * Writes the keys to the spool, and returns the round in which each record was last copied.
-   * `onMoment` is called at the point in time that the copy reflects.
+   * Writes the keys to the spool. A key that changes in the meantime is written again in a later
+   * round, so this returns each record's last round, which identifies its newest copy in the spool.
+   * `onMoment` is called at the point in time that the finished copy reflects.
    */
   private async copyKeys(client: Client, spool: KeySpool, onMoment: () => void) {
     const { clock, dataDir, group, listeners } = this.parts;

@@ -39,7 +39,10 @@ function sealOf(key: string, text: string, rights: string): string {
   return createHmac('sha256', key).update(`${text}\n${rights}`).digest('base64url');
 }
 
-/** The signature of the third cookie, from which that of a login cannot be calculated. */
+/**
+ * Derives the `tgcache-page` cookie's signature from the login's. It is a one-way function, so the
+ * page cookie can't be turned into a login cookie.
+ */
 const pageSealOf = (seal: string) => createHmac('sha256', 'page').update(seal).digest('base64url');
 
 interface Cookie {
@@ -104,6 +107,8 @@ function loginOfCookie(server: LoginParts, cookie: Cookie): Login | null {
     sharedSettings.clusterSetting(keyName) === key &&
     !acl.logouts.has(id) &&
     rightsOf(server, user) === rights;
+  // The login ends at `untilMs`, or when one of `ids` is logged out. The signing key's ID is used
+  // to end all logins together.
   const ends = { untilMs: cookie.untilMs, ids: [id, logoutId(key)] };
   // `isOpen` would mean a client that hasn't logged in, because no password is needed.
   return holds() ? { user, isOpen: false, holds, cookie: ends } : null;

@@ -55,7 +55,10 @@ export interface Route<Parts = unknown> {
    * confirmed (confirmAt() in confirm-login.ts) before acting on another node.
    */
   readonly allowsProvisional?: true;
-  /** The answer contains only results of commands, and these confirm the login themselves. */
+  /**
+   * The response only contains the results of Redis commands. The route needn't reject a
+   * provisional login, because each command is checked against the current users when it runs.
+   */
   readonly onlyCommands?: true;
   /**
    * The request has its own client instead of that of the connection. It is closed with the
@@ -99,10 +102,16 @@ export function takesShard({ path, access }: Route): boolean {
   return path.startsWith('/v1/') || ['/', '/pipeline', '/multi-exec'].includes(path);
 }
 
-/** These show no more than INFO and CLUSTER NODES, which a node answers while it loads. */
+/**
+ * The paths that are served while the node is still loading its data. They reveal no more than INFO
+ * and CLUSTER NODES, which also work during that time.
+ */
 const pathsWhileLoading = ['/metrics', '/v1/cluster', '/closest/{lat}/{lon}', '/v1/me'];
 
-/** Returns whether the route must wait for the users. The dispatcher decides that for commands. */
+/**
+ * Returns whether the route must wait until a starting node has loaded its ACL users. Routes that
+ * only run commands needn't, because each command waits by itself if it has to.
+ */
 export function needsUsers({ path, onlyCommands }: Route): boolean {
   return onlyCommands !== true && !pathsWhileLoading.includes(path);
 }

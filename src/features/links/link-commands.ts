@@ -96,6 +96,7 @@ async function link(parts: LinkCommandParts, client: Client, args: Args): Promis
   const what = args.text(2).toLowerCase();
   const name = args.count > 3 ? args.text(3) : '';
   const isForced = args.count > 5 && args.is(5, 'FORCE');
+  // INCOMPLETE lets the home move even if the new home may lack some of the keys.
   const isIncomplete = args.count > 5 && args.is(args.count - 1, 'INCOMPLETE');
   if (what === 'list' && args.count === 3) {
     return client.reply.text(latin1(JSON.stringify(await links.report())));
@@ -170,7 +171,11 @@ function replyJson(reply: ReplySink, text: string): void {
   else reply.error(text);
 }
 
-/** The options of ADD that take no value, and the fields that they set. */
+/**
+ * The options of ADD that take no value, and the fields that they set. REPLACE lets the link
+ * overwrite existing keys, and DROP stops an existing link from copying prefixes that aren't
+ * listed.
+ */
 const flags = [
   ['TLS', 'tls'],
   ['REPLACE', 'replaces'],
@@ -280,6 +285,7 @@ async function open(parts: LinkCommandParts, client: Client, text: string): Prom
   const reader = await parts.linkReaders.open(client, asked);
   if (typeof reader === 'string') return client.reply.error(reader);
   const { group, report } = parts;
+  // `reader.offer` describes what this cluster will send over the connection.
   const opened = { cluster: report.clusterId, isLeader: group.isLeader, ...reader.offer };
   // `takesEvicted` tells the reader that NEXT may include its count of evicted keys.
   client.reply.text(JSON.stringify({ ...opened, takesEvicted: true }));

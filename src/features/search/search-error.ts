@@ -3,6 +3,7 @@
 /** Ends a command. The message is its reply. */
 export class SearchError extends Error {}
 
+/** Ends a command whose timeout has passed. */
 export class TimeIsOver extends SearchError {}
 
 /** Makes client input safe to quote in an error, by truncating it and removing line breaks. */

@@ -7,8 +7,9 @@ export const shardBackupLimits = {
   pauseMsMax: 10_000,
   handOverWaitMs: 4000,
   /**
-   * Maximum time for which writes are held. It is below `limits.waitMsMax`, after which they would
-   * be refused. Followers give up after three election timeouts, so it is also at most two of them.
+   * Writes are held for at most `holdMsMax` or `holdElectionsMax` election timeouts, whichever is
+   * shorter. Both end before a waiting write would fail: the leader refuses it after
+   * `limits.waitMsMax`, and a follower gives up on a forwarded write after three election timeouts.
    */
   holdMsMax: 1000,
   holdElectionsMax: 2,

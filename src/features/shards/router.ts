@@ -79,6 +79,7 @@ export class Router implements ShardRouter {
     const slot = spec.name === 'exec' ? slotOfTransaction(client, args) : slotOfCommand(spec, args);
     if (slot === NO_SLOT) return refuse(unsupported(spec, args));
     const refusal = refusalOfSlot(shard, slot);
+    // At this point, a negative slot means that the keys are in several slots (CROSSSLOT).
     if (refusal === null || slot < 0) return refuse(refusal);
     // A client that `hasLeft` has closed its side of the connection, so its command isn't held.
     if (this.held[slot] === 1 && !client.hasLeft) return this.hold(client);

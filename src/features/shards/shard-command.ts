@@ -93,11 +93,14 @@ async function run(
     case 'invite':
       return invite(parts);
     case 'leave':
+      // If leaving is allowed, first make sure that another shard has our changes to the shared
+      // users.
       if (rules.leave(await log.current())[1] === Answer.ok) await orders.beforeLeaving();
       return log.apply('leave', undefined);
     case 'share':
       return share(parts, false);
     case 'appoint':
+      // Makes this the ordering shard, which logs changes to the shared users first.
       return orders.appoint();
     case 'disable':
       return shardName.disable();

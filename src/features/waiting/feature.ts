@@ -49,6 +49,7 @@ function create({ server }: FeatureHost): Waiting {
   const blockingKeys = () =>
     [
       ['total_blocking_keys', new Set([...waitingClients.keyNames(), ...keyWaits.names]).size],
+      // `true` selects the keys whose deletion ends the wait with an error, as for XREADGROUP.
       ['total_blocking_keys_on_nokey', waitingClients.keyNames(true).size],
     ] as const;
   return {

@@ -31,13 +31,15 @@ export class LostNodes {
   isReady = false;
   private readying: Promise<boolean> | null = null;
   private readonly writer: LogWriter;
-  /** The ids of the nodes without a connection, or that are stuck. */
+  /**
+   * The IDs of the nodes that are disconnected, or are turning clients away (as with a hung disk).
+   */
   private absent: readonly string[] = [];
   /** Monotonic time at which the node of a process was first found to be absent. */
   private readonly absentSince = new Map<string, number>();
-  /** The processes for which the entry that gives them up is in the log. */
+  /** The processes whose SETTLE from giveUp() has been proposed, but not applied yet. */
   private readonly givingUp = new Set<string>();
-  /** No process was given up after this index. */
+  /** A log index at or after the last SETTLE that gave up on a process, under any leader. */
   private givenUpIndex = 0;
 
   constructor(private readonly parts: LostNodesParts) {
@@ -108,6 +110,7 @@ export class LostNodes {
       this.givingUp.delete(owner);
       this.givenUpIndex = group.appliedIndex;
     };
+    // The outcome is `return`, which puts the elements back, or `done` with `lost-pops drop`.
     const words = [lostOutcome(settings), owner];
     if (!this.writer.writeAsLeader(settleSpec, words, 0, done)) this.givingUp.delete(owner);
   }

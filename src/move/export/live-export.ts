@@ -57,6 +57,7 @@ export async function exportLive(
   clearInterval(timer);
   changes.close();
   await server.close();
+  // This throws if any data couldn't be sent to the followers.
   changes.checkVerdict();
 }
 

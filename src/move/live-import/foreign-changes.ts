@@ -69,8 +69,9 @@ export class ForeignChanges {
       let isRepeated = false;
       for (let isComplete = false; !isComplete; ) {
         const entries = await this.read(id);
-        // Skip the commands that the import replayed, which lie between the SET and DEL of its
-        // marker.
+        // The import replays the source's commands on large values, and those look like client
+        // writes. So it sets a marker key (`repeatMark`) before them and deletes it afterwards, and
+        // we skip everything in between.
         const others = entries.filter(({ event, key }) => {
           const isMark = key?.toString('latin1', 0, repeatMark.length) === repeatMark;
           if (isMark) isRepeated = event === 'set';

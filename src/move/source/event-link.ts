@@ -22,7 +22,9 @@ const silenceMs = 60_000;
 const channel = /^__keyspace@(\d+)__:(.*)$/s;
 
 export class EventLink {
+  /** Unlike a replication link, this one never starts with an RDB file of all keys. */
   readonly isFullCopy = false;
+  /** A placeholder, because events have no replication ID or offset to resume from. */
   readonly position: Position = { id: 'events', offset: 0, database: 0 };
   private changes: (() => Changes) | null = null;
   private readonly client: RespClient;

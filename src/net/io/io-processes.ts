@@ -63,7 +63,7 @@ class IoProcess {
     });
     const receive = (bytes: Buffer) => {
       reader.read(bytes);
-      // Further commands would only add replies to those that wait for the process.
+      // If the process is behind on taking replies, stop reading commands, which would add more.
       if (channel.writableLength > netLimits.ioWaitingBytesMax) channel.pause();
     };
     const pipe = child.stdio[4] as Socket;
@@ -90,7 +90,7 @@ class IoProcess {
       this.unpassed.delete(socket);
     });
     const message = { id, ...(clientCertificates === undefined ? {} : { clientCertificates }) };
-    // If it got the socket instead of its handle, the process would begin to read too early.
+    // Pass the raw handle. Given a Socket, the process would start reading before it is set up.
     this.unpassed.set(socket, { message, handle: accepted._handle as Socket });
     if (!this.isPassing) this.passNext();
     return socket;
@@ -190,6 +190,7 @@ export class IoProcesses {
       accepted.destroy();
       return true;
     }
+    // After the handshake, the process first sends one line of JSON with the client's certificate.
     let line = '';
     const receive = (bytes: Buffer) => {
       line += bytes.toString('latin1');

@@ -96,7 +96,8 @@ export class ReceivedBatches {
     const { error, ...examined } = this.examine(bytes);
     if (error !== null) return refuse(error);
     const { sender, message } = head;
-    // The follower's clients wait for this entry, so it gets the entry and its commit right away.
+    // The follower's clients are waiting for this entry. awaitedBy() makes the core send it the
+    // entry and the new commit index immediately, instead of with the next tick.
     const logged = (index: LogIndex) =>
       consensus.driver!.act((core) => core.awaitedBy(from, index));
     const refused = () => refuse(isInTerm() ? overloadedText : null);

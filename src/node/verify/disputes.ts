@@ -24,6 +24,8 @@ export function trackDispute(
     if (disputedIndex === 0) return false;
     const report = reports.find((each) => isSame(each, node));
     if (report === undefined) return true;
+    // `found` is a string if the node couldn't compute a digest. Otherwise, the node has lost its
+    // disputed data if it has received a snapshot since the dispute.
     return typeof report.found !== 'string' && report.found.copiedIndex > disputedIndex;
   };
   // `overwritten` lists the nodes whose disputed data has been replaced. `clearedIndex` is the
@@ -36,8 +38,8 @@ export function trackDispute(
   const isDisputed = result.nodes.some((node) => node.result === 'disputed');
   const nodes = result.nodes.map(({ disputedIndex: _, ...node }): NodeVerdict => {
     const before = last?.nodes.find((each) => isSame(each, node));
-    // A node that wasn't checked may also have the correct data, so it keeps its mark. A cluster's
-    // only node has nobody to disagree with.
+    // A node that wasn't checked may also have the correct data, so it keeps its `disputedIndex`. A
+    // cluster's only node has nobody to disagree with.
     const earlier = before && result.nodes.length > 1 ? openDisputeOf(last!, before) : 0;
     const marked = { ...node, disputedIndex: isDisputed ? result.index : earlier };
     return openDisputeOf(result, marked) > 0 ? marked : node;

@@ -18,7 +18,10 @@ export interface Writer {
 
 interface Write {
   readonly bytes: number;
-  /** The replies that its client is owed after the previous large write's, including its own. */
+  /**
+   * Counts down to this write's reply. Replies arrive in order, so it starts as the number of
+   * commands since the client's previous large write, including this one.
+   */
   repliesLeft: number;
 }
 

@@ -27,15 +27,18 @@ export interface ReplyTaker {
 export class ReplyQueue {
   /** What the link has not taken yet. */
   readonly output: ReplyBuffer;
-  /** Receives a reply that must follow those of pending commands. The group then queues it. */
+  /**
+   * A scratch buffer for a reply that can't go to `output` yet, because earlier commands are still
+   * pending. The group takes it from here, and delivers it after their replies.
+   */
   readonly later: ReplyBuffer;
-  /** Receives the other replies. It is `output`, or discards them. */
+  /** Where replies are normally written. It is `output`, or discards them if replies are off. */
   private sink: ReplySink;
   /** True from the access to `next` until the reply is complete. */
   private isReplying = false;
   /** Push messages that arrived while a reply was being written; null if there are none. */
   private heldPushes: WaitingPushes | null = null;
-  /** Length of the messages that wait and are shared with other clients. */
+  /** The size of the queued push messages that are shared with other clients instead of copied. */
   pushBytes = 0;
   /** State of CLIENT REPLY SKIP: whether the next command gets no reply, or the current one. */
   skips: 'next' | 'this' | null = null;

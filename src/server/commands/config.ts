@@ -183,7 +183,8 @@ function set(parts: ConfigCommandParts, client: Client, args: Args, reply: Reply
     }
     if (named.has(name)) return reply.error(failed(name, 'duplicate parameter'));
     named.add(name);
-    // A shared setting may raise the level of the cluster before the login is checked again.
+    // Refuse shared settings from a provisional login right here. Its user may have been revoked,
+    // and the change could raise the cluster's level before that is checked again.
     const needsLeader = isShared(parts, name)
       ? client.session.isProvisional
       : name === 'requirepass' && !mayUseRequirepass(parts, client);
@@ -298,7 +299,8 @@ async function share(
     settings.set(password.name, password.value);
     parts.live.refresh();
   }
-  // The change may have failed, or one of another client may have followed it.
+  // Take `notify-keyspace-events` from the log again, because our change may have failed, or
+  // another client may have changed it since.
   if (values.has(keyEventsSetting)) adoptKeyEvents(parts);
   if (outcome === null) succeed(parts, changes, client.reply);
   else client.reply.error(changeRefusal(outcome, seenBy(client, group), args));
@@ -361,7 +363,8 @@ function succeed(
 
 function revert(parts: ConfigCommandParts, changes: readonly Change[]): void {
   for (const { name, before } of changes) parts.settings.set(name, before);
-  // This reloads the previous files. Otherwise, the next change would be blamed for their errors.
+  // conflict() also reloads the files that settings refer to, such as TLS certificates. Do that for
+  // the restored values now, or the next CONFIG SET would be blamed for any errors in those files.
   parts.settings.conflict();
   parts.live.refresh();
 }

@@ -62,7 +62,8 @@ export function transactionCommands(
     local(
       'discard',
       1,
-      // Waits for pending commands, because a pending WATCH would be recorded after the end.
+      // Unlike MULTI, this waits for pending commands. Otherwise, a pending WATCH would take effect
+      // after DISCARD has cleared the watches.
       { ...shared, since: '2.0.0', summary: 'Drops the queued commands without running them.' },
       discard,
     ),
@@ -157,7 +158,8 @@ function exec(
   }
   // `dirty` means that a command couldn't be queued, and `isRedirected` that one got MOVED.
   if (session.dirty || (session.isRedirected && args.attempt === null)) {
-    // The pending WATCH would otherwise be recorded after the end of the transaction.
+    // Wait for a pending WATCH, which would otherwise take effect after the abort has cleared the
+    // watches.
     if (session.watchMissing && client.pending > 0) return 'drain';
     const text = 'EXECABORT Transaction discarded because of previous errors.';
     return abort(parts, client, reply, text);
@@ -239,8 +241,9 @@ function changedRights(
 }
 
 /**
- * Returns whether EXEC must wait for pending commands: a WATCH may be among them, they may find
- * a watched key that was missing, or a local command may depend on them.
+ * Returns whether EXEC must wait for the client's pending commands. One of them may be a WATCH, or
+ * may see a watched key that was missing at WATCH (`missingWatches`) and has been created since. A
+ * queued local command may also depend on their effects.
  */
 function mustDrain(client: Client, queued: CommandQueue): boolean {
   if (client.session.watchMissing || client.session.missingWatches.length > 0) return true;
@@ -263,7 +266,10 @@ function runHere(
   client.session.endTransaction();
 }
 
-/** Builds the transaction. Its messages are held back until it is known to have taken effect. */
+/**
+ * Builds the transaction. Whatever its PUBLISH commands send is held back until it is known to have
+ * taken effect.
+ */
 function prepare(parts: TransactionCommandParts, client: Client, queued: CommandQueue): Execution {
   const { pubsub, acl } = parts;
   const { database: databaseBefore, protocol: protocolBefore } = client;
@@ -318,6 +324,7 @@ function addCommand(
       client.replies.capture((sink) => runLocal(parts, client, spec, args, sink)),
     );
   } else if (spec.kind !== 'session-read') {
+    // If a restricted user runs a script, this attaches the user's ACL rules to the command.
     const sent = withRights(parts.nodeId, client, spec, args);
     transaction.queue(sent.spec, sent.args, client.database);
   }

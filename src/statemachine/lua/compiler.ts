@@ -62,8 +62,11 @@ export interface Site {
 const levelsMax = 200;
 /** Maximum nesting depth of the JavaScript that is generated for one expression. */
 const depthMax = 150;
-/** The most stack that V8 may need to parse a function, and how much it always has free. */
+/**
+ * The most stack that V8 may need to parse one function. A script that would need more is refused.
+ */
 const parserBytesMax = 470_000;
+/** The stack that is always left for V8's parser, however deep the script's calls are. */
 const freeParserBytesMax = 100_000;
 /** Stack space of the parser for each enclosing statement. */
 const blockBytes = 800;
@@ -75,7 +78,10 @@ export const shortListMax = 32;
  */
 const chargedTokensMin = 256;
 const tokensPerStep = 16;
-/** Number of registers that the next call of a function overwrites in any case. */
+/**
+ * V8's interpreter keeps temporary values in registers, which can keep garbage alive. The next call
+ * overwrites this many of them anyway, so only statements that use more have to clear them.
+ */
 const callRegisters = 3;
 /** Up to this many frame slots are cleared by assignments. Larger ranges use fill(). */
 const clearedInPlaceMax = 12;
@@ -916,7 +922,8 @@ class Compiler {
     // V8 takes a register for each argument that is written out, and limits their number.
     if (given.length > shortListMax) return `...spread(${this.listAsArray(given)},${site})`;
     const values = given.map(single);
-    // Calls within the arguments change the recorded position, so it is set again before this call.
+    // The machine records the Site of the current call for error messages. Calls within the
+    // arguments overwrite that, so `spread` and `at` set it again just before this call.
     if (last.isMany) values[values.length - 1] = `...spread(${last.js},${site})`;
     else if (values.some((js) => js.includes('('))) values.push(`at(${site},${values.pop()})`);
     return values.join();
@@ -977,7 +984,8 @@ class Compiler {
     const behind = items.slice(list.length);
     const isPlain = list.length === 0 || behind.every(({ isNamed }) => isNamed);
     if (isPlain) {
-      // Only the last element expands to several values. Older cluster levels lack this rule.
+      // In `{f(), x = 1}`, `f()` isn't the last element, so it only gives one value. Older cluster
+      // levels lack this rule.
       if (list.length > 0 && behind.length > 0 && this.options.isBounded) {
         list.push(plain(single(list.pop()!)));
       }

@@ -65,6 +65,7 @@ export class CallCosts {
 
 /** Returns the work for the data that a write has added or removed, such as a range of members. */
 export function stepsOfChange({ group }: KeyspaceSpec, bytes: number): number {
+  // Strings and whole keys are handled with bulk copies, which cost less per byte than members do.
   const isWhole = group === 'string' || group === 'generic' || group === 'server';
   return Math.abs(bytes) / (isWhole ? copiedBytesPerStep : comparedBytesPerStep);
 }

@@ -42,9 +42,12 @@ export class ScriptStore {
     readonly scriptBytes: number;
     readonly cached: Set<string>;
     readonly cachedBytes: number;
-    /** The scripts that were added to that map since. */
+    /** The SHA-1s of the scripts that the transaction has added to `scripts`. */
     readonly added: string[];
-    /** The cached scripts that SCRIPT LOAD has named since. */
+    /**
+     * The cached scripts that SCRIPT LOAD has loaded again. If the transaction succeeds, they no
+     * longer count as cached.
+     */
     readonly loaded: string[];
   } | null = null;
 

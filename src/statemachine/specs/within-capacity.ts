@@ -31,7 +31,10 @@ import { stringBytesMax } from './spec-helpers.js';
  * reads. The worst case is building a sorted set from a set of short numbers.
  */
 const growthMax = 32;
-/** The same ratio for a link's batch, where a few bytes may change a member of a shared tree. */
+/**
+ * The same ratio for a link's batch, where a few bytes may change a member of a tree that COPY has
+ * shared. That copies tree nodes, and so allocates up to MEMBER_CHANGE_BYTES.
+ */
 const batchGrowthMax = MEMBER_CHANGE_BYTES / 8;
 /** Spare pages for rounding: one per size class, and one for a string that grows. */
 const roundingPages = SIZE_CLASSES + 1;
@@ -129,7 +132,8 @@ export function admitsTogether(
   if (needed > (capacity.pagesToGrow - roundingPages) * SLAB_PAGE_BYTES) return false;
   if (!adds) return true;
   if (capacity.isOverdrawn && !keyspace.canEvict()) return false;
-  // Check the key count and the total charge. Below `fullTreeBytesMin`, no tree can be full.
+  // With 0 blocks, hasRoomForBlocks() just checks the key count and the total charge. While all
+  // data together is below `fullTreeBytesMin`, no single tree can have reached its size limit.
   return capacity.hasRoomForBlocks(0) && usedBytes < capacity.limits.fullTreeBytesMin;
 }
 
@@ -146,7 +150,8 @@ function pagesInMemory(context: ApplyContext, spec: WriteSpec, args: Args): numb
 
 function checkAndApply(context: ApplyContext, spec: WriteSpec, args: Args, reply: ReplySink): void {
   const { capacity } = context.keyspace;
-  // `lastRefusal` is set once the key count or the total charge has used up its reserve.
+  // `lastRefusal` is an error text once the key count or the total charge is too close to its fixed
+  // maximum for another write to be safe. Otherwise, it is null.
   const refusal = capacity.lastRefusal ?? treeRefusal(context, spec, args);
   if (refusal !== null && mayAdd(spec, args))
     return reply.error(context.keyspace.budget.noteLimit(refusal));

@@ -31,8 +31,8 @@ export function sendStreamed(
   isLong: boolean,
   reply: ReplySink,
 ): void {
-  // Call defers() even if this reply cannot wait, because the sink must get the same calls on all
-  // nodes.
+  // Call defers() even if this reply can't wait. `mayWait` can differ between nodes, and the sink
+  // must get the same calls on all of them.
   const isWanted = isLong && reply.defers(Number.POSITIVE_INFINITY);
   if (isWanted && late.mayWait !== false) return reply.late(late);
   while (!late.next(reply));

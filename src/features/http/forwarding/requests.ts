@@ -27,6 +27,7 @@ export async function atOwner(
 ): Promise<void> {
   const slot = slotOf(key, 0, key.length);
   let shard = shards.ownerOf(slot);
+  // Remember the body once it has been read, in case the slot turns out to have moved.
   exchange.bodies.keep(exchange.request);
   for (let tries = 1; tries <= httpLimits.forwardTriesMax; tries++) {
     try {
@@ -82,6 +83,7 @@ async function pass(
       body,
       isRouted,
     });
+    // The other shard refused the login (401) or replied with MOVED (421), which atOwner() follows.
     if (answer.status === 401 || answer.status === 421) {
       const text =
         method === 'HEAD' ? await textOfHead(answer, exchange) : await errorIn(answer, shard);

@@ -25,6 +25,7 @@ function isSender(value: unknown): value is Sender {
   return typeof id === 'number' && [name, address, user].every((text) => typeof text === 'string');
 }
 
+/** A ChangeSender is `[log index, place, key hash, sender's node, sender's number]`. */
 const isChange = (value: unknown): value is ChangeSender =>
   Array.isArray(value) &&
   value.length === 5 &&
@@ -32,6 +33,7 @@ const isChange = (value: unknown): value is ChangeSender =>
 
 /** Returns null if the answer is invalid. */
 function sendersIn(answer: unknown): ChangeSenders | null {
+  // The lists are for deleted keys, other changes to keys, and changes to whole databases.
   const { deleted, changed, databases } = Object(answer) as Partial<ChangeSenders>;
   const isWhole = [deleted, changed, databases].every(
     (some) => Array.isArray(some) && some.every(isChange),
@@ -66,7 +68,8 @@ export class SenderExchange {
 
   private async ask(newestIndex: number): Promise<void> {
     const { peerRpc, keyHistory } = this.parts;
-    // Other nodes may have applied less than this one, so each change is asked for twice.
+    // Ask for the changes after the index of the poll before last. That covers each change twice,
+    // in case the other node hadn't applied it yet the first time.
     const answers = await peerRpc.callAll('change-senders', this.knownIndex);
     const reported = [...answers.values()].map(sendersIn).filter((senders) => senders !== null);
     for (const senders of reported) {

@@ -115,6 +115,7 @@ function* nextKeys(index: SearchIndex, cursor: { record: number; end: number }):
   const keys: Uint8Array[] = [];
   yield* index.catchUp();
   for (let bytes = 0; cursor.record < cursor.end && bytes < DELETED_BYTES; cursor.record++) {
+    // Let other work run after every 1,024 records.
     if (endsBatch(cursor.record)) {
       yield;
       yield* index.catchUp();

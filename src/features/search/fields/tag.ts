@@ -73,7 +73,9 @@ export class TagField extends Field<readonly string[]> {
       const quoted = scanner.take(quotation);
       const found = quoted ?? scanner.expect(unquotedTag);
       const text = quoted ? literalOf(quoted[1] ?? quoted[2]!) : textOf(scanner, found[2]!);
+      // A search for the empty tag is an error unless the field has INDEXEMPTY.
       if (text === '') checkEmptyValues([this]);
+      // An affix is a prefix or suffix match, such as `sho*` or `*oes`. It is null without a star.
       const affix = quoted
         ? null
         : affixOf([this], isCaseSensitive ? text : lowerCase(text), found);

@@ -160,6 +160,7 @@ export class SearchIndex {
     if (wallAheadMs !== this.wallAheadMs) this.beginWalk();
     this.wallAheadMs = wallAheadMs;
     if (this.walkAt !== null) return this.walk(this.walkAt);
+    // Mark the records whose key or one of whose hash fields has expired.
     return rows.deadlines.takeDue(rows.count, nowMs, (row) => records.mark(rows.records.get(row)));
   }
 
@@ -224,14 +225,16 @@ export class SearchIndex {
     const { rows } = this;
     yield* rows.remove(row);
     this.changed?.add(row);
+    // Removing a row moves the last one into its place, so both row numbers have changed.
     this.changed?.add(rows.count);
     if (row < rows.count) this.records.setRow(rows.records.get(row), row);
   }
 }
 
 /**
- * Returns when a row must next be rechecked. An expired field hides the following deadline until it
- * is removed, so in that case the row is due again in the next millisecond.
+ * Returns when a row must next be rechecked, which is when its key or a hash field expires. A hash
+ * only reports its earliest field deadline, even if that field has expired but hasn't been removed
+ * yet. In that case, the row is checked again in the next millisecond.
  */
 function dueMsOf(keyspace: StreamedView, record: number, key: KeyReader): number {
   const dueMs = Math.min(keyspace.dueMs(record) || NEVER, key.fieldDueMs || NEVER);

@@ -171,7 +171,10 @@ function visitRun(
   }
 }
 
-/** Moves a list to another owner, and corrects the pairs that refer to it. */
+/**
+ * Gives a term or a row a new number. It moves list `from` in `own` to `to`, and updates the
+ * matching pairs in `others`. `shift` strips the occurrence count from a stored position.
+ */
 function* renumber(own: PairLists, others: PairLists, from: number, to: number, shift: number) {
   for (let nth = own.length(from) - 1; nth >= 0; nth--) {
     const at = own.locate(from, nth);

@@ -20,7 +20,9 @@ interface PeerCommandParts
   extends Pick<Server, 'acl' | 'budget' | 'dispatcher' | 'pubsub' | 'group' | 'sharedSettings'> {
   readonly log: ShardLog;
   readonly peers: PeerConnections;
+  /** The handlers for ASK requests, by name. */
   readonly answers: ShardHandlers;
+  /** Handles the HTTP requests that other shards forward to this one. */
   readonly receiver: Pick<LocalSpec, 'run'>;
 }
 
@@ -56,7 +58,7 @@ export class PeerCommands {
         ...described,
         // Don't wait for the client's pending commands.
         anytime: true,
-        // Statistics count the command that this one passes to the log, not this one.
+        // RULE and STORE submit another command to the log, and statistics only count that one.
         delegates: true,
         summary: 'Receives updates, keys and published messages from another shard.',
         syntax: '<ASK | RULE | STORE | PUBLISH | HTTP> argument argument [argument ...]',

@@ -27,6 +27,7 @@ export class Work {
   keep(bytes: number): void {
     this.keptBytes += bytes;
     const { budget } = this;
+    // Tell the node that this memory will be garbage after the command, so that it can collect it.
     if (bytes > 0) budget?.noteGarbage(bytes);
     if (budget !== null && !budget.fits(this.keptBytes)) throw new Refusal(budget.refuseMemory());
   }
@@ -45,7 +46,10 @@ export class Work {
     this.add(1 + Math.floor(length / BYTES_PER_STEP));
   }
 
-  /** Charges for parsing a text. Its size is limited elsewhere, so this only counts for scripts. */
+  /**
+   * Charges for parsing a text. Its size is limited elsewhere, so this raises `stepsMax` by the
+   * same amount, and the steps only count toward the limit of a script that runs the command.
+   */
   countBytes(length: number): void {
     const steps = stepsOfText(length);
     this.steps += steps;

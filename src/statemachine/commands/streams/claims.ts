@@ -117,6 +117,7 @@ function xclaim(context: ApplyContext, args: Args, reply: ReplySink): void {
       }
       if (pending === null && !isForced) return false;
       if (pending !== null && !isIdle(pending, nowMs, minIdleMs)) return false;
+      // onceMore() adds one to the delivery count.
       const before = pending?.deliveries ?? 1n;
       const deliveries = options.deliveries ?? (onlyIds ? before : onceMore(context, before));
       const delivery = { id, deliveredMs: deliveredMsOf(context, options), deliveries };
@@ -227,6 +228,7 @@ function takeOver(
       claimed.push(entry);
     }
   };
+  // `entriesMax` caps one command's work, and `pieceEntries` is how many are read at a time.
   let checksLeft = Math.min(count * checksPerEntry, entriesMax);
   for (let from = first; ; ) {
     const found = groups.pendingFrom(group, from, pieceEntries);

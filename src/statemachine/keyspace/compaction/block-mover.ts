@@ -43,6 +43,7 @@ export class BlockMover {
   /** Moves a block of which `length` bytes are used, and returns its new address. */
   moveBlock(address: number, length: number): number {
     const moved = this.blocks.copy(address, length);
+    // `false` says that this is a slab block, not a separate buffer.
     this.blocks.free(address, false);
     this.charge(length);
     return moved;

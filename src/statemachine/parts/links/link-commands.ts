@@ -74,7 +74,10 @@ export interface NextPosition {
    * them.
    */
   readonly dropped?: readonly string[];
-  /** The `link-version` under which the link accepted the batch. Releases up to 0.5.0 omit it. */
+  /**
+   * The value of `link-version`, a setting that changes along with the links' homes, when the
+   * leader built the batch. Releases up to 0.5.0 omit it.
+   */
   readonly version?: string;
 }
 
@@ -111,8 +114,9 @@ function apply(context: ApplyContext, args: Args, reply: ReplySink): void {
   for (let key = firstKey; key < args.count; key += argumentsOfKey) {
     const start = args.start(key + 1);
     const end = args.end(key + 1);
-    // Skip the key if this cluster became its home while the batch was in flight. But it remains a
-    // copy if a reader has only made us the home of an overlapping longer or shorter prefix.
+    // Skip the key if this cluster became its home while the batch was in flight. A key can match
+    // two prefixes, though, such as `k:` and `k:a:`. If one has its home here and the other
+    // elsewhere, the key is still a copy, so it is written.
     const isHere = links.homes.isHere(args.bytes, start, end);
     if (isHere && !(hasLines && links.homes.isElsewhere(args.bytes, start, end))) continue;
     if (!applyCopied(context, args, key)) missing.push((key - firstKey) / 3);
