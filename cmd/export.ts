@@ -16,6 +16,7 @@ import { say, terminal } from './terminal.js';
 export interface ExportOptions extends NodesOptions {
   readonly for?: TargetName;
   readonly listenPassword?: string;
+  /** The size of the replication backlog in bytes, for `export serve`. */
   readonly backlog?: number;
   readonly allShards?: true;
 }
@@ -32,6 +33,7 @@ export async function exportFile(file: string, options: ExportOptions): Promise<
   // The verdict lists what is left out of the export. Its check() throws if there was anything.
   const verdict = new Verdict(say);
   const { index, keys, indexes } = await readRdb(request, verdict, outputOf(file).write);
+  // An RDB file can't hold search indexes, so `indexes` has a message for each one left out.
   for (const line of indexes) verdict.lose({ kind: 'other', name: line }, line);
   say(`Exported ${keys} keys for ${target} (log index ${index})`);
   const shard = await shardNameAt(nodesOf(options));

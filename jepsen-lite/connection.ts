@@ -16,7 +16,8 @@ const connectMsMax = 1000;
 
 export class Connection extends RespClient {
   private constructor(address: HostPort) {
-    // An unexpected reply would be taken for the reply to the next command.
+    // This sees each reply first, and returns true to discard it. A reply that no command is
+    // waiting for closes the connection, because it could be mistaken for the next command's reply.
     const intercept = () => {
       if (!this.isWaiting) this.close();
       return this.isClosed;

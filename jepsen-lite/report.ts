@@ -32,6 +32,7 @@ export function phaseLine(phase: PhaseSummary): string {
     `${phase.unknown} unknown`,
     ...phase.measurements,
   ];
+  // `kind` names the cluster's setup, such as `redirect`, `forward` or `shards`.
   const where = `${nodes} nodes, ${phase.network}, ${kind}`;
   const head = `${verdict.padEnd(9)} ${nemesis.padEnd(22)} ${where.padEnd(29)}`;
   const shown = problems.slice(0, shownMax).map((problem) => `\n  ${problem}`);

@@ -29,6 +29,7 @@ const writersCount = 3;
 const faultMsMax = 2000;
 
 export interface NearCachesOptions {
+  /** A deliberate bug to plant in the near caches, to show that the workload detects it. */
   readonly fault?: Fault;
   /**
    * True if the keys don't all fit in the cluster's memory, so any key may be evicted at any time.
@@ -78,7 +79,8 @@ class NearCaches implements Workload {
     const left = this.context.random.next() % clientKinds.length;
     const kinds = clientKinds.filter((_, at) => at !== left);
     try {
-      // The applications are ready once they hold one of these values.
+      // Write a few keys first, because an application only reports that it is ready once it has
+      // cached a value.
       for (const [at, writer] of this.writers.entries()) {
         const key = this.prefix + this.keysOf(at)[0]!;
         await waitFor(`a write of ${key}`, async () => (await this.set(writer, key)) || null);

@@ -6,7 +6,8 @@ import { localNodes } from '../settings/sources.js';
 import { cgroupLimit } from './cgroup-memory.js';
 
 /**
- * Returns this node's share of its container's or machine's memory, which local nodes split evenly.
+ * Returns this node's share of its container's or machine's memory. If `cluster start` runs several
+ * nodes on one machine, it tells each how many there are, and they get equal shares.
  */
 export function detectMemory(): DetectedMemory {
   // Without a limit this is 0, undefined or about 2^64, depending on the version of Node.js.

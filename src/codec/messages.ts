@@ -38,8 +38,8 @@ const numbers: Readonly<Record<Kind, number>> = {
   'lease-return': 12,
 };
 /**
- * A flag in the kind byte: the message ends with `leaseMs` (u32), a duration for read leases.
- * Releases at level 5 don't support it.
+ * A flag in the kind byte: the message ends with `leaseMs` (u32), which says how much longer read
+ * leases may last. Releases below level 6 don't support it.
  */
 const withLease = 128;
 const leaseBytes = 4;

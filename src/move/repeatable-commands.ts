@@ -78,7 +78,8 @@ export const repeatableAsReplicated: ReadonlySet<string> = new Set([
   'xnack',
   'xidmprecord',
   'xcfgset',
-  // The replay script in live-import/large-values.ts first checks that all scores are equal.
+  // This command's result is only defined if all scores are equal, so the replay script in
+  // live-import/large-values.ts checks that first.
   'zremrangebylex',
   'pexpireat',
   'persist',

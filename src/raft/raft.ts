@@ -172,8 +172,10 @@ export class RaftCore {
   }
 
   /**
-   * Returns what this node knows of the commit index of the cluster, or null without contact to a
-   * leader within the minimum election timeout.
+   * Returns what this node knows about the cluster's commit index, or null if it hasn't heard from
+   * a leader within the minimum election timeout. On a follower, `round` is the newest heartbeat
+   * round that it has answered. `confirmed` is the newest round whose answer reached the leader,
+   * and after which a majority still followed that leader.
    */
   get contact(): Contact | null {
     const { leader } = this.roles;
@@ -237,7 +239,10 @@ export class RaftCore {
     return statusOf(this.state, this.roles.leader);
   }
 
-  /** Number of ticks until one has more to do than count, if nothing else happens. At least 1. */
+  /**
+   * The number of ticks until one of them has work to do, such as sending a heartbeat, if nothing
+   * else happens first. An idle node can sleep until then. It is at least 1.
+   */
   get nextWork(): number {
     return Math.max(1, this.roles.nextWork);
   }
@@ -556,7 +561,11 @@ export class RaftCore {
     }
   }
 
-  /** The applied index must not go back, nor get ahead of the durable log. */
+  /**
+   * Starts installing a snapshot that replaces wrong data (see awaitRepair()). Returns false if no
+   * repair is awaited, or if the snapshot would move the applied index back or beyond the durable
+   * log.
+   */
   private beginRepair(from: NodeId, meta: SnapshotMeta): boolean {
     const { state } = this;
     const { log } = state;

@@ -301,6 +301,7 @@ export class PeerConnection {
   #opened(): void {
     this.#open = true;
     this.#cancelTimeout();
+    // The peer is identified now, so allow it to send full-sized frames and messages.
     this.frames.trust();
     const { clock, silenceMs, events } = this.#options;
     // Snapshot streams have their own timeout.

@@ -32,6 +32,7 @@ export interface TimedEntry {
  */
 export interface Replay {
   readonly machine: StateMachine;
+  /** The term of the last entry that `machine` includes, or 0 if it is empty. */
   readonly term: Term;
   readonly entries: AsyncIterable<TimedEntry>;
   /** The last index that the node knew to be committed. */

@@ -274,7 +274,9 @@ export class Locks implements AsyncDisposable {
   }
 
   /**
-   * Forwards identity events for a lock's shard to the listener. Returns a function that stops it.
+   * Tells the listener about changes to the cluster's identity, such as another cluster taking over
+   * its addresses, but ignores the replacement of shards that don't have this lock. Returns a
+   * function that removes the listener.
    */
   private watchShardOf(
     name: string,
@@ -303,7 +305,9 @@ export class Locks implements AsyncDisposable {
     readonly shard: string | undefined;
   }> {
     const key = this.keyspace.fullKey(name);
-    // A cluster that is no longer a shard returns its epoch only if the key is named twice.
+    // The reply starts with the read's log position. Passing the key twice asks the node to add the
+    // slot's epoch even if the cluster has no other shards. It may have had some before, and tokens
+    // must not go back.
     const reply = await this.keyspace.read(['TGCACHE', 'GET', key, key]);
     const [text, holder] = reply as readonly Reply[];
     const { position, epoch } = parseReadPosition(String(text));

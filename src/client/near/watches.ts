@@ -10,7 +10,10 @@ export class Watch {
   isWritten = false;
   /** Called when the feed reports a change. */
   onChange: (() => void) | null = null;
-  /** The two newest changes of each key, the newest first. */
+  /**
+   * The two newest changes of each key, newest first. Two are enough for onlyChangeAfter() to tell
+   * one change from several.
+   */
   private readonly changes = new Map<string, readonly LogPosition[]>();
   /** The newest flush of each shard. */
   private flushes: readonly LogPosition[] = [];
@@ -82,8 +85,8 @@ export class Watches {
   }
 
   /**
-   * Marks the key's watches as written and unregisters them, because a tag's key may have very
-   * many.
+   * Like written(), but also unregisters the key's watches, so that later writes needn't visit them
+   * again. It is used for a tag's key, which every running load with that tag watches.
    */
   writtenForAll(key: string): void {
     this.written(key);

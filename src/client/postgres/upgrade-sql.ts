@@ -6,6 +6,10 @@
 import { literal, safeSearchPath } from './sql-text.js';
 import { newRowId } from './tables-sql.js';
 
+/**
+ * The words that divide up version 1's trigger code. A template's parts are listed between
+ * `num_nulls` and `concat`, and `tags :=` separates the key templates from the tag templates.
+ */
 const markers = 'num_nulls|concat|tags :=';
 /** Matches the literals, column references and markers in the trigger code of version 1. */
 const tokens = `(E{0,1}'([^']|'')*'|(NEW|OLD)[.]("([^"]|"")*"|[a-z0-9_]+)|${markers})`;

@@ -12,7 +12,9 @@ import type { ReplicaState } from './state.js';
 
 export interface CatchUpParts {
   readonly state: Pick<ReplicaState<unknown>, 'whole' | 'generation' | 'id'>;
+  /** Applies feed entries to the replica. */
   readonly take: (received: readonly FeedEntry[]) => void;
+  /** The feed's stream name for XREAD. */
   readonly stream: Buffer;
   readonly keyspace: Keyspace;
 }
@@ -49,7 +51,8 @@ export class CatchUp {
           if (codeOf(error) === 'TOOOLD') return null;
           throw error;
         });
-      // The feed gets the same error and starts again.
+      // TOOOLD means that the node no longer has the changes after `id`. The replica's own feed
+      // gets the same error and reloads all keys, so wait for that.
       if (reply === null) await state.whole(generation + 1);
       else if (state.generation === generation) {
         const received = parseFeedEntries(reply);

@@ -12,7 +12,8 @@ export class FeedEntries {
   private buffer: ReplyBuffer | null = null;
 
   private get encoded(): ReplyBuffer {
-    // Long values are not copied until they are sent to the client.
+    // With `true`, the buffer accepts streamed replies, so large values are only copied when they
+    // are sent to the client.
     this.buffer ??= new ReplyBuffer(() => {}, true);
     return this.buffer;
   }

@@ -111,8 +111,9 @@ export class EditLog implements KeyListener {
   }
 
   /**
-   * Returns a cursor, or null if these changes are not held. Its events are `whole`, `edit` with
-   * the commands as its value, and those of whole databases.
+   * Returns a cursor over the changes after a position, or null if the ring doesn't have them. A
+   * change's event is `whole` if the key's entire state must be sent, `edit` if its value holds
+   * commands to replay, or a database event such as `flushdb`.
    */
   after(position: Position): Cursor | null {
     return this.ring?.behind(position) ?? null;
@@ -179,7 +180,10 @@ export class EditLog implements KeyListener {
     return named;
   }
 
-  /** Values are only read after the command, because it opens them with the same shared objects. */
+  /**
+   * Called after each write command. We only read the changed values now, because the keyspace
+   * opens values through reusable objects, which the command was still using while it ran.
+   */
   applied(spec: CommandName, args: Args): void {
     this.finishEdits({ spec, args });
   }

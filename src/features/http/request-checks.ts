@@ -16,8 +16,9 @@ import { type Parameter, queryParametersOf, type Route } from './route.js';
 const unusedId = '999999999999999';
 
 /**
- * Harmless forms of commands without keys. checkRight() really runs these, because only that waits
- * until the node has loaded its users.
+ * For some commands without keys, a form that changes nothing. checkRight() runs this form after
+ * checking the permission, because a real command waits until a starting node has loaded its users,
+ * whereas user.check() only consults the ones that it has now.
  */
 const harmless: ReadonlyMap<string, readonly string[]> = new Map([
   ['client|kill', ['CLIENT', 'KILL', 'ID', unusedId]],

@@ -8,7 +8,9 @@ export async function syncWith({ caller, request, server, shards }: Exchange): P
   let token = Number(request.headers['upstash-sync-token'] ?? 0);
   const { client } = caller;
   if (token > 0 && (shards !== null || senderOf(request) !== null)) {
-    // The token may be a position in the log of any shard. Only local reads can lag behind it.
+    // With shards, the token may be an index in another shard's log, so we can't compare it with
+    // ours. Reads can only be stale with `read-consistency local`, and in that case we treat the
+    // token as newer than anything here, which makes this node catch up with its leader.
     if (server.settings.redisValue('read-consistency') !== 'local') return;
     token = Number.MAX_SAFE_INTEGER;
   }

@@ -115,6 +115,7 @@ export class RunningLinks implements LinkClients {
         ? connection.ask(...words)
         : connection.askWithoutTimeout(words, signal));
       const isLost = reply instanceof Error && connection.isClosed;
+      // NoAnswer's second argument says whether the command was sent, and so may have taken effect.
       return isLost ? new NoAnswer(reply.message, true) : reply;
     } catch (error) {
       return new NoAnswer(reasonsOf(servers, (error as AggregateError).errors), false);

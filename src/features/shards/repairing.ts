@@ -114,7 +114,8 @@ export class Repairs {
     const first = await this.checkedCensus(taker);
     let changes: ReturnType<typeof changesOf>;
     try {
-      // Two shards whose addresses changed at the same time can't find each other without this.
+      // Log the other shards' news, which includes their addresses. Otherwise, two shards whose
+      // addresses changed at the same time couldn't find each other.
       for (const news of first.all.slice(1)) await log.learn(news);
       await orders.repair(first, taker.places);
       changes = await this.reclaim(await taker.confirmed(await this.endSteps(taker, first)));
@@ -138,6 +139,7 @@ export class Repairs {
   private async checkedCensus(taker: CensusTaker): Promise<Census> {
     const { log, clock, shardName } = this.parts;
     const state = await log.current();
+    // This throws if the node's `shard-name` setting names a different shard.
     if (state.isRestored) shardName.check(ownShard(state).name);
     // A restored shard only learns about shards that were added after its backup when they contact
     // it, so give them time to do that.

@@ -16,7 +16,10 @@ export const waitingLimits = {
   waitedKeysShownMax: 500,
   /** Number of consumer groups with waiting clients that a node reports. */
   waitedGroupsShownMax: 2000,
-  /** Number of records that one periodic check searches for lists that nobody reads. */
+  /**
+   * How many records the leader scans per periodic check, to warn about lists that take much memory
+   * and can't be evicted, although no client is waiting for them.
+   */
   unreadListRecordsPerCheck: 4096,
   /** Maximum number of keys that the client list shows for a blocked client. */
   clientWaitKeysMax: 5,

@@ -591,7 +591,10 @@ export class WaitQueue implements HandOutListener, WriteTrigger {
 
   // HandOutListener
 
-  /** Reading and acknowledging entries changes a stream without an event, so it wakes no group. */
+  /**
+   * Notes that a key with waiting clients has changed, so that they may be served. Reading or
+   * acknowledging stream entries causes no event, so it doesn't wake any consumers.
+   */
   event(_kind: unknown, event: string, bytes: Uint8Array, start: number, end: number): void {
     const name = latin1(bytes, start, end);
     if (this.keys.has(name) && event !== 'xgroup-createconsumer') this.changedNames.add(name);
@@ -615,7 +618,8 @@ export class WaitQueue implements HandOutListener, WriteTrigger {
     const queued = this.waits.get(nameOf(owner, wait));
     if (queued === undefined) return;
     this.replicateSoon();
-    // While the table is full, commands do not run.
+    // A null answer normally means that the command found nothing. But while the table of
+    // handed-out elements is full, it means that the command didn't run at all.
     if (answer === null && !this.parts.group.state.handedOut.isFull) {
       queued.hasFoundNothing = true;
       if (!this.isElsewhere(queued)) this.due.delete(queued);

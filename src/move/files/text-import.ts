@@ -29,7 +29,8 @@ export class TextImport implements FileImport {
       throw new FileError('only RDB files can have keys outside database 0');
     }
     this.decode = decoderOf(first);
-    // Reserves memory for the longest record. Only a value in base64 can be longer.
+    // Reserve memory for the longest record that we parse at once. A base64 value may be longer,
+    // and reports its own memory through `onGrow`.
     onGrow(limits.httpJsonBytesMax);
     this.records = new AnyRecords(new Base64Value(valueBytesMax, onGrow));
   }

@@ -24,6 +24,10 @@ import { UserCopier } from './users.js';
 export const savedAuditSchema = z.object({
   /** The cluster's eviction count and the sources' slot assignment when the import began. */
   basis: z.string(),
+  /**
+   * What has been copied so far: library names, each index's name and definition, and each user's
+   * name and a digest of its rules.
+   */
   libraries: z.array(z.string()),
   indexes: z.array(z.tuple([z.string(), z.string()])).default([]),
   users: z.array(z.tuple([z.string(), z.string()])),
@@ -178,6 +182,7 @@ export class Audit {
    */
   private async checkSlots(): Promise<void> {
     const slots = await this.readSlots();
+    // CLUSTER NODES shows a slot in square brackets while it is being migrated.
     if (slots === this.slots && !slots.includes('[')) return;
     this.options.verdict.lose(
       { kind: 'other', name: 'slots' },

@@ -26,6 +26,7 @@ export class FunctionCopier {
 
   /** Reads the libraries of one source, and changes the cluster. Calls must not overlap. */
   async copy(source: string, reader: Pick<SourceReader, 'ask'>): Promise<void> {
+    // The leading space keeps a source's name from colliding with a library's in the verdict.
     const thing = { kind: 'functions', name: ` ${source}` } as const;
     const libraries = await librariesOf(reader);
     const failure = libraries instanceof Error ? libraries : await this.take(source, libraries);

@@ -37,6 +37,7 @@ export class SourceServer {
     return new SourceServer(info, modules.match(/(?<=^module:name=)[^,]+/gm) ?? []);
   }
 
+  /** Whether it supports the FAILOVER command, which came in Redis 6.2 and isn't for clusters. */
   get hasFailover(): boolean {
     return this.canHoldWrites && !this.isCluster;
   }
@@ -56,7 +57,10 @@ export class SourceServer {
     return this.number >= 7;
   }
 
-  /** Redis before 7.0 cannot read the values that the cluster sends. */
+  /**
+   * Whether it can replicate from tgcache after the switch, so that clients can switch back. Redis
+   * before 7.0 can't read the values that tgcache sends.
+   */
   get canFollow(): boolean {
     return this.number >= 7;
   }

@@ -235,6 +235,7 @@ export class MemberChanges implements Membership {
       ? this.quorumRefusal(core, wanted, `remove ${id}`)
       : null;
     if (fault !== null) return fault;
+    // Forget any request to join from this node, so that it isn't added back automatically.
     this.options.reconciler.decline(id);
     return { wanted, note: `${id} is no longer a member` };
   }

@@ -11,11 +11,12 @@ import { nodeLimits } from '../limits.js';
 /** The pause after each step, which takes about a ms. */
 const pauseMs = 3;
 /**
- * Maximum rate at which memory is returned. The garbage collector frees all that it finds at once,
- * and the node may have to wait for that, so it must find only an arena or two each time.
+ * The maximum rate at which memory is returned. A garbage collection frees all released arenas
+ * together, and the node may have to wait for that. At this rate, each collection only finds one or
+ * two.
  */
 const returnedBytesPerMs = 128 * 1024;
-/** Maximum number of steps without a pause while the keyspace grows faster than that. */
+/** The most steps to take in a row while the keyspace is larger than `allowedBytes`. */
 const hurriedStepsMax = 32;
 
 interface Memory extends Pick<Keyspace, 'hasSurplusMemory' | 'returnMemory'> {
@@ -38,6 +39,7 @@ export class SurplusMemory {
     private readonly keyspace: () => Memory,
     /** Returns the size of the keyspace above which unused pages are returned without a wait. */
     private readonly allocatedBytesMax: () => number,
+    /** If given, it receives each arena that the keyspace has released, in order to free it. */
     private readonly free?: (arena: ArrayBuffer) => void,
   ) {
     this.cancel = this.wait(false);

@@ -352,6 +352,8 @@ export class SentBatches {
     const at = this.batches.findIndex((batch) => batch.message === message);
     const isProbe = message === this.probe;
     if (at < 0 && !isProbe) return;
+    // A null error means that the node can no longer log anything in this term, so the commands may
+    // be sent to the next leader.
     if (error === null) this.endedTerm = this.term;
     if (isProbe) this.probe = 0;
     else if (error === null) this.sendAgain(at);

@@ -22,8 +22,12 @@ export interface CheckRoundOptions {
   readonly consensus: Consensus;
   readonly clock: Pick<Clock, 'after' | 'monotonicMs'>;
   readonly electionTimeoutMs: number;
-  /** These two also accept this node's own ID. Undefined means that there was no response. */
+  /**
+   * Asks a node to postpone its snapshots. Resolves to true once it is ready for the check, false
+   * if the check should wait for it, and undefined if it didn't respond. `to` may be this node.
+   */
   readonly prepare: (to: NodeId) => Promise<boolean | undefined>;
+  /** Asks a node, which may be this one, for its digest. Undefined means that it didn't respond. */
   readonly fetchDigest: (to: NodeId, index: LogIndex) => Promise<DigestAnswer | undefined>;
   readonly isConnected: (to: NodeId) => boolean;
 }

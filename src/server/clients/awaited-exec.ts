@@ -4,7 +4,11 @@
  */
 import { HeldReply } from '../../statemachine/api/values.js';
 
-/** The errors after which a write may have taken effect. */
+/**
+ * The errors after which a write may have taken effect. The last three come from TGCACHE ONCE: DONE
+ * means that the write ran but its reply was too long to store, and the other two mean that the
+ * outcome of earlier tries is no longer known.
+ */
 const mayHaveRun = /^(UNCERTAIN|DONE|FORGOTTEN|NOSESSION) /;
 const codeBytesMax = 16;
 
@@ -18,6 +22,9 @@ export class AwaitedExec extends HeldReply {
     super({ of: 'read' });
   }
 
+  /**
+   * `bytes` is 0 before the first value, so only EXEC's own nil counts, and not one in its array.
+   */
   override nilArray(): void {
     if (this.bytes === 0) this.isDiscarded = true;
     super.nilArray();

@@ -8,7 +8,7 @@ export interface Subscriber {
   readonly isEncrypted: boolean;
   readonly user: User;
   readonly subscriptions: Subscriptions;
-  /** True while its waiting messages exceed the amount that every client is allowed. */
+  /** True while its unsent messages exceed the small amount of memory that any client may use. */
   readonly hasBacklog: boolean;
   /** Sends a message that is not the reply to a command. */
   push(message: Push): void;

@@ -136,8 +136,8 @@ export class UsageMeter implements ExecutionMeter {
   }
 
   /**
-   * All commands that were called or refused, by full name. Commands that only nodes log are left
-   * out, because a single BLPOP would otherwise count three times.
+   * All commands that were called or refused, by full name. The nodes' internal commands are left
+   * out. Otherwise, one BLPOP would also count as the HAND-OUT and SETTLE that are logged for it.
    */
   get all(): ReadonlyMap<string, CommandUsage> {
     return new Map([...this.byName].filter(([name]) => this.parts.table.named(name) !== null));
@@ -152,7 +152,10 @@ export class UsageMeter implements ExecutionMeter {
     return this.weightOf(usage, args) === 0 ? untimed : this.parts.clock.monotonicMs();
   }
 
-  /** Reverts begin(), for a command that stalled and will be retried, or for a console read. */
+  /**
+   * Reverts begin(), for a command that stalled and will be retried, or for one of the web
+   * console's own reads, which don't count in the statistics.
+   */
   undoBegin(): void {
     this.current.calls--;
   }
@@ -183,8 +186,9 @@ export class UsageMeter implements ExecutionMeter {
     // Sampling would miss further slow calls, so measure each of the next few.
     current.exactThrough = Math.max(current.exactThrough, current.calls + sampleEvery);
     if (!(origin instanceof Client)) return;
-    // Only commands on keys are ever pending.
-    // settle() updates the client's expected time per command, and spend() uses up its turn.
+    // settle() updates the estimate of how long the client's pending commands will take. That only
+    // applies to commands that go through the group, which are those with an opcode. spend()
+    // charges the time to the client, which has to pause once it has used too much.
     if (current.isLong && 'opcode' in spec) origin.time.settle(ms);
     origin.time.spend(ms);
   }

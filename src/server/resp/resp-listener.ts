@@ -67,9 +67,11 @@ export class RespListener implements ClientListener {
       network: options.network,
       buffer: new ReadBuffer(limits.clientReadBytes),
       allowHalfOpen: true,
-      // KeepAlive configures it.
+      // Turn off the listener's own TCP keepalive, because `this.keepAlive` manages that per
+      // socket.
       keepAlive: false,
-      // The listener may accept several connections at once, up to the room below `maxclients`.
+      // The listener may accept several connections at once, as long as they fit under
+      // `maxclients`. `surplus` is the number of open connections minus that limit.
       batches: { clock: server.clock, capacity: () => -server.connections.surplus },
       onArrival: () => {
         this.arrivals++;

@@ -69,6 +69,7 @@ export function nameNeedsSpace(level: number, args: Args): boolean {
 function hasSpaceForName(context: ApplyContext, args: Args, record: number): boolean {
   const growth = args.length(2) - args.length(1);
   const { keyspace, level, isAdmitted } = context;
+  // `isAdmitted` means that the enclosing transaction's memory was already checked as a whole.
   if (isAdmitted || !nameNeedsSpace(level, args)) return true;
   const { maxmemory, usedBytes, protectedBytes } = keyspace;
   if (maxmemory === 0 || usedBytes + growth <= maxmemory) return true;
@@ -196,7 +197,7 @@ function putAs(
 ): number {
   const { keyspace } = context;
   const name = new ByteRange(args.bytes, args.start(2), args.end(2));
-  // Redis deletes the old key and creates a new one.
+  // When it overwrites a key, Redis deletes it and creates a new one, so send the `new` event too.
   if (keyspace.find(name.bytes, name.start, name.end, database) !== ABSENT) {
     context.notify('n', 'new', args, 2, database);
   }
@@ -204,6 +205,7 @@ function putAs(
   if (edited) keyspace.markEdited(record);
   if (staysProtected) keyspace.protectKey(record);
   if (!wasExempt || keyspace.isExempt(record)) return record;
+  // This applies `default-ttl` and `max-ttl` to the deadline.
   const limited = context.limited(due);
   if (limited !== due) keyspace.setDue(record, limited);
   return record;
@@ -313,6 +315,7 @@ export const keyCommands: readonly KeyspaceSpec[] = [
       summary: 'Marks keys as used for eviction, and counts how many of them exist.',
       syntax: 'key [key ...]',
     },
+    // `false` says that the client doesn't want the value, so eviction ignores a miss.
     countFound((context, args, index) => context.find(args, index, false)),
   ),
   readSpec(

@@ -35,10 +35,13 @@ function replyKeyNames(keyspace: KeyspaceView, records: readonly number[], reply
 function keys(context: ReadContext, args: Args, reply: ReplySink): void {
   const { keyspace, database } = context;
   const pattern = new Uint8Array(args.view(1));
+  // 42 is `*`, which matches every key.
   const all = pattern.length === 1 && pattern[0] === 42;
   keyspace.budget.visited(2 * keyspace.recordLimit);
   const glob = new LimitedGlob(pattern, keyspace.budget);
   const wants: KeyTest = (...key) => all || glob.matches(...key);
+  // After the last key, finish() returns an error if matching took too much work. Its argument says
+  // that the reply is streamed.
   replyKeys(keyspace, database, wants, reply, undefined, () => glob.finish(true));
 }
 

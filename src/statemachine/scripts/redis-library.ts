@@ -73,7 +73,10 @@ export class RedisLibrary {
   private readonly costs: CallCosts | null;
   /** One sink is enough, because the commands of a script are not nested. */
   private readonly sink: LuaSink;
-  /** The last command error, held back until we know whether the script returns it as its reply. */
+  /**
+   * The last error from a command. The host counts the errors that scripts catch, so we hold this
+   * one back until we know that the script doesn't return it as its own reply.
+   */
   private lastError: { readonly table: Table; readonly text: string } | null = null;
 
   constructor(private readonly parts: RedisLibraryParts) {

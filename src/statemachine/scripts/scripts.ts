@@ -42,11 +42,15 @@ const shaLength = 40;
 const chunkName = 'user_script';
 /** Compiled scripts are spread over this many engines, and evicted one engine at a time. */
 const enginesMax = 10;
-/** Arguments up to this size stay in their machine until its next script. */
+/**
+ * After a script has run, larger arguments are released immediately. Smaller ones stay in the
+ * engine until its next script replaces them.
+ */
 const keptArgumentBytes = 64 * 1024;
 /**
- * Apart from its data, a node has three times the memory limit for one command. With a limit up to
- * this size, a command and its garbage need nearly all of that.
+ * Apart from its data, a node's memory is three times the limit for one command. If that limit is
+ * this size or less, a running command and its garbage need nearly all of that memory, which leaves
+ * little for compiled scripts. See fitInto().
  */
 const tightCommandBytes = 64 * 1024 * 1024;
 
@@ -132,7 +136,10 @@ export class Scripts implements KnownScripts {
     this.functions.forget(oldest);
   }
 
-  /** Call before each entry. Nothing refers to the arguments of earlier entries' scripts. */
+  /**
+   * Call before each log entry. It lets `args` reuse its memory, because nothing still refers to
+   * the arguments of commands that earlier entries' scripts called.
+   */
   beginEntry(): void {
     this.args.reuse();
   }
@@ -170,6 +177,7 @@ export class Scripts implements KnownScripts {
     const script = this.sentBefore(args, at) ?? this.compile(args.text(at));
     if (typeof script === 'string') return script;
     this.byLength.set(script.source.length, script);
+    // The store marks scripts that only EVAL has cached, as opposed to SCRIPT LOAD.
     const isCached = !isLoaded && this.clusterLevel >= Level.evalScriptMarks;
     if (keeps) this.store.add(script.sha, script.source, this.budget.bytesMax, isCached);
     return script;

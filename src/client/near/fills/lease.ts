@@ -54,7 +54,10 @@ export class Lease {
     return false;
   }
 
-  /** Extends the lease until release(). `holder` may be the token of another process. */
+  /**
+   * Keeps renewing the lease until release(), as long as it has the token `holder`. That is another
+   * process's token if this load found the lease taken and went ahead without waiting for it.
+   */
   keep(holder: string, failed: (error: Error) => void): void {
     const renew = () => this.set(holder, ['IFEQ', holder]).catch(failed);
     this.renewing = setInterval(renew, this.ttlMs / renewalsPerTtl).unref();

@@ -32,8 +32,8 @@ const forAllShards: ReadonlySet<string> = new Set([
 interface Unit {
   readonly commands: readonly Args[];
   /**
-   * The commands' names, saved because logging a large command overwrites its name
-   * (BatchWriter.take).
+   * The commands' names, saved for retries. A large command's buffer is turned into its log entry
+   * in place, which overwrites the name.
    */
   readonly names: readonly string[];
   readonly isTransaction: boolean;
@@ -234,6 +234,7 @@ export class RoutedCommands {
     this.collectedBytes += bytes;
     const total = this.collectedBytes + caller.replyBytes;
     if (total > httpLimits.httpRepliesBytesMax) {
+      // `true` says that the commands may already have run.
       throw new NoAnswer(`the answers are over ${httpLimits.httpRepliesBytesMax} bytes`, true);
     }
     await new Promise<void>((resolve) => {

@@ -42,6 +42,8 @@ async function importKeys(exchange: Exchange): Promise<void> {
     keysAtOnce,
   });
   try {
+    // This yields the body as it arrives. The callback says how much client memory the request
+    // needs once `received` bytes have arrived.
     const parts = bodies.parts(exchange, (received) => Math.min(held, received));
     await importFile(parts, sender, {
       valueBytesMax: server.live.bulkBytesMax,

@@ -89,7 +89,10 @@ interface DatabaseChange extends PastChange {
 /** Returns whether the key no longer exists after the event. */
 const isEnding = (name: string) => name === 'del' || name === 'rename_from' || name === 'move_from';
 
-/** Returns the last bytes and the length of a key as one number. */
+/**
+ * Combines a key's last bytes and its length into one number. The rings don't store key names, so
+ * they identify a key by this number together with its hash.
+ */
 function tailOf(bytes: Uint8Array, start: number, end: number): number {
   let tail = end - start;
   for (let at = Math.max(start, end - 4); at < end; at++) tail = (tail << 8) ^ bytes[at]!;
@@ -248,6 +251,7 @@ export class KeyHistory implements HandOutListener {
     this.countOffset();
     const isExpired = kind === 'x' || kind === 'e';
     const ring = this.rings[isExpired ? 'expired' : isEnding(name) ? 'deleted' : 'changed'];
+    // A ring skips changes that arrive so fast that they would be overwritten within seconds.
     if (!ring.takes(this.parts.group.keyspace().unixMs)) return;
     const hash = hashBytes(bytes, start, end);
     const tail = tailOf(bytes, start, end);

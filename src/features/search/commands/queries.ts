@@ -46,6 +46,7 @@ export async function runQuery<Found>(
     })
     .finally(() => {
       call.checkRights('read', named.index.definition);
+      // This throws if the index's hash slot is no longer served by this shard.
       call.checkShard(named.index.definition);
     });
   return prepared.answer(found);

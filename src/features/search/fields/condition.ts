@@ -78,6 +78,7 @@ export class AnyOf implements Condition {
     for (const part of this.parts) {
       const alone = yield* part.estimate(index, among);
       rows += alone.rows;
+      // Each part also costs a pass over a bitmap with one bit per row, in without().
       work += alone.work + index.rows.count / 64;
     }
     return { rows: Math.min(rows, among), work };

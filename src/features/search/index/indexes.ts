@@ -48,6 +48,7 @@ export class Indexes implements KeyListener {
   timeouts = 0;
   /** Time that this node has spent on indexing and searching. */
   workedMs = 0;
+  /** Reserves the indexes' memory out of `maxmemory`, through the log. */
   private readonly reserved: ReservedMemory;
   private isScheduled = false;
   /** False while there is too little memory for index builds to add rows. */
@@ -165,7 +166,10 @@ export class Indexes implements KeyListener {
     });
   }
 
-  /** The full scan starts after the entry, so it also finds keys that an undone flush restored. */
+  /**
+   * Rescans all keys after a flush. The scan starts once the log entry has been applied, so it also
+   * finds the keys if a script's flush is rolled back.
+   */
   flushed(database = 0): void {
     if (database !== 0) return;
     for (const named of this.byName.values()) {
@@ -189,7 +193,11 @@ export class Indexes implements KeyListener {
     return sumOf(this.searched, ({ queue }) => queue.bytes);
   }
 
-  /** Each index has its own extra allowance, so that a slow one can't lock out the others. */
+  /**
+   * Returns true if a search of this size may be queued. Normally, all queued searches must fit in
+   * `bytesMax.waiting`. But an index whose own queue is within a small share of that may go on
+   * until twice the limit, so that one slow index can't lock out the others.
+   */
   private mayWait({ queue }: NamedIndex, bytes: number): boolean {
     const most = this.bytesMax.waiting;
     const isInShare = queue.bytes + bytes <= most / searchLimits.searchWaitingShares;
@@ -291,6 +299,7 @@ export class Indexes implements KeyListener {
   private boundCopies(): void {
     const copied = sumOf(this.searched, ({ index }) => index.copiedBytes);
     if (copied === 0) return;
+    // Queued searches beyond their normal limit (see mayWait()) take space from the copies.
     const inShares = Math.max(0, this.waitingBytes - this.bytesMax.waiting);
     if (copied + this.cursors.bytes + inShares <= this.bytesMax.copied) return;
     const largest = [...this.searched].reduce((a, b) =>

@@ -9,7 +9,10 @@ export class Table {
   /** Prefix sums of the rows' approximate sizes: `sizes[n]` is the size of the first n rows. */
   private readonly sizes = [0];
 
-  /** `showsNull` is set after GROUPBY, when missing values are returned as null, not omitted. */
+  /**
+   * `total` is the number of results before the final LIMIT. `showsNull` is set after GROUPBY, when
+   * missing values are returned as null instead of being omitted.
+   */
   constructor(
     readonly rows: readonly Row[],
     readonly names: readonly string[],

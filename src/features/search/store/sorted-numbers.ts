@@ -57,6 +57,7 @@ export class SortedNumbers {
   /** Visits the rows with numbers from `low` to `high`. */
   *eachRow(low: number, high: number, visit: (row: number) => void): Steps {
     for (let page = 0, work = 0; page < this.counts.length; page++) {
+      // Yield after about BATCH rows. A page's binary searches count as eight rows.
       work += 8 + this.visitPage(page, low, high, visit);
       if (work < BATCH) continue;
       work = 0;

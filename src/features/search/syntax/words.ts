@@ -15,6 +15,7 @@ export const defaultStopWords: ReadonlySet<string> = new Set(
 const [STEMMED_BYTES_MIN, STEMMED_BYTES_MAX] = [4, 64];
 const BACKSLASH = 92;
 const beyondAscii = /[\x80-\xff]/;
+/** SPECIAL includes PLAIN's bit, so ORing a word's bytes only gives PLAIN if all of them are. */
 const [SEPARATOR, PLAIN, SPECIAL] = [0, 1, 3];
 /** Classifies each byte. A word of only PLAIN bytes needs no lowercasing or unescaping. */
 const kinds = Uint8Array.from({ length: 256 }, (_, byte) => {

@@ -131,7 +131,11 @@ function loadChunk(context: ApplyContext, args: Args, reply: ReplySink): void {
   });
 }
 
-/** Builds the chunk that a link sends. Each of `names` encodes some changed byte ranges. */
+/**
+ * Builds the chunk that a link sends. For other types, commandsFor() gets the names of the changed
+ * members. A filter has no members, so each of its `names` instead encodes a list of changed byte
+ * ranges, which rangesIn() decodes.
+ */
 export const changedChunks: MemberCommands = {
   names: ['bf.loadchunk'],
   commandsFor(keyspace, record, names) {

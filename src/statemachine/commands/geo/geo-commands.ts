@@ -80,6 +80,7 @@ function checkAdd(args: Args): string | null {
 
 function geoadd(context: ApplyContext, args: Args, reply: ReplySink): void {
   const score = (at: number) => scoreOf(positionAt(args, at) as Position);
+  // Each member takes three arguments: its longitude, latitude and name.
   addMembers(context, args, reply, addOptions(args), 3, score);
 }
 

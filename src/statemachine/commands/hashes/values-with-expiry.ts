@@ -127,6 +127,7 @@ function hsetex(context: ApplyContext, given: Args, reply: ReplySink): void {
   const deadline = unit === null ? 0 : dueOf(context, args, timeAt, unit);
   const isNewKey = context.peek(args, 1) === ABSENT;
   let isEmptied = false;
+  // `changed` collects the argument positions of the changed fields, unless no listener needs them.
   changeHash(context, args, reply, (hash, changed) => {
     if (ofKey !== null && isNewKey !== (ofKey === 'NX')) {
       reply.integer(0);
@@ -246,6 +247,7 @@ export const valuesWithExpiry: readonly WriteSpec[] = [
         const args = withOptionsFirst(given, getForm, context.level);
         return longestValue(context, args, readFieldsAt(args) + 2);
       },
+      // Options that come after the fields need a newer level.
       levelOf: levelOfOrder(getForm),
       summary: 'Reads hash fields, and optionally sets or removes their TTLs.',
       syntax:

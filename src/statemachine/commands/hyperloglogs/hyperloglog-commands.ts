@@ -96,6 +96,8 @@ function mergeAll(
   reply: ReplySink,
 ): boolean | null {
   const { budget } = context.keyspace;
+  // Charge one pass per existing key, plus one for the result. Older levels charge for missing keys
+  // too.
   const merged = budget.countsRealCost ? 1 + countPresent(context, args) : args.count;
   if (!budget.admits(merged * mergeSteps, 0, reply)) return null;
   let isDense = false;

@@ -146,6 +146,7 @@ class PresentItems implements SortedItems {
   private readonly tree: ItemTree;
 
   constructor({ nodes, root, charge }: ItemTree) {
+    // This is a separate cursor over the same tree. `true` says that its items are sorted.
     this.tree = new ItemTree(nodes, true);
     this.tree.open(root, charge);
     this.tree.seekAt(0);

@@ -53,7 +53,10 @@ export function stepsPerResult(budget: Budget, operation: Operation, sets: Opera
   return resultSteps + sets.filter((set) => set !== null).length / 2;
 }
 
-/** Estimates the worst-case cost as level 9 does, excluding the cost of the result. */
+/**
+ * Estimates the worst-case cost, excluding the cost of the result. Clusters below `Level.realCosts`
+ * charge all of this up front. `isStored` is admitsOperands()'s `isCopied`.
+ */
 function estimate(
   operation: Operation,
   sets: Operands,

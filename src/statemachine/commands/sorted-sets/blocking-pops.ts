@@ -28,6 +28,7 @@ function pop(isMax: boolean): WriteSpec['apply'] {
       (set) => {
         reply.array(3);
         reply.bulk(args.bytes, args.start(key), args.end(key));
+        // Pop one member. `flat` writes it and its score directly into the array above.
         return takeMembers(context, set, isMax, 1, 'flat', reply);
       },
       key,
@@ -74,6 +75,7 @@ export const blockingSortedSetPops: readonly WriteSpec[] = [
         summary: 'Like ZMPOP, but blocks while all the sorted sets are empty (timeout in seconds).',
         syntax: 'timeout numkeys key [key ...] <MIN | MAX> [COUNT count]',
       },
+      // `ends` holds the keywords MAX and MIN.
       (args, level) => timeoutError(args, 1) ?? checkMultiplePop(ends)(withoutTimeout(args), level),
       (context, args, reply) => zmpop(context, withoutTimeout(args), reply),
     ),

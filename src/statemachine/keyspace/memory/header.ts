@@ -30,7 +30,10 @@ export const Num = {
   /** The number of protected keys (eviction/protecting-policy.ts), and their total charge. */
   protectedKeys: 12,
   protectedBytes: 13,
-  /** Number of keys without their own TTL evicted since a client first blocked on a queue. */
+  /**
+   * The number of evicted keys that had no TTL of their own, and so may have been jobs. Counting
+   * starts when a client first blocks on a queue.
+   */
   evictedWithoutTtl: 14,
   /** Number of evicted keys outside linked prefixes. Both of these counts start at level 6. */
   evictedUnlinked: 15,
@@ -48,11 +51,17 @@ export const Num = {
   movingItem: 22,
   /** Where compaction resumes releasing evacuated pages: the page + 1, or 0 in other phases. */
   closingPage: 23,
-  /** Number of evacuated pages that became empty in this pass, minus those that did not. */
+  /**
+   * Compaction picks sparse pages, and moves their blocks out in a pass. This is the number of
+   * those pages that became empty in this pass, minus those that didn't.
+   */
   passScore: 24,
   /** Number of passes in a row that emptied at most half of their pages. */
   futilePasses: 25,
-  /** The size of the holes that compaction has accepted, and usedBytes when it did so. */
+  /**
+   * The size of the holes that compaction last left in place, and usedBytes at that time. Only
+   * growth beyond this size starts another pass.
+   */
   settledHoleBytes: 26,
   settledUsedBytes: 27,
   /** The next record page that compaction inspects + 1, or 0 if no pass is running. */
@@ -63,7 +72,10 @@ export const Num = {
   ownAfter: 30,
   /** The newest version before the last write. */
   lastWriteAfter: 31,
-  /** How many versions lose that protection next, or 0 if no key is being spared. */
+  /**
+   * If only spared keys are left, `ownAfter` advances by this many versions, so that the oldest of
+   * them can be evicted. It is 0 if no key is being spared.
+   */
   ownReleaseStep: 32,
   /** How many spared keys eviction has skipped in a row. */
   postponedInRow: 33,
@@ -72,7 +84,10 @@ export const Num = {
   persistentBytes: 35,
   /** By how many millionths of the capacity probation has grown (orders/probation-share.ts). */
   probationGrowth: 36,
-  /** New keys in probation-share.ts's current period, and how many had been evicted before. */
+  /**
+   * Probation's share is adjusted at the end of each period. These count the new keys in the
+   * current period, and the evicted keys that were stored again.
+   */
   periodInserts: 37,
   periodReturns: 38,
   /** Evicted keys that reads missed in that period, and missed keys that were stored again. */
@@ -81,8 +96,9 @@ export const Num = {
   /** How much of eviction's reserve of steps is used up (eviction/tlru-rules.ts). */
   spentEvictionSteps: 41,
   /**
-   * The newest version when the current creation period began, and when the previous one did
-   * (orders/creation-period.ts).
+   * Writes to a new key don't count as uses during its short creation period
+   * (orders/creation-period.ts). These are the newest version when the current period began, and
+   * when the previous one did.
    */
   creationAfter: 42,
   lastCreationAfter: 43,

@@ -95,6 +95,7 @@ export class Entries {
   changed(record: number): void {
     const { records, header } = this.state;
     let changes = (header.ints[Int.changes]! + 1) | 0;
+    // Skip 0 when the counter wraps, because version 0 means that a key doesn't exist.
     if (changes === 0 && this.state.level >= Level.nonZeroVersions) changes = 1;
     header.ints[Int.changes] = changes;
     records.set(record, Field.version, changes);
@@ -116,6 +117,8 @@ export class Entries {
     const address = words[at + Field.address]!;
     const large = isLargeIn(words[at + Field.flags]!);
     const keyLength = keyLengthOf(words[at + Field.key]!);
+    // `true` promises that the whole range will be overwritten, so its old bytes needn't carry
+    // over.
     blocks.guard(address, large, keyLength, keyLength + end - start, true);
     const target = blocks.buffer(address, large);
     copyBytes(target, blocks.start(address, large) + keyLength, value, start, end);

@@ -191,6 +191,8 @@ function answerOf(context: ApplyContext, args: Args, spec: WriteSpec): string | 
 
 /**
  * Returns the strings and doubles in a stored reply as a flat list, ignoring its array structure.
+ * Stored replies extend RESP3: besides `,`, a double that hasn't been formatted yet starts with
+ * `;`.
  */
 function scalarsIn(answer: string): string[] {
   const found: string[] = [];
