@@ -47,7 +47,7 @@ export const nodeLimits = {
   arrivalsMax: 1024,
   /**
    * Maximum number and total argument size of the reads that wait for a ReadIndex round at one
-   * node.
+   * node. The size limit also applies, separately, to the batches that it has sent to the leader.
    */
   pendingReadsMax: 200_000,
   pendingReadBytesMax: 64 * MiB,

@@ -63,7 +63,7 @@ const invalidationList = `json_agg(CASE
  * to commit asynchronously: if a commit is lost, the prefix is cleared anyway.
  */
 export const relayFunctions = `
--- As it is STABLE, all its queries have the snapshot that it returns as the cursor.
+-- This function is STABLE, so all its queries share one snapshot, which it returns as the cursor.
 CREATE OR REPLACE FUNCTION tgcache.read(
   own text, known_receipt text, known_cursor pg_snapshot, rows_max integer, is_for_proof boolean
 ) RETURNS text LANGUAGE plpgsql STABLE ${relaySettings}
@@ -82,7 +82,7 @@ BEGIN
   END IF;
   SELECT * INTO stored FROM tgcache.prefixes WHERE prefix = own;
   IF NOT FOUND THEN RETURN NULL; END IF;
-  -- This keeps a TRUNCATE from coming between the identity and the rows.
+  -- Lock the outbox, so that it can't be truncated between the identity check and the scan.
   PERFORM FROM tgcache.outbox LIMIT 0;
   IF is_for_proof THEN
     IF stored.identity <> tgcache.identity_of(own) THEN RETURN NULL; END IF;
@@ -90,7 +90,8 @@ BEGIN
   since := CASE WHEN stored.receipt = known_receipt THEN known_cursor ELSE stored.applied END;
   SELECT count(*), ${invalidationList}
     INTO scanned, invalidations FROM (${committedRows}) limited;
-  -- A bulk write may repeat a few names. If it has too many, a short scan usually shows that.
+  -- There are too many rows, but a bulk write may just repeat a few names, so group them. Try a
+  -- short scan first, because that usually reveals if there are too many distinct names.
   WHILE scanned > scan_limit AND names <= rows_max AND scan_limit < ${scannedRowsMax} LOOP
     scan_limit := CASE names WHEN 0 THEN 3 * rows_max ELSE ${scannedRowsMax} END;
     SELECT sum(repeats), count(*), ${invalidationList}
@@ -121,7 +122,8 @@ BEGIN
       'use prefixes that do not overlap, or wait until it has been stopped for ${holdSeconds} s';
   END IF;
   INSERT INTO tgcache.incarnation SELECT WHERE NOT EXISTS (SELECT FROM tgcache.incarnation);
-  -- Such rows come from a dump of another server, so each prefix is cleared anyway.
+  -- Rows with future transaction IDs come from a dump of another server. We can drop them,
+  -- because every prefix is cleared after a restore.
   DELETE FROM tgcache.outbox WHERE xid >= (SELECT pg_snapshot_xmax(pg_current_snapshot()));
   DELETE FROM tgcache.prefixes WHERE tgcache.concerns('clear', prefix, own);
   INSERT INTO tgcache.prefixes VALUES (
@@ -152,7 +154,8 @@ BEGIN
     stored.deleted_xid := first_late;
     stored.deleted_id := 0;
   END IF;
-  -- A comparison of rows would scan all deleted rows of a large transaction again.
+  -- Use two ranges, because comparing (xid, id) as a pair would scan all the rows of a large
+  -- transaction that we have already deleted.
   WITH visited AS MATERIALIZED (
     (SELECT ctid, * FROM tgcache.outbox WHERE xid = stored.deleted_xid AND id > stored.deleted_id
       AND pg_visible_in_snapshot(stored.deleted_xid, upto) ORDER BY id)
@@ -164,7 +167,7 @@ BEGIN
     DELETE FROM tgcache.outbox WHERE ctid = ANY (ARRAY(
       SELECT v.ctid FROM visited v
       WHERE tgcache.concerns(kind, name, own) AND pg_visible_in_snapshot(xid, upto)
-      -- One clear can concern several prefixes. The last of them deletes it.
+      -- A 'clear' row can concern several prefixes, so keep it until all of them have applied it.
       AND (kind <> 'clear' OR NOT EXISTS (
         SELECT FROM tgcache.prefixes WHERE prefix <> own AND tgcache.concerns(kind, name, prefix)
         AND NOT pg_visible_in_snapshot(xid, applied)))))
@@ -173,7 +176,7 @@ BEGIN
   UPDATE tgcache.prefixes SET receipt = new_receipt, applied = upto, relayed_at = clock_timestamp(),
     deleted_xid = coalesce(last_xid, pg_snapshot_xmax(upto)), deleted_id = coalesce(last_id, 0)
     WHERE prefix = own;
-  -- Whatever can lose this commit also changes the identity.
+  -- Only a crash or failover can lose this commit, and both change the identity.
   PERFORM set_config('synchronous_commit', 'off', true);
   RETURN CASE WHEN last_xid IS NULL THEN 'done' ELSE 'more' END;
 END $$;`;

@@ -178,7 +178,8 @@ DECLARE
   is_working boolean;
   is_current boolean;
 BEGIN
-  -- Replacing a function that is older than its columns makes all connections compile it again.
+  -- If a column has changed since the trigger function was stored, we replace the function even if
+  -- its code is the same, so that all connections compile it again.
   SELECT prosrc = wanted.code AND w = wanted AND NOT EXISTS (SELECT FROM pg_attribute a
       WHERE attrelid = target AND wanted.columns -> attname::text IS NOT NULL
       AND age(a.xmin) BETWEEN 0 AND age(p.xmin)::bigint - 1)
@@ -188,7 +189,7 @@ BEGIN
   is_working := FOUND AND tgcache.find_fault(ARRAY[wanted.name]) IS NULL;
   IF NOT is_working THEN
     PERFORM tgcache.check_restored();
-    -- No open transaction may have written the table with the old code.
+    -- Wait for open transactions, whose writes may not have run a working trigger.
     EXECUTE format('LOCK %s IN SHARE ROW EXCLUSIVE MODE', target);
     ${storeWatch}
     PERFORM tgcache.add_triggers(target, wanted.name);
@@ -196,7 +197,7 @@ BEGIN
     WHERE (SELECT oid FROM pg_trigger
     WHERE tgrelid = member AND tgname = (wanted.name || '_truncate')::name) IS NULL)
   THEN
-    -- No change is missed without these improvements, so they can be left to a later call.
+    -- The existing triggers miss no changes, so if the table is busy, a later call can update them.
     BEGIN
       SET LOCAL lock_timeout = '100ms';
       EXECUTE format('LOCK ONLY %s IN SHARE UPDATE EXCLUSIVE MODE NOWAIT', target);
@@ -212,7 +213,8 @@ BEGIN
   END IF;
 END $$;
 
--- It takes a name, because the table may be gone. It finds that by the caller's search_path.
+-- Takes the table's name as text, because the table may have been dropped. The name is resolved
+-- with the caller's search_path.
 CREATE OR REPLACE FUNCTION tgcache.unwatch(target text, prefix text) RETURNS boolean
 LANGUAGE plpgsql ${changeSettings} AS $$
 DECLARE
@@ -224,7 +226,7 @@ BEGIN
   SELECT name INTO watched FROM tgcache.watches w WHERE w.prefix = unwatch.prefix
     AND table_name = parts[cardinality(parts)] AND schema_name = ANY (schemas)
     ORDER BY array_position(schemas, schema_name) LIMIT 1;
-  -- A schema-only dump has the triggers, but not their row.
+  -- After restoring a schema-only dump, the triggers exist without a row in the table of watches.
   IF NOT FOUND THEN
     SELECT tgname INTO watched FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
       JOIN pg_trigger ON tgrelid = c.oid AND tgname = tgcache.watch_name(c.oid, prefix)::name
