@@ -154,9 +154,11 @@ function summaryOfSettings(data: Uint8Array): LogEntrySummary {
   if (names.length === 0) return { kind: 'time' };
   const isLeadershipHistory = names.every((name) => name === leadershipHistorySetting);
   if (isLeadershipHistory) return { kind: 'settings', about: 'leaders', names: [] };
-  // The settings for users and tokens have names such as `user:alice`.
-  const ofUsers = names.some((name) => name.includes(':'));
-  return { kind: 'settings', about: ofUsers ? 'users' : 'settings', names: ofUsers ? [] : names };
+  // Internal settings have names such as `user:alice` or `link-home:orders`.
+  const internal = names.filter((name) => name.includes(':'));
+  if (internal.length === 0) return { kind: 'settings', about: 'settings', names };
+  const isOfLinks = internal.every((name) => /^link[:-]/.test(name));
+  return { kind: 'settings', about: isOfLinks ? 'settings' : 'users', names: [] };
 }
 
 /**

@@ -59,6 +59,8 @@ it('contains the names of settings, but not of users', () => {
   expect(changed('maxkeys')).toEqual({ kind: 'settings', about: 'settings', names: ['maxkeys'] });
   expect(changed()).toEqual({ kind: 'time' });
   expect(changed('user:ann')).toEqual({ kind: 'settings', about: 'users', names: [] });
+  const ofLinks = changed('link:west', 'link-home:orders');
+  expect(ofLinks).toEqual({ kind: 'settings', about: 'settings', names: [] });
 });
 
 it('counts the keys of a command that names several', () => {
