@@ -11,7 +11,7 @@ import { httpLimits } from '../limits.js';
 import type { Route } from '../route.js';
 import type { CommandReply } from '../shapes/command.js';
 import { bodyOf, commandFrom } from './commands.js';
-import { conditionFailed, databaseParameter, select } from './keys.js';
+import { databaseParameter, leaderErrors, select } from './keys.js';
 
 /** Number of values of a reply that one iteration writes as JSON. */
 const commandRepliesPerIteration = 2000;
@@ -111,7 +111,7 @@ export const commandLineRoutes: readonly Route[] = [
       413: 'Not done: the command is too long.',
       421: 'Not done: another node is the leader.',
       507: 'Not done: the memory is full and no key may be evicted.',
-      ...conditionFailed,
+      ...leaderErrors,
     },
     handle: runCommand,
   },

@@ -12,7 +12,7 @@ import { RoutedCommands } from '../forwarding/commands.js';
 import { HttpError } from '../http-error.js';
 import type { Route } from '../route.js';
 import type { Imported } from '../shapes/imported.js';
-import { conditionFailed, databaseParameter, select } from './keys.js';
+import { databaseParameter, leaderErrors, select } from './keys.js';
 
 const keysAtOnce = 100;
 
@@ -87,7 +87,7 @@ export const importRoutes: readonly Route[] = [
     answers: {
       200: 'The number of keys that were set, kept and refused, and why lines were refused.',
       408: 'The body stopped arriving. `error` contains how many keys were set before.',
-      ...conditionFailed,
+      ...leaderErrors,
     },
     handle: importKeys,
   },

@@ -32,7 +32,7 @@ export const databaseParameter: Parameter = {
   about: 'The number of the database. The default is 0.',
 };
 /** The OpenAPI descriptions of the errors that occur when the cluster has no working leader. */
-export const conditionFailed = {
+export const leaderErrors = {
   503: 'Not done: no leader is known, or the node is busy. Try again.',
   504: 'The leader was lost in the meantime. The request may or may not take effect.',
 } as const;
@@ -358,7 +358,7 @@ export const keyRoutes: readonly Route[] = [
       404: 'There is no such key.',
       409: 'The value is not a string, and the client accepts only bytes.',
       412: 'The condition in `If-Match` does not hold.',
-      ...conditionFailed,
+      ...leaderErrors,
     },
     handle: getKey,
   },
@@ -384,7 +384,7 @@ export const keyRoutes: readonly Route[] = [
       412: 'Not done: the condition in `If-Match` or `If-None-Match` does not hold.',
       413: 'Not done: the body is longer than `proto-max-bulk-len`.',
       507: 'Not done: the memory is full and no key may be evicted.',
-      ...conditionFailed,
+      ...leaderErrors,
     },
     handle: putKey,
   },
@@ -401,7 +401,7 @@ export const keyRoutes: readonly Route[] = [
       204: 'Done.',
       404: 'There is no such key.',
       412: 'Not done: the condition in `If-Match` or `If-None-Match` does not hold.',
-      ...conditionFailed,
+      ...leaderErrors,
     },
     handle: deleteKey,
   },
@@ -422,7 +422,7 @@ export const keyRoutes: readonly Route[] = [
       204: 'Done.',
       404: 'There is no such key.',
       412: 'Not done: the condition in `If-Match` or `If-None-Match` does not hold.',
-      ...conditionFailed,
+      ...leaderErrors,
     },
     handle: expireKey,
   },

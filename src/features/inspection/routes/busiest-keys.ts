@@ -5,7 +5,7 @@ import { collect } from '../../http/all-nodes.js';
 import { type Exchange, sendJson } from '../../http/exchange.js';
 import { encodePart } from '../../http/percent.js';
 import { countParameter, type Route } from '../../http/route.js';
-import { conditionFailed, databaseParameter, select } from '../../http/routes/keys.js';
+import { databaseParameter, leaderErrors, select } from '../../http/routes/keys.js';
 import type { BusiestKeys, UseRates } from '../key-uses.js';
 import { inspectionLimits } from '../limits.js';
 import type { BusiestKeyPage } from '../shapes/busiest-keys.js';
@@ -92,7 +92,7 @@ export const busiestKeyRoutes: readonly Route[] = [
       200:
         'The keys, the busiest first. `hidden` counts keys that the user may not read, and ' +
         '`silent` names members that did not answer.',
-      ...conditionFailed,
+      ...leaderErrors,
     },
     handle: giveBusiestKeys,
   },

@@ -14,7 +14,7 @@ import { busy, errorOfReply, HttpError } from '../../http/http-error.js';
 import { decodePart, encodePart } from '../../http/percent.js';
 import { checkRight } from '../../http/request-checks.js';
 import type { Route, Schema } from '../../http/route.js';
-import { conditionFailed, databaseParameter, select } from '../../http/routes/keys.js';
+import { databaseParameter, leaderErrors, select } from '../../http/routes/keys.js';
 import type { JobReport, Jobs as RunningJobs } from '../jobs/jobs.js';
 import { commandOf as commandOfAction, type JobAction, type Worker } from '../jobs/key-changes.js';
 import { changesAt, momentNow } from '../jobs/moment.js';
@@ -267,7 +267,7 @@ export const jobRoutes: readonly Route<Parts>[] = [
       },
       databaseParameter,
     ],
-    answers: { 200: 'The count.', ...conditionFailed },
+    answers: { 200: 'The count.', ...leaderErrors },
     handle: countKeys,
   },
   {
@@ -299,7 +299,7 @@ export const jobRoutes: readonly Route<Parts>[] = [
     answers: {
       201: 'The job has started.',
       409: 'Not started: the moment that `until` names is too long ago, or of another shard.',
-      ...conditionFailed,
+      ...leaderErrors,
     },
     handle: beginJob,
   },

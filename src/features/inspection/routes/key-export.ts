@@ -25,7 +25,7 @@ import {
 } from '../../http/long-json.js';
 import { encodePart } from '../../http/percent.js';
 import type { Route } from '../../http/route.js';
-import { conditionFailed, databaseParameter, select } from '../../http/routes/keys.js';
+import { databaseParameter, leaderErrors, select } from '../../http/routes/keys.js';
 import { beginStream } from '../../http/streamed.js';
 import { keyOf } from '../key-scans/key-stats.js';
 import type { ScanParts } from './key-pages.js';
@@ -259,7 +259,7 @@ export const exportRoutes: readonly Route<ScanParts>[] = [
     answers: {
       200: 'The lines.',
       403: 'The user has no permission, or not for DUMP, which some of the keys need.',
-      ...conditionFailed,
+      ...leaderErrors,
     },
     handle: exportKeys,
   },

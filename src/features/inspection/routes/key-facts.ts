@@ -9,8 +9,8 @@ import { type Exchange, sendJson } from '../../http/exchange.js';
 import { encodePart } from '../../http/percent.js';
 import type { Route } from '../../http/route.js';
 import {
-  conditionFailed,
   databaseParameter,
+  leaderErrors,
   noSuchKey,
   select,
   versionOf,
@@ -114,7 +114,7 @@ export const keyFactRoutes: readonly Route<Parts>[] = [
         'The row of the key in the list of keys, and more details. Details that this node does ' +
         'not know are null.',
       404: 'There is no such key.',
-      ...conditionFailed,
+      ...leaderErrors,
     },
     handle: giveFacts,
   },

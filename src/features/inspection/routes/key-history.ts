@@ -11,7 +11,7 @@ import { collect } from '../../http/all-nodes.js';
 import { type Exchange, sendJson } from '../../http/exchange.js';
 import { HttpError } from '../../http/http-error.js';
 import { countParameter, type Route } from '../../http/route.js';
-import { conditionFailed, databaseParameter, select } from '../../http/routes/keys.js';
+import { databaseParameter, leaderErrors, select } from '../../http/routes/keys.js';
 import type { HistoryRequest, PastChange, PastChanges } from '../key-history/key-history.js';
 import type { KeyHistoryPage, PastClient, PastKeyChange } from '../shapes/key-history.js';
 
@@ -169,7 +169,7 @@ export const keyHistoryRoutes: readonly Route[] = [
       200:
         'The changes, the newest first. `since` is the time since which all are known, and ' +
         '`silent` names members that did not answer.',
-      ...conditionFailed,
+      ...leaderErrors,
     },
     handle: giveHistory,
   },

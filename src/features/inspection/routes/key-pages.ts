@@ -13,7 +13,7 @@ import { busy, HttpError } from '../../http/http-error.js';
 import { jsonOfRows, sendJsonPieces } from '../../http/long-json.js';
 import { decodePart, encodePart } from '../../http/percent.js';
 import type { Route } from '../../http/route.js';
-import { conditionFailed, databaseParameter, select } from '../../http/routes/keys.js';
+import { databaseParameter, leaderErrors, select } from '../../http/routes/keys.js';
 import type { Folders, KeyPage, OrderedKeyPage } from '../../http/shapes/keys.js';
 import { isStillAt, orders, type Ranked, TopKeys } from '../key-scans/first-keys.js';
 import { FolderCount } from '../key-scans/folder-count.js';
@@ -207,7 +207,7 @@ export const keyPageRoutes: readonly Route<ScanParts>[] = [
     ],
     answers: {
       200: 'The page. `cursor` is null on the last one.',
-      ...conditionFailed,
+      ...leaderErrors,
     },
     handle: listKeys,
   },
@@ -237,7 +237,7 @@ export const keyPageRoutes: readonly Route<ScanParts>[] = [
     ],
     answers: {
       200: 'The folders, sorted by name.',
-      ...conditionFailed,
+      ...leaderErrors,
     },
     handle: listFolders,
   },
