@@ -348,9 +348,9 @@ export const agreedLimits = {
   shardMovesMax: 64,
   /**
    * A hash slot's epoch increases whenever the slot moves to another shard. It is part of a lock's
-   * fencing token, a number that must grow each time the lock is granted. A shard that has lost its
-   * log doesn't know which epochs it has used, so a repair skips this many. A 64-bit token has
-   * space for 32,768 epochs.
+   * fencing token, a number that must grow each time the lock is granted. If both shards of a
+   * migration have lost their logs, its epoch may be forgotten. When that is possible, a repair
+   * skips this many epochs. A 64-bit token has space for 32,768 epochs.
    */
   shardEpochsSkipped: 256,
   /**

@@ -402,8 +402,8 @@ export interface Leadership {
   /** All members, this node included, ordered by id. */
   nodes(): readonly ClusterNode[];
   /**
-   * Registers a callback for changes of the role, the term or the leader, and for changes of free
-   * capacity or loading.
+   * Registers a callback for changes of the role, the term or the leader, and for other events that
+   * may let a waiting command continue, such as space in the write queue or the end of loading.
    */
   onChange(run: () => void): void;
   /** Sends the followers their missing entries and the commit index now, not at the next tick. */

@@ -118,7 +118,7 @@ export const nodeLimits = {
    */
   usualEntryBytesPerMs: 128,
   /**
-   * For entries that aren't slow, only this fraction of their time counts toward `slowLogMsMin`.
+   * For entries that aren't slow, only this fraction of their time counts toward the next snapshot.
    */
   usualTimeWeight: 1 / 64,
   /**

@@ -14,7 +14,8 @@ export type Proposal =
 /**
  * `change-pending` means that the previous change is not committed or that this leader has not
  * committed an entry of its own term yet; the caller may retry. `illegal` means that the
- * configuration has no voters, a repeated name, or a missing member.
+ * configuration has no voters, repeats a node ID, or doesn't have exactly one entry in `members`
+ * for each voter and learner.
  */
 export type ChangeProposal =
   | Accepted

@@ -40,6 +40,7 @@ export interface Shard {
 }
 
 export class ClusterMap {
+  /** Remembers which programs have asked for the slot map, and so run in cluster mode. */
   readonly readers = new MapReaders();
   /** The id of the current or last leader; null if none was known since this node started. */
   private lastLeader: string | null = null;
@@ -53,8 +54,9 @@ export class ClusterMap {
   }
 
   /**
-   * Normally null. If this cluster can't serve any slots yet, for example because it is waiting to
-   * become a shard, this is the error that tells clients why.
+   * Normally null. Otherwise, it is the error that tells clients why the map has no slots or other
+   * shards. For example, this cluster may be waiting to become a shard, or may need a repair after
+   * being restored from a backup.
    */
   get refusal(): string | null {
     return this.extensions.router?.mapRefusal ?? null;

@@ -56,11 +56,11 @@ const invalidationList = `json_agg(CASE
 
 /**
  * In this SQL, `tgcache.prefixes` has a row per prefix with its cursor (`applied`), its receipt and
- * the last outbox row that was deleted (`deleted_xid`, `deleted_id`). A `late` transaction is one
- * that was still running at the previous cursor. `check_restored()` raises an error while a dump is
- * being restored. `tgcache.incarnation` holds a random ID that is part of the identity. That table
- * is unlogged, so a crash or a promotion empties it and changes the identity. It is therefore safe
- * to commit asynchronously: if a commit is lost, the prefix is cleared anyway.
+ * the position in the outbox at which deletion resumes (`deleted_xid`, `deleted_id`). A `late`
+ * transaction is one that was still running at the previous cursor. `check_restored()` raises an
+ * error while a dump is being restored. `tgcache.incarnation` holds a random ID that is part of the
+ * identity. That table is unlogged, so a crash or a promotion empties it and changes the identity.
+ * It is therefore safe to commit asynchronously: if a commit is lost, the prefix is cleared anyway.
  */
 export const relayFunctions = `
 -- This function is STABLE, so all its queries share one snapshot, which it returns as the cursor.
@@ -90,8 +90,8 @@ BEGIN
   since := CASE WHEN stored.receipt = known_receipt THEN known_cursor ELSE stored.applied END;
   SELECT count(*), ${invalidationList}
     INTO scanned, invalidations FROM (${committedRows}) limited;
-  -- There are too many rows, but a bulk write may just repeat a few names, so group them. Try a
-  -- short scan first, because that usually reveals if there are too many distinct names.
+  -- If there are too many rows, a bulk write may just be repeating a few names, so group them. Try
+  -- a short scan first, because that usually reveals whether there are too many distinct names.
   WHILE scanned > scan_limit AND names <= rows_max AND scan_limit < ${scannedRowsMax} LOOP
     scan_limit := CASE names WHEN 0 THEN 3 * rows_max ELSE ${scannedRowsMax} END;
     SELECT sum(repeats), count(*), ${invalidationList}

@@ -27,9 +27,6 @@ export function searchedSchemas(parts: string): string {
  * helpers. `wanted` is the row of `tgcache.watches` that describes the requested watch, and
  * `watched` is a watch's name, which its trigger function and row trigger share.
  *
- * `tgcache.unwatch` takes the table's name as text, because the table may have been dropped. It
- * resolves that name with the caller's `search_path`.
- *
  * These functions are defined in other files. `tgcache.family` returns a table and its partitions.
  * `tgcache.templates_of` extracts the key and tag templates from a trigger function's code.
  * `tgcache.find_fault` returns why a watch may miss changes, or NULL. `tgcache.check_restored`
@@ -178,8 +175,8 @@ DECLARE
   is_working boolean;
   is_current boolean;
 BEGIN
-  -- If a column has changed since the trigger function was stored, we replace the function even if
-  -- its code is the same, so that all connections compile it again.
+  -- If a column that the trigger function uses has changed since the function was stored, we
+  -- replace the function even if its code is the same, so that all connections compile it again.
   SELECT prosrc = wanted.code AND w = wanted AND NOT EXISTS (SELECT FROM pg_attribute a
       WHERE attrelid = target AND wanted.columns -> attname::text IS NOT NULL
       AND age(a.xmin) BETWEEN 0 AND age(p.xmin)::bigint - 1)
@@ -197,7 +194,8 @@ BEGIN
     WHERE (SELECT oid FROM pg_trigger
     WHERE tgrelid = member AND tgname = (wanted.name || '_truncate')::name) IS NULL)
   THEN
-    -- The existing triggers miss no changes, so if the table is busy, a later call can update them.
+    -- No change goes unnoticed without this update, because truncating a partition that lacks its
+    -- trigger changes the identity. So if the table is busy, we can leave it to a later call.
     BEGIN
       SET LOCAL lock_timeout = '100ms';
       EXECUTE format('LOCK ONLY %s IN SHARE UPDATE EXCLUSIVE MODE NOWAIT', target);

@@ -159,8 +159,9 @@ function findings(server: Server): Finding[] {
 }
 
 /**
- * Reports a dispute, which is a divergence where no independent majority agrees on the correct
- * data. The leader reports the dispute itself, and each node reports the old copies that it kept.
+ * Reports a dispute: the nodes' data differs, and no majority agrees on one version. A node that
+ * only copied its data from another node's snapshot doesn't count toward that majority. The leader
+ * reports the dispute itself, and each node reports the old copies that it kept.
  */
 function* disputeFindings(server: Server): Iterable<Finding> {
   const { group, report, nodeId } = server;

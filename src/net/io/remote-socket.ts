@@ -96,7 +96,7 @@ export class RemoteSocket extends EventEmitter {
 
   /**
    * The number of unsent bytes. Up to `ioUnreportedBytes` of short replies count as sent, because
-   * the I/O process only reports that it has sent them along with the client's next input.
+   * the I/O process usually waits for the client's next input before it reports having sent them.
    */
   get writableLength(): number {
     const isShort = this.unreported <= netLimits.ioUnreportedBytes;

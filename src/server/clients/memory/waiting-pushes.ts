@@ -47,7 +47,10 @@ export class PushMemory {
 
 /** Consecutive messages for one client. More can be added until it is closed. */
 export class WaitingPushes implements StreamedReply {
-  /** A placeholder: a streamed reply's length must be fixed, and 0 would mean that it's unknown. */
+  /**
+   * A placeholder, because a streamed reply's length must not change. The real size is counted in
+   * `total` instead. We avoid 0, which means "unknown" and would pause the client's next commands.
+   */
   readonly length = 1;
   /** Always 0, because PushMemory counts the messages' memory. */
   readonly heldBytes = 0;
