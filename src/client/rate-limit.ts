@@ -103,8 +103,8 @@ export class RateLimit implements AsyncDisposable {
    */
   async request(name: string): Promise<RateLimitResult> {
     const args = [String(this.limit), String(this.windowMs)];
-    // All keys begin with the name, so that a prefix in a user's permissions, or in the setting that
-    // protects keys from eviction (`keep-prefixes`), covers all three.
+    // All keys begin with the name, so that a prefix in a user's permissions, or in the setting
+    // that protects keys from eviction (`keep-prefixes`), covers all three.
     const keys = [name, `${name}\0first`, `${name}\0limit:${args.join('/')}`];
     const reply = (await script.run(this.keyspace, keys, args)) as readonly unknown[];
     const [allowed = 0, count = 0, resetMs = 0] = reply.map(Number);
