@@ -284,6 +284,8 @@ const table = {
   messageBacklogReports: 13,
   /** Blocking on a key, as with BLPOP, no longer protects it if it matches `evictable-queues`. */
   evictableQueues: 13,
+  /** Heartbeats report the newest round that a majority has answered, which bounds stale reads. */
+  majorityInHeartbeats: 13,
 };
 
 /** The level of the cluster from which each feature or behaviour is on. */

@@ -43,6 +43,11 @@ const numbers: Readonly<Record<Kind, number>> = {
  */
 const withLease = 128;
 const leaseBytes = 4;
+/**
+ * A flag in a heartbeat's kind byte: `majorityAnswered` (f64) follows its other fields. Releases
+ * below level 13 don't support it.
+ */
+const withMajority = 64;
 
 const envelopeBytes = 1 + 4 + 8;
 /** The size of an append-request's fields, which come before its entries. */
@@ -98,7 +103,7 @@ function fieldBytes(message: Message): number {
     case 'append-response':
       return 1 + 3 * 8;
     case 'heartbeat-request':
-      return 4 * 8;
+      return message.majorityAnswered === undefined ? 4 * 8 : 5 * 8;
     case 'heartbeat-response':
       return 8;
     default:
@@ -160,10 +165,13 @@ class PartWriter {
 
 function putMessage(out: PartWriter, message: Message): void {
   const leaseMs = leaseMsOf(message);
-  out.bytes.u8(numbers[message.kind] + (leaseMs === 0 ? 0 : withLease));
+  const majority = message.kind === 'heartbeat-request' ? message.majorityAnswered : undefined;
+  const flags = (leaseMs === 0 ? 0 : withLease) | (majority === undefined ? 0 : withMajority);
+  out.bytes.u8(numbers[message.kind] | flags);
   out.bytes.u32(message.group);
   out.bytes.integer(message.term);
   putFields(out, message);
+  if (majority !== undefined) out.bytes.integer(majority);
   if (leaseMs !== 0) out.bytes.u32(leaseMs);
 }
 
@@ -187,7 +195,7 @@ function putFields(out: PartWriter, message: Message): void {
     case 'heartbeat-request':
       bytes.integer(message.leaderCommit);
       // `committed` is an upper bound on the cluster's commit index. `round` numbers the heartbeat,
-      // and `answered` is the newest round that this follower and a majority have answered.
+      // and `answered` is the newest round that this follower has answered.
       bytes.integer(message.committed);
       bytes.integer(message.round);
       bytes.integer(message.answered);
@@ -231,9 +239,13 @@ export function announcedBytes(begin: Uint8Array): number {
 
 function takeMessage(reader: ByteReader, from: NodeId, to: NodeId): Message {
   const number = reader.u8();
-  const kind = kinds[number % withLease] ?? damaged(`unknown kind ${number}`);
+  const kind = kinds[number & ~(withLease | withMajority)] ?? damaged(`unknown kind ${number}`);
   if (number >= withLease && !mayHaveLease(kind)) damaged(`unknown kind ${number}`);
-  const message = takeFields(reader, kind, from, to);
+  let message = takeFields(reader, kind, from, to);
+  if ((number & withMajority) !== 0) {
+    if (message.kind !== 'heartbeat-request') damaged(`unknown kind ${number}`);
+    message = { ...message, majorityAnswered: reader.integer() };
+  }
   return number < withLease ? message : ({ ...message, leaseMs: reader.u32() } as Message);
 }
 

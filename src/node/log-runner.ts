@@ -178,13 +178,18 @@ export class LogRunner {
     this.driver.schedule();
   }
 
-  /**
-   * Clears `leaseMs` in messages to a peer whose release predates leases. A node that has just
-   * started sets that field, but a cluster with such a member doesn't use leases.
-   */
+  /** Removes the fields that the peer's release couldn't decode. */
   private knownTo(peer: NodeId, messages: readonly Message[]): readonly Message[] {
-    if ((this.options.levelOf(peer) ?? Level.readLeases) >= Level.readLeases) return messages;
-    return messages.map((each) => ('leaseMs' in each ? { ...each, leaseMs: 0 } : each));
+    const level = this.options.levelOf(peer) ?? Level.readLeases;
+    if (level >= Level.majorityInHeartbeats) return messages;
+    const known = messages.map((each) => {
+      if (each.kind !== 'heartbeat-request') return each;
+      const { majorityAnswered: _, ...older } = each;
+      return older;
+    });
+    if (level >= Level.readLeases) return known;
+    // A node that has just started sets `leaseMs`, but a cluster with such a member has no leases.
+    return known.map((each) => ('leaseMs' in each ? { ...each, leaseMs: 0 } : each));
   }
 
   private makeSnapshotter(): Snapshotter {

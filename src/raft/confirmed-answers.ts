@@ -4,7 +4,7 @@
  * index as current.
  *
  * It takes two heartbeats. The first acknowledges the answer, so its round began after the answer.
- * The second acknowledges that round, which the leader only does once a majority has answered it.
+ * The second reports that a majority has answered that round.
  */
 import type { HeartbeatRequest } from './messages.js';
 
@@ -17,16 +17,21 @@ export class ConfirmedAnswers {
   private readonly waiting: Pick<HeartbeatRequest, 'round' | 'answered'>[] = [];
 
   /**
-   * `round` is the heartbeat's own round. `answered` is the newest round that the leader knows both
-   * this follower and a majority to have answered.
+   * `round` is the heartbeat's own round, and `answered` is the newest round whose answer from this
+   * follower the leader has received.
    */
-  record({ round, answered }: HeartbeatRequest): void {
-    const { waiting } = this;
-    while (waiting.length > 0 && waiting[0]!.round <= answered) {
-      this.newest = waiting.shift()!.answered;
+  record({ round, answered, majorityAnswered }: HeartbeatRequest): void {
+    // A leader of an older release doesn't report its majority, so this is the best that we know.
+    if (majorityAnswered === undefined) {
+      this.newest = answered;
+      return;
     }
+    const { waiting } = this;
     const isNews = answered > (waiting[waiting.length - 1]?.answered ?? this.newest);
     if (round !== 0 && isNews && waiting.length < waitingMax) waiting.push({ round, answered });
+    while (waiting.length > 0 && waiting[0]!.round <= majorityAnswered) {
+      this.newest = waiting.shift()!.answered;
+    }
   }
 
   clear(): void {

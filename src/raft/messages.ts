@@ -78,11 +78,12 @@ export interface HeartbeatRequest extends Envelope {
    */
   readonly round: number;
   /**
-   * Newest round that both this follower and a majority have answered, as known to the leader. It
-   * proves that the leader sent this message after the follower's answer, even if the network
-   * delivers it much later. Leaders up to 0.12.0 don't wait for the majority.
+   * Newest round that this follower has answered, as known to the leader. It proves that the leader
+   * sent this message after the follower's answer, even if the network delivers it much later.
    */
   readonly answered: number;
+  /** Newest round that a majority has answered. Absent if either node runs 0.12.0 or earlier. */
+  readonly majorityAnswered?: number;
   /** For how long leases that this round confirms may be valid. Absent if there are none. */
   readonly leaseMs?: number;
 }

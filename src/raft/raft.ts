@@ -185,14 +185,14 @@ export class RaftCore {
     // `answered` is the newest round that the leader has acknowledged. Unless the two nodes are a
     // majority, it only counts once a majority has followed the leader after it
     // (`confirmedAnswers`).
-    const { from, committed, answered } = leaderStatus;
+    const { from, committed, answered, majorityAnswered = answered } = leaderStatus;
     const isMajority = areMajority(configurations.latest, id, from);
     return {
       term,
       committed,
       round: answeredRound,
       confirmed: isMajority ? answered : Math.min(answered, confirmedAnswers.newest),
-      acknowledged: answered,
+      acknowledged: Math.min(answered, majorityAnswered),
     };
   }
 

@@ -305,7 +305,9 @@ export class Replicator {
       leaderCommit,
       committed: Math.max(state.log.committed, this.inheritedIndex),
       round,
-      answered: Math.min(progress.round, this.confirmedRound),
+      answered: progress.round,
+      // With a single voter, `confirmedRound` is infinite.
+      majorityAnswered: Math.min(this.confirmedRound, Number.MAX_SAFE_INTEGER),
     };
     state.send(leaseMs === 0 ? heartbeat : { ...heartbeat, leaseMs });
   }

@@ -44,12 +44,8 @@ export class CoreState {
   ledTick = Number.NEGATIVE_INFINITY;
   /** The newest election in which this node was a candidate. */
   election: Election | null = null;
-  /**
-   * From the current leader's newest heartbeat, or null if none has arrived. `committed` is an
-   * upper bound on the cluster's commit index, and `answered` is the newest round that both this
-   * node and a majority have answered.
-   */
-  leaderStatus: Pick<HeartbeatRequest, 'from' | 'committed' | 'answered'> | null = null;
+  /** The current leader's newest heartbeat, or null if none has arrived. */
+  leaderStatus: HeartbeatRequest | null = null;
   /** Newest heartbeat round of the current leader that this node answered, or 0. */
   answeredRound = 0;
   /**

@@ -54,14 +54,17 @@ const kinds: fc.Arbitrary<Message>[] = [
     hintIndex: whole,
     hintTerm: whole,
   }),
-  fc.record({
-    ...envelope,
-    kind: fc.constant('heartbeat-request'),
-    leaderCommit: whole,
-    committed: whole,
-    round: whole,
-    answered: whole,
-  }),
+  ...[{}, { majorityAnswered: whole }].map((optional) =>
+    fc.record({
+      ...envelope,
+      kind: fc.constant('heartbeat-request' as const),
+      leaderCommit: whole,
+      committed: whole,
+      round: whole,
+      answered: whole,
+      ...optional,
+    }),
+  ),
   fc.record({ ...envelope, kind: fc.constant('heartbeat-response'), round: whole }),
   fc.record({ ...envelope, kind: fc.constant('read-index-request'), token: whole }),
   fc.record({

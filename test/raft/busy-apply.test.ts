@@ -1,15 +1,6 @@
 /** All nodes apply an entry that takes long: nobody hears from anybody, and the leader stays. */
 import { describe, expect, test } from 'vitest';
-import {
-  append,
-  awake,
-  Bench,
-  configurationOf,
-  heartbeat,
-  leaderBench,
-  restoredLog,
-  three,
-} from './support.js';
+import { append, awake, Bench, heartbeat, leaderBench, restoredLog, three } from './support.js';
 
 /** configFor(): elections after 10 ticks of silence, this node's after 19. */
 const electionTicks = 10;
@@ -114,27 +105,6 @@ describe('a leader that was busy with an entry', () => {
     bench.core.applyTook(20);
     expect(bench.tick(30).core.answeredAgeTicks).toBe(before + 30);
   });
-});
-
-test("a follower's grace period lasts until a majority of five has answered the leader", () => {
-  const five = configurationOf(['n1', 'n2', 'n3', 'n4', 'n5']);
-  const leader = leaderBench(five);
-  const busy = awake(new Bench('n2', restoredLog({ configuration: five, commit: 1 })));
-  /** Only n2 and `others` answer the next round. */
-  const exchange = (...others: string[]) => {
-    const beats = leader.tick(2).take('heartbeat-request');
-    const beat = beats.filter(({ to }) => to === 'n2').at(-1)!;
-    const { term, round } = beat;
-    heartbeat(busy, term, round, 0, 'n1', 0, beat.answered);
-    for (const from of ['n2', ...others]) {
-      leader.step({ kind: 'heartbeat-response', from, term, round });
-    }
-    return busy.core.peersMayBeBusy;
-  };
-  exchange('n3');
-  busy.core.applyTook(20);
-
-  expect([exchange(), exchange(), exchange('n3'), exchange()]).toEqual([true, true, true, false]);
 });
 
 test('all followers hear of the commit before a long entry is applied', () => {

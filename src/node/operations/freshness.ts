@@ -32,8 +32,9 @@ interface Mark extends Pick<Contact, 'round'> {
 }
 
 /**
- * The full proof takes two round trips to the majority, each rounded up to whole heartbeats. With
- * a limit of fewer heartbeats than this, a healthy node far from the majority would refuse reads.
+ * The full proof takes a round trip to this node and then one to the majority, each rounded up to
+ * whole heartbeats. With a limit of fewer heartbeats than this, it could make a healthy node refuse
+ * reads.
  */
 const fullProofHeartbeats = 10;
 
