@@ -110,12 +110,14 @@ async function run(config: NodeConfig, configFile: string | null): Promise<void>
 
 /** Runs the node until a stop is requested. Rejects with the error if it is unsafe to continue. */
 async function serve(config: NodeConfig, logger: Logger, configFile: string | null): Promise<void> {
-  // This and tuneForServing() adjust V8's settings for each phase.
+  // This lets V8's heap grow further between garbage collections while the node loads its data.
+  // tuneForServing() lowers that allowance once the data is loaded.
   tuneForLoading();
   const stop = new StopSignals(sameSignalMs, (why) =>
     logger.info(`${why}: draining, then stopping; send a second signal to stop immediately`),
   );
   stop.onSecond = () => process.exit(0);
+  // Also stop on SIGHUP, which arrives when the terminal is closed.
   stop.endWithTerminal();
   // Load the server lazily, so that operator commands start faster. Load it in stages, because an
   // import opens all of its files at once and the open file limit may be low.
@@ -140,7 +142,8 @@ async function serve(config: NodeConfig, logger: Logger, configFile: string | nu
     logger.info({ settings: shared }, 'shared settings, which apply only to a new cluster');
   // `failed` resolves with the error that makes the node stop.
   const fault = await Promise.race([node.failed, stop.promise]);
-  // A removed node can still answer its pending requests.
+  // A node that was removed from the cluster can still answer its pending requests, so it stops
+  // gracefully too. After any other error, the node isn't drained.
   if (fault === undefined || fault.code === 'REMOVED') await stopInTime(node);
   if (fault !== undefined) throw fault;
 }

@@ -95,7 +95,10 @@ class Assembly {
   }
 }
 
-/** Ties each append to its state, for every observed string that can be built in only one way. */
+/**
+ * For every observed string that can be built in only one way, records the value that the key had
+ * before and after each of its appends. The search then needn't try them in any other order.
+ */
 export function traceStrings(states: StateTable, prefix: Prefix, traces: Traces): void {
   const parts = partsOf(states, prefix);
   if (parts === null) return;

@@ -109,7 +109,10 @@ async function write(client: Client, key: Key, value: string): Promise<void> {
   await client.command(key.name, 'write', value, ['SET', key.name, value]);
 }
 
-/** Compare and set with WATCH, GET, MULTI, SET and EXEC. Nothing can change until EXEC is sent. */
+/**
+ * Compares and sets with WATCH, GET, MULTI, SET and EXEC. Only EXEC can write the key, so after an
+ * error in an earlier round trip, the operation has certainly failed.
+ */
 function compareAndSet(client: Client, key: Key, from: string, to: string) {
   return client.operation(key.name, 'cas', [from, to], async (exchange) => {
     const looked = await exchange(['WATCH', key.name], ['GET', key.name]);

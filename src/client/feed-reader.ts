@@ -49,8 +49,8 @@ export interface FeedUser {
    */
   onError(error: Error): void;
   /**
-   * Returns the statistics that the console shows, as names and values of TGCACHE NEAR, or null if
-   * there are none.
+   * Returns the statistics that the reader sends to its node with TGCACHE NEAR, as argument names
+   * and values, or null if there are none. Operators see them in the cluster's web console.
    */
   stats(): Readonly<Record<string, string | number>> | null;
 }
@@ -199,6 +199,8 @@ export class FeedReader {
    * change, or null to answer at once.
    */
   static command(stream: Buffer, id: string, blockMs: number | null, delaysFills = false): Command {
+    // DELAYFILLS lets the node postpone reporting fills and evictions, and PACKED makes it combine
+    // each consecutive run of them into a single entry.
     const delay = delaysFills && blockMs !== null ? ['DELAYFILLS', 'PACKED'] : [];
     const block = blockMs === null ? [] : ['BLOCK', String(blockMs)];
     return ['XREAD', ...delay, 'COUNT', String(entriesMax), ...block, 'STREAMS', stream, id];
@@ -215,7 +217,8 @@ export class FeedReader {
         const max = this.wasSilent ? unreportedMax.silent : unreportedMax.lost;
         if (this.failures > max) this.user.onError(error as Error);
       }
-      // The first retry starts at once, so that the state may still be proven fresh in time.
+      // The first retry starts immediately, so that `provenAtMs` may advance again before the
+      // consumer has to treat its data as too stale.
       if (this.failures > 1) await this.pause(this.pauseMs());
     }
   }

@@ -116,8 +116,8 @@ export class Writes<T> {
     return this.order.run({ keys, tags: [], overwrites: true }, async ({ pass }) => {
       // Delete the leases first, or a running load could store its value between the two commands.
       const sent = Promise.all([this.forgetLoads(keys), this.keyspace.delete(keys)]);
-      // A multi-key deletion keeps its turn, because it is resent if the cluster turns out to have
-      // shards.
+      // Later writes wait until a multi-key deletion is answered. If the cluster turns out to have
+      // shards, it is resent as one DEL per slot, which could otherwise delete their values.
       if (keys.length === 1) pass();
       return (await sent)[1];
     });
@@ -180,8 +180,8 @@ export class Writes<T> {
    */
   private async fence(start: string): Promise<boolean> {
     const { prefix, directory, fills, write } = this.keyspace;
-    // Probe every shard first, because a fence would raise the feature level of a shard that
-    // doesn't have the feature enabled yet.
+    // Probe every shard with a read first. A fence would make a shard raise its feature level if it
+    // hasn't enabled fences yet, and its upgrade could then no longer be rolled back.
     const hashTags = directory.shards.flatMap(({ slots }) =>
       slots.slice(0, 1).map((slot) => hashTagFor(slot)),
     );

@@ -42,7 +42,8 @@ const batchRefusal = new Layout<BatchRefusal>({
 
 /** Returns the message as a list of buffers, so that large commands needn't be copied. */
 export function encodeForwardBatch(head: BatchHead, commands: Uint8Array): Uint8Array[] {
-  // Commands of this size become an entry without a copy, so they keep their own buffer.
+  // From this size on, the leader turns the commands' buffer into the log entry without copying it.
+  // We don't copy them either, and send them as a separate buffer after the header.
   const isLong = commands.length >= limits.takenBytesMin;
   const writer = new ByteWriter(1 + batchHead.fixedBytes + (isLong ? 0 : commands.length));
   writer.u8(ApplicationKind.forwardBatch);

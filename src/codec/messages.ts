@@ -66,8 +66,9 @@ const fields: { readonly [K in Rare]: Fields<Own<K>> } = {
   'read-index-request': { token: 'integer' },
   'read-index-response': { token: 'integer', index: 'integerOrNone' },
   'timeout-now': {},
+  // These messages are about read leases, which let a node serve reads without asking the leader.
   // `holder` identifies the requesting process, and `askedMs` is the time on its clock. `logMs` is
-  // the time that the leader would write into an entry.
+  // the timestamp that the leader would write into an entry now, by which keys expire.
   'lease-request': { holder: 'integer', askedMs: 'integer' },
   'lease-grant': { holder: 'integer', askedMs: 'integer', index: 'integer', logMs: 'integer' },
   'lease-return': { holder: 'integer' },
@@ -194,8 +195,10 @@ function putFields(out: PartWriter, message: Message): void {
       return;
     case 'heartbeat-request':
       bytes.integer(message.leaderCommit);
-      // `committed` is an upper bound on the cluster's commit index. `round` numbers the heartbeat,
-      // and `answered` is the newest round that this follower has answered.
+      // `leaderCommit` is capped at what this follower's log is known to match, whereas `committed`
+      // is an upper bound on the cluster's commit index, which shows the follower how far it lags.
+      // `round` numbers the heartbeat, and `answered` is the newest round that this follower has
+      // answered.
       bytes.integer(message.committed);
       bytes.integer(message.round);
       bytes.integer(message.answered);

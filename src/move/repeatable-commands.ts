@@ -105,7 +105,10 @@ export function differsBetweenServers(name: string, args: Args): boolean {
   return name.startsWith('json.num') && ofElement(args);
 }
 
-/** Returns true for a write to an array element, which Redis 8.8 may refuse if that is a number. */
+/**
+ * Returns true for a JSON.SET, JSON.MERGE or JSON.CLEAR whose path ends in an array index, such as
+ * `$.a[0]`. Redis 8.8 may refuse such a write if the element is a number.
+ */
 export function mayFailInRedis(name: string, args: Args): boolean {
   return /^json\.(set|merge|clear)$/.test(name) && ofElement(args);
 }

@@ -16,8 +16,8 @@ const preVoteTicks = 4;
 const storeShare = 3;
 
 /**
- * A leader that sends a long message is kept for this number of election timeouts after its last
- * heartbeat or append.
+ * While a large message from the leader is still arriving, this node postpones its election, but
+ * only for this many election timeouts after the leader's last complete heartbeat or append.
  */
 const longMessageTimeouts = 10;
 
@@ -160,8 +160,9 @@ export class ElectionTimer {
   }
 
   /**
-   * Ends the timeout after `ticks` ticks at the latest. Other nodes may notice a little later and
-   * refuse the first attempt, so the next ones follow quickly too.
+   * Ends the timeout after `ticks` ticks at the latest, for example because the leader is gone.
+   * Other nodes may notice that a little later and refuse their votes at first, so the next
+   * attempts follow quickly too.
    */
   shortenTimeout(ticks: number): void {
     this.quickRetriesLeft = quickRetries;

@@ -72,6 +72,7 @@ export class Roles implements Transitions {
     else this.follower.tick();
   }
 
+  /** The number of ticks until the next one that has work to do, such as sending a heartbeat. */
   get nextWork(): number {
     return this.leader?.nextWork ?? this.follower.nextWork;
   }
@@ -91,7 +92,9 @@ export class Roles implements Transitions {
     const { config, group, id, leader, leases, term } = this.state;
     if (leader === null || leases.isGivenUp) return;
     const request = { holder: leases.holder, askedMs: Math.floor(config.nowMs()) };
-    // This node may be one of the majority that confirms the lease.
+    // This node may be one of the majority that confirms the lease. So it records how long the
+    // lease can last, and passes that on in its votes, so that a new leader waits for the lease to
+    // expire.
     leases.bind(config.leaseMs);
     if (this.leader !== null) this.leader.requestLease(request, null);
     else this.state.send({ kind: 'lease-request', group, from: id, to: leader, term, ...request });

@@ -17,7 +17,11 @@ import type { LocalSpec } from './local-spec.js';
 export interface CommandVariant {
   /** The name of the command, in lower case. */
   readonly of: string;
-  /** `isQueued` is true inside MULTI, where a variant that applies is refused. */
+  /**
+   * Returns true if the variant handles these arguments, as one does for an XREAD of a change feed.
+   * `isQueued` is true inside MULTI. Variants can't run there, so the command is then refused if
+   * this returns true.
+   */
   applies(args: Args, isQueued: boolean): boolean;
   /** Identifies the command's keys that are exempt from ACL checks. */
   readonly isFreeKey?: KeySpec['isFree'];

@@ -130,8 +130,9 @@ export function container(
   const own = local(name, alone === undefined ? -2 : -1, described, alone ?? refuse);
   const helpAcl = own.acl.filter((category) => helpCategories.includes(category));
   const shared = { acl: helpAcl, flags: helpFlags, group: own.group, since: own.since };
-  // A keyspace subcommand already knows its container. It must not be copied, because the log
-  // refers to that very object.
+  // partOf() copies a local subcommand to add its container, which a keyspace subcommand already
+  // knows. That one must not be copied, because its opcode in the log resolves to the original
+  // object, and the server has to use the same one.
   const parts = subcommands.map((sub) => (sub.kind === 'local' ? partOf(own, sub) : sub));
   const help = { ...helpOf(name, shared, parts), container: name };
   const subs = new Map([...parts, help].map((spec) => [spec.name, spec]));

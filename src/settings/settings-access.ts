@@ -16,9 +16,12 @@ export interface SettingsAccess {
   conflict(): string | null;
   /** Returns whether the value is a path, in which case setting it again reloads the file. */
   isFile(name: string): boolean;
-  /** Logs a remark for the operator about a valid value, if there is one. */
+  /** Logs a warning for the operator, if the settings table has one for this valid value. */
   remark(name: string, value: string): void;
-  /** Cluster-wide settings are in the log and are changed through the group. */
+  /**
+   * Returns true for a setting that is the same on all nodes, such as `maxmemory`. It is stored in
+   * the Raft log, so it is changed by logging an entry.
+   */
   isClusterWide(name: string): boolean;
 }
 

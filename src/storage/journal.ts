@@ -79,7 +79,10 @@ export class Journal {
     this.size = new JournalSize(options, fileBytes, this.kept);
   }
 
-  /** With `onlyReads`, call `size.accept()` before the first write. */
+  /**
+   * Opens the file and preallocates the ring. With `onlyReads`, the file isn't preallocated or
+   * resized until `size.accept()` is called, which must happen before the first write.
+   */
   static async open(options: JournalOptions, onlyReads = false): Promise<Journal> {
     const { file, fsync } = options;
     try {

@@ -8,7 +8,10 @@ import { RespSession } from '../client/resp-session.js';
 import { followersFirst, rankedNodes } from '../client/status.js';
 import { CommandError } from '../command-error.js';
 
-/** A node answers each request within a second, unless it is very busy. */
+/**
+ * The timeout for each request. A node normally answers within a second, and the rest is a margin
+ * for one that is very busy.
+ */
 export const answerMs = 30_000;
 
 /** The node failed or couldn't continue, but a retry on another node may succeed. */

@@ -10,8 +10,9 @@ import { type BackupSource, Interrupted, openBackupSource } from './backup-sourc
 const triesMax = 3;
 
 /**
- * Passes a running cluster's state to `use`. If the source node fails and `canRepeat` is true, it
- * starts over with a new source.
+ * Passes a running cluster's state to `use`. If the source node fails, it starts over with a new
+ * source, provided that `canRepeat` is true. That means that `use` can write its output again from
+ * the start, which is possible for a file but not for a pipe.
  */
 export async function readCluster(
   nodes: NodeFinder,

@@ -30,7 +30,10 @@ function loadKernel(): Kernel {
   }
 }
 
-/** Returns null if the process has exited or belongs to the system. */
+/**
+ * Returns null if the process has exited, or if Windows doesn't let us open it, as with its own
+ * system processes.
+ */
 export function windowsStartTime(pid: number): string | null {
   kernel ??= loadKernel();
   const handle = kernel.open(queryLimitedInformation, 0, pid);

@@ -126,12 +126,16 @@ export async function repairShards(
   for (const shard of shards) {
     await statusWhen(
       nodesOfShards(nodes, shard),
+      // Wait until the status shows no problem, other than users that differ between shards.
       (status) => problemsIn({ ...status, differentUsers: [] })[0] ?? null,
     );
   }
 }
 
-/** A removed shard only takes part in the repair if it was restored from a backup. */
+/**
+ * Returns whether the shard is repaired. One that was taken out of the set of shards (`isRemoved`)
+ * only takes part if it has been restored from a backup.
+ */
 const takesPart = ({ isRemoved, report }: ShardRow) => !isRemoved || report?.isRestored === true;
 
 function epochOption(token: string | undefined): string[] {

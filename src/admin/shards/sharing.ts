@@ -78,8 +78,9 @@ export async function appointShard(nodes: NodeFinder, name: string): Promise<Mis
 }
 
 /**
- * Blocks or unblocks a user. `isAlone` is set if the shard is restored or removed, and so didn't
- * contact the others.
+ * Blocks or unblocks a user on all shards. `isAlone` is set if only the shard that we asked has
+ * unblocked the user. That happens if it came from a backup and awaits repair, or was removed from
+ * the set of shards, because such a shard doesn't contact the others.
  */
 export async function changeBlock(
   nodes: NodeFinder,

@@ -270,8 +270,8 @@ export class CommandPipeline implements Traffic {
     }
     const { session, number } = operation.attempt;
     // A plain number tells the cluster that all earlier replies have arrived, so it may discard
-    // them. `NUMBER:OLDEST` makes it keep the replies from OLDEST on. Only sessions with a dot in
-    // their ID support that form.
+    // them. `NUMBER:OLDEST` makes it keep the replies from OLDEST on. Older releases don't know
+    // that form, so the cluster puts a dot in a session's ID to show that all its nodes support it.
     const oldest = session === this.session ? this.oldestUnanswered() : 1;
     const hasOlder = oldest < number && session.includes('.');
     return ['TGCACHE', 'ONCE', session, hasOlder ? `${number}:${oldest}` : `${number}`];
@@ -463,7 +463,8 @@ export class CommandPipeline implements Traffic {
     }
     this.silence.check(lostMs);
     if (this.recoveries === 0) return;
-    // No caller waits for a recovery, so it must not keep an unreferenced client's process alive.
+    // No caller waits for a recovery step. If only those are left, the timer must not keep the
+    // process alive, because the application may have called unref() on the client.
     if (this.size === this.recoveries) this.ticker?.unref();
     this.flow();
   }

@@ -40,7 +40,10 @@ export class Entry {
    * TOUCH at most once per period (touches.ts).
    */
   touchRound = 0;
-  /** True once a call with options has hit this entry. Later hits skip validating their options. */
+  /**
+   * True once a `getOrLoad` call that found this entry has had its options validated. Later hits
+   * may then skip validating theirs, which takes longer than the hit itself.
+   */
   hasCheckedCaller = false;
   /**
    * The cache has two eviction queues. New entries start in a probation queue, and those that prove

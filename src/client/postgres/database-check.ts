@@ -41,9 +41,11 @@ export class PostgresCheck implements DatabaseCheck {
       `SELECT ${databaseColumn}, ${installedVersion}::text AS version`,
     );
     onVersion(Number(version));
-    // A process that has never called watch may have no permission on our schema.
+    // A process that has never called watch() may have no permission on our schema, and has no
+    // triggers to check, so skip the second query.
     if (this.revision === 0) return { database, watches: '', missing: null };
     const missing = missingColumn(requested.list(prefix), Number(version));
+    // Limit how long the query waits for locks, and make it use indexes and skip JIT compilation.
     const settings = `${limitLockWaits} SET LOCAL jit = off; SET LOCAL enable_seqscan = off;`;
     return queryRow(target, `${settings} SELECT ${originColumns(prefix)}, ${missing}`);
   };

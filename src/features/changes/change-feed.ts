@@ -281,7 +281,10 @@ export class ChangeFeed implements KeyListener {
     return read;
   }
 
-  /** Makes other nodes hold their changes. Only the first read waits for their responses. */
+  /**
+   * Makes other nodes hold their changes, unless we have asked them recently. It only waits for
+   * their responses if we haven't asked for so long that they may not be recording.
+   */
   private async askOthersBeforeRead(withValues: boolean): Promise<void> {
     const { changesAskedAgainMs, changesHeldMs } = changeLimits;
     const askedAtMs = withValues ? this.askedForValuesAtMs : this.askedOthersAtMs;
@@ -484,8 +487,9 @@ export class ChangeFeed implements KeyListener {
   }
 
   /**
-   * Called when a command would have removed a key, had it existed. A reader may still cache that
-   * key, so any delayed changes under its prefix are sent now.
+   * Called when a command would have removed a key, had it existed. The key may have been evicted,
+   * and a reader whose evictions are delayed (DELAYFILLS) may still cache it. So any delayed
+   * changes under its prefix are sent now.
    */
   invalidated(bytes: Uint8Array, start: number, end: number, database: number): void {
     this.followers!.releaseFor(bytes, start, end, database);
@@ -538,8 +542,8 @@ export class ChangeFeed implements KeyListener {
   }
 
   /**
-   * Sends new entries to the followers at once, so that readers there do not wait for the next tick
-   * of the log. Frequent changes are sent together.
+   * Sends new entries and the commit index to the Raft followers immediately, so that readers there
+   * needn't wait for the leader's next Raft tick. Frequent changes are sent together.
    */
   private replicateNow(): void {
     const { group, clock } = this.parts;

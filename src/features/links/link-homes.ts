@@ -115,6 +115,8 @@ export class LinkHomes {
     const found = this.usable(opened.homes ?? opened.moved);
     return this.store([...this.bases.keys()], (state, prefix) => {
       const theirs = found.get(prefix);
+      // answered(), told() and copied() return a prefix's next state after the source's answer to a
+      // new connection, after its news about a home, and after all the keys have arrived.
       const next = answered(state, link, theirs, opened.served.includes(prefix));
       return theirs ? withOrigins(next, link, theirs.home, originsIn(opened, prefix)) : next;
     });
@@ -154,7 +156,7 @@ export class LinkHomes {
 
   /**
    * Stores the homes in `offered`, now that their keys have arrived. Homes that move to this
-   * cluster stay there, because they are logged with the last keys instead (see grants()).
+   * cluster remain in `offered`, because they are logged with the last keys instead (see grants()).
    */
   async complete(): Promise<void> {
     const grants = this.grants();
@@ -165,8 +167,8 @@ export class LinkHomes {
 
   /**
    * Filters the homes down to our linked prefixes. Throws if one conflicts with the home that we
-   * know, for example by having another lineage. A newer source would have refused the prefix
-   * itself.
+   * know, for example by having another lineage. A source that runs a newer release detects such a
+   * conflict itself and refuses the prefix, but an older one doesn't.
    */
   private usable(homes: SentHomes): ReadonlyMap<string, SentHome> {
     const { group, sharedSettings } = this.parts;

@@ -24,8 +24,9 @@ export interface WaitedKey {
   readonly key: string;
   readonly clients: number;
   /**
-   * The consumer groups in which clients wait, as latin1, with their numbers. Missing if there are
-   * too many, and from nodes before 0.5.
+   * The consumer groups in which clients wait, each with its name as latin1 and its number of
+   * waiting clients. It is missing if there are too many groups, and in reports from nodes before
+   * 0.5.
    */
   readonly groups?: readonly (readonly [name: string, clients: number])[];
 }
@@ -63,7 +64,7 @@ interface BegunWait extends Omit<ClientWait, 'keys' | 'moreKeys'> {
 
 const isShort = (name: string) => name.length <= agreedLimits.waitedNameBytesMax;
 
-/** Number of keys whose clients are compared for a report. */
+/** A report only considers this many keys when it picks those with the most waiting clients. */
 const keysComparedMax = 10_000;
 
 export class WaitedKeys {

@@ -54,8 +54,10 @@ export class Governor {
           keyspace().stats.allocatedBytes + state.loadingProgress.restoredBytes + derivedBytes(),
         // The memory of keys that were flushed, but that a snapshot in progress still reads.
         flushedBytes: () => keyspace().stats.flushedBytes,
-        // `untouchedBytes` is buffer capacity without physical memory, and `cowBytesInUse` is the
-        // size of the views' copies. A collection wouldn't free either.
+        // V8 counts these bytes among its buffers, but a collection wouldn't free them.
+        // `untouchedBytes` is buffer capacity without physical memory. `cowBytesInUse` is the size
+        // of the views' copies, which are in resizable buffers, and V8 only counts those since
+        // Node.js 24.
         uncollectedBytes: () =>
           keyspace().stats.untouchedBytes +
           (heap.countsResizableBuffers ? keyspace().stats.cowBytesInUse : 0),
@@ -78,6 +80,7 @@ export class Governor {
       this.shares = memory.shares;
       this.options.entryMemory.limitSpare(spareBuffersBytesMax(this.shares), this.garbage?.free);
       this.derivedBytes = derivedBytes();
+      // `settingsInitialised` is false until the first leader has logged the cluster's settings.
       if (!state.loading && state.machine.settingsInitialised) this.warn(memory.warning, nowMs);
     }
     this.surplus.check();

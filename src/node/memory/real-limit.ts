@@ -8,7 +8,10 @@ import type { Logger } from '../../log.js';
 import type { Settings } from '../../settings/settings.js';
 import { leastBytes } from './plan.js';
 
-/** Replaying a log can take more memory than its size, so advise well below the limit. */
+/**
+ * The log message includes `advice` if the loaded snapshot and the log together exceed this share
+ * of the limit. It is well below 1, because replaying a log can take more memory than its size.
+ */
 const advisedShare = 1 / 2;
 
 const advice =

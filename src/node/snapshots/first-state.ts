@@ -21,7 +21,8 @@ export function newLogStartIndex(last: LogIndex, nowMs: number): LogIndex {
 
 /**
  * Pauses the links from other clusters, and returns their names. The restored cluster may only be a
- * test copy, and its links could otherwise change which cluster is a key's home in production.
+ * test copy. Its links would otherwise connect to the production clusters in the original's place,
+ * and could change which cluster is a key's home there.
  */
 export function pauseLinks(machine: StateMachine): readonly string[] {
   return machine.clusterSettings(linkPrefix).flatMap(([setting, text]) => {

@@ -31,7 +31,11 @@ export interface SnapshotInstallerOptions {
   readonly verifier: {
     /** Saves a copy of this node's state if a consistency check found it disputed or wrong. */
     keepIfDifferent(received: StateMachine): Promise<void>;
-    /** Records on disk that this node's state is about to become a copy of another node's. */
+    /**
+     * Records on disk that this node's state is about to become a copy of another node's.
+     * Consistency checks need to know that, because a copy shares any errors in its source, so it
+     * proves nothing that the two agree.
+     */
     willCopy(index: number): Promise<void>;
     /** Records which node's data directory the installed snapshot came from, if that is known. */
     copied(index: number, incarnation: string | null): void;
@@ -65,6 +69,7 @@ export class SnapshotInstaller {
 
   private async store(meta: SnapshotMeta, chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const { state, driver, undo, disk } = this.options;
+    // undo.stage() stages a snapshot whose commit first waits for any undo copy of the old data.
     // The snapshot's size isn't known in advance, so pass 0 as its expected size.
     const writer = await disk.during(undo.stage(meta, 0, state.machine.level));
     // In `check` mode, the chunks are verified without loading the keys.

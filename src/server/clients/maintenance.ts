@@ -131,7 +131,8 @@ export class Maintenance {
       else if (group.isLeader) this.leaving.delete(client);
       else if (leader !== null && this.canMove(client, mode)) moves.set(client, leader);
     }
-    // The next node does not know what they have cached, and they may stop reading at MOVING.
+    // Invalidate all keys that these clients have cached with CLIENT TRACKING, because the next
+    // node doesn't know about them. Do that first, as a client may ignore any pushes after MOVING.
     tracking.invalidateAll(moves.keys());
     for (const [client, to] of moves) this.notify(client, client.session.maintenance!, to);
   }
@@ -261,8 +262,8 @@ export class Maintenance {
   }
 
   /**
-   * Returns a number that grows and that no other node uses, because clients treat equal numbers as
-   * the same event.
+   * Returns a growing number for a MOVING message. Clients treat equal numbers as the same event,
+   * so it is based on the wall clock, to keep it apart from the numbers that other nodes have sent.
    */
   private nextSequence(): number {
     this.sequence = Math.max(this.sequence + 1, this.parts.clock.wallMs());

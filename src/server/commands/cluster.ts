@@ -106,7 +106,9 @@ function subcommands(parts: ClusterCommandParts): LocalSpec[] {
       2,
       { ...shared, summary: "Describes each node's address, role and slots, one line per node." },
       (client, _args, reply) => {
-        // Operators send this command too, so it doesn't count if it comes from a one-off tool.
+        // Operators send this command too. So we don't record its sender as a Redis Cluster client
+        // if it looks like a one-off tool, which gives no library name and only sends a few
+        // commands.
         parts.clusterMap.readers.addUnlessTool(client);
         nodes(parts, seenBy(client, parts.group), reply);
       },
@@ -149,7 +151,8 @@ function info(parts: ClusterCommandParts, reply: ReplySink): void {
   const { state } = parts.group.state.shards;
   // `refusal` is the error for clients while the slot map is unknown.
   const hasMap = parts.clusterMap.refusal === null;
-  // As without cluster-require-full-coverage in Redis, other shards do not change the state.
+  // `cluster_state` stays `ok` while other shards are down, as it does in Redis with
+  // `cluster-require-full-coverage no`.
   const serves = leaderNode(parts.group) !== null && hasMap;
   const all = parts.clusterMap.shards();
   const assigned = hasMap ? HASH_SLOTS : 0;

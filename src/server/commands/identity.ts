@@ -24,7 +24,8 @@ export function identityCommand(parts: IdentityParts): LocalSpec {
     {
       group: 'server',
       acl: ['connection', 'fast'],
-      // Like HELLO it needs a login but no permission, so it works for all existing users.
+      // Like HELLO, it needs a login but no permission, so it works for all existing users.
+      // `no_auth` skips both checks, so the command checks the login itself.
       flags: ['fast', 'loading', 'stale', 'noscript', 'no_multi', 'no_auth'],
       since: '7.2.4',
       summary: 'Returns the cluster ID, the uptime of the node, and the shard IDs.',
@@ -41,7 +42,10 @@ export function identityCommand(parts: IdentityParts): LocalSpec {
   );
 }
 
-/** Returns the shard IDs, this shard's first. Null while loading or waiting for other shards. */
+/**
+ * Returns the shard IDs, this shard's first, or an empty list without shards. Returns null while
+ * the node is loading, or if the shard can't know who owns the slots, such as after a restore.
+ */
 function shardIds({ group, report, clusterMap }: IdentityParts): string[] | null {
   const isKnown = report.clusterId !== null && report.loadingInfo() === null;
   // `clusterMap.refusal` is set while the slot map is unknown.

@@ -72,7 +72,8 @@ export function addLongDoubles(a: LongDouble, b: LongDouble): LongDouble | 'infi
   const exponent = Math.min(a.exponent, b.exponent);
   const at = (one: LongDouble) => one.mantissa << BigInt(one.exponent - exponent);
   const sum = at(a) + at(b);
-  // The sum is a multiple of the smaller unit of both numbers, so it is never too small.
+  // A nonzero sum is at least 2^exponent, which a long double can represent. So it can't underflow,
+  // and round() doesn't return null.
   return sum === 0n ? { mantissa: 0n, exponent: 0 } : round(sum, 1n, exponent)!;
 }
 

@@ -74,8 +74,9 @@ export class RedisLibrary {
   /** One sink is enough, because the commands of a script are not nested. */
   private readonly sink: LuaSink;
   /**
-   * The last error from a command. The host counts the errors that scripts catch, so we hold this
-   * one back until we know that the script doesn't return it as its own reply.
+   * The last error from a command. The host counts the errors that scripts catch in its error
+   * statistics. If the script returns this one as its reply, it is counted as a reply instead, so
+   * we hold it back until we know that the script doesn't.
    */
   private lastError: { readonly table: Table; readonly text: string } | null = null;
 
@@ -199,7 +200,7 @@ export class RedisLibrary {
         machine.steps -= callSteps;
         if (commands.level >= Level.stepsForArguments) machine.worked(length);
       }
-      // This is null unless the command needs the keyspace.
+      // This looks the command up. It is null for one that is unknown or doesn't need the keyspace.
       const command = commands.sent(words);
       costs?.calling(command === null ? null : command.cost, words, length);
       // A command must not be interrupted by a stack overflow, so the space is checked before.

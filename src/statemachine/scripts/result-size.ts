@@ -16,7 +16,10 @@ const replyCopies = 2;
 /** The fields whose strings replyValue() may send. */
 const textFields = ['err', 'ok', 'big_number'];
 
-/** The budget of a script, and beyond it the memory that its reply may borrow. */
+/**
+ * Charges a reply to the script's budget. What doesn't fit there is borrowed from `spareBytes`,
+ * which is memory that is set aside for keys but isn't in use.
+ */
 class ReplyBudget {
   private spare: number | null = null;
 

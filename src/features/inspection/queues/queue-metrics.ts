@@ -55,8 +55,9 @@ function sumOfGroups({ all }: QueueReport, read: (group: JudgedGroup) => number)
 }
 
 /**
- * Returns 1 or 0 for whether each queue and group is in this state. Only a stream's groups have a
- * state. The stream gets no series, which could be confused with a group whose name is empty.
+ * Returns 1 or 0 for whether each queue and group is in this state. For a stream, only its consumer
+ * groups have a state. The stream itself gets no series, because one without a `group` label could
+ * be confused with a group whose name is empty.
  */
 function inState(report: QueueReport, wanted: QueueState): Sample[] {
   const read = ({ state }: QueueRow | GroupRow) => (state === wanted ? 1 : 0);

@@ -42,7 +42,8 @@ function spaceBeside(parts: SpaceParts, bytes: number, keys: number): Space {
 
 export function freeSpace(parts: SpaceParts): Space {
   const { usedBytes, size } = parts.group.keyspace();
-  // The memory reserved for indexes in the log lags behind their growth, so use the larger figure.
+  // The leader logs the size of the search indexes as a shared setting, to reserve memory for them.
+  // That figure lags behind their growth, so use their current size if it is larger.
   const reserved = Number(parts.sharedSettings.clusterSetting(indexBytesSetting));
   return spaceBeside(parts, usedBytes + Math.max(reserved, parts.extensions.usedBytes), size);
 }
@@ -140,7 +141,10 @@ export async function matchLevel(
   });
 }
 
-/** Raises this shard's level at a source's request, just as using a new feature would. */
+/**
+ * Raises this shard's level at a source's request. It would rise in the same way if a client sent a
+ * command that needs the higher level.
+ */
 async function reachLevel(
   parts: Pick<Server, 'group'>,
   log: ShardLog,

@@ -52,8 +52,8 @@ export function makeExecSpec(commandOf: CommandOf): WriteSpec {
 }
 
 /**
- * Creates EXEC for reads only. When forwarded to another node, it has the same opcode as the logged
- * EXEC.
+ * Creates EXEC for a transaction that only reads, and so isn't logged. It still needs an opcode for
+ * being forwarded to another node, and uses the logged EXEC's.
  */
 export function makeExecReadSpec(
   { opcode, isQuick: _isQuick, ...described }: WriteSpec,

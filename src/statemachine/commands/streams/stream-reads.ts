@@ -72,6 +72,8 @@ function xread(context: ReadContext, args: Args, reply: ReplySink): void {
   // `streams` is the number of keys. One ID per key follows them.
   const { keysAt, streams } = options;
   for (let key = keysAt; key < keysAt + streams; key++) {
+    // A feed is a name such as `tgcache:changes:PREFIX`, under which the server presents changes to
+    // keys as a stream. It isn't a key, so the state machine can't read it.
     if (isFeed(args, key)) return reply.error(noFeeds);
   }
   const { keyspace } = context;

@@ -11,6 +11,7 @@ import { TlruPolicy } from './tlru.js';
 import { evictableCapacity, isNew } from './tlru-rules.js';
 
 export class LruPolicy extends TlruPolicy {
+  /** Unlike TLRU, this policy doesn't learn from reads that miss evicted keys. */
   override get misses(): null {
     return null;
   }
@@ -51,10 +52,12 @@ export class LruPolicy extends TlruPolicy {
     const { records, main, probation } = this.state;
     const queue = records.queue(record);
     if (queue === Queue.main) main.moveToHead(record);
-    // New keys stay in the order of their creation. But TLRU may have left old ones there.
+    // New keys stay in the order of their creation. But after a switch from TLRU, probation may
+    // still hold old keys, and until those have left it, a use moves a key to its head too.
     else if (queue === Queue.probation && this.hasOldOnProbation) probation.moveToHead(record);
   }
 
+  /** Does nothing, because unlike TLRU, LRU doesn't remember keys that expire or are deleted. */
   override leaving(): void {}
 
   override victim(protectedRecord: number): number {

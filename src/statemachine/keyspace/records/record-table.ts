@@ -41,8 +41,9 @@ export const Field = {
    */
   key: 4,
   /**
-   * The next record toward the queue's head. A key in the due heap stores its heap position here,
-   * and a key that can't be evicted stores PROTECTED or PERSISTENT.
+   * The next record toward the eviction queue's head. Policies that evict the key that expires
+   * first keep keys in the due heap instead, and such a key stores its heap position here. A key
+   * that can't be evicted stores PROTECTED or PERSISTENT.
    */
   queuePrevious: 5,
   /**
@@ -362,7 +363,7 @@ export class RecordTable {
     return typeIn(this.get(record, Field.flags));
   }
 
-  /** Returns the due time in unix ms, or 0 if there is none. */
+  /** Returns the due time in ms on the log's clock, or 0 if there is none. */
   dueMs(record: number): number {
     const words = this.page(record);
     const at = this.at(record);

@@ -568,8 +568,8 @@ export class StreamGroups {
   }
 
   /**
-   * Removes an entry from the time index, if it is there. An entry that was deleted from the stream
-   * can remain pending without being in the index.
+   * Removes an entry from the time index, if it is there. A search for idle entries takes those
+   * that were deleted from the stream out of the index, although they remain pending.
    */
   removeTime(group: Group, pending: Pending): void {
     if (this.seek(this.setTime(group, pending))) this.tree.remove();
@@ -766,6 +766,7 @@ function isDeliveredBy(bytes: Uint8Array, consumerAt: number, untilMs: number): 
 
 /** Adds `ms` to the log times in a stream's item, if it contains any. */
 export function shiftGroupTimes(item: Uint8Array, ms: number): void {
+  // Items with the group number 0 belong to no group. stream-producers.ts uses them for IDMP.
   if (item[0] !== Mark.ofGroup || item[1] === 0) return;
   const shift = (at: number) => {
     const timeMs = readTime(item, at);

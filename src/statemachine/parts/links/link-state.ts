@@ -8,8 +8,9 @@ import type { SharedSettingsMap } from '../shared-settings.js';
 import { Homes } from './homes.js';
 
 /**
- * A link's position is stored in the setting `link-position:NAME`. It changes with every batch, so
- * updating it doesn't make the node reload the settings.
+ * A link's position is stored in the setting `link-position:NAME`. Changing any other setting
+ * raises `version`, which makes the node reload its settings. Positions are exempt from that,
+ * because they change with every batch of copied keys.
  */
 export const positionPrefix = 'link-position:';
 
