@@ -66,13 +66,16 @@ const backupVerbs: readonly Verb<NodesOptions & HistoryOptions>[] = [
 
 export function addDataCommands(program: Command): void {
   const backup = program.command('backup').description('back up a cluster, or check a backup');
+  // The last argument supports the older syntax without a verb: `backup FILE` means `backup create
+  // FILE`, and `backup --check FILE` means `backup check FILE`.
   addVerbs(backup, backupVerbs, {
     options: [new Option('--check')],
     verbFor: (file, { check }: { check?: true }) => {
       if (file === undefined) return null;
       if (check) return ['check', file];
       if (file !== 'check') return ['create', file];
-      // Saving a backup here would exit with 0, which a script would take for a successful check.
+      // This is `backup check` without a file. Saving a backup to a file named `check` would exit
+      // with 0, which a script would take for a successful check.
       throw new CommandError(
         "'backup check' needs a FILE. To save a backup to a file named check, use 'backup ./check'",
         2,

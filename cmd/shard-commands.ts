@@ -136,6 +136,7 @@ async function add(given: string, options: JsonOptions): Promise<void> {
   const name = await addShard(anyShardOf(options), servers, wanted);
   report(options, { name }, `Added shard ${name}. Run 'shard rebalance' to give it slots`);
   const { shards } = await shardStatus(anyShardOf(options));
+  // Warn about nodes that lack the `shard-name` setting, and if the new shard has no `maxmemory`.
   for (const line of [...missingNames(shards), ...missingLimit(shards, name)]) say(line);
 }
 
@@ -169,7 +170,8 @@ async function repair(options: JsonOptions & RepairOptions): Promise<void> {
         if (slots.length > 0) print(`${name} ${what}: ${slotsText(slots)}`);
       }
     }
-    // `hasOldUsers` means that the shared users had to be taken from a backup.
+    // `hasOldUsers` means that no shard survived, so the ACL users that all shards share came from
+    // a backup. The warning says that access which was revoked since then must be revoked again.
     if (shards.some(({ hasOldUsers }) => hasOldUsers)) print(oldUsersText);
     print(
       `Shards that were asked: ${shards

@@ -1,6 +1,7 @@
 /**
- * Checks options. A misspelt option would otherwise be ignored without notice: a value would never
- * expire, or a cache would hold all keys of the cluster.
+ * Checks options, because a misspelt one would otherwise be silently ignored. With a misspelt
+ * `ttl`, a value would never expire. With a misspelt `prefix`, a cache would cover all of the
+ * cluster's keys.
  */
 
 /** Other libraries' option names, each with its equivalent here. */

@@ -43,11 +43,12 @@ const purposes: readonly HelloPurpose[] = ['peer', 'snapshot', 'introduction'];
 
 const headBytes = 4 + 2 + 1 + 4;
 /**
- * The fields in the `place` string. `restores` means that the node has `restore-from`, and
- * `isFilling` that it is storing or loading a restored cluster's first snapshot. `isSpare` marks a
- * non-voting node that can replace a lost member, and `messageKinds` is the newest kind in
- * application.ts that the node knows. `level` is the node's level and `clusterLevel` the cluster's.
- * `isPortClosed` means that its client ports aren't open yet.
+ * The fields in the `place` string. `restores` means that the node has the setting `restore-from`,
+ * which names a backup from which empty nodes form their cluster. `isFilling` means that it is
+ * storing or loading such a restored cluster's first snapshot. `isSpare` marks a non-voting node
+ * that can replace a lost member, and `messageKinds` is the newest kind in application.ts that the
+ * node knows. `level` is the node's level and `clusterLevel` the cluster's. `isPortClosed` means
+ * that its client ports aren't open yet.
  */
 type HelloExtensions = Pick<
   PeerHello,

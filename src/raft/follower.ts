@@ -104,8 +104,9 @@ export class Follower {
 
   /**
    * Starts an election early if no leader is known although peers can be reached, as when all nodes
-   * restart. A running leader would send a heartbeat within that time. Does nothing while votes are
-   * in flight, or a peer that repeatedly reconnects would interrupt every election.
+   * restart. It still waits for at least one heartbeat interval, in which a running leader would
+   * make contact. It does nothing while votes are in flight, because otherwise a peer that
+   * repeatedly reconnects would interrupt every election.
    */
   campaignSoon(): void {
     const { timer, leader, config } = this.state;
@@ -144,8 +145,9 @@ export class Follower {
     // Round 0 only reports the commit index and needs no answer.
     if (message.round === 0) return;
     if (message.leaseMs !== undefined) {
-      // Responding may help to confirm a lease. After a restart, a node only assumes that it has
-      // done so if it has a term on disk, so don't respond until the first term is stored.
+      // Responding may help to confirm a lease, which this node must still honor after a restart. A
+      // starting node assumes that there is such a lease, unless it has no term on disk and so
+      // appears to be new. So don't respond until the first term is stored.
       if (state.durability.term === 0) return;
       // Remember how long leases may last, so that this node can pass that on in a vote.
       state.leases.bind(message.leaseMs);

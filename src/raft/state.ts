@@ -66,9 +66,16 @@ export class CoreState {
   restoring: SnapshotMeta | null = null;
   /** Sender of that snapshot. It gets the acknowledgement if no leader is known. */
   restoringFrom: NodeId | null = null;
-  /** True while the node applies nothing, because it waits for a snapshot to replace its state. */
+  /**
+   * True while the node applies no entries, because its data was found to be wrong and it is
+   * waiting for a snapshot to replace it.
+   */
   awaitsRepair = false;
-  /** The minimum index for new reads, which wait until it is committed. Infinity refuses them. */
+  /**
+   * The minimum index for new reads, which wait until it is committed. Infinity refuses them. Keys
+   * only expire when an entry advances the log time, so the driver uses this to make a read wait
+   * for such an entry if a key is overdue.
+   */
   readFloor: LogIndex = 0;
   messages: Message[] = [];
   reads: ReadReady[] = [];

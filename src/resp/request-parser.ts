@@ -137,7 +137,10 @@ export class RequestParser implements ArgsOwner {
     this.move(this.argumentsLeft > 0 && mayGrow ? this.roomFor(needed) : needed);
   }
 
-  /** Gives the buffer to the command that next() found. The bytes after it are copied. */
+  /**
+   * Gives up the buffer, so that the command that next() found can become a log entry without being
+   * copied. The parser continues with a copy of the bytes after that command.
+   */
   letGo(): void {
     const rest = Buffer.from(this.buffer.subarray(this.at, this.end));
     this.buffer = rest;
@@ -169,7 +172,8 @@ export class RequestParser implements ArgsOwner {
       return;
     }
     if (!this.owned || this.end + chunk.length > this.buffer.length) {
-      // Compact the buffer in place if possible, or a pipeline would discard one with every read.
+      // If possible, move the pending bytes to the start of the same buffer. Otherwise, a client
+      // that pipelines commands would make us allocate a new buffer for every socket read.
       const { length } = this.buffer;
       const fits = this.owned && needed <= length && length < limits.takenBytesMin;
       if (fits) this.moveTo(this.buffer, 0);

@@ -36,8 +36,9 @@ const pauseMs = 50;
 /** Clients that do not pause are closed after this time. */
 const busyMsMax = 500;
 /**
- * When another shard has forwarded a pop such as BLPOP, we wait this long for it to confirm that it
- * has delivered the element. Waiting longer is pointless, because it would no longer deliver it.
+ * When another shard has forwarded a pop such as BLPOP, we wait this long for that shard to confirm
+ * that its client has received the element. Waiting longer is pointless, because that shard stops
+ * trying to deliver the element after this time.
  */
 const awaitedMsMax = 5000;
 
@@ -76,7 +77,8 @@ export async function shutDown(parts: ShutdownParts, drainMs: number): Promise<v
   parts.peerMessages.drain();
   for (const client of clients.values()) dismiss(client);
   await maintenance.drain(waitedMs);
-  // More may have arrived for the subscribers that were given time to move.
+  // While subscribers were given time to move, other nodes may have sent more published messages
+  // for them. Deliver those too.
   parts.peerMessages.drain();
   await finishAll(parts);
   const cancel = parts.clock.after(drainMs, () => {
@@ -94,7 +96,9 @@ export async function shutDown(parts: ShutdownParts, drainMs: number): Promise<v
 
 /**
  * PHP opens a connection per page, pauses for SQL queries, and can't reconnect halfway through. So
- * recent connections get `shutdown-grace-ms` to finish, unless they are evidently meant to last.
+ * recent connections get up to `shutdown-grace-ms` to finish their work. That excludes those that
+ * are evidently long-lived: subscribers, tgcache's own clients, and clients that can be told to
+ * move to another node.
  */
 function beginGrace({ clock, settings, maintenance }: ShutdownParts) {
   const untilMs = clock.monotonicMs() + Number(settings.redisValue('shutdown-grace-ms'));

@@ -63,15 +63,18 @@ export const machineLimits = {
   previewSampleKeys: 2048,
   /**
    * The keyspace keeps its data in pages of memory: keys and values in the slab, and the rest in
-   * tables. This many of the slab's first pages, and of each table's, get their own buffers. The
-   * allocator rarely returns such buffers to the system, so they are kept for reuse.
+   * tables. This many of the slab's first pages, and of each table's, get their own buffers, so
+   * that a small keyspace stays small. Later pages share large buffers. Freeing a single page's
+   * buffer would rarely return its memory to the system, so such buffers are kept for reuse
+   * instead.
    */
   slabPagesAloneMax: 8,
   tablePagesAloneMax: 2,
   /**
-   * The total size of the large values that get their own buffers. Further ones are pooled in
-   * arenas, which are large shared buffers, unless they exceed `pooledValueBytesMax`, where moving
-   * one would stall the node.
+   * Large values get their own buffers until their total size reaches `longValuesAloneBytes`.
+   * Further ones are pooled in arenas, which are large shared buffers. Values above
+   * `pooledValueBytesMax` are never pooled, because emptying an arena means copying its values
+   * elsewhere, and copying one of that size would stall the node.
    */
   longValuesAloneBytes: 16 * MiB,
   pooledValueBytesMax: 8 * MiB,

@@ -87,7 +87,10 @@ export class StateMachine {
   private readonly parts: Parts;
   readonly sessions: Sessions;
   readonly handedOut: HandedOut;
-  /** While a cluster uses this state, only log entries may change the links. */
+  /**
+   * The links, which copy keys from other clusters. In a running cluster, only log entries may
+   * change them. A restore changes them directly, to pause them before the new cluster starts.
+   */
   readonly links: LinkState;
   readonly shards: Shards;
   readonly indexes: IndexDefinitions;
@@ -108,8 +111,8 @@ export class StateMachine {
   /** Records the reply to a write of TGCACHE ONCE, so that a retry can get the same one. */
   private readonly recorder = new AnswerRecorder();
   /**
-   * Records replies that may be the only copy of a job. Those are held until the client confirms
-   * them, and have their own size limit.
+   * Records the replies of commands such as LPOP, which may be the only copy of a job once it has
+   * left its queue. Those are held until the client confirms them, and have their own size limit.
    */
   private readonly heldRecorder = new AnswerRecorder(agreedLimits.onceHeldAnswerBytesMax);
   /** The last command of the current entry that was applied, or is being applied. */
@@ -216,7 +219,10 @@ export class StateMachine {
     return this.keyspace.level;
   }
 
-  /** Increases whenever shared settings, indexes or shards change, but not when a link advances. */
+  /**
+   * Increases whenever shared settings, indexes or shards change, but not when a link merely
+   * records how far it has copied another cluster's changes.
+   */
   get settingsVersion(): number {
     return this.settingsEntries + this.links.version + this.indexes.version + this.shards.version;
   }

@@ -32,8 +32,9 @@ export const databaseNames: readonly string[] = ['log', 'snapshots'];
 /** Returns the rebuild that was begun and not completed, or null. */
 export async function unfinishedRebuild(dir: string): Promise<Rebuild | null> {
   const found = await stat(markerPath(dir)).catch((error: unknown) => {
-    // A failing disk may hide just the marker. Other errors, such as missing permissions, affect
-    // the whole directory, and the caller reports them as soon as it opens a file there.
+    // A device error may affect only the marker, so it must not be taken to mean that there is
+    // none. Other errors, such as missing permissions, affect the whole directory, and the caller
+    // reports them as soon as it opens a file there.
     if (diskErrorKind(error) === 'device') throw readFailed(markerPath(dir), error);
     return null;
   });

@@ -263,8 +263,8 @@ export class LocalCluster {
   }
 
   /**
-   * Like wipe(), but keeps the data directories. Use it to undo a failed first start, when any data
-   * there belongs to someone else.
+   * Like wipe(), but keeps the data directories. Use it to undo a first start that failed before
+   * any node ran. Any data in those directories was there before, so it isn't ours to delete.
    */
   discard(): void {
     if (this.usesTls) rmSync(path.join(this.dir, 'tls'), { recursive: true, force: true });

@@ -23,10 +23,16 @@ interface Place {
   readonly servers: string;
 }
 
-/** An empty or outdated cluster that will take the place of the shard `id`. */
+/**
+ * A cluster that isn't a shard, and will take the place of the missing shard `id`. It may be empty,
+ * or still hold old keys.
+ */
 export interface Returning extends Place, NameReport {
   readonly id: string;
-  /** A running shard that knows the missing one, and can invite its replacement. */
+  /**
+   * A running shard that knows the missing one. The repair asks it for the invitation (`TGCACHE
+   * SHARD INVITE`) that the replacement needs in order to join the other shards.
+   */
   readonly inviter: ShardRow;
 }
 

@@ -142,7 +142,8 @@ export class ClusterMap {
    */
   inOrder(current: Address | null = null): readonly Address[] {
     const nodes = new Map(this.nodes.map((node) => [nameOf(node.address), node]));
-    // With shards, other addresses may lead to a shard that doesn't know this session's writes.
+    // With shards, only use this shard's own nodes. A configured address may lead to another shard,
+    // which couldn't recognize a resent write that this shard has already executed.
     const others = this.shard === null ? [...this.given(), ...this.preference.preferred] : [];
     for (const address of others) {
       const name = nameOf(address);

@@ -1,14 +1,16 @@
 /**
  * The SQL that finds and rebuilds lost watches. A watch, which `watch()` creates, consists of a
- * function, its triggers and a row in `tgcache.watches`. A schema-only dump has no rows, and
- * without that row nothing checks that the triggers still work. This SQL relies on nothing new in
- * the schema, so it also works on a dump from an earlier release.
+ * function, its triggers and a row in `tgcache.watches`. It is lost if that row is missing, as it
+ * is after loading a schema-only dump. Without the row, nothing checks that the triggers still
+ * work. The row is rebuilt from the function's code and PostgreSQL's catalog, without any extra
+ * record in the schema, so this also works on a dump from an earlier release.
  */
 import { literal, ourSchema, safeSearchPath } from './sql-text.js';
 
 /**
  * Matches the line of a trigger function that clears the prefix, and captures the prefix. Every
- * version of the trigger code has this line, and no name or template can imitate it.
+ * version of the trigger code has this line. The code also contains names and templates that the
+ * application chose, but those can't produce a false match.
  */
 const clearingLine =
   " *INSERT INTO tgcache[.]outbox [(]kind, name[)] VALUES [(]'clear', E{0,1}'(([^']|'')*)'[)];";

@@ -38,6 +38,17 @@ IF NOT ${havePrimaryKeys([table])} THEN
 END IF;`,
 );
 
+/**
+ * Creates the tables, and the helper functions and view that go with them.
+ *
+ * `tgcache.incarnation` is unlogged on purpose. PostgreSQL empties it after a crash, a promotion or
+ * a recovery, any of which may have lost transactions. The relays then notice that its random ID
+ * has changed, and clear their prefixes.
+ *
+ * `tgcache.check_restored()` is called before we add rows to these tables. It raises an error while
+ * primary keys are missing, which usually means that a dump is still being restored. A row of ours
+ * could duplicate one from the dump, and the restore would then fail to add the primary key.
+ */
 export const createTables = `
 CREATE TABLE IF NOT EXISTS tgcache.outbox (
   xid xid8 NOT NULL DEFAULT pg_current_xact_id(),

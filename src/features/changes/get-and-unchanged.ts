@@ -40,8 +40,8 @@ export function getCommand({ group }: PositionParts): SessionReadSpec {
     complexity: 'O(N) with N keys.',
     syntax: 'key [key ...]',
     run(origin, context, args, reply) {
-      // The position is the end of this entry. The next entry may be partially applied, so its
-      // changes must still be sent.
+      // The position is the end of the last fully applied entry. This read may run between two
+      // commands of the next entry, so the client must still receive that entry's changes.
       const position = positionText({ index: group.appliedIndex, place: Number.POSITIVE_INFINITY });
       replyStrings(context, args, 2, reply, (sink) => {
         sink.array(args.count - 1);
@@ -95,7 +95,8 @@ function lowLevelError({ group, sharedSettings }: PositionParts): string {
     group
       .nodes()
       .every(({ self, connected, level }) => self || (connected && (level ?? 0) >= needed));
-  // A missing eviction policy setting also counts as a cluster that is still forming.
+  // The first leader logs `maxmemory-policy` along with its other settings. So if that setting is
+  // missing, the cluster is also still forming.
   return isAboutToRise || sharedSettings.clusterSetting(policySetting) === null
     ? 'TRYAGAIN the cluster is still forming'
     : `ERR guarded fills need level ${needed}: upgrade all nodes, and send TGCACHE RAISE-LEVEL`;

@@ -108,7 +108,8 @@ export class Connection {
     this.isLast = true;
     this.leave();
     if (this.requests.length > 0) return;
-    // This frees the connection for another client at once.
+    // Close our client before the socket has closed, so that it immediately stops counting toward
+    // the server's limit on clients.
     this.known?.client.close();
     this.socket.destroySoon();
   }

@@ -51,8 +51,9 @@ export interface Route<Parts = unknown> {
   readonly wantsToken?: true;
   /**
    * Admits a provisional login, which a node accepts without being sure that its users are up to
-   * date. The route must only show the nodes' health, act through commands, or have the login
-   * confirmed (confirmAt() in confirm-login.ts) before acting on another node.
+   * date. Such a user may have been revoked, so the route must do no more than show the nodes'
+   * health, or run Redis commands, which check the user again. It may only change something on
+   * another node if that node first confirms the login (confirmAt() in confirm-login.ts).
    */
   readonly allowsProvisional?: true;
   /**

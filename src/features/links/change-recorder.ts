@@ -112,7 +112,8 @@ export class ChangeRecorder implements KeyListener {
 
   /**
    * Called when a consistency check has found that some node's data differs from the others'. That
-   * node may have sent wrong values, so readers must copy all keys again.
+   * node may have sent wrong values, so readers must copy all keys again. The key log isn't marked
+   * as complete through the entry with that result yet, so replaced() makes it start over.
    */
   distrusted(): void {
     this.replaced();

@@ -68,8 +68,9 @@ export class Locator {
 }
 
 /**
- * Skips the irrelevant start of a text before it is copied. find() returns the offset of the first
- * byte that is needed, or `end` to skip the whole text.
+ * Skips the start of a text that needn't be copied, such as the part before a phrase that a query
+ * is looking for. find() returns the offset of the first byte that is needed, or `end` to skip the
+ * whole text.
  */
 export interface TextStart {
   find(bytes: Uint8Array, start: number, end: number): number;
@@ -349,8 +350,8 @@ class JsonReader extends BoundedReader implements KeyReader {
 }
 
 /**
- * Returns true if a page holds just one string. A page can also be large because of a long member
- * name, but it then holds more than one value.
+ * Returns true if a page holds just one string. Its size alone doesn't show that, because a page of
+ * an object's members can be large too, if one of them has a long name.
  */
 function isStringPage({ bytes, start, end }: Page): boolean {
   const place = placeOf(bytes, start);

@@ -83,8 +83,9 @@ export class Router implements ShardRouter {
     if (refusal === null || slot < 0) return refuse(refusal);
     // A client that `hasLeft` has closed its side of the connection, so its command isn't held.
     if (this.held[slot] === 1 && !client.hasLeft) return this.hold(client);
-    // A command that may be a retry (`TGCACHE ONCE`) must go through the log, which may hold the
-    // reply to an earlier attempt. If it doesn't, MOVED is stored as the reply.
+    // A command that may be a retry (`TGCACHE ONCE`) goes through the log even though its slot
+    // isn't served here, because this shard may have stored the reply to an earlier attempt. If
+    // there is no such reply, applying the command returns MOVED, and stores that as the reply.
     if (args.attempt !== null) return null;
     // A client that followed MOVED would lose its WATCHes. So the command is queued anyway, and
     // EXEC fails as if a watched key had changed.
@@ -109,8 +110,9 @@ export class Router implements ShardRouter {
 }
 
 /**
- * Returns the slot of the queued commands, or NO_SLOT if EXEC shouldn't be routed because it will
- * abort or must check its watched keys first.
+ * Returns the slot of the queued commands, or NO_SLOT if EXEC must not be redirected. That is the
+ * case if it will abort anyway, or if the client has watched keys, because a client that followed
+ * MOVED would resend the transaction without its WATCHes.
  */
 function slotOfTransaction({ session }: Client, { attempt }: Args): number {
   // `dirty` means that a command couldn't be queued, and `isRedirected` that one got MOVED.

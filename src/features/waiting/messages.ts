@@ -30,7 +30,11 @@ export interface WaitChanges {
    * Nodes of 0.4.0 do not send this field.
    */
   readonly withdrawn?: readonly number[];
-  /** The index that the node had applied. Nodes of 0.4.0 do not send this field. */
+  /**
+   * The log index that the node had applied. After a node was cut off, the leader only accepts its
+   * waits once it has applied the `HAND-OUT`s that it missed, so that no wait is served twice.
+   * Nodes of 0.4.0 do not send this field.
+   */
   readonly appliedIndex?: number;
 }
 

@@ -43,8 +43,8 @@ export function readerOf(type: string): ValueReader | null {
 }
 
 /**
- * Ignores bytes 8 to 15 of a HyperLogLog, where PFCOUNT caches its result without triggering a
- * keyspace event.
+ * Ignores bytes 8 to 15 of a HyperLogLog, where PFCOUNT caches its result. That triggers no
+ * keyspace event, so a live import can miss the change, and equal values may differ in those bytes.
  */
 function stringText(reply: Reply): string {
   if (!Buffer.isBuffer(reply)) return 'none';
@@ -103,7 +103,10 @@ async function readStream(ask: Ask, key: Buffer): Promise<Parts> {
   };
 }
 
-/** The consumer name that stands in for entries released by XNACK, which have no owner in Redis. */
+/**
+ * XNACK releases a pending entry from its consumer, so that Redis reports an empty consumer name
+ * for it. We substitute this name, which tgcache also uses as a stand-in owner for such entries.
+ */
 const released = 'released';
 
 /**

@@ -24,8 +24,8 @@ export function jsonOfDump(payload: Uint8Array): object | string | null {
 }
 
 /**
- * Returns all members in a DUMP payload. `unixMs` is the current time on the clock that the
- * payload's expiry times refer to.
+ * Returns all members in a DUMP payload. `unixMs` is the current time, which is needed to convert
+ * hash fields' expiry times to TTLs. It must come from the same clock as those expiry times.
  */
 export function membersOfDump(payload: Uint8Array, unixMs: number): readonly unknown[] {
   return typeOfDump(payload)!.json!.members(openDump(payload), wordJson, unixMs);

@@ -30,8 +30,10 @@ export function commandsFor(name: string, args: Args, key: string): readonly Ste
   const producerAt = name === 'xadd' ? optionIn(args, ['IDMP', 'IDMPAUTO']) : -1;
   const words = wordsFor(name, args, key);
   if (producerAt < 0) return [words];
-  // Only replicas accept XADD with both IDMP and an explicit ID, so the producer is recorded by a
-  // separate command.
+  // With `IDMP producer id`, a stream remembers the producer's ID for this message, so that it can
+  // ignore a retried XADD. The replicated command also has an explicit entry ID, and only replicas
+  // accept that combination. So `words` omits IDMP, and a separate XIDMPRECORD command makes the
+  // stream remember the message.
   const idAt = optionIn(args, null);
   // If the ID is still `*`, the message was a duplicate and the master added nothing.
   if (args.is(idAt, '*')) return [];

@@ -2,7 +2,8 @@
  * Keeps the data that `backup extract` needs to undo a loss, which is an entry that removed most
  * keys. Until the next snapshot, that data is in the last snapshot and the log, and a restart
  * detects the loss again when it replays the entry. So those are only copied to the undo directory
- * when a new snapshot is about to replace them. A failure here never stops the node.
+ * when a new snapshot is about to replace them. The `undo-window` setting says for how long after
+ * the loss a copy is kept. A failure here never stops the node.
  *
  * The same kind of copy preserves this node's state if it differs from other nodes' and is about to
  * be replaced by theirs. If the consistency check couldn't tell who is right, the state is called
@@ -66,7 +67,10 @@ export class UndoKeeper {
   private base = { index: 0, unixMs: 0, wallAheadMs: 0 };
   /** The newest entry that has removed most keys, until it is copied. */
   private loss: Loss | null = null;
-  /** A loss whose copy has failed. If its snapshot fails too, the next one tries again. */
+  /**
+   * A loss whose copy has failed. If the new snapshot isn't committed either, the old data still
+   * exists, so the next snapshot retries the copy.
+   */
   private uncopied: Loss | null = null;
   /** A promise chain that runs the operations on the undo store one at a time. */
   private work: Promise<void> = Promise.resolve();

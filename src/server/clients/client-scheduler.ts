@@ -1,10 +1,11 @@
 /**
  * Schedules the work of clients. Replies are sent at the end of the event loop iteration in which
- * they were made, with one write per client. Commands that wait for a leader or for free capacity
- * are tried again when the state has changed.
+ * they were made, with one write per client. A command may have to wait for a leader, or for space
+ * in a full queue, such as the uncommitted part of the log. It is tried again when the node's state
+ * has changed.
  *
- * A reply that is sent within the callback of its socket is slower under load, because each such
- * write wakes a client that has gone to sleep since the last one.
+ * Sending each reply directly from its socket's data callback would be slower under load, because
+ * each such write wakes a client process that has gone to sleep since the last one.
  */
 import type { Clock } from '../../ports.js';
 import type { Client } from './client.js';
@@ -30,7 +31,7 @@ export class ClientScheduler {
     private readonly clock: Pick<Clock, 'endOfIteration' | 'nextIteration' | 'monotonicMs'>,
   ) {}
 
-  /** Called for each new connection. Others may wait behind it. */
+  /** Called for each new connection. More may be waiting to be accepted (see holdsReplies()). */
   connectionArrived(): void {
     this.hasArrival = true;
   }

@@ -144,7 +144,10 @@ function pause({ pause: paused }: ClientControlParts, args: Args, reply: ReplySi
   reply.ok();
 }
 
-/** No command is pending here, so all remaining replies belong to later commands. */
+/**
+ * Implements CLIENT REPLY. It only runs once the client's earlier commands have been answered, so
+ * switching replies off can't discard one of theirs.
+ */
 function setReplies(client: Client, args: Args, reply: ReplySink): void {
   if (args.is(2, 'ON')) {
     // turn() switches the client's replies on or off.

@@ -149,8 +149,9 @@ function inForce(parts: ConfigCommandParts, name: string): string | null {
 }
 
 /**
- * Hides `requirepass` from provisional logins, because a revoked user could use it to log in as the
- * default user. The default user may still change it on a node that is cut off.
+ * Returns whether the client may read and set `requirepass`. The user of a provisional login may
+ * have been revoked, and could use this password to log in as the default user. The default user is
+ * exempt, so that it can still change the password on a node that can't reach a leader.
  */
 function mayUseRequirepass({ acl }: ConfigCommandParts, { session }: Client): boolean {
   return !session.isProvisional || session.user === acl.defaultUser;
@@ -183,8 +184,9 @@ function set(parts: ConfigCommandParts, client: Client, args: Args, reply: Reply
     }
     if (named.has(name)) return reply.error(failed(name, 'duplicate parameter'));
     named.add(name);
-    // Refuse shared settings from a provisional login right here. Its user may have been revoked,
-    // and the change could raise the cluster's level before that is checked again.
+    // Refuse shared settings from a provisional login right here, because its user may have been
+    // revoked. share() checks the user again, but before that, it may raise the cluster's level if
+    // the new value needs a higher one.
     const needsLeader = isShared(parts, name)
       ? client.session.isProvisional
       : name === 'requirepass' && !mayUseRequirepass(parts, client);

@@ -1,7 +1,8 @@
 /**
  * Compares and copies byte ranges. Short ones are handled byte by byte, because creating a view of
- * an array costs as much as fifty iterations of a loop, and far more if the array itself has at
- * most 64 bytes. Long ones, such as keys of a megabyte, are read four bytes at a time.
+ * an array costs as much as fifty iterations of a loop. It costs far more for an array of at most
+ * 64 bytes, which V8 keeps on its heap and must first move to a separate buffer. Long ranges, such
+ * as keys of a megabyte, are read four bytes at a time.
  */
 const LOOP_BYTES_MAX = 64;
 /**

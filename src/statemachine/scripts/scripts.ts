@@ -177,7 +177,8 @@ export class Scripts implements KnownScripts {
     const script = this.sentBefore(args, at) ?? this.compile(args.text(at));
     if (typeof script === 'string') return script;
     this.byLength.set(script.source.length, script);
-    // The store marks scripts that only EVAL has cached, as opposed to SCRIPT LOAD.
+    // When the store is full, it first removes scripts that only came from EVAL, because their
+    // clients will send them again. `isCached` distinguishes those from scripts of SCRIPT LOAD.
     const isCached = !isLoaded && this.clusterLevel >= Level.evalScriptMarks;
     if (keeps) this.store.add(script.sha, script.source, this.budget.bytesMax, isCached);
     return script;

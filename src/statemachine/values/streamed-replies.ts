@@ -31,8 +31,9 @@ export function sendStreamed(
   isLong: boolean,
   reply: ReplySink,
 ): void {
-  // Call defers() even if this reply can't wait. `mayWait` can differ between nodes, and the sink
-  // must get the same calls on all of them.
+  // Call defers() even if this reply can't wait, because `mayWait` can differ between nodes and the
+  // call can have an effect. For example, it makes the sink that stores replies for TGCACHE ONCE
+  // give up on this reply as too long, and all nodes must store the same replies.
   const isWanted = isLong && reply.defers(Number.POSITIVE_INFINITY);
   if (isWanted && late.mayWait !== false) return reply.late(late);
   while (!late.next(reply));

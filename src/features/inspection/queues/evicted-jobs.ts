@@ -1,6 +1,8 @@
 /**
- * Notices when keys without a TTL are evicted in a cluster whose clients wait for queues. Libraries
- * store jobs in such keys, and no client gets an error when they are lost.
+ * Warns about evictions that may have lost jobs. Job queue libraries store jobs in keys without a
+ * TTL, and no client gets an error when such a key is evicted. The keyspace counts those evictions
+ * (`evictedWithoutTtl`), but only once a client has blocked on a queue, as with BLPOP. So a cluster
+ * that is only used as a cache gets no warning.
  */
 
 import { duration, finding } from '../../../group/findings.js';
@@ -18,7 +20,7 @@ export interface EvictedJobsParts {
 
 /** Minimum time between two warnings. */
 const warningMs = 600_000;
-/** How long the diagnosis keeps reporting an eviction. */
+/** How long after an eviction findings() keeps reporting it to operators. */
 const foundMs = 3_600_000;
 
 export class EvictedJobs {

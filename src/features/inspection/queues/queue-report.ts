@@ -20,7 +20,10 @@ class Waiters {
   readonly silent: string[] = [];
   private readonly keys = new Map<string, number>();
   private readonly groups = new Map<string, number>();
-  /** Keys with clients whose groups are not known. */
+  /**
+   * The keys for which a node reported blocked clients, but not their consumer groups. That happens
+   * if there are too many groups, or if the node runs an older release.
+   */
   private readonly ungrouped = new Set<string>();
   /** False if a node has too many keys to report all. */
   private isComplete = true;
@@ -134,8 +137,9 @@ class Judge {
   }
 
   /**
-   * `quietMs` is the time for which jobs have had no worker, or null. Without `isJudged`, the state
-   * is always `ok`. That applies to streams themselves, and to copies from another cluster.
+   * `quietMs` is how long jobs have had no worker, or null. If `isJudged` is false, the state is
+   * always `ok`. That applies to a stream, whose consumer groups are judged instead, and to a copy
+   * from another cluster, whose workers are in that cluster.
    */
   private stateOf(backlog: Backlog, quietMs: number | null, isJudged: boolean) {
     if (isJudged && quietMs !== null && quietMs >= this.stuckAfterMs) {

@@ -72,8 +72,8 @@ const removal = /^(lpop|rpop|lrem|ltrim|zpop|zrem)/;
 /** Minimum time between two measurements of a queue. */
 const roundMs = 1000;
 /**
- * How long a queue is remembered while its key doesn't exist. The second limit applies after jobs
- * have been put back into it.
+ * How long a queue is remembered while its key doesn't exist. `returnedMs` applies instead after a
+ * job has been put back into the queue because it never reached its worker.
  */
 const emptyMs = 60_000;
 const returnedMs = 3_600_000;
@@ -86,7 +86,7 @@ const latin1 = (bytes: Uint8Array, start: number, end: number) =>
   Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start).toString('latin1');
 
 export class QueueWatch implements HandOutListener {
-  /** Number of elements that have returned to any key since the start. */
+  /** The number of elements that were put back into any queue since this node started. */
   returnedInAll = 0;
   private readonly queues = new Map<string, WatchedQueue>();
   private groupCount = 0;

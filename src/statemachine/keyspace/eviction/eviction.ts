@@ -29,7 +29,10 @@ export function nearerLimit({ nums }: Header, usedBytes: number, keys: number): 
   return maxmemory > 0 && usedBytes * maxkeys >= keys * maxmemory ? 'bytes' : 'keys';
 }
 
-/** How many keys in a row TLRU postpones within their own queue, before using the main queue. */
+/**
+ * A key that can't be evicted yet (rule 7 of README.md) is postponed, which moves it to the head of
+ * its own queue. After this many in a row, TLRU moves such keys to the head of the main queue.
+ */
 export const POSTPONED_IN_PLACE = 16;
 
 /**

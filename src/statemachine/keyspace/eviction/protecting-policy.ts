@@ -51,7 +51,9 @@ export class ProtectingPolicy implements EvictionPolicy {
     if (before === Protection.waitedFor) {
       // A key that clients have blocked on stays protected, unless `evictable-queues` releases it.
       if (!this.isEvictableQueue(record)) return;
-      // The record only holds one reason, so a string may also have been written with NOEVICT.
+      // The record only holds one reason, so `waitedFor` may have hidden that a string was written
+      // with NOEVICT. Assume that it was. The code below removes that protection again unless the
+      // key has a TTL from a client.
       if (!isTree(state.records.typeOf(record))) {
         before = Protection.untilDue;
         state.protect(record, before);
