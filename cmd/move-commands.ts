@@ -82,6 +82,10 @@ const withCluster = (command: Command) => withNodes(command.optionsGroup('The cl
 const withAllShards = (command: Command) =>
   command.option('--all-shards', 'export all shards at the same point in time');
 
+/**
+ * Adds the options of `import follow`. "The switch" is its last step, in which the source server
+ * hands over to the cluster with FAILOVER, and the clients move there too.
+ */
 const withFollowing = (command: Command) =>
   command
     .option(

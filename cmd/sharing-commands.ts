@@ -12,6 +12,7 @@ import {
 import { anyShardOf, type JsonOptions } from './connection-options.js';
 import { print, say } from './terminal.js';
 
+/** `verb` creates a subcommand of `shard` from its name and help text. */
 export function addSharingCommands(verb: (name: string, text: string) => Command): void {
   verb('share', "copy one shard's users, tokens and settings to the others, and keep them in sync")
     .requiredOption(
@@ -41,6 +42,8 @@ export function addSharingCommands(verb: (name: string, text: string) => Command
       .action(async (user: string, options: JsonOptions) => {
         const outcome = await changeBlock(anyShardOf(options), action, user);
         const reached = outcome.missing.length > 0 ? 'the shards that responded' : 'all shards';
+        // `isAlone` means that the shard didn't contact the others, because it was restored from a
+        // backup or has been removed from the set of shards.
         const where = outcome.isAlone
           ? 'this shard only, because it was restored or removed'
           : reached;

@@ -40,7 +40,8 @@ export async function staleReadControl({ cluster, links }: FaultTargets): Promis
     const [reply] = (await reader.ask([['GET', key]])) ?? [];
     return reply === 'before' || null;
   });
-  // Cut just this one link to save time, because an isolated follower soon refuses stale reads too.
+  // A follower that has lost its leader soon refuses even stale reads, so there is little time.
+  // Cutting only the link from the leader is quicker than isolating the follower completely.
   links.cut(leader, follower);
   for (let count = 0; count < writes; count++) {
     await run(writer, p, 'write', ['SET', key, `after ${count}`]);

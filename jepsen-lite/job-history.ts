@@ -30,7 +30,10 @@ interface Push extends Interval {
 
 interface Delivery extends Interval {
   readonly node: string;
-  /** True if the worker uses TGCACHE ONCE, in which case no fault excuses a second delivery. */
+  /**
+   * True if the worker numbers its pops with TGCACHE ONCE, so that a retry gets the original reply.
+   * Such jobs are never put back, so no fault excuses a second delivery.
+   */
   readonly isNumbered: boolean;
 }
 

@@ -31,8 +31,12 @@ export interface SearchStep extends Transition {
   readonly operation: Interval;
   /**
    * A known step that must be taken first, such as the previous command in a pipeline. It must not
-   * have been called later than this one. If any step has one, known steps need a unique `kind`
-   * and `effect`, and the lookahead must not be `isSimple`, because those rules reorder steps.
+   * have been called later than this one.
+   *
+   * Two of the pruning rules above ignore `after`: trying only one of several identical operations,
+   * and taking a blind write together with its observers. So if any step has `after`, turn them
+   * off: give each known step a unique `kind` and `effect`, and use a lookahead that isn't
+   * `isSimple`.
    */
   readonly after?: SearchStep | undefined;
   /** Identifies the function and its arguments, so that identical operations can be recognized. */

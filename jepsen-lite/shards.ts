@@ -28,6 +28,7 @@ export async function startOtherShard({ cluster, surprises }: FaultTargets): Pro
   const order = async (shard: NodeCluster, ...words: string[]) =>
     String(await shard.command(await shard.leader(), 'TGCACHE', 'SHARD', ...words));
   try {
+    // The cluster under test becomes the first shard, named `hurt` because it gets the faults.
     await order(cluster, 'ENABLE', 'hurt');
     const invitation = await order(cluster, 'INVITE');
     await waitFor('the second shard', () => order(other, 'JOIN', 'other', invitation));
@@ -40,6 +41,8 @@ export async function startOtherShard({ cluster, surprises }: FaultTargets): Pro
 
 /** Puts each workload's keys in a separate slot, and adds a workload that migrates these slots. */
 export function inMovingSlots(workloads: readonly MakeWorkload[]): MakeWorkload[] {
+  // Workloads include `phase` in their key names. Putting a hash tag such as `{42}` in front of it
+  // moves all keys of the nth workload to slot n.
   const tagged = workloads.map(
     (make, slot): MakeWorkload =>
       (context) =>

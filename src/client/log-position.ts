@@ -4,7 +4,11 @@
  */
 export interface LogPosition {
   readonly index: number;
-  /** The number of the change, starting at 1. Infinity means after the whole entry. */
+  /**
+   * Orders the changes within the entry. In a feed's positions, it is the change's number (starting
+   * at 1) times 1000, plus a number that identifies the log (see `logs`). 0 comes before all of the
+   * entry's changes, and Infinity means after the whole entry.
+   */
   readonly nth: number;
   /** The id of the shard whose log is meant. It is undefined without shards. */
   readonly shard?: string | undefined;
@@ -15,7 +19,8 @@ export const logStart: LogPosition = { index: 0, nth: 0 };
 
 /**
  * A feed ID has the form `INDEX-NUMBER`, and this many trailing digits of NUMBER hold `nth`. While
- * the initial state is being read, the digits before them track the progress through it.
+ * a feed is still sending the keys that existed when it began, the digits before them say how far
+ * it has got.
  */
 const nthDigits = 10;
 /**

@@ -97,9 +97,10 @@ export class EntryMemory implements MessageMemory {
   }
 
   /**
-   * Extends a slice that ends where takeUnshared()'s result ends by `before` and `after` bytes, so
-   * that it can be framed without a copy. The result counts as a second slice, and must be placed
-   * or given back too. Returns null for any other memory, or if the page doesn't have the space.
+   * Extends a slice by `before` bytes at its start and `after` bytes at its end, so that a header
+   * and a trailer can be added without a copy. `bytes` must be the result of takeUnshared(), or the
+   * last part of it. The result counts as a second slice, and must be placed or given back too.
+   * Returns null for any other memory, or if the page doesn't have the space.
    */
   widen(bytes: Uint8Array, before: number, after: number): Uint8Array | null {
     const page = pages.get(bytes.buffer);

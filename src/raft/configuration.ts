@@ -30,7 +30,7 @@ export function isMember(configuration: Configuration, id: NodeId): boolean {
   return isVoter(configuration, id) || configuration.learners.includes(id);
 }
 
-/** Returns the name of the node's data directory, or an empty string if none is recorded. */
+/** Returns the random ID of the node's data directory, or an empty string if none is recorded. */
 export function incarnationOf(configuration: Configuration, id: NodeId): string {
   return configuration.members.find((member) => member.id === id)?.incarnation ?? '';
 }

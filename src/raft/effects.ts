@@ -7,6 +7,7 @@ import type { Message } from './messages.js';
 import type { Entry, HardState, LogIndex, NodeId, Role, SnapshotMeta, Term } from './types.js';
 
 export interface LogWrite {
+  /** The write's sequence number, which the driver passes to written() when it is done. */
   readonly seq: number;
   readonly hardState: HardState | null;
   /**
@@ -15,7 +16,10 @@ export interface LogWrite {
    */
   readonly truncateFrom: LogIndex | null;
   readonly entries: readonly Entry[];
-  /** False when only `commit` changed, because no message depends on it. */
+  /**
+   * Whether the write must be synced. It is false if only the commit index in `hardState` has
+   * changed, because no message depends on that being durable.
+   */
   readonly sync: boolean;
   /** True if term, vote and stored entries stay as they are. Such writes may run concurrently. */
   readonly appends: boolean;

@@ -1,6 +1,8 @@
 /**
- * Holds one piece of a streamed reply. A piece is written to the socket as soon as it has been
- * produced, so it can refer to large values in the keyspace instead of copying them.
+ * Holds one piece of a large reply, which is produced and sent a piece at a time so that it doesn't
+ * block the node. A piece is written to the socket as soon as it has been produced, so it can refer
+ * to large values in the keyspace instead of copying them. Like any ReplyBuffer, it is a list of
+ * Buffers, called parts.
  */
 import { ReplyBuffer } from './reply-buffer.js';
 

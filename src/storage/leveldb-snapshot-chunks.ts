@@ -38,8 +38,9 @@ export class LevelDbChunkWriter implements ChunkWriter {
   ) {}
 
   /**
-   * Doesn't need to sync. The manifest is in another part of the key space (see `LevelDb.batch`),
-   * so writing it first flushes all chunks to tables, and LevelDB syncs each table.
+   * Chunks don't have to be synced, because they only count once the snapshot's manifest is
+   * written. The manifest is in another part of the key space, so before `LevelDb.batch` writes it,
+   * it flushes all chunks to tables, and LevelDB syncs each table.
    */
   async write(chunk: Uint8Array): Promise<void> {
     if (this.sealed.length < chunkHeaderBytes + chunk.length) {

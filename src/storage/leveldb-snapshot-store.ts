@@ -281,7 +281,9 @@ export class LevelDbSnapshotStore implements SnapshotStore {
   }
 
   /**
-   * Must wait for accept(), because a snapshot whose manifest was lost also looks like leftovers.
+   * Deletes what a crash has left behind. If a damaged database has lost a manifest, that
+   * snapshot's chunks look like leftovers too. So this waits for accept(), which the node only
+   * calls once it has checked that none of its data is missing.
    */
   private async removeLeftovers(): Promise<void> {
     await this.removeAbandoned();

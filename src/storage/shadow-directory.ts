@@ -49,7 +49,8 @@ export async function withShadow(
   const stopWatching = removeAtSignal(shadow);
   try {
     await fill(path.resolve(dir), shadow).catch(async (error: unknown) => {
-      // A running node replaces its files all the time.
+      // A file may have vanished because a running node replaced it. If so, report that the node is
+      // running, rather than the read error.
       await refuseLockedOriginal(dir, shadow);
       throw readFailed(dir, error);
     });
@@ -115,7 +116,10 @@ function isWritable(file: string): Promise<boolean> {
   );
 }
 
-/** Unlike `refuseRunning`, it opens no database in `dir`, because that would write there. */
+/**
+ * Throws DIRECTORY_LOCKED if a node is using `dir`. Unlike `refuseRunning` in rebuild.ts, it
+ * doesn't find that out by opening the databases in `dir`, because that would write there.
+ */
 async function refuseLockedOriginal(dir: string, shadow: string): Promise<void> {
   for (const name of databaseNames) {
     const lock = path.join(dir, name, 'LOCK');

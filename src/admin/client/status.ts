@@ -407,8 +407,9 @@ export async function rankedNodes(
 }
 
 /**
- * Before a node fully accepts a login, it catches up with the leader to learn the current
- * passwords. A node with one of these findings may be unable to do that.
+ * The problems that make a node a poor choice to connect to. A node checks each login against the
+ * current passwords, for which it must catch up with the leader. With one of these findings it may
+ * be unable to, and then it only allows that login some commands.
  */
 const sickChecks = ['hung-disk', 'wrong-data', 'unrepaired-data', 'lagging'];
 

@@ -89,9 +89,10 @@ export interface NearCacheOptions<T> extends Omit<LoadOptions<T>, 'signal'>, Key
    */
   readonly maxLag?: Duration;
   /**
-   * Takes a lease for every load, at the cost of two extra writes. Turn this on while processes
-   * running version 0.8 or older of this library call `clear(start)`, or delete keys with `update`,
-   * under the same prefix. Defaults to `false`.
+   * Takes a lease for every load, at the cost of two extra writes. A lease is a temporary key that
+   * an invalidation deletes, which stops the load from storing a stale value. Turn this on while
+   * processes running version 0.8 or older of this library use the same prefix and either clear
+   * part of it, as in `clear('user:')`, or delete keys with `update`. Defaults to `false`.
    */
   readonly leases?: boolean;
   /**
@@ -128,6 +129,7 @@ export interface CacheSettings<T> {
   readonly maxStalenessMs: number;
   readonly source: InvalidationSource | null;
   readonly maxLagMs: number;
+  /** A number is the `staleFor` of `whenDisconnected: { staleFor }`, in milliseconds. */
   readonly whenDisconnected: 'read-through' | 'fail' | number;
   readonly retriesInvalidations: boolean;
   readonly loads: LoadSettings;

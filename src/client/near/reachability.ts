@@ -5,7 +5,7 @@
 import { elapsedMs } from '../clock.js';
 import { bounded, timedOut } from '../waiting.js';
 
-/** How often `check` is called within `maxStaleness`. */
+/** The cache calls `Reachability.check()` this many times in each period of `maxStaleness`. */
 export const checksPerMaxStaleness = 4;
 /** The interval in ms at which a waiting call decides whether it gives up. */
 const waitMs = 500;

@@ -25,7 +25,10 @@ export interface Answer {
 const keysMax = 500;
 
 export class Reads {
-  /** The unsent batches. Without shards there is one, and with shards one per read's first key. */
+  /**
+   * The unsent batches. Without shards there is just one, under `''`. With shards, reads only share
+   * a batch if they have the same first key, and it is stored under that key.
+   */
   private readonly nextBatches = new Map<string, Batch>();
 
   constructor(private readonly keyspace: Keyspace) {}
@@ -37,7 +40,8 @@ export class Reads {
   async read(keys: readonly string[]): Promise<Answer> {
     // An invalid name must not make the reads of others fail.
     for (const key of keys) checkName(key, 'key');
-    // With shards each key has its own batch, so that a shard that is down delays no other reads.
+    // With shards, unrelated reads don't share a batch, so that a shard that is down doesn't delay
+    // reads from the others.
     const name = this.keyspace.directory.isSharded ? keys[0]! : '';
     const next = this.nextBatches.get(name);
     const batch = next && next.keys.size + keys.length <= keysMax ? next : this.startBatch();

@@ -52,6 +52,10 @@ export class PostgresOutbox implements Outbox {
     return cursor;
   }
 
+  /**
+   * Stores the progress if the database still has the receipt `before`, and deletes some of the
+   * outbox rows that have been applied.
+   */
   settle(before: string, { receipt, cursor }: Progress): ReturnType<Outbox['settle']> {
     return this.connection.run('settle', (client) =>
       this.call(client, 'settle', [before, receipt, cursor], false),
@@ -68,8 +72,9 @@ export class PostgresOutbox implements Outbox {
     const text = `${limitLockWaits} SET LOCAL jit = off; ${findLostWatches(this.prefix)}`;
     const { exists, example } = await queryRow<LostWatches>(client, text);
     // `exists` means that a watch's trigger function has no row in `tgcache.watches`, and `example`
-    // is a table that uses such a function. A restore creates the triggers last, so keep looking
-    // even if there is no such table yet.
+    // is a table whose trigger calls such a function. Restoring a dump creates the functions first
+    // and the triggers last, so there may be no such table yet. The next proof must therefore look
+    // again for as long as the function lacks its row.
     this.mayHaveLostWatches = exists === 'true';
     return example;
   }

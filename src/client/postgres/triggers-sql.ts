@@ -6,6 +6,20 @@
 import { safeSearchPath } from './sql-text.js';
 import { newRowId } from './tables-sql.js';
 
+/**
+ * `array_code` generates the SQL expression that computes a changed row's keys or tags, which the
+ * comments call its names. `start` is the text to put before each name, and `sides` has two format
+ * strings that read a column, one from the new row and one from the old: `NEW.%s` and `OLD.%s`.
+ *
+ * `trigger_code` generates the trigger function, which computes the names in two ways. The *static*
+ * expressions are compiled once per connection. If they fail, the *dynamic* query is run with
+ * EXECUTE, which plans it again each time. The function raises an error if it is called for a
+ * temporary table, unless the watched table is temporary too. That keeps a read-only role from
+ * writing to the outbox by attaching the function to a table of its own.
+ *
+ * `templates_of` reads the templates from the first line of that code. If the line is missing, it
+ * falls back to `tgcache.recover_templates`, which is defined in another file.
+ */
 export const triggerFunctions = `
 -- Returns the type of a column, if its text is the same in JavaScript and on every connection.
 CREATE OR REPLACE FUNCTION tgcache.key_type(target regclass, column_name text) RETURNS text

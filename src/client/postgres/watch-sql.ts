@@ -27,10 +27,16 @@ export function searchedSchemas(parts: string): string {
  * helpers. `wanted` is the row of `tgcache.watches` that describes the requested watch, and
  * `watched` is a watch's name, which its trigger function and row trigger share.
  *
- * These functions are defined in other files. `tgcache.family` returns a table and its partitions.
- * `tgcache.templates_of` extracts the key and tag templates from a trigger function's code.
- * `tgcache.find_fault` returns why a watch may miss changes, or NULL. `tgcache.check_restored`
- * keeps us from adding rows to our tables while a dump is being restored.
+ * That name is a hash of the table's name and the prefix, and a table keeps its triggers when it is
+ * renamed. So if `orders` is renamed and a new, partitioned `orders` is watched, the old table has
+ * a trigger of the same name, which would conflict when it is attached as a partition.
+ * `add_triggers` drops that trigger first.
+ *
+ * These functions are defined in other files. `tgcache.allow` lets a role watch its own tables,
+ * among other things. `tgcache.family` returns a table and its partitions. `tgcache.templates_of`
+ * extracts the key and tag templates from a trigger function's code. `tgcache.find_fault` returns
+ * why a watch may miss changes, or NULL. `tgcache.check_restored` keeps us from adding rows to our
+ * tables while a dump is being restored.
  */
 export const watchFunctions = `
 CREATE OR REPLACE FUNCTION tgcache.watch_name(target regclass, prefix text) RETURNS text

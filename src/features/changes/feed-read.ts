@@ -41,7 +41,10 @@ export interface FeedReadParts {
   readonly readable: ReadableKeys;
   /** The place after which the read starts. */
   readonly from: FeedPlace;
-  /** The number that identifies this cluster's log in IDs. */
+  /**
+   * A number derived from the cluster's ID. Every feed ID includes it, so that an ID from another
+   * cluster can be detected.
+   */
   readonly log: number;
   readonly shard: { readonly id: string | null };
   /** Called when the read has ended, with or without an answer. */
@@ -123,7 +126,9 @@ export class FeedRead implements Reader {
     this.isDue = true;
   }
 
-  // Reader
+  // These members implement `Reader`, through which ChangeFeed schedules the read. It `continues`
+  // while it has work to do, and `isUrgent` if it shouldn't wait for the pause that batches
+  // changes.
 
   get isLost(): boolean {
     return this.cursor?.isLost === true;
@@ -231,8 +236,11 @@ export class FeedRead implements Reader {
   /**
    * Returns true if the change can be omitted, because the scan will send the key later with its
    * current value. Otherwise, frequent writes could fill every reply, and the scan would never
-   * finish. Keys with a TTL aren't omitted, because they may expire before the scan reaches them.
-   * Only SET is omitted, because it never moves a key that was already sent to another record.
+   * finish.
+   *
+   * Keys with a TTL aren't omitted, because they may expire before the scan reaches them, and it
+   * would then never send them. Only SET is omitted, because it leaves an existing key in its
+   * record. So a key that the scan has already sent can't look as if it were still to come.
    */
   private isSentLater({ event, isGone, bytes, keyStart, keyBytes }: Cursor): boolean {
     if (this.record === null || isGone || event !== 'set') return false;

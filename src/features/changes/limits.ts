@@ -10,11 +10,7 @@ export const changeLimits = {
    */
   nearPrefixesMax: 10,
   nearTextBytesMax: 1 * KiB,
-  /**
-   * The size of the ring, and of the pieces in which it discards its oldest changes. The ring is
-   * kept while any node has a reader, and for `changesHeldMs` afterwards. A node with readers asks
-   * the others to keep recording every `changesAskedAgainMs`.
-   */
+  /** The size of the ring, and of the pieces in which it discards its oldest changes. */
   changesBytesMax: 32 * MiB,
   changesPieceBytes: 1 * MiB,
   /**
@@ -23,6 +19,10 @@ export const changeLimits = {
    */
   changesWithValuesBytesMax: 64 * MiB,
   changeValueBytesMax: 64 * KiB,
+  /**
+   * The ring is kept while any node has a reader, and for `changesHeldMs` afterwards. A node with
+   * readers asks the others to keep recording every `changesAskedAgainMs`.
+   */
   changesHeldMs: 300_000,
   changesAskedAgainMs: 10_000,
   /** Maximum number of readers per node. */

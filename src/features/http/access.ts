@@ -90,7 +90,7 @@ export class Access {
     const { acl, live } = this.server;
     const sender = senderOf(request);
     if (sender !== null) {
-      // The node that has received the request has checked its address and its origin.
+      // Another node has forwarded this request, and has already checked its address and origin.
       if (await this.letsIn(caller, needs, () => loginOfSender(this.server, sender))) return;
       throw unknown('its user, password or token is not valid there');
     }
@@ -116,7 +116,9 @@ export class Access {
       // The SDKs of Upstash require a token, so any token is accepted while there is no password.
       if (!acl.defaultIsOpen) throw unknown('the token is not known');
     } else if (scheme !== undefined) throw unknown('Authorization can be Basic or Bearer');
-    // Any site may link to the console's page, since that doesn't let the site read it.
+    // Requests from other sites are only refused on routes that need a user. Those that are open to
+    // `anyone` include the console's page, which any site may link to, since a link doesn't let the
+    // site read it.
     const refuseForeign = () => {
       if (needs.access === 'user') refuseForeignPage(request, member);
     };

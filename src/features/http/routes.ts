@@ -20,7 +20,11 @@ import { openApiRoute } from './routes/openapi.js';
 import { subscriptionRoutes } from './routes/subscriptions.js';
 import { webRoutes } from './routes/web-files.js';
 
-/** `use` is called only when a request needs the parts of a feature. */
+/**
+ * Combines the built-in routes with those that features add. `use(feature)` returns a feature's
+ * *parts*, the objects that hold its state, which its handlers get as `exchange.parts`. The first
+ * call creates them, so `use` is only called when a request needs them.
+ */
 export function routesOf(features: readonly HttpFeature[], use: FeatureHost['use']): Route[] {
   const added = features.flatMap((feature) =>
     (feature.routes ?? []).map(

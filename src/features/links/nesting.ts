@@ -85,8 +85,9 @@ export function addRefusal(
 ): string | null {
   const ring = ringIn(origins, prefix, own);
   if (ring !== undefined) return `ERR the link would close a ring, as ${ringText(ring)}`;
-  // A cluster's links never overlap, so if an overlapping prefix has a link, that link must be on
-  // its way out. Only an overlapping prefix without any links is a reason to refuse.
+  // Refuse if an overlapping prefix has its home elsewhere, and this cluster has no link for it. If
+  // it does have a link, this change must be removing that link, because the caller has already
+  // checked that the resulting links don't overlap.
   const lost = foreignAround(all, prefix).find((each) => all.get(each.prefix)!.links.length === 0);
   return lost === undefined ? null : `ERR ${comesFrom(lost)}: link '${lost.prefix}' instead`;
 }

@@ -225,8 +225,9 @@ async function begin(parts: JoiningParts, beginning: Beginning): Promise<string>
   const { log, random, store } = parts;
   // Remove the shared users' stamp, in case this cluster has been a shard before.
   await store.forget();
-  // Starting as a restored shard or with shared users needs a level above 7. The command requires
-  // that level whenever it has an extra argument, whatever its value.
+  // Starting as a restored shard or with shared users needs a level above 7, because older nodes
+  // wouldn't understand those fields. To signal that, we append an extra argument: the command then
+  // requires the higher level, whatever the argument's value.
   const isLevel7 = beginning.held === undefined && beginning.isShared === undefined;
   const nonce = isLevel7 ? [] : [random.bytes(4).toString('hex')];
   return log.write(shardBeginSpec, jsonText(beginning), ...nonce);

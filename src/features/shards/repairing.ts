@@ -65,7 +65,11 @@ function changesOf(before: ShardNews, slots: SlotRanges) {
   return { emptySlots: subtract(slots, had), droppedSlots: subtract(had, slots) };
 }
 
-/** Serializes the parts of an intact shard's state that `reclaim` can change but news can't. */
+/**
+ * Serializes the slots' owners, the contested slots and the number of removed shards, to find out
+ * whether `reclaim` would change an intact shard. Anything else that it changes, the shard can also
+ * learn from the others' news.
+ */
 function claimsOf({ owners, contested, shards }: ShardState): string {
   return JSON.stringify([owners, contested, shards.filter(({ isRemoved }) => isRemoved).length]);
 }
@@ -79,6 +83,7 @@ export class Repairs {
 
   constructor(private readonly parts: RepairParts) {}
 
+  /** Updates `listensSinceMs`. */
   check(): void {
     const { log, group, clock } = this.parts;
     const listens = log.state?.isRestored === true && group.leader() !== null;

@@ -103,6 +103,7 @@ async function run(
       // Makes this the ordering shard, which logs changes to the shared users first.
       return orders.appoint();
     case 'disable':
+      // Turns this shard back into an ordinary cluster.
       return shardName.disable();
     default:
       throw new ShardError(syntaxError);
@@ -110,8 +111,11 @@ async function run(
 }
 
 /**
- * Parses the options of REPAIR and PLAN. `usedEpoch` is the epoch of the highest fencing token that
- * the operator knows, and `returning` lists the shards that REJOIN is about to replace.
+ * Parses the options of REPAIR and PLAN. `lost` names the shards that are gone for good, and
+ * `returning` lists those that REJOIN is about to replace.
+ *
+ * A lock's fencing token starts with its slot's epoch. `usedEpoch` is the epoch of the highest
+ * token that the operator knows of, and the repair continues above it, so that tokens keep growing.
  */
 function requestIn(words: readonly string[], isPlan: boolean): CensusRequest {
   const request = { lost: [] as string[], via: [] as HostPort[], usedEpoch: 0 };

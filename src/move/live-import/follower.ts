@@ -435,8 +435,8 @@ export class Follower {
       if (words[0] !== 'RESTORE') return reply;
       const name = Buffer.from(words[1]!).toString('latin1');
       if (!(reply instanceof Error)) {
-        // `offsets` is the range in which the value was read, which is a single point for a
-        // snapshot.
+        // `offsets` are the source's replication offsets between which the value was read, and so
+        // show which replicated commands it already includes. For a snapshot, both are the same.
         large.copied(database, name, { payload: words[3] as Buffer, offsets: [offset, offset] });
       } else if (reply.message.startsWith('OOM ')) {
         this.changes!.note(database, name);

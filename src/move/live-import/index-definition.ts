@@ -32,9 +32,15 @@ function optionOf([name, value]: readonly [string, Reply | undefined]): string[]
   return [renamed.get(name) ?? name.toUpperCase(), ...values.map(textOf)];
 }
 
+/**
+ * Converts a field such as `identifier $.title attribute title type TEXT ...` to its part of
+ * SCHEMA.
+ */
 function fieldOf(attribute: Reply): string[] {
   const [, path = '', , name = '', , type = '', ...rest] = listOf(attribute).map(textOf);
   if (type !== 'VECTOR') return [path, 'AS', name, type, ...rest];
+  // If the algorithm is missing, this phrase is passed in its place, so that the cluster rejects
+  // the index as it does for any unknown algorithm.
   const [, algorithm = 'that FT.INFO does not report', ...others] = rest;
   const options = pairsOf(others).flatMap(optionOf);
   const flags = others.slice(options.length);

@@ -24,6 +24,7 @@ export class UserCopier {
   readonly copied = new Map<string, string>();
   /** A message about passwords that the operator must handle manually, or null. */
   note: string | null = null;
+  /** What the last copy left out, by user name. The name `''` stands for all users. */
   private lost: ReadonlyMap<string, Loss> = new Map();
 
   constructor(
@@ -64,6 +65,7 @@ export class UserCopier {
     if (this.own !== undefined && this.own !== 'default') wanted.delete(this.own);
     const list = await this.ask('LIST');
     if (!(list instanceof Error)) return this.change(wanted, usersIn(list), lost);
+    // Every server has the `default` user, so users are only lost if the source has others too.
     if (wanted.size > 1) lost.set('', unseen(`the cluster replied: ${list.message}`));
     else this.note = `the default user's password, which can't be read (${list.message})`;
     return [];

@@ -33,8 +33,9 @@ export class DiskWatch {
   private samples: readonly Sample[] = [];
 
   /**
-   * `busyMsMax` limits how much of a wait can be put down to other work, because unsynced writes
-   * may keep succeeding on a hung disk.
+   * A write that is slow because the disk is completing other work, such as snapshot chunks,
+   * doesn't count as hung. `busyMsMax` limits how much of a wait is excused in this way, because
+   * unsynced writes may keep succeeding on a hung disk.
    */
   constructor(private readonly busyMsMax: number) {}
 
@@ -49,7 +50,10 @@ export class DiskWatch {
     this.busyMs = this.waitedMs;
   }
 
-  /** `passedMs` is the real time since the last tick, capped at what may count toward a hang. */
+  /**
+   * `passedMs` is the real time since the last tick. The caller caps it, so that a pause of the
+   * whole process doesn't look like a hung write.
+   */
   tick(passedMs: number): void {
     this.nowMs += tickMs;
     if (this.inFlight > 0) this.waitedMs += passedMs;

@@ -55,11 +55,14 @@ const hangTimeouts = 2;
 /** The longest that large writes or other disk activity can postpone that verdict. */
 const busyTimeouts = 8;
 /**
- * A burst of writes can't explain a hang this long, so the node is stuck even if others are too.
+ * A shorter hang only makes this node `stuck` if a majority is faster, because a burst of writes
+ * can stall all disks together. No burst explains a hang this long, so the node is then stuck even
+ * if the others' disks hang too.
  */
 const longHangTimeouts = 30;
 /**
- * A follower is `lagging` after this long. Its reads fail, as they only wait for three timeouts.
+ * A follower is `lagging` once it has gone this long without confirming that it is up to date. By
+ * then its clients' reads are failing, because a read gives up after three election timeouts.
  */
 const lagTimeouts = 5;
 

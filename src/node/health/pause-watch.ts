@@ -15,9 +15,10 @@ const lateMsMin = 100;
 /** A gap is only a full pause if the process used the CPU for less than this fraction of it. */
 const workShareMax = 0.1;
 /**
- * The thresholds for a "lesser" pause. Such pauses don't make a node unhealthy, but it reports them
- * to show that it wouldn't be a better leader. On a machine that is short of CPU time, they would
- * grow with the load of leading.
+ * The thresholds for a "lesser" pause, which is shorter or uses more CPU time than a full one. Such
+ * pauses don't make a node unhealthy, but it includes them in the `percent` that it reports, so
+ * that a pausing leader doesn't take it for a better one. They suggest that its machine is short of
+ * CPU time, so they would get worse if it had the extra load of leading.
  */
 const lesserLateMsMin = 30;
 const lesserWorkShareMax = 0.5;

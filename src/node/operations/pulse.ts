@@ -1,8 +1,11 @@
 /**
  * Makes keys expire while no writes arrive. Only entries advance the log's time, so the leader
  * proposes an empty one, a pulse, when a deadline has passed or the keyspace has background work
- * left. While there are future deadlines, it also proposes one periodically, so that the nodes'
- * clocks don't drift apart. An idle cache without deadlines logs nothing.
+ * left. An idle cache without deadlines logs nothing.
+ *
+ * Between entries, each node estimates the log's time with its own clock. So while there are future
+ * deadlines, the leader also proposes a pulse periodically, to keep these estimates from drifting
+ * apart.
  */
 import type { AppliedState } from '../consensus/applied-state.js';
 import type { Consensus } from '../consensus/consensus.js';

@@ -23,8 +23,9 @@ import type { Consensus } from '../consensus/consensus.js';
  */
 const windowTicksMax = 100;
 /**
- * A window ends early once this fraction of the keys has been evicted. That corresponds to two
- * passes through the probation queue, in which the eviction policy keeps new keys.
+ * A window ends early once this fraction of the keys has been evicted. New keys start in a
+ * probation queue, and are evicted from its end unless they have been used. That queue normally
+ * holds a tenth of the keys, so this many evictions replace its contents about twice.
  */
 const evictedShare = 0.2;
 
@@ -120,7 +121,8 @@ export class Touches {
     const records = this.collector.drain(keyspace);
     const missed = this.misses.drain(keyspace);
     if (records.length + missed.length === 0) return;
-    // `validAt` is the keyspace's modification count when these records were collected.
+    // `validAt` is the keyspace's modification count right now. When the touches are applied, it
+    // shows which records have changed since, and their touches are skipped.
     const touches = encodeTouches({ validAt: keyspace.changes, records, missed });
     if (consensus.isLeader) return this.log(touches);
     this.options.sendToLeader(encodeTouchesMessage(touches));

@@ -54,8 +54,9 @@ function backupOf(
   const head = { index, term, clusterId, node, version, takenAtMs, bytes };
   const pieces = paced(encodeBackup(head, chunks), clock);
   const close = () => {
-    // Close both, because a generator that hasn't started doesn't close its source. If the snapshot
-    // can't be deleted, the next write to the store reports the error.
+    // Close both, because a generator that hasn't started doesn't close its source. Closing
+    // `chunks` deletes the snapshot if a newer one has replaced it. An error from that is ignored
+    // here, because the next write to the store reports it.
     for (const each of [pieces, chunks]) each.return().catch(() => {});
   };
   return { index, bytes, takenAtMs, pieces, close };

@@ -171,7 +171,8 @@ export class Snapshotter {
       // can be recovered.
       disputedIndexes: this.options.undo.disputedIndexes,
       earliest: this.options.undo.earliest,
-      // Very large commands wait while this is true.
+      // While this is true, the server holds back commands larger than `movedEntryBytesMax`, whose
+      // entries would stay in the journal file until a snapshot covers them.
       isOvertaken: this.saving && this.appliedBytes - this.bytesAtSnapshot > this.leadBytesMax,
     };
   }
@@ -182,8 +183,9 @@ export class Snapshotter {
   }
 
   /**
-   * How far the log may get ahead of the snapshot in progress before very large commands wait. It
-   * grows with each written chunk, so that they only wait briefly.
+   * How many bytes may be logged during the snapshot in progress before it `isOvertaken`, which
+   * makes very large commands wait. The limit grows with each written chunk, so that they only wait
+   * briefly.
    */
   private get leadBytesMax(): number {
     const { maxmemory } = this.options.keyspace();

@@ -45,9 +45,10 @@ export class Logouts {
   }
 
   /**
-   * Returns the settings changes that record another shard's logouts. Older ones are dropped to
-   * make space. That is safe because their work here has been stopped, and their own shard refuses
-   * new requests.
+   * Returns the settings changes that record another shard's logouts. If there are too many, the
+   * oldest logouts from other shards are dropped. That is safe because the requests and jobs that
+   * those logins had running here have already been stopped, and the shard that issued their
+   * cookies refuses new ones.
    */
   addOfShard(logouts: SettingPairs, nowMs: number): SettingPairs {
     const added = logouts.filter(([id, until]) => Number(until) >= nowMs && !this.has(id));
@@ -73,6 +74,8 @@ export class Logouts {
     const gone = known.filter(([, until]) => isFull || Number(until) < nowMs);
     const forgotten = gone.map(([name]) => [name, ''] as const);
     if (!isFull) return [...forgotten, [prefix + logoutId(seal), String(untilMs)]];
+    // Record the key itself as logged out, which is how other shards learn that all of its logins
+    // have ended.
     const ofKey = prefix + logoutId(this.settings.clusterSetting(keySetting) ?? '');
     return [...forgotten, [keySetting, ''], [ofKey, String(nowMs + cookieLoginMs)]];
   }

@@ -65,6 +65,8 @@ function isAllowed(spec: Command, args: Args, node: Node): boolean {
   // again. If an operator has enabled local reads, outdated users are accepted.
   if (spec.kind !== 'local') return true;
   if (spec.flags.includes('no_auth') || spec.name === 'help' || isIn(always, spec)) return true;
+  // `newLeader` means that this node was just elected, and may not have applied the latest changes
+  // to users yet.
   if (isIn(ofLeader, spec)) return !status.conditions.includes('newLeader');
   if (isIn(forRepairs, spec)) return node.leader() === null;
   // `logins` is 'local' while provisional logins may see all of this node's data.

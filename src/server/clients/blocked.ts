@@ -7,7 +7,10 @@ import type { ReplySink } from '../../resp/reply-sink.js';
 
 const unblockedText = 'UNBLOCKED client unblocked via CLIENT UNBLOCK';
 const stopsText = 'TRYAGAIN this node stops; send the command to another node';
-/** The error for a command that timed out without taking anything, but may have missed data. */
+/**
+ * The error for a blocking command whose timeout passed while no leader could confirm that there
+ * was nothing to return. It took nothing, but replying nil might be wrong.
+ */
 export const noLeaderInTime = 'TRYAGAIN no leader confirmed in time; the command was not executed';
 /** Node.js timers support at most 24 days. Longer waits are treated as unlimited. */
 export const timerMsMax = 2 ** 31 - 1;
@@ -17,8 +20,9 @@ export interface WaitOptions {
   /** Maximum time to wait in milliseconds; 0 means no limit. */
   readonly ms: number;
   /**
-   * True if replying before the timeout would be wrong. The wait then runs its full length, even if
-   * the client is leaving or should move to another node.
+   * True if replying before the timeout would be wrong, as for WAIT, whose client would mistake the
+   * number of replicas so far for the final result. The wait then runs its full length, even if the
+   * client is leaving or should move to another node.
    */
   readonly isUninterruptible?: boolean;
 }

@@ -301,7 +301,8 @@ function memory(parts: InfoCommandParts): Fields {
   const used = usedBytes + unfreedBytes + parts.extensions.usedBytes;
   const setting = (name: string) =>
     sharedValue(parts.sharedSettings, name) ?? parts.settings.redisValue(name) ?? '';
-  // Without a limit nothing is ever evicted. Job queues check for this policy by name.
+  // Without a limit nothing is ever evicted, so `maxmemory_policy` is then reported as
+  // `noeviction`. Job queues such as BullMQ and Sidekiq warn if they see any other policy.
   const { maxmemory } = parts.report.memory;
   const isLimited = maxmemory > 0 || Number(setting('maxkeys')) > 0;
   const { stats } = parts;

@@ -15,6 +15,11 @@ export interface HeldPublishersParts {
   readonly clock: Pick<Clock, 'monotonicMs' | 'endOfIteration'>;
   readonly broadcast: Pick<MessageBroadcast, 'isCongested' | 'mustWait'>;
   readonly deliveries: { readonly isBehind: boolean };
+  /**
+   * The memory limit that all clients share. `holdsPublishers` is true for a short time after
+   * unsent messages have exceeded it, so that slow subscribers can catch up before they are
+   * disconnected.
+   */
   readonly budget: { readonly eviction: { readonly holdsPublishers: boolean } };
   readonly pubsub: Pick<PubSub, 'hasSlowSubscriber' | 'isBackedUp'>;
 }
@@ -57,7 +62,8 @@ export class HeldPublishers {
     this.willWake = true;
     this.parts.clock.endOfIteration(() => {
       for (const client of [...this.waiting.keys()]) {
-        // The command may have been refused since, for example because its user has changed.
+        // A client's `stall` is 'wait' for as long as its PUBLISH is held. Otherwise, the command
+        // has ended in the meantime, for example because its user has changed and it was refused.
         if (client.stall === 'wait') client.resume();
         else this.waiting.delete(client);
       }

@@ -19,7 +19,10 @@ import { monitorArguments, withoutArguments } from '../metrics/redacted-argument
 export interface CommandObserver {
   /** At EXEC, the session still has the queued commands. */
   accepted(client: Client, spec: SpecBase, args: Args): void;
-  /** Called at the node of the client. `origin` is null if the script runs as a read. */
+  /**
+   * Called for each command that a script runs, but only on the node that the script was sent to.
+   * `origin` is null if the script runs as a read, without going through the log.
+   */
   inScript(origin: Origin | null, script: ScriptCall, spec: SpecBase, args: Args): void;
 }
 

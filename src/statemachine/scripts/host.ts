@@ -44,9 +44,12 @@ export interface ScriptHost {
    * subcommand. `isApplied` is true if all nodes execute the script.
    */
   called(name: string, args: Args, database: number, isApplied: boolean, by: ScriptCall): void;
-  /** Reports that a command of a script has read keys. */
+  /** Reports that one of a script's commands has read keys, for CLIENT TRACKING. */
   read(spec: SpecBase, args: Args): void;
-  /** Reports the error of a command, unless it is also the reply of the script. */
+  /**
+   * Reports a command's error that the script caught, as with redis.pcall(), for the error
+   * statistics. It isn't called if that error also becomes the script's reply.
+   */
   caught(text: string, isApplied: boolean): void;
   /**
    * PUBLISH and SPUBLISH: every node sends the message to its own clients. Called when the script

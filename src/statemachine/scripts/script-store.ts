@@ -18,7 +18,10 @@ const scriptPrefix = 'script:';
 const cachedMark = ':cached';
 const libraryPrefix = 'function:';
 
-/** A snapshot being written holds this many copies of each source, plus a fixed overhead. */
+/**
+ * The memory that we allow for encoding a script or library for a snapshot: this many times the
+ * length of its source, plus a fixed overhead.
+ */
 const storedCopies = 8;
 const storedOverheadBytes = 2000;
 /** Cached scripts may take this share of the limit even if loaded ones take all of it. */

@@ -31,7 +31,10 @@ export interface ScannedTree {
      */
     scan(cursor: number, count: number, visit: () => boolean, isPaged: boolean): number;
   };
-  /** True if Redis returns all members at once, whatever COUNT is. */
+  /**
+   * True if Redis would store this value as a listpack or intset, for which it returns all members
+   * at once, whatever COUNT is.
+   */
   readonly isCompact: boolean;
   readonly tree: ItemTree;
   /** The strings to return for each member. MATCH applies to the first one. */

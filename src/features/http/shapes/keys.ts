@@ -60,8 +60,9 @@ export interface CollectionAnswer {
   /** The value's type, as TYPE reports it. */
   readonly type: string;
   /**
-   * The members as text, in the same form as in an export, or a JSON document as one string. Absent
-   * if the value is large, contains a string that isn't UTF-8, or has a field that expires.
+   * The members as text, in the same form as in a JSON export: for example, `["a", "b"]` for a list
+   * or set, and `{"a": 1}` for a sorted set. A JSON document is one string. Absent if the value is
+   * large, contains a string that isn't UTF-8, or has a field that expires.
    */
   readonly value?:
     | string
@@ -74,7 +75,10 @@ export interface CollectionAnswer {
   readonly members?: readonly MemberJson[];
 }
 
-/** A hash field, a member of a set or sorted set, a list element, or a stream entry. */
+/**
+ * A hash field, a member of a set or sorted set, a list element, or a stream entry. A `CommandWord`
+ * is a string, or an object with `base64` if the bytes aren't valid UTF-8.
+ */
 export type MemberJson = HashField | ScoredMember | CommandWord | StreamEntry;
 
 export interface StreamEntry {

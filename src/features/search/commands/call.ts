@@ -105,6 +105,8 @@ export class Call {
 /**
  * Sends a no-op read on the client's behalf, so that leases and local reads work as they do for
  * DBSIZE. Once that read completes, this node's state is fresh enough for the reply.
+ *
+ * An `Origin` is the sender of a read, normally a client, and the node's read path uses its fields.
  */
 class ReadBarrier implements Origin {
   /** The number of unanswered reads, which the server updates. */
@@ -115,11 +117,17 @@ class ReadBarrier implements Origin {
   seenIndex: number;
   /** True if the client accepts stale reads. */
   readonly stale: boolean;
+  // The read has no keys and no result, so the RESP version, CLIENT TRACKING and the database don't
+  // matter.
   readonly protocol = 2;
   readonly tracker = null;
   readonly database = 0;
-  /** The command has already been counted, so this keeps the extra read out of the metrics. */
+  /**
+   * The web console's reads are left out of the metrics. The command has already been counted, so
+   * this extra read poses as one of them.
+   */
   readonly isOfConsole = true;
+  /** As after CLIENT NO-TOUCH, the read doesn't count as a use of any key. */
   readonly noTouch = true;
   /** It stays empty unless the read fails. */
   readonly reply = new ReplyBuffer();

@@ -56,9 +56,9 @@ export function replyResults(results: Results, reply: ReplySink, protocol: 2 | 3
 }
 
 class ResultsReply implements StreamedReply {
-  // `length` is a streamed reply's size if that is known in advance. `heldBytes` is the memory that
-  // only this reply uses.
+  // The reply's total size in bytes, where 0 means that it isn't known in advance.
   readonly length = 0;
+  // The memory that only this reply keeps alive.
   readonly heldBytes: number;
   private readonly steps: Steps;
   private reply!: ReplySink;

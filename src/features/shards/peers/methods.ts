@@ -75,6 +75,7 @@ interface SharingMethods {
       standing: Standing;
       settings: SettingPairs;
       requirepass: string;
+      /** The IDs of this shard's nodes whose release is too old to share users. */
       olderNodes: readonly string[];
     };
   };
@@ -82,7 +83,10 @@ interface SharingMethods {
 }
 
 export interface ShardMethods extends SharingMethods {
-  /** Exchanges news. With null as the parameter, it only fetches the other shard's news. */
+  /**
+   * Exchanges news. With null as the parameter, it only fetches the other shard's news.
+   * `setupDigest` is a digest of that shard's functions and settings, for comparison with ours.
+   */
   readonly news: { params: ShardNews | null; result: ShardNews & { setupDigest?: string } };
   /** `users` pairs each user's name with a digest of its rules. Older releases omit `setup`. */
   readonly report: {
@@ -102,7 +106,10 @@ export interface ShardMethods extends SharingMethods {
   readonly spaceAfterEviction: { params: null; result: Space };
   /** Returns what a joining shard copies: the settings, the users and the function libraries. */
   readonly setup: {
-    /** Older releases send null. */
+    /**
+     * `canShare` says that the caller's release supports shared users. Older releases send null,
+     * and are refused if the shards share their users.
+     */
     params: { canShare: true } | null;
     result: {
       settings: SettingPairs;

@@ -38,7 +38,10 @@ export interface Area {
   readonly halfWidth: number;
   readonly halfHeight: number;
   readonly isCircle: boolean;
-  /** If set, the polygon is the search area, and the circle only gives its approximate size. */
+  /**
+   * If set, the polygon is the search area. The fields above then describe a circle around it,
+   * which is only used to choose the geohash cells to scan and to measure distances from.
+   */
   readonly polygon?: { readonly vertices: readonly Position[]; readonly bounds: Bounds };
 }
 

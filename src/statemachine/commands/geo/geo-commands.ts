@@ -170,7 +170,8 @@ function searchAndStore(form: SearchForm, event: string) {
     const result = context.keyspace.collection(SortedSetItems);
     const found = set === null ? null : new GeoSearch(context.keyspace, set, options);
     const isCollected = found === null || collectAll(found.run(), reply);
-    // Every node runs a search that stores its result, so a transaction can count its steps.
+    // Charge the search to an enclosing transaction. That is only safe for work that every node
+    // does, which is the case here because the result is stored.
     context.keyspace.budget.visitedByAll(found?.allowance.steps ?? 0);
     if (!isCollected) return;
     result.create();

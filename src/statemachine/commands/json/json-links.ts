@@ -75,7 +75,10 @@ export class ChangedPaths implements EditListener {
   }
 }
 
-/** Parses a recorded change. Returns null if it was recorded while the key had another type. */
+/**
+ * Parses a recorded change. Returns null if it isn't a sign and a path. That happens if it was
+ * recorded while the key had another type, in which case it is a name such as a hash field's.
+ */
 function stepsIn(name: string): Step[] | null {
   if (!/^[=-]\$\[/.test(name)) return null;
   try {

@@ -1,6 +1,7 @@
 /**
- * Collects the result of a sorted set merge. Members arrive in hash order, are sorted by score, and
- * are then sent or stored.
+ * Collects the result of a merge, which is a union, intersection or difference of sorted sets. The
+ * members arrive ordered by the hashes of their names, are sorted by score, and are then sent or
+ * stored.
  */
 import { agreedLimits } from '../../../agreed-limits.js';
 import type { ReplySink, StreamedReply } from '../../../resp/reply-sink.js';
@@ -52,7 +53,7 @@ export class ScoredMembers {
     this.members.add(bytes, start, end);
   }
 
-  /** Sorts by score, then member. Each yield is the end of a step. */
+  /** Sorts by score, then member. It yields regularly, so that other clients can be served. */
   *sort(): Generator<void, void> {
     const { members, scores } = this;
     const compare = (one: number, other: number) => members.compare(one, other);
@@ -89,7 +90,7 @@ export class ScoredMembers {
   }
 }
 
-/** Reads and sorts the result of a merge. Each yield is the end of a step. */
+/** Reads and sorts the result of a merge. It yields regularly, like sort(). */
 export function* mergeAndSort(merge: SetMerge, result: ScoredMembers): Generator<void, void> {
   yield* merge.visit(({ bytes, start, end }, score) => {
     result.add(bytes, start, end, score);

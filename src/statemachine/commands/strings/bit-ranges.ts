@@ -7,8 +7,8 @@ import { stringBytesMax } from '../../specs/spec-helpers.js';
 export const badBitOffset = 'ERR bit offset is not an integer or out of range';
 
 /**
- * Returns the offset in argument `index`, or -1 if it is invalid. "#3" counts in fields of
- * `fieldBits` bits, and is invalid if that is 0.
+ * Returns the bit offset in argument `index`, or -1 if it is invalid. As in BITFIELD, "#3" means 3
+ * times `fieldBits`. Commands that don't allow that form pass 0 for `fieldBits`.
  */
 export function bitOffset(args: Args, index: number, fieldBits: number): number {
   const inFields = fieldBits > 0 && args.length(index) > 0 && args.bytes[args.start(index)] === 35;

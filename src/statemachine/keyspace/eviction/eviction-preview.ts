@@ -13,7 +13,10 @@ import { type EvictionPolicy, nearerLimit, type Previewed } from './eviction.js'
 import { evictableCapacity } from './tlru-rules.js';
 
 export interface NextKey extends Previewed {
-  /** Number of unlisted keys between the previous listed key and this one that would also stay. */
+  /**
+   * A key *stays* if eviction would check it but spare it. Only the first few of a run of such keys
+   * are listed. This counts the omitted ones just before this key.
+   */
   readonly alsoStay: number;
 }
 
@@ -46,8 +49,8 @@ export class EvictionPreview {
   }
 
   /**
-   * True if clients appear to loop over more keys than fit (rule 6 in README.md). Some new keys
-   * then go to the main queue without a use, so that part of the loop stays cached.
+   * True if clients appear to loop over more keys than fit (rule 6 in README.md). One new key in 32
+   * then reaches the main queue without having been used, so that part of the loop stays cached.
    */
   get seesLoop(): boolean {
     return this.state.duel.seesLoop;

@@ -66,8 +66,10 @@ export type Search = 'growing' | 'usual' | 'other-queue';
 const GROWING_STEPS_MAX = 2;
 
 /**
- * Counts the steps that end the 'growing' phase. A step in probation may add a key to the main
- * queue, so it earns the four steps that it can take to evict another key from there.
+ * Returns the new value of `stepsInMain` after a step. When it reaches GROWING_STEPS_MAX, the
+ * 'growing' phase ends. A step in the main queue adds 1. A step in probation subtracts 4, because
+ * it may move a key to the main queue, and evicting another key from there can take four steps:
+ * three to use up its uses, and one to evict it.
  */
 export function stepsInMainAfter(steps: number, isFromProbation: boolean): number {
   return isFromProbation ? steps - (USE_MAX + 1) : steps + 1;

@@ -72,9 +72,15 @@ export const ALL_REGIONS = Object.values(Kind).reduce<number>(
   0,
 );
 export const CHUNK_HEADER_BYTES = 16;
-/** The size of the header's first four words: magic number, version, and the two array lengths. */
+/**
+ * The size of the first four words in the header chunk's payload: the magic number, the version,
+ * and the lengths of the header's arrays `nums` and `ints`.
+ */
 export const HEADER_PREFIX_BYTES = 16;
-/** Maximum size in units of 8 bytes: key and value of 512 MiB each, and some spare capacity. */
+/**
+ * The maximum length of a large value's separate buffer, in units of 8 bytes. That is enough for a
+ * key and a value of 512 MiB each, plus 2 MiB.
+ */
 const OWN_UNITS_MAX = (1024 + 2) * 1024 * 128;
 
 export interface Part {

@@ -33,7 +33,10 @@ export class SnapshotView implements GranuleKeeper {
   private readonly version: number;
   /** The length of each page of records that is packed, otherwise 0. */
   private readonly packed: Int32Array;
-  /** Copied granules by region and page. A single large map would block the node when it grows. */
+  /**
+   * The copied granules, by region and page. A single Map with an entry per granule could get so
+   * large that rehashing it would block the node.
+   */
   private readonly kept: readonly Map<number, Granules>[];
   private readonly parts: Iterator<Part, void, void>;
   private readonly meta: MetaReader = (kind, word) => this.metaWord(kind, word);
@@ -89,6 +92,9 @@ export class SnapshotView implements GranuleKeeper {
     return this.views.giveBack();
   }
 
+  /**
+   * Returns true if this view still has to read the granule, so it must get a copy before a change.
+   */
   needs(region: PagedRegion, page: number, granule: number): boolean {
     if (this.regions[region.kind] !== region) return false;
     // The page metadata is needed until the end.

@@ -9,6 +9,8 @@ export const sessionsPart: Part<Sessions> = {
   commands: [openSessionSpec],
   create: () => new Sessions(),
   stored: storedSessions,
-  // After a restore, the old cluster's clients may have replies to writes that were lost.
+  // A restore may lose writes that the old cluster has already answered, along with their stored
+  // replies. The restored sessions can't tell whether a write was executed, so we end them, and
+  // their clients get NOSESSION.
   beginLog: (sessions) => sessions.endAll(),
 };
