@@ -54,17 +54,14 @@ const kinds: fc.Arbitrary<Message>[] = [
     hintIndex: whole,
     hintTerm: whole,
   }),
-  ...[{}, { majorityAnswered: whole }].map((optional) =>
-    fc.record({
-      ...envelope,
-      kind: fc.constant('heartbeat-request' as const),
-      leaderCommit: whole,
-      committed: whole,
-      round: whole,
-      answered: whole,
-      ...optional,
-    }),
-  ),
+  fc.record({
+    ...envelope,
+    kind: fc.constant('heartbeat-request'),
+    leaderCommit: whole,
+    committed: whole,
+    round: whole,
+    answered: whole,
+  }),
   fc.record({ ...envelope, kind: fc.constant('heartbeat-response'), round: whole }),
   fc.record({ ...envelope, kind: fc.constant('read-index-request'), token: whole }),
   fc.record({
@@ -85,8 +82,14 @@ const kinds: fc.Arbitrary<Message>[] = [
   }),
   fc.record({ ...envelope, kind: fc.constant('lease-return'), holder: whole }),
 ];
+const withMajority = fc
+  .tuple(fc.oneof(...kinds), fc.boolean(), whole)
+  .map(([message, hasMajority, majorityAnswered]): Message => {
+    const has = message.kind === 'heartbeat-request' && hasMajority;
+    return has ? { ...message, majorityAnswered } : message;
+  });
 const someMessage = fc
-  .tuple(fc.oneof(...kinds), fc.boolean(), fc.integer({ min: 1, max: 0xffff_ffff }))
+  .tuple(withMajority, fc.boolean(), fc.integer({ min: 1, max: 0xffff_ffff }))
   .map(([message, hasLease, leaseMs]): Message => {
     const mayHave = message.kind === 'heartbeat-request' || message.kind === 'vote-response';
     return mayHave && hasLease ? { ...message, leaseMs } : message;
