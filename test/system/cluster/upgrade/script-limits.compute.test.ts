@@ -38,12 +38,14 @@ async function start(seed: number) {
   let nowMs = 1_700_000_000_000;
   const configure = (settings: Parameters<typeof encodeSettings>[2]) =>
     twins.apply(encodeSettings(nowMs, 1, settings), 'settings');
-  const log = (opcode: number, args: ReturnType<typeof argsOf>, what: string) => {
+  const entryOf = (opcode: number, args: ReturnType<typeof argsOf>) => {
     nowMs += draw.below(100);
     writer.begin();
     writer.append(opcode, args, 0);
-    return twins.apply(writer.finish(nowMs, draw.below(1e9)), what.slice(0, 4000));
+    return writer.finish(nowMs, draw.below(1e9));
   };
+  const log = (opcode: number, args: ReturnType<typeof argsOf>, what: string) =>
+    twins.apply(entryOf(opcode, args), what.slice(0, 4000));
   twins.apply(encodeLevel(nowMs, 1, seed % 2 === 1 ? newest : newest - 1 - draw.below(3)), 'level');
   configure([['maxmemory-policy', 'allkeys-tlru'], ...highLimits]);
   return {
@@ -52,6 +54,8 @@ async function start(seed: number) {
     compareStates: twins.compareStates,
     nowMs: () => nowMs,
     run: (...words: string[]) => log(specOf(words[0]!).opcode, argsOf(...words), words.join(' ')),
+    warmUp: (...words: string[]) =>
+      twins.warmUp(entryOf(specOf(words[0]!).opcode, argsOf(...words))),
     exec: (commands: readonly Command[]) =>
       log(execSpec.opcode, transactionOf(commands), commands.join('; ')),
   };
@@ -119,8 +123,14 @@ it.for(seeds)('generated scripts have the same results and costs (seed %i)', asy
 });
 
 it.for(seeds)('commands do the same in scripts and transactions (seed %i)', async (seed) => {
-  const { draw, run, exec, configure, compareStates, nowMs } = await start(seed);
-  const call = (words: Command) => run('EVAL', 'return redis.pcall(unpack(ARGV))', '0', ...words);
+  const { draw, run, warmUp, exec, configure, compareStates, nowMs } = await start(seed);
+  const call = (words: Command) => {
+    const script = ['EVAL', 'return redis.pcall(unpack(ARGV))', '0', ...words];
+    // When a script tries to run another, 0.12.0 charges less until it has cached the command's
+    // name. That is a bug, so we compare with what it charges afterwards.
+    if (/^(eval|fcall)/i.test(words[0]!)) warmUp(...script);
+    return run(...script);
+  };
   for (let round = 0; round < 200; round++) {
     configure(round % 3 === 0 ? drawLimits(draw) : highLimits);
     const commands = drawCommands(draw, nowMs());

@@ -38,6 +38,10 @@ export async function twinMachines() {
       expect(result, what).toEqual(released.apply(entry));
       return result.reply;
     },
+    /** Like apply(), but only compares the replies. */
+    warmUp(entry: Uint8Array): void {
+      expect(ours.apply(entry).reply).toBe(released.apply(entry).reply);
+    },
     /** Fails unless every byte of the state is the same, including the nodes of trees. */
     compareStates(what: string): void {
       expect(digestOf(ours.machine), what).toBe(digestOf(released.machine));
