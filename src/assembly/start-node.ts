@@ -12,6 +12,7 @@ import { checkStack } from './stack.js';
 export type AssembledNode = NodeHost<AssembledServer>;
 
 export async function startNode(config: NodeConfig, hooks: NodeHooks): Promise<AssembledNode> {
+  // This throws if the call stack is so small that a Lua script could overflow it on this node.
   checkStack();
   const { id, dataDir, settings } = config;
   const durability = settings.get('durability') === 'os' ? 'os' : 'fsync';

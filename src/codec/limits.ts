@@ -13,8 +13,9 @@ export const codecLimits = {
   /** A page holds two entries with a full batch of commands, which is about 1 MiB each. */
   entryPageBytes: 2 * MiB + 128 * KiB,
   /**
-   * How many full pages are tracked for reuse once their entries are no longer needed, on top of
-   * what the memory plan allows. Older ones are left to the garbage collector.
+   * The pool remembers full pages, so that it can reuse them once their entries are no longer
+   * needed. It remembers this many, plus as many as the memory plan allows it to keep free. Beyond
+   * that, the oldest are left to the garbage collector.
    */
   entryPagesMax: 12,
   /** How many free pages may be kept, even if the memory plan allows fewer. */

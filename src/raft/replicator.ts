@@ -75,7 +75,8 @@ export class Replicator {
     for (const peer of wanted) {
       const directory = incarnationOf(configurations.latest, peer);
       const cameBack = this.leaving.delete(peer);
-      // Nothing is kept for a peer that returns or has another data directory.
+      // A peer's progress starts over if it was removed and added back, or has a new data
+      // directory.
       if (this.directories.get(peer) === directory && !cameBack) continue;
       this.directories.set(peer, directory);
       this.peers.set(peer, new Progress(peer, nextIndex, timer.now, config));

@@ -28,7 +28,10 @@ const tuning = {
   blockSize: 64 * KiB,
   /** Data is read once and in order, so a cache would only take memory. */
   cacheSize: 0,
-  /** Open tables are mapped into memory. LevelDB allows no lower limit, and uses 64 for tables. */
+  /**
+   * Open tables are mapped into memory, so this is the lowest limit that LevelDB allows. It
+   * reserves 10 for other files, which leaves 64 open tables.
+   */
   maxOpenFiles: 74,
 } as const;
 
@@ -43,7 +46,8 @@ const noKey = new Uint8Array(1);
 const endKey = new Uint8Array(8).fill(0xff);
 /**
  * The table size is chosen so that the database has about `storageLimits.tablesWanted` tables. It
- * is chosen again after writing enough data for this fraction of that many minimum-size tables.
+ * is chosen again each time that this fraction of `tablesWanted * tableBytesMin` has been written,
+ * which comes to 256 MiB.
  */
 const sizeCheckShare = 1 / 4;
 /** Reopen the database after this many reclaim() calls, to reset its `LOG` and `MANIFEST` files. */

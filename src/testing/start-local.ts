@@ -26,7 +26,8 @@ export interface LocalOptions {
   readonly shards?: number;
   /**
    * Settings for all nodes, such as `{ maxmemory: '64mb', 'default-ttl': 60 }`. Settings that you
-   * omit keep their usual values, except that `durability` is `os`. Defaults to none.
+   * omit keep their usual values, except that `durability` is `os`, so writes aren't synced to
+   * disk. Defaults to none.
    */
   readonly settings?: Readonly<Record<string, string | number>>;
   /** Each node's zone, in node order. Defaults to none. */

@@ -5,7 +5,10 @@ import type { Nodes } from './nodes.js';
 import { errorForPeople } from './refusals.js';
 import { followersFirst, rankedNodes } from './status.js';
 
-/** A check may wait for snapshots, and then reads all data. */
+/**
+ * The timeout is long, because a consistency check may have to wait for nodes to finish writing
+ * their snapshots, and each node then reads all its data.
+ */
 const checkMsMax = 3_600_000;
 
 type NodeResult = [id: string, result: string, detail: string];

@@ -49,6 +49,8 @@ export async function extractBackup(
 ): Promise<Extracted> {
   // Each span is an undo copy: a snapshot at `from` and the entries up to `through`. If `replaced`
   // is set, it holds data that another node's snapshot replaced, rather than data before a flush.
+  // Its value is `outvoted` if a consistency check found that data wrong, and `disputed` if the
+  // check couldn't tell which node was right.
   const spans = await history.undo.list();
   const span =
     spans.find(

@@ -72,8 +72,9 @@ export async function* readKeptEntries(
 }
 
 /**
- * Adds each entry's Unix time. Entries carry the log's own time, and `firstAheadMs` is how far the
- * wall clock was ahead of that at the start.
+ * Adds each entry's Unix time. Entries are stamped by the log's clock, which all nodes share and
+ * which can differ from the wall clock. `firstAheadMs` is how far the wall clock was ahead of it
+ * before the first entry.
  */
 async function* addTimes(
   batches: AsyncIterable<readonly Entry[]>,

@@ -25,7 +25,10 @@ export function countBytes(client: Client): ByteCount {
   return () => count;
 }
 
-/** Catches the socket that `connect` creates. Node.js 20 doesn't announce TLS sockets. */
+/**
+ * Finds the socket that `connect` creates, through the diagnostics channel on which Node.js
+ * announces new sockets. Node.js 20 doesn't announce TLS sockets, so their count stays null.
+ */
 function watchSocket(client: Client): ByteCount {
   let announced: { readonly socket: { readonly bytesRead: number } } | undefined;
   const onSocket = (message: unknown) => {

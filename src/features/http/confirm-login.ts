@@ -41,6 +41,7 @@ export async function confirmLogin(
   server: Server,
   credentials: Credentials,
 ): Promise<boolean | null> {
+  // This waits until we have applied all acknowledged user changes, and is false if we can't.
   if (!(await server.acl.confirmations.ask())) return null;
   const { user, proof, command } = credentials;
   const spec = server.table.named(command);

@@ -107,8 +107,9 @@ function loginOfCookie(server: LoginParts, cookie: Cookie): Login | null {
     sharedSettings.clusterSetting(keyName) === key &&
     !acl.logouts.has(id) &&
     rightsOf(server, user) === rights;
-  // The login ends at `untilMs`, or when one of `ids` is logged out. The signing key's ID is used
-  // to end all logins together.
+  // The login ends at `untilMs`, or when one of `ids` is logged out. One ID is this cookie's, and
+  // the other is the signing key's, which all cookies share. When there are too many logouts to
+  // store, the key is deleted and its ID is logged out, which ends all cookie logins.
   const ends = { untilMs: cookie.untilMs, ids: [id, logoutId(key)] };
   // `isOpen` would mean a client that hasn't logged in, because no password is needed.
   return holds() ? { user, isOpen: false, holds, cookie: ends } : null;

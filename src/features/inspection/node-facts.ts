@@ -51,6 +51,7 @@ export function nodeFacts(parts: NodeFactsParts, backupAgeMs: number | null): No
     disk: machineUsage.disk,
     storage: parts.settings.redisValue('storage') ?? '',
     certificates: parts.certificates(),
+    // How far this node's wall clock is ahead of most other nodes' clocks.
     clockAheadMs: report.raftNumbers().clockAheadMs,
     // JSON has no infinity, which stands for a node that has not written a backup yet.
     backupAgeMs: backupAgeMs === Number.POSITIVE_INFINITY ? upMs : backupAgeMs,

@@ -2,7 +2,9 @@
  * Shows the incoming links in INFO, metrics and findings. Only the leader knows their state.
  *
  * A link's state is `copies` during a full copy, `follows` while it receives changes, and `waits`
- * while it is disconnected or refused.
+ * while it is disconnected or the source refuses one of its prefixes. It is `paused` if an operator
+ * has paused it, and `idle` if all its prefixes have their home here or arrive through another
+ * link.
  */
 import { duration, finding } from '../../group/findings.js';
 import type { Finding, LinkStatus, Notice } from '../../group/node-reports.js';

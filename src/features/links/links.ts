@@ -81,7 +81,10 @@ type SourceHomes = ReadonlyMap<
 
 /** How long a move waits for the new home to catch up. */
 const copiedWithinMs = 4000;
-/** How long adding a link waits for the source, unless it can't be added without an answer. */
+/**
+ * How long add() waits for the source before it continues without an answer. This doesn't limit
+ * replacesKeys(), which needs the answer to decide whether existing keys would be lost.
+ */
 const contactMs = 2000;
 const checkContactMs = 10;
 const noPrefix = (prefix: string) => `ERR no link has the prefix '${prefix}'`;

@@ -152,6 +152,8 @@ function followState(
 ): void {
   const router = new Router(server);
   const chooseRouter = () => {
+    // The router checks each command's slot before it runs. An unassigned cluster serves no slots,
+    // so `shardName` takes its place and refuses the keys. An ordinary cluster has no router.
     server.extensions.router = shardName.isUnassigned ? shardName : log.state && router;
   };
   chooseRouter();

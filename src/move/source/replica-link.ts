@@ -42,8 +42,9 @@ export class ReplicaLink {
 
   /**
    * Requests the changes after `from`, or a full resync if it is null. Given the connection's local
-   * address, `announce` returns the address to advertise for `FAILOVER`. Throws NoReplication if
-   * the source refuses.
+   * address, `announce` returns the address that we advertise as this replica's own. The source
+   * connects to it if it is told to hand over to us with Redis's `FAILOVER` command. Throws
+   * NoReplication if the source refuses.
    */
   static async open(
     { address, login }: Source,

@@ -63,7 +63,10 @@ export interface TlsPort {
 }
 
 export class ServerTls {
-  /** Called in each event loop iteration in which handshakes wait. */
+  /**
+   * Called in each event loop iteration in which connections are waiting for their handshakes to
+   * start. The `Listener` sets it, so that it can report them like newly arriving connections.
+   */
   onWaiting: (() => void) | undefined;
   /** By address and port of the other side. */
   private readonly starting = new Map<string, Starting>();

@@ -51,9 +51,9 @@ export class RemovalDetector {
   }
 
   /**
-   * Returns true if the leader's configuration doesn't include this node. Hearing from the leader
-   * doesn't prove membership: it contacts added nodes immediately, but it also keeps sending to
-   * removed nodes for a while.
+   * Returns true if the leader's configuration doesn't include this node. A message from the leader
+   * may mean that this node has just been added back, but it doesn't prove that, because a leader
+   * also keeps sending to removed nodes for a while.
    */
   private leaderExcludes(core: RaftCore): boolean {
     for (const hello of this.peers()) {

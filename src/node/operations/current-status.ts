@@ -32,8 +32,9 @@ export class CurrentStatus {
   /**
    * Every command calls this, so the status is only derived again when a condition has changed.
    * `checksPause` also checks whether the process has been paused since the last tick, in which
-   * case another leader may have been elected (pause-guard.ts). That check schedules a callback, so
-   * callers other than commands pass false.
+   * case another leader may have been elected (pause-guard.ts). That check reads the clock and
+   * schedules a callback for the end of the iteration. Callers other than commands, such as status
+   * reports, pass false to avoid those side effects, and get the last check's result.
    */
   get(checksPause = true): NodeStatus {
     const { state, health, freshness } = this.options;

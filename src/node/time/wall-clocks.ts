@@ -27,7 +27,10 @@ interface Report {
 export const clockToleranceMs = 2000;
 const reportEveryMs = 5000;
 export const reportValidMs = 3 * reportEveryMs;
-/** How long this node's clock must be off before it warns, as clocks are corrected one by one. */
+/**
+ * How long this node's clock must differ from the others before it warns. When all the machines'
+ * clocks are corrected one by one, they briefly disagree, which isn't worth a warning.
+ */
 const reportedAfterMs = 20_000;
 /** How long the majority's offset is cached. It is needed in every event loop iteration. */
 const foundMsMax = 100;

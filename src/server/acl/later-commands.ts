@@ -1,6 +1,8 @@
 /**
- * Commands of Redis 7.2 that the first release of tgcache does not have, with their categories. ACL
- * rules may name them, so that existing rules can be loaded and apply when the command is added.
+ * Commands of Redis 7.2 that the first release of tgcache didn't have, with their categories. Many
+ * have been added since. ACL rules may name any of them, so that rules written for Redis can be
+ * loaded, and take effect if the command is added. Rules for these commands are also stored in a
+ * form that older releases preserve (user-settings.ts).
  */
 
 import { type AclCategory, lackingTypes } from '../../statemachine/api/specs.js';

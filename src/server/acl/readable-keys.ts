@@ -9,7 +9,10 @@ const checked = new Args();
 export class ReadableKeys {
   constructor(
     readonly user: User,
-    /** The command that reads the keys. If null, the user may read them with any command. */
+    /**
+     * The command that the user must be allowed to run on each key. If it is null, any command that
+     * reads keys is enough.
+     */
     private readonly reading: CheckedSpec | null,
   ) {}
 

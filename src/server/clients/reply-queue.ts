@@ -71,7 +71,11 @@ export class ReplyQueue {
     return this.sink;
   }
 
-  /** Holds push messages back until end(), for a reply that is decided but not yet written. */
+  /**
+   * Holds push messages back until end(), before the reply itself is written. For example, when an
+   * element is popped for a blocked BLPOP, the invalidations that this causes must follow its
+   * reply.
+   */
   holdPushes(): void {
     this.isReplying = true;
   }

@@ -20,7 +20,10 @@ export interface LocalCommand extends SpecBase {
   readonly anytime?: boolean;
   /** Lets a feature add its command to what a provisional login may run (acl/provisional.ts). */
   readonly allowsProvisional?: (args: Args) => boolean;
-  /** True if a running command still gets its reply when this node's data turns out to be wrong. */
+  /**
+   * A node closes its clients if a consistency check finds that its data differs from the
+   * majority's. If this is true, a client that is running this command stays to get its reply.
+   */
   readonly outlastsWrongData?: boolean;
   run(client: Origin, args: Args, reply: ReplySink): unknown;
 }
@@ -120,8 +123,8 @@ export class Session {
   /** Number of times that a key was watched. */
   watchCount = 0;
   /**
-   * The transaction of an EXEC that waits for a leader or for free capacity; its local commands
-   * have run. Null otherwise.
+   * The transaction of an EXEC that the group hasn't accepted yet, for example because there is no
+   * leader or the node is overloaded. Its local commands have already run. Null otherwise.
    */
   execution: Execution | null = null;
   readonly transaction = new TransactionBuilder();

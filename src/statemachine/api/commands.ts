@@ -1,4 +1,7 @@
-/** For code that looks up logged commands, or builds transactions from them. */
+/**
+ * For code that looks up logged commands, or builds transactions from them. It also exports some of
+ * the commands' helpers, such as the GEO distance calculations that search uses.
+ */
 export {
   keyspaceSpecs,
   keyspaceSubcommands,

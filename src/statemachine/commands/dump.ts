@@ -171,8 +171,9 @@ function unpackedGrowth(context: ReadContext, args: Args): number {
 }
 
 /**
- * Returns the expiry time in Unix milliseconds, or 0 for no expiry. Like Redis, this uses 64-bit
- * addition, so the sum may wrap around.
+ * Returns the expiry time `fromMs + ttl` in milliseconds, or 0 for no expiry. That is a log time,
+ * or a Unix time with ABSTTL, where `fromMs` is 0. Like Redis, this uses 64-bit addition, so the
+ * sum may wrap around.
  */
 function dueOf(ttl: bigint, fromMs: number): number {
   if (ttl === 0n) return 0;

@@ -103,7 +103,10 @@ export class LogApplyContext implements ApplyContext {
   returnsElements = false;
   /** True while a transaction runs writes whose memory has already been checked together. */
   isAdmitted = false;
-  /** The running write's arguments. Their keys' uses are counted afterwards, not by find(). */
+  /**
+   * The running write's arguments. Each of its keys is touched once after the write has finished,
+   * so find() doesn't touch them.
+   */
   writeArgs: Args | null = null;
   /** Limits the total size of the elements that are popped for a client that had to wait. */
   answerBytes = Number.POSITIVE_INFINITY;
@@ -197,7 +200,8 @@ export class LogApplyContext implements ApplyContext {
     this.key.release();
     this.value.release();
     // We only know whether a key is protected once it exists. If it is, restore the deadline that
-    // `max-ttl` shortened. The keyspace itself rejects imposed deadlines for such keys.
+    // `max-ttl` shortened. If the key had no deadline and `default-ttl` or `max-ttl` imposed one,
+    // there is nothing to restore, because put() ignores imposed deadlines for such keys.
     const isShortened = dueMs !== 0 && due !== dueMs;
     if (isShortened && this.keyspace.isExempt(record)) this.keyspace.setDue(record, dueMs);
     return record;

@@ -11,8 +11,9 @@ export interface FunctionInfo {
 
 export class FunctionIndex {
   /**
-   * A damaged dump can restore a function with the same name in several libraries. They are ordered
-   * by the names of their libraries, and the last one is called.
+   * The functions with each lowercase name. There is normally just one, but restoring a damaged
+   * dump can leave several libraries with a function of the same name. Those functions are ordered
+   * by their libraries' names, and FCALL calls the last one.
    */
   private readonly byName = new Map<string, readonly FunctionInfo[]>();
   private readonly byLibrary = new Map<string, readonly FunctionInfo[]>();

@@ -39,8 +39,8 @@ export const replySamples: ReadonlyMap<string, (reply: ReplySink) => void> = new
       }
     },
   ],
-  // This is just the reply that follows the attribute. The attribute itself isn't written here,
-  // because only RESP3 clients get it.
+  // A RESP3 attribute is metadata that precedes a reply, and this is just that reply. The server's
+  // DEBUG command writes the attribute itself first, and only for RESP3 clients.
   ['attrib', (reply) => reply.text(behindAttribute)],
   ['verbatim', (reply) => reply.verbatim('txt', 'This is a verbatim\nstring')],
   ['true', (reply) => reply.boolean(true)],

@@ -79,7 +79,10 @@ export class KeyRead<T> {
     return Promise.all(absent.map((key) => tags.create(key, this.ttlMsOf(key))));
   }
 
-  /** Keeps the versions from expiring during the load. It rarely sends a command. */
+  /**
+   * Keeps the versions from expiring during the load. This rarely sends a command, because an
+   * extension sets twice the required TTL, which usually covers the following loads too.
+   */
   extendVersions(): void {
     const { tags, onError } = this.target.store;
     for (const key of this.versionKeys) {

@@ -56,7 +56,8 @@ export class Lease {
 
   /**
    * Keeps renewing the lease until release(), as long as it has the token `holder`. That is another
-   * process's token if this load found the lease taken and went ahead without waiting for it.
+   * process's token if this load found the lease taken and went ahead without waiting for it. This
+   * load's value is then only stored while that token is still there.
    */
   keep(holder: string, failed: (error: Error) => void): void {
     const renew = () => this.set(holder, ['IFEQ', holder]).catch(failed);

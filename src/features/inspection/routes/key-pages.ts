@@ -67,9 +67,9 @@ export async function catchUp(caller: Caller): Promise<void> {
 }
 
 /**
- * Creates a scan of the keys that the query selects, starting at record `from`. `reading` is the
- * command whose permissions apply, because it reveals the same information about a key. Throws
- * HttpError while there is no leader.
+ * Creates a scan of the keys that the query selects, starting at record `from`. It skips the keys
+ * on which the user may not run the command `reading`, such as `type` for a list of keys, or `get`
+ * for an export of their values. Throws HttpError while there is no leader.
  */
 async function keyScanFor(
   { caller, query, parts }: Exchange<ScanParts>,
@@ -83,7 +83,10 @@ async function keyScanFor(
   return parts.keyScans.begin(wanted, visit, reading, from);
 }
 
-/** Creates a scan of all keys that the query selects. Throws HttpError if there are too many. */
+/**
+ * Creates a scan of all keys that the query selects. Throws HttpError if too many scans are already
+ * running.
+ */
 export async function startKeyScan(
   exchange: Exchange<ScanParts>,
   visit: KeyVisitor,

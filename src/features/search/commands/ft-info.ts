@@ -89,7 +89,8 @@ function describe({ name, client, parts }: Call, index: SearchIndex): Answer {
       ? { offset_vectors_sz_mb: doubleOf(0) }
       : { stopwords_list: [...stopWords] }),
     doc_table_size_mb: doubleOf(tableMeter.bytes / MiB),
-    // These are 0 because we don't keep copies for sorting, word positions or garbage.
+    // We don't store extra copies of sortable values or the positions of words, and deletions leave
+    // no garbage to collect. So this field, the `offset*` fields and `gc_stats` are 0.
     sortable_values_size_mb: doubleOf(0),
     key_table_size_mb: doubleOf(index.records.meter.bytes / MiB),
     records_per_doc_avg: doubleOf(count && postings.size / count),

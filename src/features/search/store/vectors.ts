@@ -67,7 +67,10 @@ export function distance(metric: Metric, one: Vector, other: Vector): number {
   return 1 - (metric === 'IP' ? product : product / (Math.sqrt(ofOne * ofOther) || 1));
 }
 
-/** A query vector, quantized to 16 bits for the kernel. */
+/**
+ * A query vector, quantized to 16 bits for the kernel, which is the SIMD routine that computes the
+ * dot products (kernel.ts).
+ */
 export interface Probe {
   readonly numbers: Int16Array;
   readonly unit: number;

@@ -134,8 +134,8 @@ export interface ShardsStatus {
   /** The function libraries that are missing from a shard, or whose code differs between shards. */
   readonly differentLibraries: readonly string[];
   /**
-   * The settings that differ between shards. Only the settings that a new shard copies are
-   * compared.
+   * The settings that differ between shards. Only those that all shards should have in common are
+   * compared, such as `default-ttl` and `maxmemory-policy`, but not `maxmemory`.
    */
   readonly differentSettings: readonly string[];
 }

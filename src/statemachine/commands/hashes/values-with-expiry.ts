@@ -61,7 +61,10 @@ interface SetOptions {
   first: number;
 }
 
-/** Parses HSETEX's options, or returns the error text that clusters below level 7 use. */
+/**
+ * Parses HSETEX's options, or returns an error text. Clients only see these errors below
+ * `Level.redis8Replies`. From that level on, optionsError() checks the arguments first.
+ */
 function setOptions(args: Args, level: number): SetOptions | string {
   const found: SetOptions = {
     ofKey: null,

@@ -137,7 +137,8 @@ function bounded(operation: FieldOperation, value: bigint, increment: bigint): b
   const { bits, signed, overflow } = operation;
   const most = (1n << BigInt(signed ? bits - 1 : bits)) - 1n;
   const least = signed ? -most - 1n : 0n;
-  // In Redis the difference wraps around, so a value far below the minimum counts as too large.
+  // Redis computes `most - value` in 64 bits. For a value far below the minimum, that wraps around
+  // to a negative number, so the value counts as too large. We match that.
   const tooLarge =
     value + increment > most || (signed && bits < 64 && BigInt.asIntN(64, most - value) < 0n);
   if (!tooLarge && value + increment >= least) return value + increment;

@@ -15,7 +15,10 @@ export interface StringOptions {
   withPosition: boolean;
   /** The index of IFUNCHANGED's position argument, or 0 without that option. */
   positionAt: number;
-  /** The indexes of the GUARD keys, or null if there are none. */
+  /**
+   * The indexes of the keys in `GUARD key value` options, or null if there are none. Each makes a
+   * guarded fill also require that this other key has the given value.
+   */
   guardsAt: number[] | null;
   /** Null if no condition was given. It cannot be combined with NX or XX. */
   condition: ValueCondition | null;

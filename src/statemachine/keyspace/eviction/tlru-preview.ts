@@ -169,8 +169,9 @@ export class TlruPreview {
   }
 
   /**
-   * Returns true for a key that victim() does not consider, because it has expired or because
-   * another policy queued it although it has no TTL.
+   * Returns true for a key that victim() does not consider, because it has expired, or because it
+   * has no TTL and the policy only evicts keys with one (`volatileOnly`). Such a key can still be
+   * in a queue from before the policy was changed.
    */
   private isPassedOver(record: number, charge: number): boolean {
     const { records, header } = this.state;

@@ -103,7 +103,10 @@ export function newKeyspaceState(views: OpenViews): KeyspaceState {
 export class KeyspaceState {
   /** The level of the cluster (levels.ts), which is stored in the settings. */
   level = firstLevel;
-  /** The latest time to which a member timer has been postponed. Snapshots don't store it. */
+  /**
+   * The latest time to which a timer for expiring hash fields has been postponed. That happens when
+   * there is no free page, because removing fields can need memory. Snapshots don't store it.
+   */
   postponedToMs = 0;
   /** The regions by Kind. The header has no region, so its element is null. */
   readonly regions: readonly (PagedRegion | null)[];

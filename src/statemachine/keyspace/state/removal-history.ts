@@ -90,7 +90,10 @@ export class RemovalHistory {
       fences.splice(0, surplus + 1, { index: fences[surplus]!.index, prefix: allKeys });
   }
 
-  /** Forgets everything, because another log begins. */
+  /**
+   * Forgets everything, because restored data is starting a new cluster, whose log positions are
+   * unrelated to those recorded here.
+   */
   clear(): void {
     for (const ring of [this.versions, this.removalCounts, this.removals]) ring.clear();
     this.fences.length = 0;

@@ -65,6 +65,7 @@ function end(shards: Shards, state: ShardState): string {
   if (error !== null) return error;
   // A restored shard may have used epochs that its backup doesn't know about, so skip past them.
   const skipped = state.isRestored ? agreedLimits.shardEpochsSkipped : 0;
+  // Level 7 has shards but no repairs, and only takes the highest epoch in the slot map.
   const isLevel7 = shards.keyspace.level < Level.shardRepairs;
   const epoch = isLevel7 ? highestEpoch(state.owners) : topEpoch(state) + skipped;
   shards.formerEpoch = Math.max(shards.formerEpoch, epoch);

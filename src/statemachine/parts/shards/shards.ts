@@ -60,9 +60,10 @@ export class Shards {
     if (state === this.state) return;
     const { keyspace, served: before } = this;
     // A guarded fill stores a loaded value only if its key hasn't changed since the log position
-    // that the client got with its miss. From now on, positions name no shard, just like those from
-    // before there were other shards. Such an old position would look valid again, although the key
-    // may have changed in another shard since. So fence() refuses all earlier positions.
+    // that the client got with its miss. Positions only include a shard's ID while there are
+    // several shards (`positionSuffix` below). So when this cluster is alone again, a position from
+    // before there were other shards would look valid, although the key may have changed in another
+    // shard since. To prevent that, fence() refuses all earlier positions.
     if (isAlone(state) && !isAlone(this.state)) keyspace.history.fence();
     this.state = state;
     this.version++;
