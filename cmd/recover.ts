@@ -17,8 +17,9 @@ import { say } from './terminal.js';
 export async function recover(options: OfflineOptions): Promise<void> {
   const config = await offlineConfig(options, "a node's data directory");
   const shorterLog = new ShorterLog(options);
-  // `replayHost` gives the log's scripts the same permissions as on a running node. With
-  // --accept-shorter-log, `accept` allows a log that has lost its last entries.
+  // Opening the directory replays its log, including any Lua scripts in it. `replayHost` gives
+  // those the same ACL checks as on a running node. With --accept-shorter-log, `accept` allows a
+  // log that has lost its last entries.
   const survivor = await openSurvivor(config, replayHost, shorterLog.accept);
   try {
     const others = survivor.members.filter(({ id }) => id !== config.id);
@@ -31,7 +32,8 @@ export async function recover(options: OfflineOptions): Promise<void> {
     await refuseLiving(survivor, config);
     await survivor.recover();
     say(nextSteps(config, options.config));
-    // `shards.state` is null unless the cluster is a shard, which needs a repair before it serves.
+    // `shards.state` is null unless the cluster is a shard. A recovered shard serves nothing until
+    // `shard repair` has decided which slots it owns, and `repairNote` tells the operator so.
     if (survivor.machine.shards.state !== null) say(repairNote);
     if (names !== '') {
       say(`Delete the data directories of the former members (${names}) before they start again`);

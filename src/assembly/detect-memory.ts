@@ -15,7 +15,8 @@ export function detectMemory(): DetectedMemory {
   const partOf = (bytes: number) =>
     Math.floor(Math.min(bytes, totalmem()) / localNodes(process.env));
   return {
-    // The lowest limit of the cgroup and its parents, and then that of the innermost cgroup alone.
+    // `hardBytes` is the lowest limit of the process's cgroup and its parents. `innermostBytes`
+    // only considers the process's own cgroup, which is what older releases detect.
     hardBytes: partOf(cgroupLimit() ?? ofContainer),
     innermostBytes: partOf(ofContainer),
     heapBytes: oldSpaceBytes(),

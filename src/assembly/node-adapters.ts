@@ -45,7 +45,8 @@ export async function realAdapters(
   const { logger } = hooks;
   const ioProcesses = await makeIoProcesses(config, logger);
   let tls = await makeTlsPorts(config, logger, clock);
-  // Features may need certificates although no port does.
+  // `tls` is null if none of this node's ports uses TLS. A link to another cluster may still
+  // connect with TLS, so this loads the certificates on demand.
   const loadCredentials = async () => {
     const { TlsPorts } = await import('./tls-ports.js');
     tls ??= new TlsPorts({ config, logger, clock });

@@ -70,7 +70,8 @@ export class CommandSender {
     const { driver, router } = this;
     // A closed client rejects the command with its own error.
     if (router === null || !driver.isOpen) return driver.send(command);
-    // `repeat` says how to resend it: `again` as it is, or `once` with the same number.
+    // `repeat` says how to resend the command after a failure. A read is simply sent `again`. A
+    // write (`once`) gets a sequence number, by which the cluster recognizes and skips a duplicate.
     const kind = { name: String(command[0]).toLowerCase(), repeat, mayBlock: false };
     const deadlineMs = monotonicMs() + timeoutMsOf(driver);
     // Calls back once, or once per shard for a cluster-wide command such as DBSIZE.
@@ -101,6 +102,7 @@ function routerOver(
     ...access,
     identity,
     notify: () => {},
+    // Give each write a sequence number, so that it is safe to resend.
     numbersWrites: true,
     queueMax: null,
     timeoutMs: timeoutMsOf(driver),

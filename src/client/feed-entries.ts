@@ -25,7 +25,10 @@ export interface FeedEntry {
   /** The key's type, if it isn't a string. */
   readonly type: string | null;
   readonly ttlMs: number | null;
-  /** The time of the log or of the node in Unix ms. Null if the server sent none. */
+  /**
+   * A Unix time in ms, or null if the server sent none. For a change, it is the time recorded in
+   * the log. For a mark, it comes from the clock of the node that answered.
+   */
   readonly timeMs: number | null;
   /** The id of the shard in a mark. Null in other entries, and without shards. */
   readonly shard: string | null;

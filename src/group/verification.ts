@@ -56,7 +56,10 @@ export interface CheckRequest {
   readonly after: number | null;
   /** If false, the leader leaves a minimum interval after the previous check. */
   readonly isUrgent: boolean;
-  /** If true, the check clears a dispute that has ended. */
+  /**
+   * True if an operator asks to declare a dispute over. This has no effect while the check still
+   * leaves any node disputed.
+   */
   readonly clears?: boolean;
   /**
    * Set if the check is requested because applying the same entries had different effects on

@@ -1,7 +1,8 @@
 /**
- * Finds this follower's newest answer after which a majority still followed the leader. Without
- * that proof, a leader that is cut off together with this node could report an outdated commit
- * index as current.
+ * Finds this follower's newest heartbeat response, or *answer*, after which a majority still
+ * followed the leader. The follower needs that to know how stale its data may be. Without that
+ * proof, a leader that is cut off together with this node could report an outdated commit index as
+ * current.
  *
  * It takes two heartbeats. The first acknowledges the answer, so its round began after the answer.
  * The second reports that a majority has answered that round.

@@ -111,8 +111,10 @@ export interface Contact {
   /** Newest heartbeat round that this node answered or, on a leader, sent. 0 if there was none. */
   readonly round: number;
   /**
-   * Newest round whose answer the leader had received when it sent `committed`, and after which a
-   * majority still followed it. On a leader, the newest round that a majority answered.
+   * On a follower, the newest heartbeat round for which two things are known: the leader had
+   * received this node's response when it sent `committed`, and a majority still followed the
+   * leader after that response. So `committed` covers everything that was committed before this
+   * node responded. On a leader, the newest round that a majority answered.
    */
   readonly confirmed: number;
   /**

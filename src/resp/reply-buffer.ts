@@ -300,7 +300,10 @@ export class ReplyBuffer implements ReplySink {
     if (this.protocol === 2) this.header(42, 2);
   }
 
-  /** Only encodePush() may call this method. */
+  /**
+   * Writes the header of a push message, such as a published message. Only encodePush() in push.ts
+   * may call this. It uses a separate buffer, so that the message can't land inside a reply.
+   */
   push(length: number): void {
     this.header(this.protocol === 3 ? 62 : 42, length);
   }

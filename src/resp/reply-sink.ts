@@ -69,7 +69,10 @@ export interface ReplySink {
    * protocols, so it must not read the keyspace.
    */
   byProtocol(write: (reply: ReplySink, protocol: 2 | 3) => void): void;
-  /** Reports how many steps of work a command has done. Only a script's sink provides this. */
+  /**
+   * Charges a command's work to the Lua script that called it. Work is counted in abstract steps,
+   * of which a script may only use a limited number. Only a script's sink provides this.
+   */
   worked?(steps: number): void;
   /** Writes a reply that is already encoded for this connection, and copies it immediately. */
   raw(bytes: Uint8Array): void;

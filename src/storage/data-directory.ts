@@ -11,7 +11,7 @@
  *   snapshot-<group>-spool     chunks that are waiting to be stored, while a snapshot is written
  *   changes/                   changed keys, if other clusters copy keys from this one
  *   undo/                      the data from before a recent flush (undo-files.ts)
- *   backup-place               exists if the node writes backups
+ *   backup-place               where the node last wrote backups, if it writes any
  *   trust                      exists once the node has received a snapshot from a peer, or its
  *                              state has differed from its peers' state
  *   lease                      exists if release 0.4.0 used leases
@@ -258,8 +258,8 @@ export class DataDirectory {
   /** Records that this node has a leader now. */
   recordLeader(group: GroupId): void {
     const now = new Date();
-    // Errors are ignored: only the leadership history needs this time, and writes to the log will
-    // detect a failing disk.
+    // Errors are ignored: this time is only used for the history of leaders that operators see, and
+    // writes to the log will detect a failing disk.
     utimes(path.join(this.dir, `durable-${group}`), now, now, () => {});
   }
 

@@ -6,7 +6,8 @@ import { readFailed } from '../errors.js';
 
 /**
  * How much of a file is read at a time during startup. A larger record is read in one piece. The
- * buffer is small because glibc lets each thread retain twice the largest buffer ever freed.
+ * buffer is small because of glibc's malloc: once a large buffer has been freed, each thread may
+ * keep twice that much free memory instead of returning it to the operating system.
  */
 const readBytes = 1024 * 1024;
 const nothing = Buffer.alloc(0);

@@ -21,7 +21,10 @@ export interface Space {
   readonly reservedBytes: number;
 }
 
-/** Returns whether a permanent growth by this many bytes leaves ample space. */
+/**
+ * Returns whether the journal's normal length may grow by this many bytes. Unlike borrowed space,
+ * that isn't given back, so it may only take a small share of the free space.
+ */
 export function isAmple(freeBytes: number, bytes: number): boolean {
   return bytes <= freeBytes * freeShareMax;
 }

@@ -17,8 +17,9 @@ export interface LeaderRequest extends Nodes {
   /** How long to keep retrying. */
   readonly withinMs: number;
   /**
-   * Extra time for a slow command's reply. If this is set, a PING is sent first, and the timeout is
-   * only extended once the node has answered it.
+   * Extra time for a slow command's reply, which is passed on to ask(). If this is set, a PING is
+   * sent first, and the timeout is only extended once the node has answered it. That way, a dead
+   * node doesn't get the extra time.
    */
   readonly extraTimeMs?: number;
 }

@@ -46,7 +46,10 @@ export interface Driver extends Sender {
   readonly isOpen: boolean;
   /** The prefix for all keys that the library uses. `send` doesn't add it, so callers must. */
   readonly keyPrefix: string;
-  /** A prefix that the client puts before its own keys, but the library does not. */
+  /**
+   * The `keyPrefix` option of a node-redis or `connect()` client, if the library doesn't apply it
+   * to its own commands. That is the case unless the application sets `useClientPrefix`.
+   */
   readonly ignoredKeyPrefix?: Argument | undefined;
   /**
    * The addresses of the nodes if the client knows them, otherwise an empty list. They may differ

@@ -19,8 +19,8 @@ export function allowedOrigin(
 }
 
 /**
- * Allows the page to read the answer. `withCookie` also allows requests with the cookie of the
- * user.
+ * Allows the page to read the answer. `withCookie` also allows requests with the user's login
+ * cookie. It is only true for pages that a member of this cluster has served, such as its console.
  */
 export function allowReading(response: ServerResponse, origin: string, withCookie: boolean): void {
   if (withCookie) response.setHeader('access-control-allow-credentials', 'true');

@@ -166,6 +166,7 @@ function summaryOfSettings(data: Uint8Array): LogEntrySummary {
  * `pattern`, so that it finds the first command that the user may see.
  */
 export function summaryOfEntry(entry: Entry, search: CommandSearch): LogEntrySummary {
+  // The second byte of an entry's data says what kind of payload it holds.
   const kind = entry.data[1]!;
   if (kind === PayloadKind.settings) return summaryOfSettings(entry.data);
   if (kind !== PayloadKind.batch) return others[kind] ?? { kind: 'unknown' };
@@ -213,6 +214,7 @@ function changesOf(before: Configuration | null, after: Configuration): MemberCh
   const members = new Map([...known, ...after.members.map((each) => [each.id, each] as const)]);
   return [...members.values()].flatMap((member): MemberChange[] => {
     const { id: node } = member;
+    // Whether the node was already a member before this change.
     const isKnown = known.has(node);
     const now = partOf(after, node);
     if (now !== partOf(before, node)) return [{ node, now, isKnown }];

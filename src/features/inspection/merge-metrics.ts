@@ -4,8 +4,9 @@
  * are taken from whichever node was the leader at the time. Other nodes could distort them, since a
  * restarted node may apply an hour of the log within a second.
  *
- * Besides the metrics, each node's rows have the column `leads`, which is 1 while it was the
- * leader.
+ * A history is a table with one column per metric, and one row per interval of `rowMs`. A row's
+ * number is the Unix time at which it ended, divided by `rowMs`. Besides the metrics, each node's
+ * rows have the column `leads`, which is 1 while it was the leader.
  */
 import { type MetricRows, rowMs } from './metric-history.js';
 import type { FigureColumn, FigureName, MetricHistoryResponse } from './shapes/metric-history.js';

@@ -88,7 +88,9 @@ export class LinkReaders {
     if (typeof reader === 'string') return reader;
     const { refused, homes } = reader.offer;
     const text = refusedText(refused, asked.source, asked.reader);
-    // An older reader ignores `refused`, so send it an error, or its link would appear to work.
+    // The answer's `refused` field lists the prefixes that we won't send, with the reasons. Readers
+    // up to release 0.5.0 ignore it and don't set `takesRefused`. So send them an error, or their
+    // link would appear to work.
     const fails =
       Object.keys(homes).length === 0 || asked.prefixes.some((each) => !(each in homes));
     if (text !== null && fails && asked.takesRefused !== true) return `ERR ${text}`;

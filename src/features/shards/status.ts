@@ -69,7 +69,9 @@ export async function ownReport(parts: StatusParts): Promise<ShardMethods['repor
     maxmemory,
     isRestored: state.isRestored,
     freeBytes: freeSpace(parts).freeBytes,
+    // The memory reserved for search indexes. The keyspace's `maxmemory` is the setting minus this.
     indexBytes: Number(parts.sharedSettings.clusterSetting('maxmemory')) - maxmemory,
+    // `evicted` is a running total, so also check that the shard is still at least half full.
     isEvicting: policy !== 'noeviction' && evicted > 0 && isHalfFull,
     contestedSlots: state.contested ?? [],
     // The nodes whose `shard-name` setting doesn't match the shard's name.

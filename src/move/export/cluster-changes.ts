@@ -126,8 +126,9 @@ export class ClusterChanges implements KeysAndChanges {
     };
     try {
       const { index, indexes } = await readRdb({ ...this.options, target }, { lose }, save);
-      // Missing search indexes are reported but don't block the switch, because they can't be
-      // created on the target while it is still a replica.
+      // An export can't carry search indexes. Tell the operator, but don't record them as losses.
+      // That would block the switch to the target server, where they can't be created while it is a
+      // replica.
       for (const line of indexes) this.options.operator.say(line);
       while ((this.last?.index ?? -1) < index && held.failure === null) await sleep(checkMs);
       if (held.failure !== null) throw new Error(held.failure);

@@ -22,6 +22,10 @@ export interface ExportOptions {
 }
 
 export const laterVersionAdvice = 'If the server can read them, specify its version with --for.';
+/**
+ * Older servers can't store two newer stream features: pending entries that XNACK has released from
+ * their consumer, and the message IDs that idempotent XADD (IDMP) remembers.
+ */
 const partsAdvice =
   'If the target runs Redis 8.8, use --for redis8.8 to export complete streams. Otherwise, let ' +
   'consumers claim the released entries, and wait until IDMP has forgotten its messages.';

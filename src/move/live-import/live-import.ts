@@ -314,7 +314,10 @@ class LiveImport {
   /** Prints the progress, and how to switch as soon as that is possible. */
   private async report(): Promise<never> {
     let last = '';
-    /** Whether the verdict was empty at the last announcement. Null during a full copy. */
+    /**
+     * Whether there were no losses when announce() was last called, so that it is called again when
+     * that changes. It is reset to null while all keys are being copied.
+     */
     let announced: boolean | null = null;
     for (let tick = 1; ; tick++) {
       await sleep(checkEveryMs);

@@ -40,7 +40,10 @@ export interface DatabaseChanges {
   isUnknown: boolean;
   /** The names of changed keys, with one character for each byte. */
   readonly names: Set<string>;
-  /** For the changed keys that have large values, all the commands to replay. */
+  /**
+   * For the changed keys that have large values, all the commands to replay. Each `Step` is one
+   * command with its replication offset.
+   */
   readonly steps: Map<string, Step[]>;
 }
 
@@ -199,5 +202,8 @@ export class Changes {
   }
 }
 
-/** Replicated commands that change no keys. Some have a channel where others have a key. */
+/**
+ * Replicated commands that change no keys. They are skipped before we look for keys, because an
+ * argument such as SPUBLISH's channel could be mistaken for one.
+ */
 const ignored = new Set(['ping', 'replconf', 'multi', 'exec', 'publish', 'spublish', 'script']);

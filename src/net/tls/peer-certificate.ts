@@ -19,8 +19,9 @@ export function hasPeerCertificate(socket: TLSSocket): boolean {
 export function peerCertificate(socket: TLSSocket): X509Certificate | undefined {
   const raw = encodingOf(socket);
   if (raw === undefined) return undefined;
-  // The parser looks for PEM first. Given DER, it would return a certificate that is only quoted in
-  // an extension, and anyone can quote a trusted one.
+  // Convert the DER bytes to PEM, because X509Certificate searches its input for PEM text first. An
+  // attacker could embed a trusted certificate's PEM text in an extension of their own certificate.
+  // Given the DER bytes, the parser would then return that trusted certificate instead.
   const lines = raw.toString('base64').replace(/.{1,64}/g, '$&\n');
   return new X509Certificate(`-----BEGIN CERTIFICATE-----\n${lines}-----END CERTIFICATE-----\n`);
 }

@@ -103,8 +103,9 @@ export class DeferredOps {
 
   /**
    * Runs up to about `most` of the operations that are ready, given that batch number `applied` has
-   * been applied. Returns true if none are left. `prefetch` receives each group's keys just before
-   * it runs. Without `postpone`, even resting origins' operations run.
+   * been applied. Returns true if none are left. Operations run in groups of `AHEAD_MAX`, and
+   * `prefetch` receives each group's keys just before it runs. Without `postpone`, even resting
+   * origins' operations run.
    */
   run(
     applied: number,

@@ -33,10 +33,12 @@ import { DeferredOps, type Postpone, type Prefetch } from './deferred-ops.js';
 export type Execute = (ops: DeferredOps, at: number, args: Args) => void;
 
 /**
- * A batch has one mark per operation. This one stands for a write from a client of this node.
+ * A batch's `marks` has one number per operation, which says what kind it is. These are unrelated
+ * to the `BatchMark`s in a log entry. This value stands for a write from a client of this node.
  *
  * A mark of 0 or more is the position of a read or reply in the batch's `ops`. A mark below this
  * one stands for a run of commands from another node, so that a forwarded batch needs only one.
+ * For example, -4 stands for three such commands.
  */
 export const commandMark = -1;
 const commandsOfOthers = (mark: number) => commandMark - mark;

@@ -45,7 +45,10 @@ export type Stall =
   | 'drain'
   /** The client must read earlier replies first. */
   | 'unread'
-  /** The command waits for a leader or for free capacity. */
+  /**
+   * The command waits for something outside this client, such as a leader, the end of CLIENT PAUSE,
+   * or other clients' large writes.
+   */
   | 'wait'
   /** A local command is running. */
   | 'busy';
@@ -168,9 +171,9 @@ export class Client implements Origin, Subscriber, Recipient {
   receivedBytes = 0;
   sentBytes = 0;
   /**
-   * Monotonic time in milliseconds at which commands stop waiting for a leader or for free
-   * capacity. Later commands share this deadline. 0 if no command has waited since the last one
-   * that was accepted.
+   * Monotonic time in milliseconds at which commands stop waiting for a leader, or for an
+   * overloaded node to accept them. Later commands share this deadline. 0 if no command has waited
+   * since the last one that was accepted.
    */
   parkedUntilMs = 0;
   /** Number of errors that it has received. */
@@ -310,8 +313,8 @@ export class Client implements Origin, Subscriber, Recipient {
 
   /**
    * Whether another command may be run. It may not while the client has used up its time budget
-   * (`isResting`), has too many slow commands pending (`isBooked`), or has overdrawn its memory
-   * pool (`mustRepay`).
+   * (`isResting`) or has too many slow commands pending (`isBooked`). Nor may it while its last
+   * command is still charged for overdrawing the input memory that all clients share (`mustRepay`).
    */
   get isReady(): boolean {
     return (
@@ -616,6 +619,10 @@ export class Client implements Origin, Subscriber, Recipient {
     this.scheduleFlush();
   }
 
+  /**
+   * Like push(), for a message that may go to many subscribers. They are flushed in turns, with
+   * limited time per event loop iteration (deliveries.ts).
+   */
   pushInTurn(message: Push): void {
     if (this.closed) return;
     this.replies.push(message);
@@ -710,7 +717,11 @@ export class Client implements Origin, Subscriber, Recipient {
     return this.pending > 0 || this.stall === 'wait';
   }
 
-  /** This client if the node is waiting for it to send more, and null if it waits for the node. */
+  /**
+   * This client if the node is waiting for it to send more, and null if it waits for the node. When
+   * memory is short, this tells whether an unfinished command is the client's own fault, in which
+   * case the client may be closed.
+   */
   get uploader(): Client | null {
     return this.stall === 'busy' || this.isWaitingForNode ? null : this;
   }

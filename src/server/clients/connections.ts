@@ -166,8 +166,9 @@ export class Connections {
   }
 
   /**
-   * Closes all clients when this node's data has just been found to be wrong, so that they get no
-   * more replies and drop their caches. Only the operator who is waiting for that result stays.
+   * Closes all clients when a comparison with the other nodes has just found this node's data to be
+   * wrong, so that they get no more replies and drop their caches. Only a client that is waiting
+   * for the result of TGCACHE VERIFY, which runs that comparison, stays (`outlastsWrongData`).
    */
   private closeMisled(): void {
     const { clients, group } = this.parts;

@@ -84,7 +84,8 @@ function all(listeners: readonly HandOutListener[]): HandOutListener {
     removed(bytes, start, end, why, valueBytes) {
       for (const listener of listeners) listener.removed?.(bytes, start, end, why, valueBytes);
     },
-    // The last event's key was absent, and a near cache has stored a loaded value in it.
+    // The key in the preceding event() call didn't exist before. It was written by a guarded fill
+    // (SET ... IFUNCHANGED), with which a client caches a value that it loaded after a miss.
     filled() {
       for (const listener of listeners) listener.filled?.();
     },

@@ -37,8 +37,8 @@ function announceTo(
     pubsub.deliver({ kind: 'channel', channel, payload: Buffer.from(text) }, isEncrypted);
   const place = ({ host, port }: NodeAddress) => `${host} ${port}`;
   deliver('+switch-master', `${masterName} ${place(previous)} ${place(leader)}`);
-  // node-redis depends on these messages, because it subscribes to `switch-master` without the plus
-  // sign, and so never receives the message above.
+  // Also announce each replica with `+slave`. node-redis depends on that, because it subscribes to
+  // `switch-master` without the plus sign, and so never receives the message above.
   for (const node of replicaNodes(group)) {
     const name = `${node.host}:${node.port}`;
     deliver('+slave', `slave ${name} ${place(node)} @ ${masterName} ${place(leader)}`);

@@ -91,7 +91,10 @@ export class Tracking implements KeyListener {
   private waiting: Change[] | null = null;
   /** Number of waiting changes before each savepoint. */
   private readonly undoableFrom: number[] = [];
-  /** True if a key has expired or was evicted during the current command. */
+  /**
+   * True if a key has expired or was evicted during the current command. A BCAST client with NOLOOP
+   * then gets the invalidations even for its own command, because they include that key.
+   */
   private hasUnwritten = false;
   private isStopping = false;
   /** A monotonic time. Every key that clients still cache was read after it. */

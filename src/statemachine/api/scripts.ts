@@ -1,5 +1,6 @@
 /** For code that checks scripts' permissions and delivers the messages that they publish. */
 
+// The stack space that a script may use, so that a starting node can check that it has enough.
 export { stackBytes } from '../lua/machine.js';
 export {
   noHost,
@@ -8,5 +9,6 @@ export {
   type ScriptHost,
   type ScriptMessage,
 } from '../scripts/host.js';
+// The sample replies and errors of DEBUG PROTOCOL, which both clients and scripts can call.
 export { noPush, noSuchSample, replySamples } from '../scripts/reply-samples.js';
 export { Scripts } from '../scripts/scripts.js';

@@ -1,4 +1,8 @@
-/** For commands that read strings, streams, hashes or JSON without going through the log. */
+/**
+ * For commands that read strings, streams, hashes or JSON without going through the log. For
+ * example, search reads hashes and JSON documents in their stored formats, and XREAD on a change
+ * feed, which presents key changes as a stream, parses the same options as on a real stream.
+ */
 
 export { HashStrings, hashCode } from '../commands/hashes/hash-values.js';
 export { ByteBuffer } from '../commands/json/byte-buffer.js';

@@ -54,7 +54,7 @@ const metamethodBytes = 1000;
 /** Maximum length of one string. */
 const stringBytesMax = 512 * 1024 * 1024 - 1024;
 const bytesPerStep = 64;
-/** Steps of a concatenation, relative to the time of other operations. */
+/** The steps charged for a concatenation, which takes this much longer than a simple operation. */
 const concatenationSteps = 20;
 /** Steps for a logarithm, power or trigonometric function (elementary.ts). */
 export const elementarySteps = 500;
@@ -706,7 +706,8 @@ function deepMaker(V: Machine, make: Maker, parserBytes: number): Maker {
       return results;
     };
   return (captured) => {
-    // A chunk has just been parsed, perhaps outside of any script.
+    // Skip the check for a chunk's main function (`captured` is null). V8 has just parsed that,
+    // perhaps while no script was running.
     if (captured !== null && V.stackLeft < parserBytes) V.end();
     const made = make(captured);
     const run: LuaFunction = checked(made);

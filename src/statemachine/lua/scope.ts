@@ -105,7 +105,10 @@ export class FunctionScope {
     return `F[${this.top++}]`;
   }
 
-  /** Like takeSlot(), for a value that is used twice. It also counts as stack space. */
+  /**
+   * Like takeSlot(), for a value that the generated code uses twice, such as `obj` in
+   * `obj:method()`. Such temporaries also count toward the stack estimate in `bytes`.
+   */
   takeTemporary(): string {
     this.temporaries = Math.max(this.temporaries, this.constructors + 1);
     return this.takeSlot();

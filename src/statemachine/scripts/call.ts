@@ -270,7 +270,8 @@ export function callOther(
   // The search commands exist outside scripts, so they are "not allowed" rather than unknown.
   const isOfServer = commands.level >= Level.searchIndexes && name.startsWith('ft.');
   if (why !== null) return `${isOfServer ? notAllowed : unknown}: ${why}`;
-  // XREAD has this error until all members know streams.
+  // XREAD only gets here while the cluster's level is too low for streams. It is then reported as
+  // not allowed rather than unknown.
   return isForbidden(name, commands.level) || name === 'xread' ? notAllowed : unknown;
 }
 

@@ -153,7 +153,9 @@ export class Engine {
     let replyBytes = 0;
     // The running Lua function's frame, which must be restored after an error.
     const { frame } = machine;
-    // Inside a transaction, it is the transaction that borrows spare memory, for all its replies.
+    // A script's reply may exceed the per-command memory limit by borrowing memory that the data
+    // isn't using. Inside a transaction, the script can't, because the transaction borrows for all
+    // its replies.
     const borrows = this.level >= Level.realCosts && budget.isCommandAlone;
     const spareBytes = borrows ? this.borrowedBytes : noBytes;
     // `running` is null during FUNCTION LOAD. Every table that a library creates then stays in

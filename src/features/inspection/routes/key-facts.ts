@@ -29,7 +29,9 @@ const countIn = (answer: unknown) => (typeof answer === 'number' ? answer : null
 const reasons: Readonly<Record<number, KeyFacts['kept']>> = {
   [Protection.waitedFor]: 'waited-for',
   [Protection.byPrefix]: 'prefix',
+  // The value is a stream with consumer groups.
   [Protection.byValue]: 'groups',
+  // The key was written with NOEVICT, and still has its TTL.
   [Protection.untilDue]: 'noevict',
 };
 
@@ -114,6 +116,7 @@ export const keyFactRoutes: readonly Route<Parts>[] = [
         'The row of the key in the list of keys, and more details. Details that this node does ' +
         'not know are null.',
       404: 'There is no such key.',
+      // The 503 and 504 responses for when the cluster has no working leader.
       ...leaderErrors,
     },
     handle: giveFacts,

@@ -36,6 +36,7 @@ export const ftCreate: SearchCommand = {
     if (name.length > NAME_BYTES_MAX) throw unsupported(`names above ${NAME_BYTES_MAX} bytes`);
     const definition = parseDefinition(words);
     call.checkRights('read', definition);
+    // With shards, this throws unless this shard owns the index and all the keys that it covers.
     call.checkShard(definition);
     if (indexes.find(name) !== null) throw new SearchError(indexExists);
     const most = searchLimits.searchIndexesMax;
@@ -76,6 +77,8 @@ async function replace(
   level = Level.searchIndexes,
 ): Promise<boolean> {
   const words = [Buffer.from(call.name, 'latin1'), known, text];
+  // Newer field types need a higher cluster level. The state machine doesn't parse definitions, so
+  // we pass that level as an extra argument.
   if (level > Level.searchIndexes) words.push(String(level));
   return (await write(call, indexSetSpec, words, level)) === '1';
 }

@@ -46,7 +46,8 @@ export async function runQuery<Found>(
     })
     .finally(() => {
       call.checkRights('read', named.index.definition);
-      // This throws if the index's hash slot is no longer served by this shard.
+      // With shards, an index belongs to the hash slot of its name. This throws if that slot is no
+      // longer served here, for example because it has migrated during the search.
       call.checkShard(named.index.definition);
     });
   return prepared.answer(found);

@@ -9,7 +9,7 @@ import { commonSettings, comparable } from '../../../settings/shard-settings.js'
 /** Shards send this to each other as JSON, so its fields must not be renamed. */
 export interface Setup {
   readonly settings: SettingPairs;
-  /** The name of each library, with a digest of its code. */
+  /** The name of each function library (FUNCTION LOAD), with a digest of its code. */
   readonly libraries: SettingPairs;
   /** The per-command limits. Releases before 0.9.0 omit them. */
   readonly limits?: SettingPairs;
@@ -30,8 +30,9 @@ function commonSetup({ group, sharedSettings, settings }: SetupParts): Setup {
     (settings.isClusterWide(name) ? sharedValue(sharedSettings, name) : null) ??
     settings.redisValue(name) ??
     '';
-  // Release 0.12.0 doesn't know the `evictable-queues` setting, and would report it as a
-  // difference. So omit it while it is empty and the cluster's level is too low to support it.
+  // The `evictable-queues` setting lists the keys that may be evicted even though clients have
+  // blocked on them. Release 0.12.0 doesn't know it, and would report it as a difference. So omit
+  // it while it is empty and the cluster's level is too low to support it.
   const isKnown = (name: string) =>
     name !== evictableQueues || group.level >= Level.evictableQueues || inForce(name) !== '';
   return {

@@ -167,7 +167,8 @@ export class Editor extends Reader {
 
   /** Sets `content` to a page, with `inserted` in place of the bytes from..to. */
   private edit(page: Page, from: number, to: number, inserted: ByteBuffer): void {
-    // Other changes may have moved the page.
+    // Earlier steps of this edit may have moved the page in memory. So look it up again, and
+    // convert `from` and `to` to offsets in its current buffer.
     const { bytes, start, end } = this.document.page(page.rank);
     content.clear().add(bytes, start, start + from - page.start);
     content.add(inserted.bytes, 0, inserted.length);

@@ -117,7 +117,10 @@ function zrandmember(context: ReadContext, args: Args, reply: ReplySink): void {
 /** As in Redis, ZSCAN prints a large set's scores with 17 significant digits. */
 const longText = (score: number) => textOfNumber(score, 17);
 
-/** Selects ZSCAN's options. Only 'scores' accepts NOSCORES, which needs the newer level. */
+/**
+ * Tells the option parser, which all SCAN commands share, what is being scanned. It only accepts
+ * NOSCORES for 'scores'. So below the level that added that option, we pass 'members' instead.
+ */
 const scanned = (level: number) => (level < Level.redis8Options ? 'members' : 'scores');
 
 function zscan(context: ReadContext, args: Args, reply: ReplySink): void {

@@ -23,7 +23,8 @@ import { conditionAt, valueConditionHolds } from './value-condition.js';
 const setKeys: KeySpec = {
   ...withKeyUses(oneKey, 'RW access update'),
   useOf: (args) => (returnsOldValue(args) ? 'RW access update' : 'OW update'),
-  // `guardsAt` finds the GUARD keys, which are only compared. `shownUseOf` is the use that COMMAND
+  // `GUARD key value` makes the SET depend on another key having that value. `guardsAt` finds those
+  // keys, which are compared but never written. `shownUseOf` is the use that COMMAND
   // GETKEYSANDFLAGS shows, which is Redis's and may need fewer permissions than `useOf`.
   guardsAt: (args) => (args.count < 8 ? null : (stringOptions(args, 3, 'set')?.guardsAt ?? null)),
   shownUseOf: (args) => {

@@ -9,6 +9,7 @@ import type { EvictionPolicy } from './eviction.js';
 import type { TlruPolicy } from './tlru.js';
 
 export class NoEvictionPolicy implements EvictionPolicy {
+  /** This policy doesn't learn from reads of missing keys, so it has no observer for them. */
   readonly misses = null;
 
   /** `places` is the TLRU policy that keeps each key's place in the queues up to date. */

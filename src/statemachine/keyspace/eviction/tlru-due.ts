@@ -12,6 +12,7 @@ import type { KeyspaceState } from '../state/keyspace-state.js';
 import type { EvictionPolicy, Previewed } from './eviction.js';
 
 export class DuePolicy implements EvictionPolicy {
+  /** This policy doesn't learn from reads of missing keys, so it has no observer for them. */
   readonly misses = null;
 
   constructor(protected readonly state: KeyspaceState) {}

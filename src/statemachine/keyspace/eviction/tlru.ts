@@ -3,7 +3,7 @@
  * probation queue, and those that prove useful move to the main queue. Ghost entries remember
  * removed keys (orders/ghosts.ts), and two samples of the keys detect loops
  * (orders/thrash-duel.ts). `allkeys-tlru` queues all keys, and `volatile-tlru` only those with a
- * due time. It only uses integers.
+ * due time. The policy's calculations use integers rather than floating-point numbers.
  */
 import { Int, Num } from '../memory/header.js';
 import { Ghost } from '../orders/ghosts.js';

@@ -1,6 +1,9 @@
 /** The names of the eviction policies, and the numbers under which the header stores them. */
 
-/** The values of maxmemory-policy, as in Redis. The numbers are part of the snapshot format. */
+/**
+ * The values of maxmemory-policy. Those with `tlru` (time-aware LRU) are tgcache's own, and the
+ * others have Redis's names. The numbers are part of the snapshot format.
+ */
 export const policyNumbers = {
   noeviction: 0,
   'allkeys-tlru': 1,

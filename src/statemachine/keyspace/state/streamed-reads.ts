@@ -214,7 +214,10 @@ export class KeyWalk {
   private next = 0;
   private readonly end: number;
   private readonly nowMs: number;
-  /** The database's hash seed when the walk began, or null if it had no flushed keys then. */
+  /**
+   * The database's hash seed when the walk began, or null if it had no flushed keys then. FLUSHDB
+   * ASYNC changes the seed and frees the keys later, so the walk skips keys with any other seed.
+   */
   private readonly seed: number | null;
   /** Has a bit for each record to skip: its key was visited early, or is newer than this walk. */
   private done: Uint8Array | null = null;

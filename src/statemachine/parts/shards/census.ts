@@ -28,7 +28,10 @@ export interface Census {
   readonly usedEpoch: number;
 }
 
-/** Returns the newest facts that any of these shards has about each shard. */
+/**
+ * Returns the newest description (name, cluster ID, nodes and so on) that any of these shards has
+ * of each shard.
+ */
 export function knownShards(all: readonly ShardNews[]): readonly Shard[] {
   return newestShards(
     { id: '', shards: [] },

@@ -228,7 +228,8 @@ class BatchReader {
 
   /** Gives the key the protection, edited flag and use count that its marks describe. */
   private mark(record: number): void {
-    // `kept` means that the key is never evicted. `untilDueMarks` limits that to its TTL.
+    // `kept` means that the key is never evicted. If `evictable` is set too (`untilDueMarks`), it
+    // is only protected for as long as it has its TTL.
     if ((this.marks & untilDueMarks) === untilDueMarks) this.keyspace.protectUntilDue(record);
     else if (this.marks & KeyMark.kept) this.keyspace.protectKey(record);
     if (this.marks & KeyMark.edited) this.keyspace.markEdited(record);
