@@ -14,7 +14,10 @@ const queuesCount = 2;
 const jobsMax = 3;
 /** The BLPOP timeout in seconds. Workers call BLPOP in a loop, as in most queue libraries. */
 const timeout = '0.5';
-/** The reply timeout is long, because a worker that gave up could lose a job that is in flight. */
+/**
+ * How long a worker waits for BLPOP's reply. This is long, because a worker that timed out and
+ * disconnected could lose a job that was already on its way to it.
+ */
 const workerTimeoutMs = 120_000;
 /**
  * A job may be delivered twice during a fault, and for this long before and after it. Real nodes on

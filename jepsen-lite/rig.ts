@@ -26,7 +26,7 @@ export interface RigOptions {
   readonly network: Network;
   /** True to give each node a disk of its own, if this machine supports it. */
   readonly disks: boolean;
-  /** True if the writes of nodes will be delayed. */
+  /** True to set up the nodes so that a nemesis can delay or hang their synced disk writes. */
   readonly slowDisks?: boolean;
   readonly random: Prng;
   readonly holdMs: number;

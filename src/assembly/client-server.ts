@@ -140,7 +140,9 @@ async function checkDeferredPorts(
   for (const address of [clientListen, clientTlsListen]) {
     if (address === null) continue;
     await checkPort(address, network).catch((error: NodeJS.ErrnoException) => {
-      // An address can appear late during a boot, and systemd doesn't retry after BAD_CONFIG.
+      // EADDRNOTAVAIL means that this machine doesn't have the IP address, which may only be
+      // assigned later during a boot. It isn't reported as BAD_CONFIG, because our systemd unit
+      // doesn't restart a node that exits with that error.
       throw error.code === 'EADDRNOTAVAIL' ? error : badConfig('client-listen', error.message);
     });
   }

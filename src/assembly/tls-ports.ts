@@ -107,8 +107,9 @@ export class TlsPorts {
       clientCertificates: config.settings.watch(clientsSetting) as () => ClientCertificates,
       refusalText,
       refusals: new RefusalLog(logger, name),
-      // Clients above `maxclients` get an error that says so, so a few may complete the handshake.
-      // The allowance is the same as for HTTP connections above that limit.
+      // A client above `maxclients` must complete the handshake to receive the error that says so,
+      // so a few are let through. `httpSpareConnections` is how many connections the HTTP port
+      // accepts above `maxclients`, and we use the same number here.
       handshakesMax: () => limits.httpSpareConnections - connections.surplus,
     });
   }

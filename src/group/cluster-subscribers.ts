@@ -124,10 +124,16 @@ export interface MessageBroadcast {
   publish(message: PublishedMessage): number;
   /** Whether mustWait() may return true. Unlike that method, it costs next to nothing. */
   readonly isCongested: boolean;
-  /** Returns whether a healthy node with matching subscribers needs time to catch up. */
+  /**
+   * Returns true if the publisher must wait, because a node with matching subscribers has too many
+   * undelivered messages. A node that is unresponsive or keeps being paused isn't waited for.
+   */
   mustWait(message: Destination): boolean;
   /** Calls `run` whenever publishers that had to wait may be able to continue. */
   onRelief(run: () => void): void;
-  /** Number of messages that may not have reached a node with subscribers, counted per node. */
+  /**
+   * The number of messages that may not have reached a node with subscribers. A message that two
+   * nodes may have missed counts twice.
+   */
   readonly dropped: number;
 }

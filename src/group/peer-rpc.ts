@@ -19,9 +19,10 @@ export interface RpcMethods {
   /** Asks the leader how many replicas have stored the log up to an index, for WAIT. */
   'replicas-with': { params: number; result: number };
   /**
-   * Announces that a Sentinel client has asked for the replicas and is about to connect to one. A
-   * follower then tells that client its real role, even if it calls itself a master to other
-   * clients (server/shown-role.ts).
+   * Announces that a Sentinel client has asked for the replicas and is about to connect to one.
+   * `params` identifies the client by its library's name and its host. Under `cluster-enabled no`,
+   * a follower may call itself a master, but it tells this client that it is a replica
+   * (server/shown-role.ts).
    */
   'replica-reader': { params: readonly string[]; result: true };
   /** Asks the leader for a consistency check. */

@@ -502,7 +502,8 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     const isAwaited = parts.leaseReads.hasAskedRecently && !parts.consensus.isLeader;
     driver.act((core) => core.giveUpLeases());
     if (!isAwaited) return;
-    // The leader has received the notice once it responds to a later request, such as catchUp()'s.
+    // The core has sent the leader a message that returns the lease. That message has arrived once
+    // the leader responds to a later request, such as catchUp()'s.
     await new Promise<unknown>((done) => {
       const cancel = clock.after(agreedLimits.leaseMs, () => done(null));
       void parts.group.catchUp().then(done).then(cancel);

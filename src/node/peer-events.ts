@@ -98,7 +98,10 @@ export class PeerEvents implements TransportHandler {
     (this.runner ?? this.options.opener).peerDown(peer);
   }
 
-  /** Called when a peer shows that it is alive while a long message delays its heartbeats. */
+  /**
+   * Called while a large message is in transit to or from a peer. That message delays the
+   * heartbeats behind it, so its progress counts as proof that the peer is alive.
+   */
   onPeerAlive(peer: NodeId): void {
     this.runner?.peerAlive(peer);
   }

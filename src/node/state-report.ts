@@ -65,7 +65,10 @@ export interface StateReportOptions {
   readonly snapshotter: () => Snapshotter | null;
   /** Returns the number of connected peers without TLS. */
   readonly plainTextPeers: () => number;
-  /** Returns the connected peers that use `second-cluster-secret`. */
+  /**
+   * Returns the connected peers that authenticated with `second-cluster-secret`, which a node also
+   * accepts while `cluster-secret` is being rotated.
+   */
   readonly secondSecretPeers: () => readonly NodeId[];
   /** Returns how far this node's wall clock is ahead of most other nodes' clocks. */
   readonly clockAheadMs: () => number;

@@ -210,8 +210,9 @@ export class LevelDbLogStore {
   }
 
   /**
-   * Deletes any entries that follow a gap in LevelDB. The journal still has them, and a later
-   * truncation would overlook these copies.
+   * Deletes any entries that follow a gap in LevelDB, which is safe because the journal still has
+   * them. A later truncation only deletes keys up to `lastIndex`, which is before the gap, so it
+   * would leave these entries behind.
    */
   async removeAfterGap(): Promise<void> {
     const strays = removals(this.options.group, this.lastIndex + 1, this.lastKeyIndex + 1);

@@ -12,8 +12,9 @@ export function findingsIn(nodes: readonly NodeStatus[]): Finding[] {
   const isBlind = nodes.every(({ term }) => term === null);
   const seen = nodes.flatMap((node) => findingsAbout(node, isBlind));
   const leadership = leadershipIn(nodes);
-  // `leadership.state` is `unreachable` if the nodes that responded have no leader, although the
-  // silent ones may have elected one behind a network partition.
+  // mergeFindings() adds a `no-leader` finding if `mayHaveLeader` is false. In the state
+  // `unreachable`, the nodes that responded have no leader, but the silent ones may have elected
+  // one behind a network partition. So the finding is added, and reworded below to say so.
   const mayHaveLeader = leadership.state === 'elected' || leadership.state === 'unknown';
   const merged = mergeFindings([...reported, ...seen], mayHaveLeader);
   if (leadership.state !== 'unreachable') return merged;

@@ -53,8 +53,9 @@ function findProblem(member: Member, self: Identity, answer: PeerHello | string)
     return `accepts connections, but doesn't respond like a node (${reason})`;
   }
   const { nodeId, incarnation, clusterId } = answer;
-  // The address may belong to another node now, or the member may have lost its data and be waiting
-  // to rejoin. Neither counts as running.
+  // The member counts as running if the answer has its node ID and our cluster ID, or comes from
+  // its data directory (`incarnation`). Otherwise, the address may belong to another node now, or
+  // the member may have lost its data and be waiting to rejoin.
   const isMember = nodeId === member.id && clusterId === self.clusterId;
   return isMember || incarnation === member.incarnation ? 'answers' : null;
 }

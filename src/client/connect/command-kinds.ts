@@ -47,7 +47,10 @@ const blockingWrites = new Set([
   'bzmpop',
   'xreadgroup',
 ]);
-/** These change an index or a cursor, and cannot be numbered. */
+/**
+ * These change a search index or cursor, but can't be sent with a session and a number (TGCACHE
+ * ONCE). A node couldn't recognize a retry, so they are never resent.
+ */
 const indexWrites = ['ft.create', 'ft.dropindex', 'ft.cursor'];
 const unnumbered = new Set(['publish', 'spublish', 'acl', 'tgcache', ...indexWrites]);
 const reads = new Set([

@@ -75,6 +75,7 @@ export class Connection {
   handle: string | null = null;
   /** True once the connection is lost or closed, at which point its unanswered commands reject. */
   isLost = false;
+  /** The error with which the connection was lost or closed, or null while it is open. */
   lostBy: unknown = null;
   /** True if the node or the network closed the connection, rather than this client. */
   wasClosedByPeer = false;
@@ -163,10 +164,10 @@ export class Connection {
   }
 
   /**
-   * Checks whether the user may use MULTI, by running an empty transaction. This must be known in
-   * advance, because a transaction's commands are sent without waiting for the reply to MULTI. A
-   * refusal may be temporary, for example while the node is loading, so the next transaction checks
-   * again.
+   * Checks whether the user may use MULTI, by running an empty transaction. A transaction's
+   * commands are sent without waiting for the reply to MULTI, so if the node refused it, they would
+   * run one by one, outside any transaction. A refusal may be temporary, for example while the node
+   * is loading, so the next transaction checks again.
    */
   async tryMulti(): Promise<void> {
     try {

@@ -7,7 +7,7 @@ const expiryCharsMax = 40;
  * within this margin counts as a miss.
  */
 const laterMs = 10;
-/** Two fills of the same value count as equal if their expiry times are this close. */
+/** How much later a stored value may expire than a new one, and still be equivalent to it. */
 const sameExpiryMs = 1000;
 
 /** Returns false if Keyv or cache-manager will treat the text as a miss. */

@@ -16,7 +16,7 @@ export class ShardDirectory {
   shards: readonly KnownShard[] = [];
   /** Counts the changes of the shards and their slots. */
   version = 0;
-  /** Called after each report, unless the cluster was and still is unsharded. */
+  /** Called after each list of shards from the cluster, unless it was and still is unsharded. */
   readonly listeners = new Set<() => void>();
   /** False until the cluster has said whether it has shards, or that this user may not ask. */
   wasAnswered = false;
@@ -63,7 +63,7 @@ export class ShardDirectory {
     for (const listener of this.listeners) listener();
   }
 
-  /** Asks again. If that fails, the old report stays. */
+  /** Fetches the list of shards again. If that fails, the old list is kept. */
   refresh(): Promise<void> {
     this.asking ??= this.ask()
       .then(

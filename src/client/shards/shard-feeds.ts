@@ -109,7 +109,8 @@ export class ShardFeeds {
         // It isn't an error if the feed failed because its shard was removed.
         void directory.refresh().then(() => this.readers.has(shard) && user.onError(error, shard));
       },
-      // Report to one shard only, or the console would count this process once per shard.
+      // A feed periodically sends the cache's statistics to its node, for tgcache's web console.
+      // Only the first shard's feed does, or the console would count this process once per shard.
       stats: () => (shard === this.shards[0] ? user.stats() : null),
     });
   }

@@ -64,7 +64,8 @@ function valueCommands(
   // `repeatableAsSent` lists the commands that can be replayed exactly as the client sent them.
   if (repeatableAsSent.has(name) && !differs) return [asSent(write)];
   if (ofListEnds.test(name)) return listEnds(keyspace, record, key, events);
-  // This turns changed members into commands. It is missing if the type's members have no names.
+  // This turns changed members into commands, such as HSET for a hash field. It is missing if the
+  // type's members have no names. A list's elements, for example, only have positions.
   const type = typeOfValue(keyspace, record).memberCommands;
   if (type === undefined || members === null) return null;
   const isNamed = (event: string) => afterMembers.test(event) && !ofWhole.test(event);
@@ -102,8 +103,8 @@ function listEnds(
     tree.read();
     commands.push([push, key, tree.nodes.bytes.slice(tree.nodes.start, tree.nodes.end)]);
   }
-  // Pops become LTRIM to the final length. That also removes the duplicate when an element was
-  // pushed back onto the end that it came from.
+  // Pops become LTRIM to the final length. That also works for `LMOVE k k LEFT LEFT`, which leaves
+  // the list unchanged: the LPUSH above adds a copy of the first element, and LTRIM removes it.
   if (events.has('lpop')) commands.push(['ltrim', key, String(-count), '-1']);
   if (events.has('rpop')) commands.push(['ltrim', key, '0', String(count - 1)]);
   return commands;

@@ -120,11 +120,14 @@ export class KeyCopy implements KeyListener {
     this.hasFlushed = true;
     const { recordLimit } = this.group.keyspace();
     if (recordLimit > this.rounds.length) this.grow(recordLimit);
-    // Round 0 never matches, which invalidates spooled keys whose records are beyond the new limit.
+    // A spooled key is only exported if its round equals its record's entry in `rounds`. Rounds
+    // start at 1, so 0 discards the spooled keys of the records from `recordLimit` on, which the
+    // flush has removed. All other records are copied again.
     this.rounds.fill(0).fill(changed, 0, recordLimit);
     this.changedCount = recordLimit;
   }
 
+  /** Called for an event that affects a whole database, such as SWAPDB. */
   databases(): void {
     this.flushed();
   }

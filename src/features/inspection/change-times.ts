@@ -54,7 +54,10 @@ export class ChangeTimes {
   private notedAtMs = Number.NEGATIVE_INFINITY;
   /** The keyspace at the last check. A snapshot replaces it. */
   private keyspace: object | null = null;
-  /** Whether everything that other nodes had reported was applied here at the last check. */
+  /**
+   * Whether this node was up to date at the last check: it knew a leader, had received the state
+   * from one since it started, and wasn't catching up on old entries.
+   */
   private wasCurrent = false;
   /**
    * The latest log time, in Unix milliseconds, at which the number of changes was still that of the

@@ -57,11 +57,11 @@ export interface NearCache {
 export interface FeedStats {
   readonly bytes: number | null;
   readonly versions: readonly string[];
-  /** Whether some of them still receive the existing keys. */
+  /** Whether any of the clients is still loading the keys that existed when it began to read. */
   readonly fills: boolean;
-  /** The largest delay among them. */
+  /** How long ago the client that is furthest behind was last up to date, as the node sees it. */
   readonly behindMs: number | null;
-  /** The longest time until a client learns of a change. */
+  /** The longest time until a client learns of a change, as the clients report it. */
   readonly lagMs: number | null;
   readonly reads: ReadRates | null;
 }

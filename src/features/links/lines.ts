@@ -29,7 +29,8 @@ export interface Origin {
   readonly prefix: string;
   readonly home: string;
   /**
-   * The prefix of the affected keys, which is the longest of the prefixes that they pass through.
+   * The prefix that the affected keys have in common. For example, if a link for `k:a:` copies from
+   * a cluster that itself copies `k:` from `home`, then `prefix` is `k:` and this is `k:a:`.
    */
   readonly keys: string;
 }
@@ -289,7 +290,7 @@ export function answered(
 /**
  * Adopts a home once all its keys have arrived. Apart from FORCE, this is the only way to take over
  * the home role. It never grants the role for an epoch that this cluster has already known, because
- * it may have passed that epoch's role on.
+ * the cluster may have been the home in that epoch, and have moved the home elsewhere since.
  */
 export function copied(state: PrefixState, sent: Home): PrefixState {
   const { home, epoch, via } = sent;

@@ -49,7 +49,10 @@ export class SourceImport {
   readonly reader: SourceReader;
   readonly progress: SavedProgress;
   follower: Follower | null = null;
-  /** The cluster's fingerprint, by which a later run recognizes it. */
+  /**
+   * The names of the `OnceWriter` sessions that the import opened, one per shard. A later run
+   * checks that the cluster still knows them, to be sure that it is the same cluster.
+   */
   private cluster = '';
   private position: Position | null = null;
 

@@ -166,7 +166,8 @@ export class MemberChanges implements Membership {
       await until(clock, transferMs, () => core.leader !== null);
     }
     const outcome = await this.change((leader) => this.removal(leader, id));
-    // A replaced member that was removed does not come back as a spare.
+    // If a spare has taken over a member's vote, that member normally becomes a spare itself when
+    // it returns. Forget that, since the operator has now removed it.
     if (outcome.kind === 'done') await this.options.spares.forget(id);
     return outcome;
   }
@@ -297,7 +298,9 @@ export class MemberChanges implements Membership {
     const { index, term } = proposal;
     const known = await until(this.options.clock, commitMs, () => core.commitIndex >= index);
     if (!known) return uncertain;
-    // A leader never discards its own entries, and the entry may no longer be in memory.
+    // Some entry at `index` is committed. If this node still leads in the same term, it must be
+    // ours, because a leader never discards its own entries. Check that first, since termAt()
+    // returns null for an entry that is no longer in memory.
     if (core.role === 'leader' && core.term === term) return done(note);
     const found = core.termAt(index);
     if (found === null) return uncertain;

@@ -29,7 +29,10 @@ export function asError(text: string): Uint8Array {
  * they were logged.
  */
 export class UncertainCounts {
-  /** This process's counts are only complete for terms after this one. */
+  /**
+   * The node's term when this process started. The counts are only kept in memory, so they are only
+   * complete for later terms.
+   */
   afterTerm: Term = 0;
   private readonly counts = new Map<Term, number>();
 

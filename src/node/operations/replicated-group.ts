@@ -123,8 +123,9 @@ export class ReplicatedGroup implements Group {
     if (refusal === 'not-leader' && this.forwardsWrite(origin, spec))
       return this.forward(origin, spec, args);
     if (refusal !== null) return refusal;
-    // False means that the write filled its batch, which has been proposed. `args` may then be
-    // unreadable, so the triggers don't run.
+    // False means that the write filled its batch, which has been proposed. The triggers, which add
+    // commands to a write's batch, then don't run: nothing more can join that batch, and the log
+    // entry may have taken over the buffer of `args`.
     if (!this.options.proposer.write(origin, spec, args)) return null;
     const { triggers } = this.hooks;
     for (let at = 0; at < triggers.length; at++)
@@ -284,8 +285,8 @@ export class ReplicatedGroup implements Group {
   }
 
   /**
-   * True if this leader has applied the limits and all changes of users that earlier leaders
-   * acknowledged, and knows the time of the log.
+   * True if this leader has applied the cluster's first settings, such as `maxmemory`, and all
+   * changes of users that earlier leaders acknowledged, and knows the time of the log.
    */
   get hasAppliedSettings(): boolean {
     const { users, state, consensus } = this.options;

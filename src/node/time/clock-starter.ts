@@ -55,8 +55,9 @@ export class ClockStarter {
   private readonly lateSinceMs = new Map<NodeId, number>();
   private askedAtMs = 0;
   /**
-   * How long this node has been polling, not counting stalls. Answers expire by this measure.
-   * Otherwise, a node that stalled after its election would be left with only its own clock.
+   * How long this node has been polling, not counting stalls of its own process. Answers expire by
+   * this measure. If they expired in real time, a stall just after the node's election would expire
+   * them all, and lead() would have to choose the log time from this node's clock alone.
    */
   private askingMs = 0;
   /** How long this node has refused to lead while waiting for more clocks. */

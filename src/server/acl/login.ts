@@ -5,7 +5,11 @@ export interface Login {
   readonly user: User;
   /** True if the client did not log in and is the default user, who needs no password. */
   readonly isOpen: boolean;
-  /** A browser login expires at the Unix time `untilMs`, or when one of `ids` is logged out. */
+  /**
+   * Set for a browser login, which expires at the Unix time `untilMs`. A logout ends it earlier by
+   * revoking one of `ids`: the login's own ID, or the ID of the key that signed its cookie, which
+   * ends all such logins together.
+   */
   readonly cookie?: { readonly untilMs: number; readonly ids: string[] };
   /** Returns whether the login is still valid according to this node's current users. */
   readonly holds: () => boolean;

@@ -120,7 +120,8 @@ export class Selector {
 
   private checkKeys(spec: SpecBase, args: Args): Denial | null {
     if (this.keys.all) return null;
-    // The position of an argument that stands for all keys with that prefix.
+    // The position of an argument that is a key prefix, as in `TGCACHE FENCE prefix`. The user must
+    // be allowed to write every key with that prefix.
     const { prefixAt } = spec.keys;
     if (prefixAt !== undefined && !this.keys.allowPrefix(args.text(prefixAt), 'write')) {
       return { reason: 'key', index: prefixAt };
@@ -132,7 +133,8 @@ export class Selector {
       const { read, write } = rightsFor[useOfKey(spec, args, nth)];
       if (!this.keys.allow(args, index, read, write)) return { reason: 'key', index };
     }
-    // `SET ... GUARD key value` only compares that key, so read permission is enough.
+    // `SET k v ... GUARD key value` only sets `k` if `key` has that value. It doesn't change `key`,
+    // so read permission is enough.
     for (const index of spec.keys.guardsAt?.(args) ?? []) {
       if (!this.keys.allow(args, index, true, false)) return { reason: 'key', index };
     }

@@ -40,7 +40,8 @@ export class DeferredListeners {
     if (!this.isClosed) return null;
     const { nodeId, group, report } = this.parts;
     const info = report.loadingInfo();
-    // The bytes received of a snapshot from the leader. `restoredBytes()` have also been loaded.
+    // A snapshot from the leader is received, and then loaded into memory. `read` counts the
+    // received bytes until restoredBytes(), which counts the loaded ones, is above 0.
     const received = report.receivedBytes();
     return {
       node: nodeId,

@@ -1,8 +1,9 @@
 /**
- * Lets a key's history identify who changed it, by giving each writing client a sender number that
- * is remembered after it disconnects. A client gets a new number when its user or name changes, so
- * a number always refers to the same user. Numbering starts at a random value, so that numbers from
- * before a restart aren't mistaken for new ones.
+ * Operators can see a key's history, which lists its recent changes and the clients that made them.
+ * The history only stores a sender number for each client, and this class remembers who that was,
+ * even after it disconnects. A client gets a new number when its user or name changes, so a number
+ * always refers to the same user. Numbering starts at a random value, so that numbers from before a
+ * restart aren't mistaken for new ones.
  */
 
 import { limits } from '../../limits.js';

@@ -241,9 +241,10 @@ function changedRights(
 }
 
 /**
- * Returns whether EXEC must wait for the client's pending commands. One of them may be a WATCH, or
- * may see a watched key that was missing at WATCH (`missingWatches`) and has been created since. A
- * queued local command may also depend on their effects.
+ * Returns whether EXEC must wait for the client's pending commands, for one of three reasons. A
+ * WATCH may be pending. Or a watched key didn't exist at WATCH (`missingWatches`): this node aborts
+ * EXEC if it sees that key being created, and a pending read could still see that happen. Or a
+ * queued local command may depend on the pending commands' effects.
  */
 function mustDrain(client: Client, queued: CommandQueue): boolean {
   if (client.session.watchMissing || client.session.missingWatches.length > 0) return true;

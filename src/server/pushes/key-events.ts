@@ -34,7 +34,10 @@ interface KeyEvent {
  * "c" (type changed).
  */
 const classesOfA = 'g$lshzxetd';
-/** Redis reports an overwritten key after these events, and before those of other commands. */
+/**
+ * Redis sends the `overwritten` event after these events. For other commands, it comes before the
+ * command's own event, such as `set`.
+ */
 const beforeOverwritten: ReadonlySet<string> = new Set([
   'rename_from',
   'rename_to',

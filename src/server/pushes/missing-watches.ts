@@ -85,7 +85,10 @@ export class MissingWatches implements KeyListener {
     }
   }
 
-  /** Looks up every watched key, because keys may have appeared without an event. */
+  /**
+   * Called after a snapshot has replaced the keyspace, and after SWAPDB. Both can create keys
+   * without an event for each, so this looks up every watched key.
+   */
   replaced(): void {
     this.hasSwapped = false;
     const keyspace = this.group.keyspace();

@@ -33,7 +33,7 @@ export class PubSub {
     private readonly cluster: ClusterSubscribers,
     private readonly deliveries: { readonly isBehind: boolean },
   ) {
-    // Lets the exchange with other nodes read this node's subscriptions.
+    // `cluster` needs this node's subscriptions, which are reported to the other nodes.
     cluster.own = this;
   }
 
@@ -139,7 +139,9 @@ export class PubSub {
 
   /**
    * Sends a message whose source can't be made to wait, such as a keyspace notification, to this
-   * node's clients: to all of them, or only to those with or without TLS.
+   * node's clients. If `encrypted` isn't null, only the clients with TLS (true) or without it
+   * (false) get it. Sentinel's `+switch-master` needs that, because it contains the leader's port,
+   * which differs for TLS.
    */
   deliver(message: PublishedMessage, encrypted: boolean | null = null): number {
     const { isBehind } = this.deliveries;

@@ -68,8 +68,9 @@ const noBytes = new Uint8Array(0);
 
 /**
  * The maximum number of keys that BY and GET patterns may look up in a read. The lookups happen in
- * one go, so more of them could block a leader long enough to cause an election. A logged SORT is
- * exempt, because the other nodes then know why the leader is silent.
+ * one go, so more of them could block a leader long enough to cause an election. A SORT that goes
+ * through the log is exempt, because the other nodes are told that its entry may be slow to apply,
+ * and wait longer for the leader before they start an election.
  */
 const lookUpsMax = 20_000;
 
@@ -141,7 +142,10 @@ function sortAndStore(context: ApplyContext, args: Args, reply: ReplySink): void
 
 const syntax =
   'key [BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] [ASC | DESC] [ALPHA]';
-/** Redis lists both commands in its generic group. */
+/**
+ * The group that COMMAND DOCS reports for both commands, as in Redis. The specs are first built
+ * with the group `list`, which gives them the ACL category `@list`, and then get this one.
+ */
 const group = 'generic' as const;
 const shared = {
   group: 'list',

@@ -157,7 +157,10 @@ export interface CompilerOptions {
   readonly hasArg: boolean;
   /** True if very wide or deep statements are limited and charged for, as at newer levels. */
   readonly isBounded: boolean;
-  /** True for a function library, whose code must report changes to LibraryMemory. */
+  /**
+   * True for a function library (FUNCTION LOAD). Its code reports assignments to captured
+   * variables, so that they can be undone after each call (library-memory.ts).
+   */
   readonly isLibrary: boolean;
   /** The stack space left for V8's parser. It is smaller if a running script compiles the chunk. */
   readonly parserBytesLeft: number;
@@ -402,8 +405,8 @@ class Compiler {
   }
 
   /**
-   * Declares `arg` for LUA_COMPAT_VARARG. It is nil if the function itself uses `...`, otherwise a
-   * table.
+   * Declares the local variable `arg`, which Lua 5.1 gives to vararg functions for compatibility
+   * with Lua 5.0. It is a table of the extra arguments, or nil if the function itself uses `...`.
    */
   private argument(arg: Local | null): string {
     if (arg === null) return '';

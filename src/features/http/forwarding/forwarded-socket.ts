@@ -48,7 +48,7 @@ export class ForwardedSocket extends Duplex {
     this.awaitsReceipt = this.sender.sendsReceipt === true;
   }
 
-  /** Resolves to whether the replies so far have reached the client of the sender. */
+  /** Resolves to whether the replies so far have reached the client that made the request. */
   delivered(clock: Pick<Clock, 'after'>): Promise<boolean> {
     if (!this.awaitsReceipt) return Promise.resolve(true);
     return new Promise((resolve) => {

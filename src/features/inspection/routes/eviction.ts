@@ -34,7 +34,8 @@ const recentRows = 60_000 / rowMs;
 const fromOf: Readonly<Partial<Record<EvictionRow['why'], Eviction['nextFrom']>>> = {
   // The key wasn't used twice.
   unproven: 'probation',
-  // It has too few uses for another round through the queue.
+  // A key that reaches the end of the main queue spends one or two of its recorded uses to go
+  // through the queue again. This one doesn't have enough left.
   unpaid: 'main',
   // It has enough uses, but this eviction has already spared as many keys as it may.
   'rounds-given': 'main',
@@ -97,9 +98,10 @@ function rowsOf(
   const readable = new ReadableKeys(caller.client.session.user, server.table.named('get')!);
   const rows: NamedRow<Omit<EvictionRow, 'key'>>[] = [];
   let [place, nameBytes] = [0, 0];
-  // `leaves` means that the key would be evicted, and `place` is its rank among such keys.
-  // `usesForSize` are uses credited for being small, and `alsoStay` counts the unlisted keys before
-  // it that would be kept too.
+  // `leaves` means that the key would be evicted, and `place` is its rank among such keys. A new
+  // key that is much smaller than average starts with one or two free uses, and `usesForSize` is
+  // how many of its `uses` it got that way. `alsoStay` counts the unlisted keys before it that
+  // would be kept too.
   for (const { record, leaves, why, uses, usesForSize, alsoStay } of next) {
     if (leaves) place++;
     const db = keyspace.databaseOf(record);

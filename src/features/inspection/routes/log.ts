@@ -1,8 +1,8 @@
 /**
- * Shows the log: its newest entries, or a search in the entries that are in memory. New terms and
- * membership changes are always included, because they explain most.
- *
- * Entries that began a term or changed the members are called *milestones*.
+ * Shows the Raft log: its newest entries, or the results of a search through the entries that are
+ * in memory. Entries that began a term or changed the members are called *milestones*. The list of
+ * the newest entries includes them even if they are much older, because operators need to know
+ * about elections and membership changes.
  */
 
 import {
@@ -83,8 +83,8 @@ function readableKeys({ caller, server }: Exchange): KeyFilter['mayRead'] {
 /** Builds an entry's row. `at` is its Unix time in ms, and `did` summarizes what it did. */
 function seen(log: LogReport, entry: Entry, at: number | null, did: LogEntrySummary): Seen {
   const { index, term, data } = entry;
-  // The notes count the keys that expired or were evicted while the entry was applied. They only
-  // exist for entries that were applied while the log was being watched.
+  // The notes count the keys that expired or were evicted while the entry was applied. A node only
+  // takes them for a few seconds after each request to this route (`log.watch()`).
   const notes = log.notesOf(index);
   const { expired = null, evicted = null } = notes ?? {};
   return { index, term, at, did, bytes: data.length, expired, evicted };

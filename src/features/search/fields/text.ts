@@ -69,8 +69,9 @@ export class TextScope {
   }
 
   /**
-   * Handles an unquoted word or parameter, whose match groups are the leading star, the word and
-   * the trailing star. Returns null for a plain stop word, which the query ignores.
+   * Handles an unquoted word or `$name` parameter, with an optional wildcard on either side, as in
+   * `*word*`. The groups in `found` are the leading star, the word and the trailing star. Returns
+   * null for a plain stop word, which the query ignores.
    */
   unquoted(found: RegExpExecArray): Condition | null {
     const { scanner, fields } = this;
@@ -85,8 +86,8 @@ export class TextScope {
 
   /**
    * Handles a quoted text. Double quotes mean an exact phrase, whereas single quotes only require
-   * all of the words. Stop words aren't indexed, so we look for them in the keys that the other
-   * words match.
+   * all of the words. Stop words, such as "the", aren't indexed. So the index finds the keys with
+   * the other words, and `Phrase` reads those keys' text to check for the stop words.
    */
   quoted([, phrase, loose]: RegExpExecArray): Condition {
     const { scanner, fields, stopWords } = this;

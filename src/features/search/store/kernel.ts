@@ -20,7 +20,8 @@ declare const WebAssembly: {
 };
 
 /**
- * Where stored vectors are copied in the kernel's memory. Even the longest query fits before it.
+ * The byte offset in the kernel's memory to which stored vectors are copied. The query vector
+ * starts at offset 0, and fits below this one even with the most dimensions allowed.
  */
 export const VECTORS_AT = 65_536;
 
@@ -34,6 +35,10 @@ export interface Kernel {
   readonly multiply: (first: number, last: number, width: number, stride: number) => void;
   /** Why WebAssembly couldn't be loaded, or null if it was. */
   readonly failure: string | null;
+  /**
+   * These four are views of the same memory. They give access to the query vector's components, the
+   * stored vectors' components, the results, and the scale and norms that follow each vector.
+   */
   readonly query: Int16Array;
   readonly bytes: Int8Array;
   readonly products: Int32Array;

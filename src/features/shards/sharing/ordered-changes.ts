@@ -35,8 +35,9 @@ const stampOf = ({ epoch, founder, version }: Stamp): Stamp => ({ epoch, founder
  *
  * A newer eviction policy is stored as an older policy's name plus a flag. For example,
  * `allkeys-lru` is `allkeys-tlru` with `evicts-by-lru`. A change of policy includes all such flags,
- * even those that look unchanged here, because other shards' flags may differ: a shard clears a
- * flag on reaching the level that gives it effect, and an older release never sends it.
+ * even those that look unchanged here, because other shards' flags may differ. An older release
+ * never sends a flag. And when a shard reaches the first level that supports a flag, it clears that
+ * flag, so that the upgrade doesn't change its policy.
  */
 export function changesToOrder(present: SettingPairs, pairs: SettingPairs): SettingPairs {
   const changes = new Map(changesBetween(present, pairs));

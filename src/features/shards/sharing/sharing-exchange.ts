@@ -114,9 +114,10 @@ export class SharingExchange {
   }
 
   /**
-   * Makes `to` the ordering shard by starting a new epoch. This shard must already have synced with
-   * the shards that gave the `answers`. If possible, the current ordering shard starts the epoch,
-   * because it may be ordering a change right now.
+   * Makes `to` the ordering shard by starting a new epoch. `answers` are the states that sync()
+   * returned for other shards. The caller must have synced with them first, so that the epoch
+   * starts from the newest state. If possible, the current ordering shard starts the epoch, because
+   * it may be ordering a change right now. `places` overrides the shards' known addresses, by ID.
    */
   async passRole(
     to: string,

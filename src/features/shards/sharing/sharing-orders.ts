@@ -160,7 +160,8 @@ export class SharingOrders {
   async repair(census: Census, places: Places): Promise<void> {
     const { store, exchange, peers } = this.parts;
     const { all, lost } = census;
-    // A restored shard needs this step. So do the survivors if shards were only lost, not restored.
+    // A shard does this if it was restored. If some shards were lost and none was restored, the
+    // surviving shards do it instead.
     const isLast = lost.length > 0 && all.every(({ isRestored }) => !isRestored);
     if (!all.some(sharesUsers) || !(store.standing.news.isRestored || isLast)) return;
     const answers = [];
@@ -171,7 +172,10 @@ export class SharingOrders {
     await exchange.passRole(ordererAfter(census, store.sharing), answers, places);
   }
 
-  /** Syncs with a restored shard at a new address, so that current credentials work there. */
+  /**
+   * Syncs with a restored shard at a new address. That shard has the users from its backup, and
+   * this gives it the current ones, so that their current passwords and tokens work there too.
+   */
   async syncWith(address: HostPort): Promise<void> {
     const { exchange, peers, facts } = this.parts;
     await this.current();

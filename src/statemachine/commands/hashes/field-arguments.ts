@@ -107,13 +107,15 @@ export function timeError(
 
 /**
  * Returns the length of the longest value among the fields from argument `first` onward. Adding or
- * removing a field's deadline moves its value, so that much new memory may have to be prepared.
+ * removing a field's deadline copies its value to new memory, so this is how much the command may
+ * allocate.
  */
 export function longestValue(context: ReadContext, args: Args, first: number): number {
   const { keyspace } = context;
   const record = context.peek(args, 1);
   if (record === ABSENT || keyspace.typeOf(record) !== hashCode) return 0;
-  // Memory is only prefaulted for large values, before their entry is applied.
+  // Before an entry is applied, nodes use this length to touch the new memory in small steps, so
+  // that page faults don't block them. They only do that for large values, so skip small hashes.
   if (keyspace.valueSize(record) < machineLimits.preparedBytesMin) return 0;
   const hash = keyspace.collection(HashItems);
   keyspace.openTree(record, hash);

@@ -100,7 +100,8 @@ function hscan(context: ReadContext, args: Args, reply: ReplySink): void {
     return { items: hash, tree: hash.tree, strings: new HashStrings(hash, 'both'), isCompact };
   };
   const knowsNoValues = !context.isApplied || context.level >= Level.hscanNoValues;
-  // `fields` accepts the NOVALUES option, and `members` rejects it, as older releases do.
+  // The last argument selects the syntax. `fields` accepts the NOVALUES option. `members` rejects
+  // it, as a logged HSCAN must while the cluster may have older releases that don't know it.
   replyScan(context, args, reply, open, knowsNoValues ? 'fields' : 'members');
 }
 

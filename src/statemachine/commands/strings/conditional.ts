@@ -89,7 +89,8 @@ function msetEx(context: ApplyContext, args: Args, reply: ReplySink): void {
     const exists = context.peek(args, at) !== ABSENT;
     if (options.nx && exists) return reply.integer(0);
     if (options.xx && !exists) {
-      // As with SET XX, the writer has newer data than any load in progress, so refuse those fills.
+      // The client wanted to update these keys, so a value that another client is still loading
+      // from its database may be outdated. As with SET XX, refuse the guarded fills for such loads.
       for (let key = 2; key < end; key += 2) invalidateAbsent(context, args, key);
       return reply.integer(0);
     }

@@ -15,8 +15,9 @@ import { prefault } from './prefaulted-memory.js';
 const spareShare = 1 / 64;
 
 /**
- * The first arenas use only this share of their buffers. An arena is copied before it is returned,
- * which would otherwise double the memory of a small keyspace.
+ * The first arenas only use this fraction of their buffers. To give an arena back to the system,
+ * its pages are first copied elsewhere. If one arena held most of a small keyspace, that would
+ * briefly double its memory.
  */
 const firstArenasShare = 1 / 4;
 

@@ -201,7 +201,9 @@ export class Entries {
     const { records, wheel, header, databases } = this.state;
     if (deadline === 0 && !records.hasDue(record)) return;
     const byWall = isByWall(deadline);
-    // If a clock correction has yet to reach this record, add the shift that it will subtract.
+    // After the wall clock is corrected, a background pass subtracts the correction from every
+    // deadline that was given as a date. This deadline is already correct, so if the pass has yet
+    // to reach its record, add that amount now to cancel the subtraction.
     const dueMs = Math.ceil(deadline) + (byWall ? this.state.owedShiftMs(record) : 0);
     const due = deadline === 0 ? 0 : Math.min(Math.max(1, dueMs), DUE_MAX_MS);
     const before = records.dueMs(record);

@@ -81,6 +81,7 @@ export class MovedKeys {
   constructor(
     private readonly keyspace: Keyspace,
     private readonly shiftMs: number,
+    /** True if the target may evict keys during this step to make space, even arriving ones. */
     private readonly mayEvict = false,
   ) {}
 

@@ -120,8 +120,8 @@ export function appointed({ news, sharing }: Standing, orderer: string, unixMs: 
 
 /**
  * Merges another shard's state, which may be arbitrarily stale. If the stamp changes, the caller
- * must copy that shard's settings too. A restored shard may only be a test, so its state is ignored
- * except in a repair.
+ * must copy that shard's settings too. A restored shard's state is ignored except in a repair,
+ * because an operator may have restored it only to try out a backup.
  */
 export function merged({ news, sharing }: Standing, told: Standing, isRepair: boolean): Sharing {
   if (!isMember(told.news) && !(isRepair && told.news.isRestored)) return sharing;
