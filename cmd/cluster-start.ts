@@ -31,7 +31,8 @@ export async function startCluster(
     prepareShards(options, print));
   const clusters = shards ?? [await prepareCluster(options, print)];
   const interrupt = new StopSignals();
-  // With --detach, closing the terminal ends this process but must not stop the nodes.
+  // endWithTerminal() makes closing the terminal (SIGHUP) stop the cluster, as Ctrl-C does. With
+  // --detach, closing the terminal ends this process but must not stop the nodes.
   if (!options.detach) interrupt.endWithTerminal();
   const beganMs = performance.now();
   const started = await startNodes(clusters, interrupt, async () => {

@@ -19,11 +19,14 @@ const wereTerminals = [0, 1, 2].map((fd) => tty.isatty(fd));
 for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {});
 const isNode = process.argv[2] === 'start';
 ignoreUserSignals((text) => {
-  // A node reports these signals in its own log.
+  // The ignored signals are SIGUSR1 and SIGUSR2, which log rotation often sends. A node reports
+  // them in its own log.
   if (!isNode) process.stderr.write(`tgcache-node: ${text}\n`);
 });
 // Keep V8's young generation from growing while the code loads. A node sizes it later by itself.
 if (isNode) letYoungSpaceGrow(false);
+// A bundle of the compiled files loads faster than hundreds of separate ones. `bundled` is its URL,
+// or null if it can't be used. With a bundle, stack traces are mapped back to the separate files.
 const bundled = ownBundle.program;
 if (bundled !== null) ownBundle.traceToSeparateFiles();
 const program: typeof import('./program.js') = await import(bundled ?? './program.js');

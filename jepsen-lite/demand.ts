@@ -97,8 +97,10 @@ function isSimpleStep({ operation: { action }, need, blind }: Step): boolean {
 }
 
 /**
- * Returns 1 for each state that only steps with that `makes` can produce. This rules out lists and
- * strings that an untraced append could build, and integers that an unknown increment could reach.
+ * Returns 1 for each state for which `makers` counts every step that could produce it, and
+ * otherwise 0. `makers` misses steps whose resulting state isn't known in advance. So the result is
+ * 0 for lists and strings that an untraced append could build, and for integers that an increment
+ * with an unknown outcome could reach.
  */
 function exactStates(states: StateTable, steps: readonly Step[], traces: Traces): Uint8Array {
   const grows = steps.some(({ operation }) => operation.action.f === 'sappend');

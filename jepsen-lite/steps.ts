@@ -23,7 +23,8 @@ export interface Step extends SearchStep {
   readonly known: boolean;
   /**
    * The only state in which the step is possible, and the only state that it can produce. Each is
-   * `none` if there isn't just one. They are narrowed when reads reveal an append's state.
+   * `none` if there isn't just one. An append's states are filled in later if a read reveals them:
+   * a read of [a, b] shows that the append of b needs [a] and makes [a, b].
    */
   need: StateId;
   makes: StateId;

@@ -79,7 +79,8 @@ export class OnceWriter {
     options: WriterOptions = {},
   ): Promise<OnceWriter> {
     const writer = new OnceWriter(addresses, login, options);
-    // Don't retry the first connection, because there's no reason to think it's just a restart.
+    // Later connections are retried, because the nodes may just be restarting. The first one isn't,
+    // because nothing has shown yet that there is a cluster at these addresses.
     await writer.connection.catch(({ message }: Error) => {
       throw new CommandError(`couldn't connect to any node: ${errorForPeople(message)}`);
     });
@@ -92,8 +93,10 @@ export class OnceWriter {
   }
 
   /**
-   * Returns true if the cluster knows this session, which shows that it is still the same cluster.
-   * The probe is a PERSIST of `unusedKey`, which changes nothing if that key doesn't exist.
+   * Returns true if the cluster knows this session, which shows that it is the same cluster that
+   * issued the session earlier. To find out, this sends a write in that session, and checks for a
+   * NOSESSION error. The write is a PERSIST of `unusedKey`, which changes nothing if that key
+   * doesn't exist.
    */
   async knows(session: string, unusedKey: string): Promise<boolean> {
     const reply = await this.send(

@@ -31,7 +31,8 @@ export async function readSurvivor(
   const loading = new Loading(Date.now());
   const { log: restored, machine, replacing } = await inspect(log, snapshots, loading);
   const { term } = restored.hardState;
-  // `replacing` is set if the snapshot replaces the whole log, so there is nothing to apply.
+  // `replacing` is the snapshot's metadata if that snapshot supersedes the whole stored log, which
+  // a starting node would discard. There are no entries to apply in that case.
   if (replacing !== null) return { machine, term, members: replacing.configuration.members };
   await applyLog(machine, log, restored.beforeIndex + restored.entries.length, host);
   return { machine, term, members: newestMembers(restored) };

@@ -109,7 +109,11 @@ export class Prober {
     throw new Error('no answer in time');
   }
 
-  /** The address may lead to another cluster by now, and each client has to learn that. */
+  /**
+   * Throws if the spare connection leads to a cluster that this client doesn't accept, since the
+   * address may have been reassigned. Several clients share that connection, but each keeps its own
+   * record of which cluster it uses, so each must run this check.
+   */
   private async admit(spare: Connection | null): Promise<void> {
     if (spare === null || spare === this.admitted) return;
     await this.access.identity.admit(spare.address, spare.node);

@@ -23,6 +23,7 @@ interface Lane {
    * that `sent` was 0.
    */
   hasReturns: boolean;
+  /** Called by each operation at that pipeline when it succeeds or fails. */
   readonly settled: () => void;
 }
 

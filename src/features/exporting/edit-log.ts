@@ -33,8 +33,9 @@ export interface EditLogParts {
 }
 
 /**
- * Events that may be about another key than the one whose members were just reported, so they must
- * not consume that list of members.
+ * A command first reports the members that it changes, and then the key's event. These events can
+ * come in between and be about a different key, such as one that has just expired. So they must not
+ * consume the reported members (`named`).
  */
 const ofAnyKey: ReadonlySet<string> = new Set([
   'new',
@@ -87,7 +88,10 @@ export class EditLog implements KeyListener {
     listeners.use(this, true);
   }
 
-  /** Makes all nodes record. Only the first call waits for the others. */
+  /**
+   * Makes all nodes record. It only waits for their replies on the first call, or after such a long
+   * gap that they may soon stop recording or already have.
+   */
   async holdEverywhere(): Promise<void> {
     const { clock, peerRpc } = this.parts;
     this.hold();

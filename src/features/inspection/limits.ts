@@ -45,7 +45,10 @@ export const inspectionLimits = {
   logPatternBytesMax: 1 * KiB,
   /** Maximum number of clients that are shown. */
   clientsShownMax: 500,
-  /** Maximum number of concurrent key scans. They share one step in each event loop iteration. */
+  /**
+   * Maximum number of concurrent key scans. Together, they get a few milliseconds per event loop
+   * iteration.
+   */
   keyScansMax: 32,
   /** Maximum number of folders that are counted separately, and that are shown. */
   foldersCountedMax: 32_768,
@@ -72,8 +75,9 @@ export const inspectionLimits = {
   /** Maximum numbers of queues, and of their groups, that have series of their own in /metrics. */
   queueSeriesMax: 50,
   /**
-   * Maximum number of notes in change-times.ts. They cover a day, with larger gaps between older
-   * notes.
+   * To estimate when a key last changed, change-times.ts periodically records the keyspace's change
+   * counter with the time. This is the maximum number of those samples. They cover a day, with
+   * larger gaps between older ones.
    */
   changeNotesMax: 2048,
   /** Maximum number of keys that the eviction preview shows. */

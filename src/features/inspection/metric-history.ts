@@ -22,7 +22,10 @@ export const metricNames = [
   'misses',
   'expired',
   'evicted',
-  /** Evicted keys that were set again while the eviction policy still remembered them. */
+  /**
+   * Keys that were set again soon after they were evicted. The eviction policy recognizes them
+   * because it keeps fingerprints of recently evicted keys.
+   */
   'returned',
   /** Committed log entries. */
   'entries',

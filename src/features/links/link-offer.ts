@@ -1,6 +1,7 @@
 /**
- * Computes a source's *offer*, which is its answer to a reader's OPEN: the prefixes that it will
- * send, those that it refuses, and their homes. The rules are in lines.ts.
+ * Computes a source's *offer*, which is its answer to the `TGCACHE LINK-READ OPEN` with which a
+ * reader begins: the prefixes that it will send, those that it refuses, and their homes. The rules
+ * are in lines.ts.
  */
 
 import type { Home } from '../../statemachine/api/links.js';
@@ -37,7 +38,9 @@ export function offerOf(settings: Settings, asked: LinkRequest): Offer {
     if (reason !== null) refused.set(prefix, reason);
     if (reason !== null || state.home === null || !state.readers.includes(caller.name)) continue;
     const home = offerTo(state, caller);
-    // In a ring, the reader would get its own keys back. An empty `via` means that it gets none.
+    // The links form a ring if keys under this prefix came from the reader itself, through an
+    // overlapping prefix whose home it is. It would get its own keys back, so we send it an empty
+    // `via`, which means that it gets no keys under this prefix.
     const isRing = ringIn(originsIn({ origins }, prefix), prefix, caller.name) !== undefined;
     homes.set(prefix, isRing ? { ...home, via: [] } : home);
     // The reader still believes that it is the home, although there is a newer epoch.

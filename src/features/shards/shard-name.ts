@@ -66,6 +66,7 @@ export class ShardName implements ShardRouter {
     return new ShardError(`ERR this cluster is no shard yet: ${this.advice}`);
   }
 
+  /** The error for clients that ask an unassigned cluster for its slot map or use its keys. */
   get mapRefusal(): string {
     const isCurrent = this.parts.sharedSettings.settingsKnown === 'current';
     const why = isCurrent ? this.advice : 'this node has not caught up with a leader yet';
@@ -115,6 +116,7 @@ export class ShardName implements ShardRouter {
     return refuse(refusalText(refusal, group, spec, args));
   }
 
+  /** Other routers put the TLS address into a MOVED error. This one knows no other shards. */
   movedWithTls(error: string): string {
     return error;
   }

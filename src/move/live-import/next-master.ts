@@ -26,8 +26,9 @@ export interface NextMasterOptions extends ExportOptions {
   readonly address: HostPort | null;
   readonly listenPassword: string | undefined;
   /**
-   * Resolves once the cluster has all of the source's changes up to the offset, and the import has
-   * stopped copying. Null if the old server must not follow the cluster.
+   * Resolves once the cluster has all of the source's changes up to a given replication offset, and
+   * the import has stopped copying. Null if the old server can't become the cluster's replica: the
+   * import only covers some keys, the cluster has shards, or the server lacks FAILOVER.
    */
   readonly takeOver: TakeOver | null;
 }

@@ -73,9 +73,10 @@ export class Restorer {
   }
 
   /**
-   * Chooses the snapshot's index. The cluster ID depends on it, and must yield a different log
-   * number than the old cluster's, so that their feed positions can't be confused. The log number
-   * is a short hash of the ID, which is part of the positions that readers of change feeds keep.
+   * Chooses the snapshot's index, from which the new cluster's ID is derived. Readers of change
+   * feeds keep positions that include a short hash of the cluster ID, the *log number*. If the new
+   * cluster had the same log number as the old one, it could mistake an old position for one of its
+   * own. So this tries the next index until the two numbers differ.
    */
   private firstMeta(head: BackupHead, configuration: Configuration): SnapshotMeta {
     for (let index = newLogStartIndex(head.index, this.options.clock.wallMs()); ; index++) {

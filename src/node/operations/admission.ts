@@ -65,8 +65,9 @@ export class Admission {
     // A TGCACHE ONCE write may be a retry of one that succeeded. It then needs no memory, and
     // refusing it would wrongly report that nothing happened. Only applying it can tell.
     if (args.attempt !== null) return null;
-    // Below this level, members don't check the capacity when they apply a write, so the leader
-    // must refuse it early.
+    // A node has built-in limits, such as on its number of keys, and `earlyRefusal` is set when it
+    // has reached one. Below `Level.nodeCapacities`, members don't check those limits when they
+    // apply a write, so the leader must refuse it before logging it.
     const isFull =
       !keyspace.canMakeRoom() ||
       (keyspace.level < Level.nodeCapacities && keyspace.capacity.earlyRefusal !== null);

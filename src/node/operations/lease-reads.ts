@@ -77,8 +77,9 @@ export class LeaseReads {
   }
 
   /**
-   * Returns whether the applied users and settings are current. This doesn't request a lease,
-   * because writes shouldn't wait for a node that only sees logins.
+   * Returns whether the lease shows that the applied users and settings are current, so that a
+   * login can be checked without asking the leader. This doesn't request a lease. Every commit
+   * waits for all lease holders, which isn't worthwhile for a node that serves logins but no reads.
    */
   coversSettings(): boolean {
     const { consensus, state, clock } = this.options;

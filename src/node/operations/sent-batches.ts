@@ -263,7 +263,8 @@ export class SentBatches {
   private logHere(): void {
     const { consensus, randomU32, mayLog } = this.options;
     if (this.hasSent || this.isLogging || !mayLog()) return;
-    // Taking a timestamp runs any skipped ticks, which may reenter this method.
+    // consensus.stamp() first runs any ticks that this node skipped while it was idle. They may
+    // reenter this method through tick(), which `isLogging` guards against.
     this.isLogging = true;
     this.dropAbandoned();
     const { batches } = this;
@@ -410,7 +411,9 @@ export class SentBatches {
     const { queue, state, lost } = this.options;
     const { appliedIndex } = state.machine;
     const isUnsearched = appliedIndex > this.searchedIndex;
-    // This comes first, because the failure of any batch lets waiting reads run.
+    // A read that precedes a sent write on its connection must fail, because the snapshot may
+    // already include that write. Do this first, because failing any batch makes the queue run the
+    // reads that are waiting.
     if (isUnsearched) this.failReadsBeforeSent();
     lost.note(this.term, queue.batchesSkipped(appliedIndex, uncertain));
     if (!isUnsearched) return;

@@ -33,7 +33,8 @@ export class LogClock {
 
   /**
    * `wall` returns the log time according to the wall clocks, in Unix ms, or null if it is unknown.
-   * This clock doesn't slew toward a difference above `slewMaxMs`, which WallCorrection handles.
+   * This clock doesn't slew toward a difference above `slewMaxMs`. For such a difference, the
+   * leader logs a new offset between the log time and the wall clock instead (WallCorrection).
    */
   constructor(
     private readonly clock: Pick<Clock, 'elapsedMs'>,
@@ -72,8 +73,9 @@ export class LogClock {
   observed(stampMs: number, cameMs = this.clock.elapsedMs()): void {
     const nowMs = this.clock.elapsedMs();
     const bound = this.lowerBoundAfter(stampMs, cameMs, nowMs);
-    // Don't set the clock back for a delayed timestamp. The bound assumes the slowest possible
-    // clock rate since the last fresh timestamp, so it is probably too early.
+    // Don't set the clock back for a delayed timestamp. `bound` assumes that the leader's clock has
+    // run as slowly as possible since the last fresh timestamp, so it is probably below the real
+    // log time, and this clock is the better estimate.
     if (this.isLate && this.advanceTo(nowMs) >= bound) return;
     this.set(bound, nowMs);
   }

@@ -10,8 +10,9 @@ export interface AclClient {
   readonly lastSpec: SpecBase | null;
   /**
    * Why the client's current command has to wait: `busy` while a local command is running, `wait`
-   * for a leader or capacity, and other values for its replies. Null if it can run its next
-   * command.
+   * while the node can't accept it (without a leader, for example), `drain` until earlier commands
+   * have been answered, and `unread` until the client has read its replies. Null if it can run its
+   * next command.
    */
   readonly stall: string | null;
   readonly closed: boolean;

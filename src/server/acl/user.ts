@@ -22,6 +22,7 @@ export class User implements Passwords {
   isBlocked = false;
   /** True if any password is accepted. */
   noPassword = false;
+  /** Redis's `sanitize-payload` flag for RESTORE. We store and report it, but it has no effect. */
   sanitizePayload = true;
   passwords: readonly string[] = [];
   /** The first selector is the one that rules outside of parentheses change. */

@@ -38,6 +38,10 @@ export interface ConnectionCommandParts {
   readonly monitors: Monitors;
   readonly pubsub: PubSub;
   readonly tracking: Tracking;
+  /**
+   * CLIENT MAINT_NOTIFICATIONS, which tells a client where to connect before this node stops
+   * serving it.
+   */
   readonly maintenance: Maintenance;
 }
 
@@ -196,7 +200,10 @@ function auth(
   else reply.error(verdict.error);
 }
 
-/** Logs the client in. While the node may not know the login yet, the command waits. */
+/**
+ * Logs the client in. A node that has just started lacks recent users and passwords until a leader
+ * has sent them, so it may not recognize a valid login yet. The command then waits.
+ */
 function logIn(
   parts: ConnectionCommandParts,
   client: Client,

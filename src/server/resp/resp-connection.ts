@@ -250,7 +250,9 @@ export class RespConnection implements ClientLink {
   private hold(bytes: Buffer): void {
     this.held.push(bytes);
     this.adjustInput();
-    // The input buffer is full, so the client continues at the end of the event loop iteration.
+    // A client that isn't reading its replies only counts as `isBehind` while `held` has room. Once
+    // it is full, the commands must run anyway, and the flush at the end of this event loop
+    // iteration resumes them.
     if (this.client.stall === 'unread' && !this.client.isBehind) this.client.scheduleFlush();
   }
 
@@ -261,8 +263,9 @@ export class RespConnection implements ClientLink {
   private adjustInput(): void {
     const { memory, stall } = this.client;
     const bytes = this.held.byteLength;
-    // Don't read ahead for a stalled client. A throttled publisher's input, for example, would take
-    // memory from its subscribers.
+    // Don't read ahead for a stalled client. For example, a PUBLISH may be waiting for slow
+    // subscribers, and buffering more of that client's input would use memory that their messages
+    // need.
     const mayReadAhead = this.wasPreempted && stall === null && bytes < preemptedInputBytesMax;
     // The backlog is the held input. reserveSpare() only reserves memory for it if there is plenty.
     let isFull: boolean;

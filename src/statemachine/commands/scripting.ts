@@ -99,8 +99,9 @@ type Run = (
 
 /**
  * Returns true if the script lookup must give the same result on every node. That includes a
- * read-only script in the log, because it uses up random numbers and memory, which affects later
- * writes.
+ * read-only script in the log, such as an EVALSHA_RO in a transaction. Running it uses up random
+ * numbers and memory, which affects later writes, so nodes would diverge if only some of them found
+ * it.
  */
 function isShared({ isApplied, level }: ReadContext, writes: ApplyContext | null): boolean {
   return writes !== null || (isApplied && level >= Level.storedScriptsInLoggedReads);

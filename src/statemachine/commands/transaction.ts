@@ -61,7 +61,11 @@ type Part =
   | { readonly length: number; readonly code: number; readonly args: Args }
   | { readonly length: number; readonly code: null; readonly reply: Uint8Array };
 
-/** Nothing else uses a newly copied buffer, so its owner has nothing to release. */
+/**
+ * Before the log takes over a command's buffer, it calls letGo() to make the buffer's owner,
+ * usually the request parser, stop using it. Nothing else uses the buffer that build() creates, so
+ * this stand-in owner does nothing.
+ */
 const ownerOfCopy = { letGo: () => {} };
 
 function writePart(bytes: Uint8Array, view: DataView, at: number, part: Part): void {
@@ -210,7 +214,11 @@ export class TransactionBuilder {
   /** The number and the total length of all parts. */
   private count = 0;
   private partsBytes = 0;
-  /** True if a watched key is known to have changed, regardless of its current version. */
+  /**
+   * True if a watched key is known to have changed, regardless of its current version. The server
+   * sets this when a key that was missing at WATCH is created, because the key would have version 0
+   * again if it were deleted before EXEC.
+   */
   hasChangedKey = false;
 
   get watchCount(): number {

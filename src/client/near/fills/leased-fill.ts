@@ -1,7 +1,8 @@
 /**
  * The fill protocol of release 0.8.0. A load holds a lease, every invalidation deletes that lease,
- * and the result is only stored if the lease still exists. It is used when the cluster or the user
- * can't use guarded fills, and while some processes still run that release.
+ * and the result is only stored if the lease still exists. It is used when the cluster's level or
+ * the Redis user's permissions rule out guarded fills, and while some processes still run that
+ * release.
  */
 import { loadKey } from '../../library-keys.js';
 import { Script } from '../../script.js';
@@ -64,8 +65,9 @@ export class LeasedFill<T> implements Fill<T> {
 export function withLease<T>(guarded: Fill<T>, read: KeyRead<T>, lease: Lease): Fill<T> {
   return {
     confirm: () => guarded.confirm(),
-    // Other processes may be waiting for this load. Their feeds may hold back the news of a guarded
-    // fill, but report a deleted lease immediately. So release the lease together with the fill.
+    // Other processes may be waiting for this load. Nodes may delay a guarded fill in those
+    // processes' feeds, to report it together with later changes, but they report a deleted lease
+    // immediately. So release the lease together with the fill.
     storeValue: async (value) =>
       (await Promise.all([guarded.storeValue(value), lease.release()]))[0],
     deleteValue: (raw) => guarded.deleteValue(raw),

@@ -43,7 +43,8 @@ async function runCommands(exchange: Exchange): Promise<void> {
   const commands = lists.map(commandOfAll);
   // Select the database that the query names.
   await select(exchange);
-  // Catch up with the request's `upstash-sync-token`, if it has one.
+  // The header `upstash-sync-token` says how much of the log the client has already seen. If the
+  // request has one, make sure that its commands see at least that much.
   await syncWith(exchange);
   const replies = query.flag('transaction')
     ? [await runTransaction(caller, commands)]

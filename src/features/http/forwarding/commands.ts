@@ -221,14 +221,19 @@ export class RoutedCommands {
       }
       return replies;
     } catch (error) {
-      // The owner gets no receipt, so it takes its elements back.
+      // After this failure, the other shard gets no receipt, so it puts back any elements that
+      // commands such as BLPOP popped. Drop the replies that did arrive, so that those elements
+      // aren't delivered twice.
       if (mayBlock) replies.length = 0;
       const rest = units.slice(replies.length);
       return [...replies, ...rest.map(({ isRead }) => new Error(failureText(error, isRead)))];
     }
   }
 
-  /** Resolves when the budget of all clients has memory for more bytes of replies. */
+  /**
+   * Reserves memory for `bytes` more bytes of other shards' replies. It waits while the memory
+   * budget that all of this node's clients share has no space for them.
+   */
   private async collect(bytes: number): Promise<void> {
     const { caller } = this.exchange;
     this.collectedBytes += bytes;

@@ -52,7 +52,8 @@ async function countKeys(exchange: Exchange<Parts>): Promise<void> {
   await select(exchange);
   const fenced = exchange.query.flag('fence') ? { whyNotFenced: await fence(exchange) } : {};
   const figures = new KeyStats(server.random);
-  // An export would omit keys that need DUMP, unless the user may run it.
+  // The count also says how many of the keys this user couldn't export. An export reads every type
+  // except strings with DUMP, so it omits such keys if the user may not run DUMP on them.
   const isLeftOut = undumpable(exchange);
   let [until, notExportable]: [string | null, number] = [null, 0];
   const counted = await runKeyScan(exchange, (keyspace, record) => {
@@ -124,7 +125,8 @@ const needed = ['multi', 'exec'];
 async function beginJob(exchange: Exchange<Parts>): Promise<void> {
   const { caller, response, server, parts } = exchange;
   const { until, ...order } = await orderIn(exchange);
-  // The job cannot see a key on which the user may not run TYPE.
+  // The user must be allowed to run the action's command, and also TYPE, because the job's scan
+  // skips keys on which the user may not run TYPE.
   await checkRight(exchange, commandOfAction[order.action]);
   await checkRight(exchange, 'type');
   // Everything that was counted at another node must be applied here too.

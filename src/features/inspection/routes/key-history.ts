@@ -32,7 +32,7 @@ const replacing: readonly string[] = ['set', 'restore', 'rename_to', 'move_to', 
 
 function causeOf({ event, isNew, command }: PastChange): PastKeyChange['cause'] {
   if (isNew) return 'created';
-  // The last field of the hash has expired.
+  // If a key was deleted without a command, it was a hash whose last field expired.
   if (event === 'del' && command === null) return 'expired';
   return causes[event] ?? (replacing.includes(event) ? 'overwritten' : 'changed');
 }

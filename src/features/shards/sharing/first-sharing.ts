@@ -141,8 +141,8 @@ function labelOf(setting: string): string {
 
 /**
  * Returns this node's `notify-keyspace-events` as a shared setting, if other shards have a value in
- * their logs and we don't. Sharing would otherwise just delete their logged value, and their nodes
- * would keep using it instead of switching to ours.
+ * their logs and we don't. Sharing would otherwise just delete their logged value. A node keeps its
+ * current value when the logged one is deleted, so their nodes wouldn't switch to ours.
  */
 function ownKeyEvents(parts: FirstSharingParts, others: readonly Unshared[]): SettingPairs {
   const isStored = ({ settings }: Pick<Unshared, 'settings'>) =>

@@ -10,7 +10,10 @@ import { Account, type AccountOwner, type Pool } from './pool.js';
 
 /** Approximate memory of a pending command in addition to its bytes. */
 const pendingOverheadBytes = 64;
-/** Small commands are only charged to the pools once they add up to this share of the allowance. */
+/**
+ * Small commands are only charged to the pools once they add up to this share of the allowance,
+ * which is what each client may hold even if a pool is full.
+ */
 const unchargedShare = 1 / 8;
 /** One round's average reply size is trusted for up to this many times as many commands. */
 const roundGrowthMax = 4;
@@ -126,7 +129,8 @@ export class ClientMemory {
 
   /**
    * Accounts for a newly submitted command. `pending` is the number of pending commands, including
-   * this one. `spec` is null if only a reply was queued.
+   * this one. `spec` is null if the node has already answered the command itself, and its reply is
+   * just waiting behind those of earlier commands.
    */
   submitted(bytes: number, pending: number, spec: SpecKind | null): void {
     const own = bytes + pendingOverheadBytes;
@@ -193,7 +197,8 @@ export class ClientMemory {
 
   /** Reserves memory for an incomplete command or transaction, of which `filled` bytes are here. */
   reserveCommand(bytes: number, filled: number): boolean {
-    // Small commands need no reservation, and a header alone isn't enough to claim one.
+    // Small commands need no reservation. A large one only gets its reservation once half an
+    // allowance of it has arrived, so a client can't claim memory just by announcing a length.
     if (bytes <= budgetLimits.allowanceBytes || 2 * filled < budgetLimits.allowanceBytes)
       return true;
     return this.pools.input.reserve(this.input, bytes, filled);

@@ -123,7 +123,8 @@ function expireSpec(opcode: number, command: string, unit: ExpireUnit, word: str
       ...described,
       flags: ['denyoom', 'fast'],
       keys: withKeyUses(oneKey, 'RW update'),
-      // Changing a field's deadline moves its value, so the longest one may need new memory.
+      // Adding or removing a field's deadline moves its value to new memory. Report the longest
+      // value among the given fields, so that this memory can be prepared in advance.
       resultBytes: (context, given) => {
         const args = withOptionsFirst(given, form, context.level);
         return longestValue(context, args, fieldsAt(args, context.level) + 2);

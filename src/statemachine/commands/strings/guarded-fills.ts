@@ -52,8 +52,9 @@ export function guardsHold(context: ApplyContext, args: Args, keys: readonly num
 }
 
 /**
- * Checks one GUARD: this shard must serve the key in argument `at`, which may be in any hash slot,
- * and its value must equal the next argument. The check counts as a use of the key.
+ * Checks one `GUARD key value` option of SET, which makes the write depend on another key's value.
+ * This shard must serve the key in argument `at`, which may be in any hash slot, and its value must
+ * equal the next argument. The check counts as a use of the key.
  */
 function guardHolds(context: ApplyContext, args: Args, at: number): boolean {
   const { keyspace, database } = context;

@@ -35,7 +35,10 @@ export const Num = {
    * starts when a client first blocks on a queue.
    */
   evictedWithoutTtl: 14,
-  /** Number of evicted keys outside linked prefixes. Both of these counts start at level 6. */
+  /**
+   * The number of evicted keys that no link copies. This and `evictedWithoutTtl` are only counted
+   * from level 6 on.
+   */
   evictedUnlinked: 15,
   /** Number of slab pages that have memory. */
   openPages: 16,
@@ -66,7 +69,10 @@ export const Num = {
   settledUsedBytes: 27,
   /** The next record page that compaction inspects + 1, or 0 if no pass is running. */
   packingPage: 28,
-  /** Number of keyless records that the last pass left, or that the running one has so far. */
+  /**
+   * The number of records without a key that remained after the last pass over the record pages, or
+   * that the running pass has left so far. Only growth beyond this starts another pass.
+   */
   settledRecords: 29,
   /** Keys with a later version are spared, so a write can't evict them (orders/own-keys.ts). */
   ownAfter: 30,
@@ -90,7 +96,10 @@ export const Num = {
    */
   periodInserts: 37,
   periodReturns: 38,
-  /** Evicted keys that reads missed in that period, and missed keys that were stored again. */
+  /**
+   * The evicted keys that clients tried to read in that period, and the evicted keys that were
+   * stored again after such a miss.
+   */
   periodMisses: 39,
   periodLateReturns: 40,
   /** How much of eviction's reserve of steps is used up (eviction/tlru-rules.ts). */
@@ -168,8 +177,11 @@ export const Int = {
   ghostTickLeft: 17,
   ghostScrub: 18,
   /**
-   * Loop detection (orders/thrash-duel.ts): the weighted inserts of its two samples, the inserts
-   * since both were last halved, and a counter that picks one new key in 32 during a loop.
+   * These detect clients that loop over more keys than fit in memory (orders/thrash-duel.ts). Two
+   * small samples of the keys use different strategies: A is inserted normally, while B favors one
+   * new key in 32, so that part of a loop stays cached. `duelA` and `duelB` grow with each sample's
+   * inserts, so the lower one had fewer misses. `duelInserts` counts the inserts since both were
+   * last halved, and `thrashInserts` picks that one key in 32.
    */
   duelA: 19,
   duelB: 20,

@@ -24,7 +24,8 @@ export class LongMemory {
 
   /** Returns memory filled with zeros. */
   take(length: number): Uint8Array {
-    // Pooled pages are sometimes moved, which would take too long above `pooledValueBytesMax`.
+    // A pooled page may be copied elsewhere (move()), so that its arena can be emptied and freed.
+    // Above `pooledValueBytesMax`, that copy would stall the node.
     const fitsPool = length > POOLED_BYTES_MIN && length <= machineLimits.pooledValueBytesMax;
     if (fitsPool && this.aloneBytes + length > this.aloneBytesMax()) {
       const pool = this.poolFor(length);

@@ -119,7 +119,10 @@ function deadlinesOf(context: ApplyContext, spec: WriteSpec, args: Args): Map<st
   return dues;
 }
 
-/** Identifies a TGCACHE ONCE attempt by its session and number, without any `:oldest` suffix. */
+/**
+ * Identifies a TGCACHE ONCE attempt by its session and number. A client may send the number as
+ * `number:oldest`, to confirm that it has read the replies below `oldest`. That suffix is dropped.
+ */
 export function attemptName(session: string, number: string): string {
   return `${session} ${Number.parseInt(number, 10)}`;
 }
@@ -182,7 +185,8 @@ function answerOf(context: ApplyContext, args: Args, spec: WriteSpec): string | 
   context.answerBytes = agreedLimits.handedAnswerBytes;
   applyWrite(context, spec, command, recorder);
   context.answerBytes = Number.POSITIVE_INFINITY;
-  // Find the keys as every member does at this level, so that all protect the same ones.
+  // Older releases disagree about which arguments are keys, as for a consumer group named STREAMS.
+  // Use the rules of the cluster's level, so that all members protect the same keys.
   const keys = keyPositions(withKeysOfLevel(spec, context.level), command);
   // Keys that clients block on are likely to be job queues, so they are never evicted.
   for (const key of keys) keyspace.protectWaitedFor(command.view(key));
@@ -271,8 +275,8 @@ function settle(context: ApplyContext, args: Args, reply: ReplySink): void {
   if (args.is(1, 'RESTORE')) {
     const [wait, database] = [Number(args.text(3)), Number(args.text(4))];
     if (handedOut.find(owner, wait) !== null) return;
-    // Once their slot is no longer served here, elements whose replies were sent count as
-    // delivered.
+    // If this shard no longer serves the elements' hash slot, it can't put them back. Their reply
+    // has already been sent, so they count as delivered.
     const { shard } = context.keyspace.slots;
     if (shard !== null && refusalOfSlot(shard, slotOfElements(args.text(7))) !== null) return;
     return handedOut.add({
