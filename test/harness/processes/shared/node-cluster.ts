@@ -89,6 +89,11 @@ export class NodeCluster {
     this.hasChanged = true;
   }
 
+  /** Allows the running process to exit by itself, which is otherwise reported. */
+  expectExit(id: string): void {
+    this.runner(id).expectExit();
+  }
+
   /** Waits until the process ends by itself, and returns its exit code. */
   async ending(id: string): Promise<number | null> {
     const runner = this.runner(id);

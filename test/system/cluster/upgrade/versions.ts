@@ -90,6 +90,7 @@ export class VersionedCluster {
   /** The first release waits and logs the reason; later ones find the level too high and end. */
   async isNotTakenIn(id: string, version: Version): Promise<void> {
     await this.join(id, version);
+    this.nodes.expectExit(id);
     const refusal = /: start a newer version of tgcache on|at level \d+, (and|but) this version/;
     await waitFor('the refusal', () => refusal.test(this.nodes.log(id)) || null, withinMs);
   }
