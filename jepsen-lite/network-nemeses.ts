@@ -69,7 +69,10 @@ const leaderDeaf: Nemesis = {
   },
 };
 
-/** A follower receives no messages and requests votes all the time (requirement 13). */
+/**
+ * A follower receives no messages and requests votes all the time. That must not raise the term or
+ * replace the leader (requirement 13).
+ */
 const followerDeaf: Nemesis = {
   name: 'one-way-follower-deaf',
   hits: 'minority',

@@ -1,8 +1,8 @@
 /**
  * Freezes objects and arrays and everything in them. A cache or a replica returns the same object
  * to all callers, so a change by one caller would affect the others. An attempt to change a frozen
- * object throws in modules and classes. The contents of Date, Map, Set and bytes cannot be frozen,
- * and callers must not change them.
+ * object throws in strict mode, such as in ES modules and classes. The contents of a Date, Map, Set
+ * or typed array can't be frozen, and callers must not change them.
  */
 export function frozen<T>(value: T): T {
   if (typeof value !== 'object' || value === null || Object.isFrozen(value)) return value;

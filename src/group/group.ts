@@ -305,8 +305,9 @@ export interface KeyspaceInfo {
   readonly activelyExpiredMembers: number;
   readonly evicted: number;
   /**
-   * The number of evicted keys that had no TTL of their own, since a client first blocked on a
-   * queue. They may have been jobs.
+   * The number of evicted keys that had no TTL of their own, and so may have been part of a job
+   * queue rather than cached data. Counting starts when a client first blocks on a key, as with
+   * BLPOP, which shows that the cluster holds queues.
    */
   readonly evictedWithoutTtl: number;
   readonly hits: number;
@@ -385,7 +386,8 @@ export interface Applied {
   readonly usersMark: number;
   /**
    * True if the applied state was current at most half an election timeout ago, so the leader can't
-   * have given up on this node yet. On a leader, it is only false after a long pause.
+   * have given up on this node yet. On a leader, it is only false after its process was paused for
+   * so long that it may have been replaced.
    */
   readonly isCurrent: boolean;
   /** Returns whether the applied state was certainly current at most `ms` ago. */
@@ -638,7 +640,11 @@ export interface MemoryReport {
   readonly inputBytesMax: number;
   /** The factor, up to 1, by which the memory limits on search queries are scaled down. */
   readonly searchesShare: number;
-  /** Returns an error text if raising `maxmemory` to this value would shrink the cache, or null. */
+  /**
+   * Returns an error text if raising `maxmemory` to this value would shrink the cache, or null.
+   * That can happen because a node allows more data while its `memory-limit` is far above
+   * `maxmemory`.
+   */
   problemWith(maxmemory: string): string | null;
   /** Returns the shared settings to log for a value of `maxmemory`. */
   settingsFor(maxmemory: string): SettingPairs;

@@ -11,7 +11,11 @@ import {
 import { levelSetting } from '../statemachine/api/entries.js';
 import type { SettingPairs, SharedSettings } from './group.js';
 
-/** These two shared settings may be empty, and only newer members know them. */
+/**
+ * The names of two shared settings: the prefixes of keys that are never evicted, and the patterns
+ * of keys that stay evictable when a client blocks on them. Either may be empty, and older releases
+ * don't have them.
+ */
 export const keepPrefixes = 'keep-prefixes';
 export const evictableQueues = 'evictable-queues';
 /**
@@ -36,7 +40,7 @@ export function sharedValue(shared: Shared, name: string): string | null {
   if (name === policySetting) return policyInForce(shared, levelOf(shared));
   const value = shared.clusterSetting(name);
   if (commandLimits.includes(name) && isFormed(shared)) return value ?? '0';
-  // Empty settings are not stored.
+  // The log doesn't store empty values, so for these two settings, a missing value means empty.
   return name === keepPrefixes || name === evictableQueues ? (value ?? '') : value;
 }
 

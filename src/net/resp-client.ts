@@ -23,7 +23,7 @@ export class ConnectionClosed extends Error {
 export interface RespClientOptions {
   /** If absent, the timers of the process are used. */
   readonly clock?: Pick<Clock, 'after'>;
-  /** If absent, the connection is plain text in the network of the machine. */
+  /** Opens the socket, for example with TLS or on a simulated network. The default is plain TCP. */
   readonly connect?: Connect | undefined;
   /** Returns the error that callers get when the connection has ended for this reason. */
   readonly explain?: (cause: Error) => Error;
@@ -105,6 +105,7 @@ export class RespClient {
   /** Ends the connection after this time, unless the returned function is called before. */
   closeAfter(ms: number, text = `no answer in ${ms} ms`): () => void {
     return this.clock.after(ms, () => {
+      // If a slow DNS lookup is holding up the connection, delayOf() returns a message saying so.
       const delay = this.socket.connecting ? nameLookups.delayOf(this.dialed.host) : null;
       this.close(new Error(delay ?? text));
     });

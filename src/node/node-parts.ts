@@ -74,15 +74,18 @@ const operationTimeoutElections = 3;
 const silentHeartbeats = 3;
 
 export class NodeParts {
+  /** Wakes waiting work when something changes, such as this node's role or its leader. */
   readonly signal = new ChangeSignal();
   readonly users = new CurrentUsers();
   /** Counts the writes whose outcome became unknown when a leader was lost. */
   readonly lost = new UncertainCounts();
+  /** Remembers when this node last had a leader, even across a restart. */
   readonly lastLeader = new LastLeader();
   readonly entryMemory = new EntryMemory();
   readonly state: AppliedState;
   readonly hooks: Hooks;
   readonly consensus: Consensus;
+  /** Records facts about entries for operators, such as how long they took to commit. */
   readonly logWatch: LogWatch;
   readonly readTime: ReadTime;
   readonly leaseReads: LeaseReads;
@@ -103,6 +106,7 @@ export class NodeParts {
   readonly report: StateReport;
   /** Null until the node has a log. */
   snapshotter: Snapshotter | null = null;
+  /** Slowly rereads the snapshot and the log to find damage. Null until the node has a log. */
   scrubber: Scrubber | null = null;
 
   /** Each part uses only those that are created before it, except in callbacks. */
@@ -272,8 +276,9 @@ export class NodeParts {
       group,
       state,
       users,
-      // A new leader will be ready soon. Its own clients wait too.
-      // A brief gate is a feature's short pause of writes, which followers' batches wait out.
+      // Followers' batches wait instead of being refused while a new leader is still applying
+      // earlier leaders' settings, because it will be ready soon. Its own clients wait too. They
+      // also wait out a brief gate, which is a feature's short pause of writes.
       isHeld: () =>
         group.isHeld || (group.isLeader && (!group.hasAppliedSettings || group.hooks.hasBriefGate)),
       refusal: () => group.batchRefusal,

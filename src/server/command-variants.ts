@@ -1,6 +1,7 @@
 /**
- * Combines a keyspace command and its variants (extension.ts) into a single local command, which
- * chooses between them based on the arguments.
+ * A *variant* is a feature's way to run an existing command for certain arguments, such as XREAD
+ * with BLOCK. This file combines a keyspace command and its variants into a single local command,
+ * which chooses between them based on the arguments.
  */
 import { firstLevel } from '../levels.js';
 import type { Args } from '../resp/args.js';

@@ -69,9 +69,9 @@ const notQueued: ReadonlySet<string> = new Set([
 
 /**
  * Returns whether the group's refusal stops MULTI from queueing the command. Transient refusals
- * don't, because EXEC waits for a leader and for free capacity. A follower only redirects a write
- * that has keys, and only if nothing is watched. Reads need no leader, and EXEC itself handles
- * transactions that have no keys or that watch keys on this node.
+ * don't, because EXEC waits them out, for example until there is a leader. A follower only
+ * redirects a write that has keys, and only if nothing is watched. Reads need no leader, and EXEC
+ * itself handles transactions that have no keys or that watch keys on this node.
  */
 function refusesQueueing(refusal: Refusal, spec: AnySpec, session: Session): boolean {
   if (refusal === 'not-leader') {
@@ -246,7 +246,8 @@ export class Dispatcher {
   }
 
   /**
-   * Runs a command that has passed the checks. Also used for EXEC, which the server creates itself.
+   * Runs a command that has passed the checks. Local commands also call it. For example, a client's
+   * EXEC packs the queued commands into a single command, and passes that in here.
    */
   execute(client: Client, spec: AnySpec, args: Args): Stall | null {
     const { group } = this.parts;
@@ -409,7 +410,10 @@ export class Dispatcher {
     return outcome;
   }
 
-  /** If `moved` is given, that error is the reply instead of QUEUED (see Session.isRedirected). */
+  /**
+   * Queues a command inside MULTI. If `moved` is given, that MOVED error is the reply instead of
+   * QUEUED, and EXEC will abort.
+   */
   private enqueue(client: Client, spec: AnySpec, args: Args, moved?: string): Stall | null {
     const { session } = client;
     const { group, live } = this.parts;

@@ -43,7 +43,8 @@ export interface LinkComparison {
 export interface LinkRow {
   readonly name: string;
   /**
-   * `waits` if the link isn't connected or has an error. Otherwise, it is what the link is doing.
+   * `waits` if the link isn't connected or has an error. Otherwise, it `copies` all keys, `follows`
+   * their changes, is `paused`, or is `idle` because no prefix's keys come through it.
    */
   readonly state: string;
   readonly error: string | null;

@@ -15,8 +15,9 @@ export function isDirectory(name: string): boolean {
 }
 
 /**
- * If `name` is a directory that tgcache-backup wrote for an unsharded cluster, returns the backup
- * file in it. Otherwise, returns `name`.
+ * The example script examples/rclone/tgcache-backup also puts an unsharded cluster's backup in a
+ * directory. If `name` is such a directory, returns the backup file in it. Otherwise, returns
+ * `name`.
  */
 export function backupAt(name: string): string {
   if (!isDirectory(name) || existsSync(path.join(name, 'manifest.json'))) return name;

@@ -59,7 +59,8 @@ export async function readShards(
     if (failure === null) return;
     if (tries === triesMax) throw new CommandError(`${failure.message}; nothing was written`);
     say(`${failure.message}; trying again`);
-    // The jitter separates two concurrent commands that have each paused some of the shards.
+    // A shard only lets one backup begin at a time, so two concurrent commands can both fail when
+    // each has reached some of the shards first. The jitter keeps their retries from colliding.
     await sleep(tries * retryMs * (1 + Math.random()));
   }
 

@@ -2,7 +2,7 @@
  * Implements `guardFills`. Keyv doesn't say which `get` a `set` belongs to, or whether it belongs
  * to one at all. So a `set` uses the ticket from its key's oldest *open* miss, which is a `get`
  * that found nothing and hasn't been followed by a `set` yet. That is safe whichever miss it
- * belongs to.
+ * belongs to, because an invalidation after any of those misses also revokes the oldest ticket.
  */
 
 import { monotonicMs } from '../clock.js';
@@ -78,8 +78,10 @@ export class GuardedAccess implements Access {
       misses.fill = Promise.allSettled([fill]);
       if (await fill) return;
     } else await misses.fill;
-    // A `set` this long after the miss is probably a real write, so it must also stop other
-    // processes' loads. Otherwise, `wasRefused` records if this `set` left the key without a value.
+    // A `set` this long after the miss is probably the application changing the value, rather than
+    // storing what it loaded. So delete the key even if it is absent, which keeps other processes'
+    // running loads from storing an older value. Otherwise, `wasRefused` records whether this `set`
+    // left the key without a value.
     if (misses.ageMs >= ticketMsMax) await this.delete(key);
     else if (!(await this.deleteIfDifferent(key, text))) misses.wasRefused = true;
   }

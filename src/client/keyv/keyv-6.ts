@@ -33,8 +33,9 @@ export function createSetMany(store: Store): SetMany {
 }
 
 /**
- * Adapts a store's `set` and `deleteMany` to Keyv 6's direct calls. They still work through a
- * bridge, which accepts the same results.
+ * Adapts a store's `set` and `deleteMany` to Keyv 6's direct calls, which expect `true` from `set`
+ * and one boolean per key from `deleteMany`. The adapted methods still work if Keyv wraps the store
+ * in its bridge, which accepts those results too.
  */
 export function acceptDirectCalls(store: Store): void {
   const { set, deleteMany } = Object.getPrototypeOf(store) as Store;
@@ -50,7 +51,8 @@ export function acceptDirectCalls(store: Store): void {
 }
 
 /**
- * Converts a timestamp to a TTL. It never returns 0, which would mean that the key doesn't expire.
+ * Converts a timestamp to a TTL. A TTL of 0 would mean that the key doesn't expire, so a timestamp
+ * of exactly now gives -1, as if it had just passed.
  */
 function ttlUntil(expiresAtMs: number): number {
   return expiresAtMs - Date.now() || -1;

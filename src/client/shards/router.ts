@@ -117,7 +117,8 @@ export class Router {
 
   /** Resolves when all submitted operations are answered. */
   async settled(): Promise<void> {
-    // Put a time limit on returning the jobs of timed-out pops, or an outage could block closing.
+    // If a command such as BLPOP times out, its pipeline puts back any element that it popped.
+    // Limit how long that may take, or an outage could keep the client from closing.
     for (const pipeline of this.pipelines.all) pipeline.limitRecovery();
     const isBusy = () => [...this.pipelines.all].some(({ isIdle }) => !isIdle);
     while (isBusy() || this.waiting.length + this.lookups > 0) await pause(retryMs);

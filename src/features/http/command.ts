@@ -42,7 +42,10 @@ function inTime<T>(
   });
 }
 
-/** Reads request bodies when the budget of all clients has memory for them. */
+/**
+ * Reads request bodies. All of a node's clients share one memory budget (`maxmemory-clients`), so
+ * reading waits until memory for the body has been reserved from it.
+ */
 export class Bodies {
   private readonly kept = new WeakMap<IncomingMessage, (() => Uint8Array) | null>();
 

@@ -66,7 +66,8 @@ export async function checkRight(
   { caller, server }: Pick<Exchange, 'caller' | 'server'>,
   name: string,
 ): Promise<void> {
-  // ACL LOG does not record this refusal: the console asks often, whatever its user may do.
+  // This refusal isn't recorded in ACL LOG, because the web console often requests routes whether
+  // or not its user has permission for them.
   const { user } = caller.client;
   const denial = user.check(server.table.named(name)!, commandOf(...name.split('|'), ''));
   if (denial?.reason === 'command') throw new HttpError(403, denialText(denial, user.name, name));

@@ -387,7 +387,8 @@ export class LinkClient {
     // Each request acknowledges an index in the source's log (or 0 for none), which says that we
     // have all changes up to there. If we are a prefix's home, we ask for none of its keys, and can
     // normally acknowledge anyway. But if the source has refused the prefix because it believes in
-    // a different home, we lack its writes, and must not acknowledge anything.
+    // a different home, we lack its writes, and must not acknowledge anything. That doesn't apply
+    // if it doesn't know the home yet (`pending`), or doesn't share the prefix (`unlinked`).
     const agrees = Object.values(session.refused ?? {}).every(
       (reason) => reason === 'pending' || reason === 'unlinked',
     );
@@ -516,6 +517,7 @@ export class LinkClient {
     if ('refusal' in outcome) throw new Error(`this cluster refused a batch: ${outcome.refusal}`);
     const { reply } = outcome;
     if (reply instanceof Error && reply.message.startsWith(capacityText(''))) return false;
+    // The links' settings have changed since we read `version`, so retry with the current one.
     if (reply instanceof Error && reply.message === changedError)
       return this.write(next, homes, words);
     if (reply instanceof Error) throw reply;

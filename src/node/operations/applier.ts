@@ -48,8 +48,11 @@ export interface ApplierOptions {
   readonly logClock: LogClock;
   readonly clockStarter: Pick<ClockStarter, 'isLeaderOlder'>;
   readonly logWatch: Pick<LogWatch, 'committed' | 'applied'>;
+  /** Tracks entries that can take far more work than their size suggests, such as scripts. */
   readonly slowEntries: SlowEntries;
+  /** Detects entries that remove many keys at once, such as a flush. */
   readonly keyLosses: KeyLosses;
+  /** Knows when each entry arrived at this node, which shows how old its stamp is. */
   readonly arrivals: Pick<Arrivals, 'take'>;
   /** Called with each applied entry's size in the log, and whether it consists of large values. */
   readonly onApplied: (index: LogIndex, bytes: number, hasLongValues: boolean) => void;
@@ -88,6 +91,7 @@ export class Applier implements EntryApplier {
     return this.options.queue.runBefore(entry.index, entry.term);
   }
 
+  /** Returns true if other nodes may think that this leader is down while it applies the entry. */
   mayTakeLong({ index, term }: Entry): boolean {
     return this.options.queue.mayTakeLong(index, term);
   }

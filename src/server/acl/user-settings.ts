@@ -4,10 +4,10 @@
  * line breaks or tabs.
  *
  * An older release must preserve rules for commands that it doesn't know. So a rule for a command
- * in later-commands.ts is disguised as an argument of UNWATCH, which takes none: "-eval" is stored
- * as "+unwatch|-eval". The older release keeps that rule when it changes the user, and the rule
- * allows nothing there. Release 0.4.0 would decode it, and drop it if the name is unknown, so newer
- * names also get a "!" mark: "+unwatch|!-@json".
+ * that tgcache's first release lacked (`laterCommands`) is disguised as an argument of UNWATCH,
+ * which takes none: "-eval" is stored as "+unwatch|-eval". The older release keeps that rule when
+ * it changes the user, and the rule allows nothing there. Release 0.4.0 would decode it, and drop
+ * it if the name is unknown, so newer names also get a "!" mark: "+unwatch|!-@json".
  */
 
 import { TgError } from '../../errors.js';

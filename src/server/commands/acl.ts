@@ -108,6 +108,8 @@ function readingCommands(parts: AclCommandParts): LocalSpec[] {
       { ...admin, summary: 'Lists the users with their rules.' },
       (_client, _args, reply) => {
         const { acl } = parts;
+        // effective() adds this node's `requirepass` to the default user's passwords, if it
+        // applies.
         const rules = acl.all.map((user) => ['user', user.name, ...acl.effective(user).rules]);
         writeValue(
           reply,
@@ -229,6 +231,7 @@ function dryRun(parts: AclCommandParts, args: Args, reply: ReplySink): void {
   const { acl, table } = parts;
   const user = acl.find(args.text(2));
   if (user === null) return reply.error(`ERR User '${args.printed(2)}' not found`);
+  // If the command is wrapped in TGCACHE ONCE, check the one inside.
   const inner = withoutAttempt(args.from(3));
   const named = table.find(inner);
   const subcommands = named === null || inner.count < 2 ? [] : subcommandsOf(named);

@@ -1,4 +1,9 @@
-/** For code that serves blocking commands, such as BLPOP. */
+/**
+ * For code that serves blocking commands, such as BLPOP. An element that is popped for a blocked
+ * client is *handed out* (`handOutSpec`), and is recorded as `Handed` until it is *settled*
+ * (`settleSpec`): either confirmed as sent, or put back. `keepSpec` protects the keys that clients
+ * have blocked on from eviction.
+ */
 export {
   attemptName,
   handOutSpec,

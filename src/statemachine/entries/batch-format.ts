@@ -72,8 +72,10 @@ export function isSettings(payload: Uint8Array): boolean {
 export const levelSetting = 'level';
 
 /**
- * The shared setting that records the level at which a new cluster was formed. It is among the
- * first settings logged, so that every leader knows that there is no older release to roll back to.
+ * The shared setting that records the level at which a new cluster was formed. After an upgrade, a
+ * leader waits before it raises the level, so that the operator can still roll back. A new cluster
+ * has no older release to roll back to. This is among the first settings logged, so that every
+ * leader knows that it may raise the level this far immediately.
  */
 export const formedSetting = 'formed-at-level';
 

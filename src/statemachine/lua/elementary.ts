@@ -104,8 +104,9 @@ export function log10(value: number): number {
 const exactMax = 2 ** 53;
 
 /**
- * Returns true if the power costs no additional steps. These are fast to compute, except for
- * integer powers with a negative exponent or a result of 2^53 or more.
+ * Returns true if a script is charged no extra steps for this power: a square, a square root, or an
+ * integer power of an integer. pow() has shortcuts for most of these. Integer powers with a
+ * negative exponent or a result of 2^53 or more take its slow path, but aren't charged either.
  */
 export function isQuickPower(base: number, exponent: number): boolean {
   return (

@@ -67,6 +67,7 @@ export class HeldReply implements ReplySink, StreamedReply {
   /** The memory charged so far. Above `bytesMax`, the reply is incomplete and must be closed. */
   bytes = 0;
   bytesMax = Number.POSITIVE_INFINITY;
+  /** The most recent error in the reply. EXEC reads it to tell whether a command hit a limit. */
   lastError: string | null = null;
   /**
    * The total length of all strings, which is a lower bound on the reply's size in any protocol.

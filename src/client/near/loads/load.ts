@@ -266,8 +266,9 @@ export class Load<T> {
       return undefined;
     }
     const ttlMs = isMiss(given, settings) ? missMs : storedMsFor(settings, settings.staleMs, given);
-    // A `ttl` function's result isn't known until a load ends. So the shield remembers recent
-    // results, to choose a TTL for the tags of loads that are still running.
+    // A full cluster may evict the keys that expire soonest, so the shield gives a running load's
+    // tags the TTL that its value is expected to get. A `ttl` function's result isn't known until
+    // the load ends, so the shield estimates it from recent results.
     if (typeof settings.ttl === 'function') parts.store.shield.computed(ttlMs);
     let bytes: Buffer;
     try {
@@ -315,7 +316,8 @@ export class Load<T> {
       return null;
     }
     const mayWait = settings.storesInBackground && !ticket.checkRevoked();
-    // The process may be frozen before the queue is sent, so the TTL counts from now.
+    // The queued fill may be sent much later, for example if the process is suspended first. So the
+    // TTL counts from now.
     if (mayWait && ttlMs !== null) this.ttlLeftMs = startCountdown(ttlMs);
     const fillLater = () => {
       const leftMs = this.ttlLeftMs?.() ?? null;

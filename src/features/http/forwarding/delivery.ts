@@ -38,8 +38,8 @@ export function delivered(exchange: Exchange): Promise<boolean> {
     return socket.delivered(clock);
   }
   return new Promise((resolve) => {
-    // If the response is still open after this long, its replies count as delivered as long as the
-    // client is connected.
+    // A later command in the same request may delay the response forever. So if it is still open
+    // after `undeliveredMsMax`, its replies count as delivered as long as the client is connected.
     const cancel = clock.after(httpLimits.undeliveredMsMax, () => resolve(socket.writable));
     onAnswerEnd(exchange, (isSent) => {
       cancel();

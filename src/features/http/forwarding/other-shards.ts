@@ -21,7 +21,8 @@ export const senderShape = z.object({
       hashes: z.array(z.string()),
       /**
        * Set for a login by cookie. The login ends at the Unix time `untilMs`, or as soon as one of
-       * `ids` is on the list of logouts. Release 0.7.0 leaves this field out.
+       * `ids` is on the list of logouts. They identify the cookie, and the key that signs all
+       * cookies. Release 0.7.0 leaves this field out.
        */
       cookie: z.object({ untilMs: z.number(), ids: z.array(z.string()) }).optional(),
     }),

@@ -91,6 +91,7 @@ export class TagField extends Field<readonly string[]> {
 
 function textOf(scanner: QueryScanner, given: string): string {
   if (given.startsWith('$')) return literalOf(scanner.resolved(given));
-  // Some clients escape every byte except ASCII letters and digits.
+  // Some clients put a backslash before every byte except ASCII letters and digits. So remove it
+  // before any such byte, whereas literalOf() only does so before punctuation and white space.
   return given.replace(/\\([^a-zA-Z\d])/g, '$1');
 }

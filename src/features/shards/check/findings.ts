@@ -30,7 +30,8 @@ export interface Finding {
   /** The command, script, user, index or setting. */
   readonly what: string;
   /**
-   * The client program, as map-readers.ts identifies it. Empty if unknown or if there is no client.
+   * The client program, identified by its host, user and library, as in `10.0.0.7 user=app
+   * lib=ioredis`. Empty if unknown or if there is no client.
    */
   readonly client: string;
   count: number;

@@ -35,7 +35,10 @@ import type { OwnFacts } from '../own-facts.js';
 import type { SharingMessage, Update } from '../peers/methods.js';
 import { expected, ShardError, type ShardLog } from '../shard-log.js';
 
-/** The settings that shards share besides users. A new shard copies them even if sharing is off. */
+/**
+ * The settings that shards share besides users. A new shard copies them even if sharing is off. The
+ * setting `passwordIsShared` exists if the default user's passwords are stored in the log.
+ */
 export const copiedSettings = [...commonSettings, ...policyFlags, passwordIsShared];
 const sharedPrefixes = [userPrefix, tokenPrefix, lastRulesPrefix, historyPrefix];
 /** The name of the shared setting that holds this shard's `Sharing`, as JSON. */
@@ -127,9 +130,10 @@ export class SharedStore {
   /** Starts the first epoch from this shard's settings, unless it already has a shared state. */
   async found(settings: SettingPairs = []): Promise<void> {
     await this.start();
-    // A user's history lists its recent changes, so that a shard that missed them can end the
-    // affected logins. Clear the histories, or other shards would conclude that their own users
-    // with the same names had been deleted.
+    // A user's history records when it was created and its recent changes, so that a shard that
+    // missed them can end the affected logins. Clear the histories, or another shard that has a
+    // user with the same name would see a different creation time, conclude that its user had been
+    // deleted, and end that user's logins.
     const histories = changesBetween(this.parts.sharedSettings.clusterSettings(historyPrefix), []);
     // appointed() below starts a new epoch, with this shard as the ordering shard.
     const pairs = [...settings, ...histories];

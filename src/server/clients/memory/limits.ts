@@ -14,7 +14,10 @@ export const budgetLimits = {
    * A client with at most this much unread output gets a copy of a push message, not a reference.
    */
   copiedPushBytesMax: 16 * KiB,
-  /** The reply size to assume when a client has too many commands pending to predict it. */
+  /**
+   * A reply's size is predicted from the client's recent replies. But if its pipeline is far longer
+   * than its earlier ones, each extra command whose reply could be large counts as at least this.
+   */
   unknownReplyBytes: 64 * KiB,
   /** The cap on the predicted reply size. Larger replies are streamed. */
   expectedReplyBytesMax: 256 * KiB,

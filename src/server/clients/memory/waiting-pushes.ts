@@ -48,8 +48,10 @@ export class PushMemory {
 /** Consecutive messages for one client. More can be added until it is closed. */
 export class WaitingPushes implements StreamedReply {
   /**
-   * A placeholder, because a streamed reply's length must not change. The real size is counted in
-   * `total` instead. We avoid 0, which means "unknown" and would pause the client's next commands.
+   * A reply buffer adds a streamed reply's `length` to its unread bytes, and subtracts it when the
+   * reply ends, so it must not change in between. This list can grow, so it reports 1, and its real
+   * size is counted in `total`. It can't report 0, which means "unknown": the client would count as
+   * a slow reader, and its next commands would have to wait.
    */
   readonly length = 1;
   /** Always 0, because PushMemory counts the messages' memory. */

@@ -150,6 +150,7 @@ function claimAndDeliver(
   { most, noAck, claimMs }: ReadOptions,
 ): Delivered | null {
   const { groups } = stream;
+  // storedMs() is the current log time, in whole milliseconds.
   const [nowMs, wanted] = [storedMs(context), Math.min(most, entriesMax)];
   const idle = idleEntries(stream, group, nowMs - claimMs!, wanted);
   const all = [...idle, ...stream.ids(group.lastId + 1n, wanted - idle.length)];
@@ -159,6 +160,7 @@ function claimAndDeliver(
     // With CLAIM, the reply adds two `numbers` to each entry: its idle time and its delivery count.
     if (nth >= idle.length) return { ...entry, numbers: [0, 0n] };
     const held = groups.findPending(group, entry.id)!;
+    // onceMore() adds one to the count, unless XNACK FATAL has set it to the maximum.
     const deliveries = onceMore(context, held.deliveries);
     groups.assign(group, { id: entry.id, deliveredMs: nowMs, deliveries }, held, consumer);
     consumer.activeMs = nowMs;
@@ -263,7 +265,8 @@ const reads: WaitingRead = {
   },
   /**
    * Returns true if the command must run even without new entries: it would reply immediately, or
-   * its consumer is new or was last seen before `seenMs`.
+   * its consumer is new or was last seen before the log time `seenMs`. Running it then creates the
+   * consumer, or resets its `idle` time in XINFO CONSUMERS.
    */
   actsAtOnce(keyspace, args, database, seenMs) {
     const { keysAt, streams, groupAt } = readOptionsIn(args, true) as ReadOptions;

@@ -38,7 +38,10 @@ export function readProducers(payload: DumpReader, producers: StreamProducers): 
   if (seconds < 1 || seconds > settingsMax.seconds) return false;
   if (messagesMax < 1 || messagesMax > settingsMax.messagesMax) return false;
   const count = payload.length();
-  /** Tracks expansion, because we store the producer's name again with every message. */
+  /**
+   * A payload has each producer's name once, but we store a copy with every message. This is the
+   * size of those copies, which is limited so that a small payload can't take up a lot of memory.
+   */
   let repeatedBytes = 0;
   for (let left = count; left !== 0; left--) {
     const producer = left < 0 ? null : payload.string();

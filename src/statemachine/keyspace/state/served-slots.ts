@@ -17,8 +17,9 @@ export interface SlotUses {
   /** Returns the error for a slot that is not served, which is usually MOVED. */
   refusalFor(slot: number): string;
   /**
-   * Returns the suffix of a log position for this hash slot, as in `INDEX@SHARD@EPOCH`. It is empty
-   * if there is only one shard.
+   * Clients get log positions with their reads, for use in guarded fills. With several shards, a
+   * position has the form `INDEX@SHARD@EPOCH`, where the slot's epoch grows whenever its owner
+   * changes. This returns the `@SHARD@EPOCH` part, or an empty string if there is only one shard.
    */
   positionSuffix(slot: number): string;
 }

@@ -48,7 +48,9 @@ export interface Shard extends ShardFacts {
   /** The lowest epoch that the shard puts into fencing tokens. A repair sets it. */
   readonly epochMin?: number;
   /**
-   * The IDs of the restored and lost clusters whose forgotten epochs `epochMin` has skipped past.
+   * If both shards of a migration were lost or restored, no shard may remember the epoch that it
+   * used. A repair therefore sets `epochMin` far above all known epochs. These are the IDs of the
+   * lost and restored clusters that `epochMin` allows for, so that other shards don't skip again.
    */
   readonly skippedFor?: readonly string[];
 }
@@ -66,6 +68,7 @@ export interface Move {
    * True once the last step is closed too, and the migrated keys have been deleted from this shard.
    */
   readonly isOver: boolean;
+  /** Explains why the migration was stopped. It is empty while it runs, and after a success. */
   readonly message: string;
   /** When the migration was requested and when it last made progress, as Unix times in ms. */
   readonly createdMs: number;
