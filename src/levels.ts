@@ -63,7 +63,10 @@ const table = {
   blockingCommands: 5,
   /** Keys under the prefixes in the setting `keep-prefixes` are never evicted. */
   protectedKeys: 5,
-  /** Each write frees, expires and evicts at least as much as it allocates. */
+  /**
+   * Deleted, expired and evicted data is freed in the background. So that this keeps up, each write
+   * frees, expires and evicts at least as much as it allocates.
+   */
   pacedReclaiming: 5,
   /** A script that exceeds its work or memory limit is rolled back. */
   scriptUndo: 5,
@@ -142,8 +145,9 @@ const table = {
    */
   heldAnswers: 6,
   /**
-   * Deadlines that come from `default-ttl` or `max-ttl` are told apart from those that clients set,
-   * and protected keys don't get them.
+   * The settings `default-ttl` and `max-ttl` fill in a missing TTL and cap a long one. The
+   * deadlines that they impose are told apart from those that clients set, and protected keys don't
+   * get them.
    */
   imposedDeadlines: 6,
   /** Statistics count evicted keys that had no TTL, or that no link copies, separately. */
@@ -246,7 +250,7 @@ const table = {
   usesOfAllWrites: 11,
   /**
    * All new keys pass through probation, the eviction queue for keys that haven't been used much
-   * yet. That queue gets more of the cache when reads miss evicted keys.
+   * yet. That queue gets more of the cache when clients try to read keys that were evicted.
    */
   adaptiveProbation: 11,
   /**
@@ -270,7 +274,10 @@ const table = {
   oversizedRenames: 12,
   /** FLUSHDB ASYNC hides its keys immediately, and later entries free them. */
   asyncFlush: 12,
-  /** SCAN skips many records of other databases in one call. */
+  /**
+   * All databases share one table of keys. A SCAN call skips many of the other databases' keys,
+   * without counting them toward COUNT.
+   */
   scanSkipsOtherDatabases: 12,
   /** `volatile-ttl` evicts by TTL, instead of being another name for `volatile-tlru`. */
   ttlPolicy: 12,
@@ -282,7 +289,10 @@ const table = {
   fixedJsonSortCost: 13,
   /** Nodes report how many published messages they have yet to deliver. */
   messageBacklogReports: 13,
-  /** Blocking on a key, as with BLPOP, no longer protects it if it matches `evictable-queues`. */
+  /**
+   * A key that a client blocks on, as with BLPOP, is normally protected from eviction. That no
+   * longer applies to keys that match a pattern in the setting `evictable-queues`.
+   */
   evictableQueues: 13,
   /** Heartbeats report the newest round that a majority has answered, which bounds stale reads. */
   majorityInHeartbeats: 13,

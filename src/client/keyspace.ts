@@ -62,6 +62,7 @@ export class Keyspace {
     const fault = this.prefixFault(undefined);
     if (fault !== null) throw fault;
     const slot = slotOf(prefix + key);
+    // All keys in a shard share one guard, so its hash tag is for the shard's first slot.
     return (
       guardKeys + hashTagFor(directory.find(directory.ownerOf(slot) ?? null)?.slots[0] ?? slot)
     );

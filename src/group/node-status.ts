@@ -60,7 +60,8 @@ interface Effects {
   /** True if there is no point in waiting for this node to apply an entry. */
   readonly isStalled: boolean;
   /**
-   * Which clients are disconnected so that they move. `waiting` is blocked ones and subscribers.
+   * Which clients are disconnected, so that they reconnect to another node. `waiting` means
+   * subscribers and clients in a blocking command.
    */
   readonly closes: 'none' | 'waiting' | 'all';
 }
@@ -117,10 +118,15 @@ const table = {
   /** A snapshot of the leader is replacing the keys. */
   installing: { localReads: 'catching-up', forwarding: 'catching-up' },
   following: noWrites('not-leader'),
-  /** This leader may lack the limits, the users or the time that earlier leaders have logged. */
+  /**
+   * This leader hasn't applied its predecessors' entries yet, so it may not know the current shared
+   * settings (such as `maxmemory`), the ACL users or the log's time.
+   */
   newLeader: noWrites('new-leader'),
   /**
-   * This leader is preparing a transfer, was paused, or still has writes meant for the last leader.
+   * This leader is preparing a leadership transfer, or its process was paused and it may have been
+   * replaced. Or it has just been elected, and doesn't know the outcome yet of the writes that it
+   * forwarded to the previous leader, which later writes must not overtake.
    */
   held: { ...noReads('changing-leader'), ...noWrites('changing-leader') },
   transferring: noWrites('changing-leader'),

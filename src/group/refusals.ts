@@ -154,8 +154,8 @@ function moved(group: GroupView, slot: number): string {
 }
 
 /**
- * The name under which errors refer to a command that was sent inside TGCACHE ONCE, as shown by
- * `args.attempt`, its session and write number.
+ * TGCACHE ONCE wraps a write so that it can be retried safely, and errors then name this wrapper
+ * instead of the write. `args.attempt` is null unless the command was wrapped in that way.
  */
 const onceName = { container: 'tgcache', name: 'once' };
 

@@ -160,7 +160,8 @@ export class LogRunner {
     });
     this.announceLevels(replayThrough);
     parts.sharedSettings.onSettings(() => options.level.settingsChanged(state.machine));
-    // This process can only count the writes with an unknown outcome for later terms.
+    // `lost` counts the writes that were answered with UNCERTAIN, per term. The previous process's
+    // counts are gone, so they are only complete for terms after the stored one.
     parts.lost.afterTerm = log.hardState.term;
     this.recorder = this.makeRecorder();
     parts.snapshotter = this.snapshotter;
@@ -188,7 +189,8 @@ export class LogRunner {
       return older;
     });
     if (level >= Level.readLeases) return known;
-    // A node that has just started sets `leaseMs`, but a cluster with such a member has no leases.
+    // A node that has just started sets `leaseMs`, in case it promised leases before its restart.
+    // We can drop it, because a cluster with such an old member has never used leases.
     return known.map((each) => ('leaseMs' in each ? { ...each, leaseMs: 0 } : each));
   }
 
@@ -442,8 +444,9 @@ export class LogRunner {
     const { consensus, users, state, signal } = parts;
     const startsClock = !consensus.hasTime && consensus.isLeader && this.driver.core.term === term;
     if (startsClock) {
-      // Any of these entries may have corrected the wall clock.
-      // Start the log's clock from the applied time and the voters' clocks.
+      // Start the log's clock from the applied time and the voters' clocks. This had to wait for
+      // the earlier entries, because any of them may have changed the offset between the wall clock
+      // and the log's time.
       clockStarter.lead(state.machine.keyspace);
       // Reads that are waiting on any node may run just before the first write. Log the current
       // time ahead of it, so that they don't see expired keys.
@@ -494,8 +497,9 @@ export class LogRunner {
     const { consensus, sharedSettings, group } = parts;
     if (!consensus.isLeader) return;
     if (due !== null) consensus.raiseLevel(due);
-    // Correct the level that the first leader recorded, if an older member has turned up since. If
-    // this change is lost, the next call repeats it.
+    // The first leader records the level at which the cluster was formed, which is the lowest among
+    // the members that it knew. Correct that if a member with an older release has connected since.
+    // If this change is lost, the next call repeats it.
     if (level.isFormedTooHigh && group.hasAppliedSettings && !group.isHeld && sharedSettings.isIdle)
       void sharedSettings.propose(level.formedSettings);
   }

@@ -182,8 +182,9 @@ export class RaftCore {
     const { id, term, leaderStatus, answeredRound, confirmedAnswers, configurations } = this.state;
     if (leader !== null) return { term, ...leader.contact };
     if (leaderStatus === null || !this.recentLeaderContact) return null;
-    // `answered` is the newest round that the leader has acknowledged. Unless the two nodes are a
-    // majority, it only counts once a majority has followed the leader after it
+    // `answered` is the newest round for which the leader says that it has received our answer.
+    // That leader may have been replaced without knowing it. So unless it and this node form a
+    // majority, the round is only confirmed once a majority has answered a later round
     // (`confirmedAnswers`).
     const { from, committed, answered, majorityAnswered = answered } = leaderStatus;
     const isMajority = areMajority(configurations.latest, id, from);
@@ -461,7 +462,8 @@ export class RaftCore {
 
   /**
    * Reports that messages to this peer were dropped. The leader probes its log before it sends
-   * more. A follower no longer assumes that its leader is busy.
+   * more. If the peer is this node's leader, any grace period ends, so its silence is no longer
+   * blamed on a slow entry.
    */
   unreachable(peer: NodeId): void {
     if (peer === this.state.leader) this.state.timer.endGracePeriod();
@@ -539,8 +541,8 @@ export class RaftCore {
       this.roles.becomeFollower(message.term, null);
     }
     answerVoteRequest(state, message);
-    // Only some followers get the newest entries at once. A candidate without them cannot win, but
-    // this node may.
+    // The leader only sends new entries immediately to some followers. A candidate that lacks them
+    // cannot win, but this node may, so it starts its own election soon.
     if (state.role === 'follower' && !isUpToDate(state, message)) {
       state.timer.shortenTimeout(state.config.random(ownElectionDelayTicks));
     }

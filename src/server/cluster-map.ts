@@ -30,7 +30,10 @@ import { MapReaders } from './map-readers.js';
 export interface Shard {
   readonly master: ClusterNode;
   readonly slots: SlotRanges;
-  /** The highest epoch of its slots. Absent unless the cluster is a shard. */
+  /**
+   * The highest epoch of its slots. A slot's epoch grows whenever it moves to another shard. Absent
+   * unless the cluster is a shard.
+   */
   readonly epoch?: number;
   /** The shard's ID, as in CLUSTER MYSHARDID. Absent unless the cluster is a shard. */
   readonly id?: string;

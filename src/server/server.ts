@@ -100,8 +100,9 @@ export interface Server extends ServerOptions, ReturnType<typeof createParts> {
   /** Fills the command table. Call it once before start(), even if there are no extensions. */
   extend(extensions: readonly Extension[]): void;
   /**
-   * Resolves when clients can connect to these listeners and to those of the extensions. With
-   * `listen-when-ready` these listeners open later, and report a failure to `onLateError`.
+   * Resolves when clients can connect to these listeners and to those of the extensions. The
+   * setting `listen-when-ready` keeps `listeners` closed until the node is ready to serve. This
+   * then doesn't wait for them, and a failure to open one is reported to `onLateError`.
    */
   start(listeners: readonly ClientListener[], onLateError: (error: Error) => void): Promise<void>;
   /** Waits at most `drainMs` for the replies to pending commands (shutdown.ts). */
@@ -173,7 +174,8 @@ function ownChecks(server: Server): readonly (() => void)[] {
   return [
     () => live.refresh(),
     faults.guarded('sampling the statistics', () => {
-      // Unfreed bytes belong to deleted values. Untouched ones have no physical memory yet.
+      // Unfreed bytes belong to deleted values that are still being freed. Untouched bytes are
+      // allocated buffer space that isn't backed by physical memory yet.
       const { usedBytes, unfreedBytes, untouchedBytes } = report.keyspaceInfo();
       const used = usedBytes + unfreedBytes + server.extensions.usedBytes;
       stats.sample(clock.monotonicMs(), used, untouchedBytes);

@@ -93,7 +93,10 @@ function bytes(min: number, max: number): Schema {
   return withKnownUnit(numbers(parseBytes, min, max, message));
 }
 
-/** Reports an unknown unit, because a size such as 100tb may well be in the allowed range. */
+/**
+ * Gives an unknown unit its own error. The usual error only states the allowed range, which would
+ * be confusing for a size such as 100tb that may well be within that range.
+ */
 function withKnownUnit(schema: Schema): Schema {
   return z
     .string()
@@ -276,7 +279,8 @@ function notYet(...empty: readonly string[]): Schema {
 
 /**
  * Formats the letters like Redis (keyspaceEventsFlagsToString). "A" does not include "n", "o" and
- * "c", so they are kept. "a" stands for arrays, which do not exist here.
+ * "c", so they are kept. "a" selects events for Redis's array data type, which tgcache doesn't
+ * have.
  */
 const eventClasses: Schema = z
   .string()

@@ -219,8 +219,8 @@ export class FrameSocket {
     this.write(type, parts);
     this.#sendCollected();
     this.#socket.end();
-    // A peer that does not read must not keep the socket open. The hello timeout does not cover
-    // this case.
+    // A peer that does not read must not keep the socket open. This needs its own timer, because
+    // the connection's handshake timeout is canceled as soon as we report the close below.
     const timer = setTimeout(() => this.#socket.destroy(), lastFrameMs);
     this.#socket.once('close', () => clearTimeout(timer));
     // If input were left unread, the kernel would reset the connection before the text arrives.

@@ -5,7 +5,10 @@ import { KiB, MiB } from '../limits.js';
 export const transportLimits = {
   /** Maximum size of a frame between nodes. Larger messages are split into several frames. */
   peerFrameBytesMax: 4 * MiB,
-  /** Maximum size of a message between nodes: a value of `proto-max-bulk-len` and its command. */
+  /**
+   * Maximum size of a message between nodes: enough for a command with two arguments of 512 MiB,
+   * the largest that the setting `proto-max-bulk-len` allows.
+   */
   peerMessageBytesMax: 1100 * MiB,
   /**
    * Maximum size of the data that waits in a peer's socket. Above it, messages to the peer are

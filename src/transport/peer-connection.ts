@@ -37,7 +37,10 @@ export interface PeerConnectionEvents {
    * The peer has shown that it is alive while a large message is in transit in either direction.
    */
   onAlive(connection: PeerConnection): void;
-  /** Called before a silent connection is closed. Returning true keeps it open for now. */
+  /**
+   * Called before a silent connection is closed. It returns true if the peers may be silent because
+   * they are applying a slow log entry, which keeps the connection open for now.
+   */
   peersMayBeBusy(): boolean;
   onClose(connection: PeerConnection, reason: string): void;
 }
@@ -141,7 +144,10 @@ export class PeerConnection {
     return isEncrypted(this.#options.socket);
   }
 
-  /** Whether the peer was accepted only because of the second secret. */
+  /**
+   * Whether the peer was accepted only because of `second-cluster-secret`, which a node also
+   * accepts while the cluster secret is being rotated.
+   */
   get usesSecondSecret(): boolean {
     const hasOwn = this.#options.secrets[0] !== '';
     return this.#proof?.proven ? !hasOwn || this.#proof.isBySecondSecret : hasOwn;
@@ -223,8 +229,8 @@ export class PeerConnection {
   }
 
   /**
-   * Pings on a snapshot stream only need to arrive. They aren't answered, because a pong could
-   * interrupt a chunk.
+   * A snapshot's receiver sends pings only to keep the sender from timing out. They aren't
+   * answered, because a pong could land between the frames of a chunk.
    */
   #answerPing(): void {
     if (this.#purpose === 'peer') this.frames.write(frameType.pong);

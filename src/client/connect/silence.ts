@@ -1,7 +1,8 @@
 /**
  * Decides what to do about a connection that isn't getting replies. Its node may be hung or waiting
  * for a leader, a command may be slow or blocking, or a NAT may have dropped the connection. That
- * last case looks just like a slow command, so a command that is resent gets much more time.
+ * last case looks just like a slow command. So after replacing a silent connection, we wait much
+ * longer for the commands that we resend, in case they were only slow.
  */
 
 import { monotonicMs } from '../clock.js';

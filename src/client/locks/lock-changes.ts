@@ -140,6 +140,7 @@ export class LockChanges {
     if (this.waiting.size === 0) return;
     for (const { event, key, value } of received) {
       if (event === 'mark') continue;
+      // A null key means that all keys were deleted, and a null value that this lock is now free.
       if (key === null) this.wakeAll();
       else if (value === null) this.wakeFirst(key.toString());
       else this.wakeHolder(key.toString(), value.toString());
@@ -150,7 +151,10 @@ export class LockChanges {
     for (const waiters of this.waiting.values()) for (const each of waiters) each.wake();
   }
 
-  /** Wakes only one, as the first one that finds the lock free passes it on to the next in line. */
+  /**
+   * Wakes this process's oldest waiter for a lock. One is enough, because whoever finds the lock
+   * free hands it to the first waiter in the cluster's queue, whichever process that is in.
+   */
   private wakeFirst(key: string): void {
     const [first] = this.waiting.get(key) ?? [];
     first?.wake();

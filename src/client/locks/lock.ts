@@ -9,7 +9,7 @@ import { clearTimeout, setTimeout, type Timer } from '../timers.js';
 const renewalsPerTtl = 3;
 /**
  * The cluster's clock may run 1% faster than this process's. So a lock counts as lost once this
- * fraction of its TTL has passed without a renewal.
+ * fraction of its TTL has passed without a renewal, which leaves another 1% as a margin.
  */
 const certainShare = 0.98;
 /** The cluster also rounds its time down to whole ms, which matters for TTLs below 100 ms. */

@@ -150,6 +150,8 @@ export class Relay {
     const passes = [...proofs.recentPasses, ...found.flatMap(({ receipts }) => receipts)];
     const ownReceipts = [...passes, ...passes.map(claimOf)];
     const receipt = claimOf(pass);
+    // Port 0 marks a placeholder for the application's own connection, which isn't an address that
+    // an error message could show.
     const node = nodes.addresses.find(({ port }) => port !== 0);
     const cluster = node === undefined ? '' : `cluster at ${nameOf(node)}, `;
     const holder = `${cluster}begun by process ${process.pid}`;

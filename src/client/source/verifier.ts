@@ -122,8 +122,9 @@ export class Verifier {
     if (origin !== null && origin.database !== finding.database) throw new Error(otherDatabase);
     // `missing` describes a watch whose templates aren't installed.
     if (finding.missing !== null) throw new Error(missingTemplates(finding.missing));
-    // The check found the templates, but they may still have been missing during this pass. Changes
-    // from that time would stay cached until the next pass clears the prefix.
+    // The check found the templates, but they may still have been missing during this pass. Rows
+    // that changed in that time caused no invalidations, so their stale values would stay cached
+    // until the next pass clears the prefix.
     const isCovered =
       origin === null
         ? atMs >= this.completeSinceMs

@@ -48,7 +48,10 @@ export class BackupSchedule {
   private lastError = '';
   /** When this node took its newest backup. */
   private newestMs = Number.NEGATIVE_INFINITY;
-  /** The size of the last backup's snapshot, which can be much larger than the keys in use. */
+  /**
+   * The size of the last backup's snapshot, which can be much larger than the current keys and
+   * values. It helps to estimate the disk space for the next backup.
+   */
   private snapshotBytes = 0;
 
   constructor(private readonly options: BackupScheduleOptions) {

@@ -32,7 +32,8 @@ export const http: Feature<HttpParts> = {
     let [listener] = listeners;
     return {
       listeners,
-      // A node without HTTP answers these too, because the request may have come to another one.
+      // Other nodes send these RPCs on behalf of their HTTP clients, so this node must answer them
+      // even if it doesn't serve HTTP itself.
       rpcHandlers: {
         'member-order': (params) => handleMemberRequest(host.server, params),
         'confirm-login': (params) => confirmLogin(host.server, params),
@@ -45,7 +46,10 @@ export const http: Feature<HttpParts> = {
   },
 };
 
-/** The address of a listener that is never opened. */
+/**
+ * The address of a listener that is never opened. A node without an HTTP port uses such a listener
+ * to serve the requests that other shards forward to it.
+ */
 const nowhere = { host: '', port: 0, names: [] };
 
 function commonOptions({ features, use, machine, logger }: FeatureHost) {

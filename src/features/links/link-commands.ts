@@ -264,8 +264,9 @@ async function read(parts: LinkCommandParts, client: Client, args: Args): Promis
 }
 
 /**
- * Reports our homes to a cluster that is about to link to us. We may both be copies of the same
- * home.
+ * Tells a cluster that is about to link to us which cluster is the home of each prefix. It uses
+ * that to check its new link for conflicts. For example, if we both copy the same home, then
+ * overwriting its existing keys with ours loses nothing.
  */
 async function answerHomes(parts: LinkCommandParts, client: Client, args: Args): Promise<void> {
   const prefixes = args.texts(3);

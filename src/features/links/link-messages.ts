@@ -41,9 +41,9 @@ export interface LinkRequest {
   readonly homes: Readonly<Record<string, Home>>;
   /**
    * The prefixes whose previous home was the reader, so that it only needs the changes since the
-   * move. 0.4.0 says this with `isLast` in `homes`. Later releases don't, because a 0.4.0 source
-   * would then skip the writes that share a log entry with the move. Such a source ignores this
-   * field, and sends all keys.
+   * move. A 0.4.0 reader sets `isLast` in `homes` instead. Later readers don't set that, because a
+   * 0.4.0 source would respond by skipping the writes that share a log entry with the move. A 0.4.0
+   * source doesn't know `lastHomeOf`, so it sends all keys, which is safe.
    */
   readonly lastHomeOf?: readonly string[];
   /**
@@ -70,8 +70,9 @@ export interface BatchHead {
 
 export interface SentHome extends Home {
   /**
-   * The keys that must not be evicted. It is only sent to the new home, and 0.4.0 doesn't send it.
-   * The state machine validates it when it uses it.
+   * The key names and prefixes that the old home never evicts, so that the new home can protect
+   * them too. It is only sent to the new home, and 0.4.0 doesn't send it. It isn't validated in
+   * this file, but by the state machine when it applies the batch.
    */
   readonly kept?: ProtectedAtHome;
 }

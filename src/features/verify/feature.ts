@@ -161,7 +161,8 @@ function findings(server: Server): Finding[] {
 /**
  * Reports a dispute: the nodes' data differs, and no majority agrees on one version. A node that
  * only copied its data from another node's snapshot doesn't count toward that majority. The leader
- * reports the dispute itself, and each node reports the old copies that it kept.
+ * reports the dispute itself, and each node reports any copies of its own disputed data that it
+ * saved on disk before a snapshot replaced that data.
  */
 function* disputeFindings(server: Server): Iterable<Finding> {
   const { group, report, nodeId } = server;

@@ -24,6 +24,7 @@ interface Header {
 
 /** Parses a row as a header. Returns null unless it has both a key column and a value column. */
 function headerIn({ line, cells }: Row): Header | null {
+  // For a malformed row, `cells` is an error message instead of an array.
   if (typeof cells === 'string') return null;
   const columns = cells.flatMap((cell, at) => {
     const name = knownName(cell);

@@ -199,7 +199,8 @@ export class FollowerServer {
    */
   private async wait(followers: number, isOver: () => boolean): Promise<number | string> {
     // Wait until a follower has its snapshot. Right after REPLICAOF it may not have connected yet,
-    // and only writing the snapshot reveals the keys that it can't receive.
+    // and only writing the snapshot reveals any keys that its RDB format can't hold, which WAIT
+    // must report.
     const isWaiting = () => this.status().every(({ state }) => state === 'waiting');
     while (isWaiting() && followers > 0 && !isOver()) await sleep(waitStepMs);
     let end = Number.POSITIVE_INFINITY;

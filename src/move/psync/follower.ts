@@ -228,8 +228,8 @@ export class Follower {
         this.listeningPort = args.text(at + 1, 5);
         this.reads ??= 'redis7.0';
       }
-      // Redis sends this since 8.0. It doesn't say whether it has modules, so assume that it
-      // doesn't.
+      // Redis announces this capability since 8.0. It doesn't say whether it has modules such as
+      // JSON, so we choose `redis7.4`, which is Redis 8.0's RDB format without the modules' types.
       if (args.is(at, 'CAPA') && args.is(at + 1, 'RDB-CHANNEL-REPL')) this.reads = 'redis7.4';
       // Only Valkey sends its version.
       const version = args.is(at, 'VERSION') ? Number.parseInt(args.text(at + 1, 5), 10) : 0;

@@ -198,8 +198,8 @@ export class Verifier {
     else if (this.suspected.index > checkedIndex) this.request(this.suspected.index, false);
     else if (this.isMismatchDue)
       this.request(this.mismatch!.through, false, this.mismatch!.suspects);
-    // A former leader may lose the entries at these indexes, so forget them. Nodes repeat their
-    // requests anyway.
+    // The pending requests refer to indexes in this node's log, which a new leader may truncate. So
+    // forget them unless this node leads. Nodes repeat their requests anyway.
     if (!consensus.isLeader) Object.assign(this.requested, { urgent: -1, other: -1, clearing: -1 });
     if (this.isReadyLeader && !this.isChecking && this.isDue(checkedIndex)) void this.runRound();
   }
@@ -243,7 +243,10 @@ export class Verifier {
     return this.result?.nodes.find((each) => each.id === id && each.incarnation === incarnation);
   }
 
-  /** True if the check that this node requested was inconclusive because a node was missing. */
+  /**
+   * True if the check that this node requested was inconclusive because some node couldn't be
+   * checked, for example because it was down.
+   */
   private get isInDoubt(): boolean {
     const { own, result, suspected } = this;
     if (own === undefined || own.result === 'equal' || own.isOut) return false;

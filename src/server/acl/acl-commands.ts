@@ -36,7 +36,8 @@ export const aclCategories: readonly AclCategory[] = [
 
 /**
  * A command that a rule can name. `container` is a subcommand's parent command, and `unnamed` is
- * set if Redis only has a name for the parent, as with DEBUG.
+ * set if Redis reports the subcommand under its parent's name, such as `debug` instead of
+ * `debug|sleep`.
  */
 export type RuledCommand = Pick<SpecBase, 'name' | 'container' | 'unnamed' | 'acl'>;
 

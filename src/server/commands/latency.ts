@@ -135,7 +135,8 @@ function histogram(parts: LatencyCommandParts, args: Args, reply: ReplySink): vo
     ([name, { histogram: times }]) => times !== null && (wanted === null || wanted.has(name)),
   );
   const rows = shown.map(([name, { calls, histogram: times }]) => {
-    // Assumes that calls without a measurement had the same distribution.
+    // For short, frequent commands, only a sample of the calls is timed. Scale the counts to all
+    // calls, assuming that the others had the same distribution.
     const callsOf = (count: number) => Math.round((count / times!.total) * calls);
     const buckets = times!.cumulative().map(([us, count]) => [us, callsOf(count)] as const);
     return [name, fieldsOf({ calls, histogram_usec: mapOf(buckets) })] as const;

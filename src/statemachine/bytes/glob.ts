@@ -113,13 +113,15 @@ export class LimitedGlob {
 
   /**
    * Call after the last text. Returns the error if the work was too much, or null. `isStreamed` is
-   * true if the reply is streamed, in which case other nodes may not do this work.
+   * true if the reply is produced piece by piece while it is sent. Nodes that don't have the client
+   * may then skip this work.
    */
   finish(isStreamed = false): string | null {
     const steps = (this.given - this.left) / patternBytesPerStep;
-    // Report the steps to any enclosing transaction or script, which has a limit of its own. Below
-    // level 10, a transaction only counts work that every node does (visitedByAll). Since then, it
-    // counts all the work for the reply (visitedForReply), as a script does.
+    // Report the steps to any enclosing transaction or script, which has a limit of its own. The
+    // budget only counts one of the two calls below, depending on the cluster level. Below level
+    // 10, a transaction only counts work that every node does (visitedByAll). Since then, it counts
+    // all the work for the reply (visitedForReply), as a script does.
     if (!isStreamed) this.budget.visitedByAll(steps);
     if (this.left < 0) return this.budget.refuseWork();
     this.budget.visitedForReply(steps);

@@ -123,7 +123,10 @@ export interface StreamedView extends KeyspaceView {
   canEvict(): boolean;
   /** A preview of the next evictions, valid until the next change. */
   readonly evictionPreview: EvictionPreview;
-  /** Null while misses do not matter for eviction. */
+  /**
+   * Is told about reads of missing keys, so that the eviction policy can adapt if it evicted keys
+   * that were still needed. Null if the current policy doesn't use that information.
+   */
   readonly misses: MissObserver | null;
   /** Returns the hash by which `misses` knows the key in argument `index`. */
   hashOf(args: Args, index: number, database: number): number;

@@ -223,8 +223,8 @@ export class SpaceReclaimer {
       return 0;
     }
     this.nums[Num.expiredMembers] = this.nums[Num.expiredMembers]! + removed;
-    // Changing a key discards any recent reads of it that haven't reached the log yet. Count the
-    // change as a use, so that a popular key doesn't look unused to eviction.
+    // Reads are logged as touches after a delay, and a touch is ignored if its key has changed in
+    // the meantime. So count this change as a use, or a popular key could look unused to eviction.
     if (this.state.level >= Level.usesOfAllWrites) this.policy.touched(record);
     this.entries.saveTree(record, expiring);
     this.entries.reportEvent(record, 'h', 'hexpired');
@@ -327,7 +327,8 @@ export class SpaceReclaimer {
       }
       if (!records.isDueByWall(record)) continue;
       const due = byWall(records.dueMs(record) - this.nums[Num.wallShift]!);
-      // Mark this record as done first, so that setDue() doesn't adjust for a pending shift.
+      // Mark this record as done first, because setDue() would otherwise add the shift back,
+      // expecting this loop to subtract it later.
       ints[WALL_SHIFT_AT] = record + 2;
       this.entries.setDue(record, records.isDueImposed(record) ? imposed(due) : due);
       this.policy.dueChanged(record, true);

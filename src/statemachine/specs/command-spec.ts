@@ -133,7 +133,10 @@ export interface KeySpec {
   readonly guardsAt?: (args: Args) => readonly number[] | null;
   /** Position of a prefix. It needs the permission to write all keys that begin with it. */
   readonly prefixAt?: number;
-  /** Returns true if an argument in a key's position needs no permission. */
+  /**
+   * Returns true if an argument in a key's position needs no permission, because it isn't a real
+   * key. The name of a change feed in XREAD is an example.
+   */
   readonly isFree?: (args: Args, index: number) => boolean;
   /**
    * The use of each key in order; the last one also applies to all further keys. The default is 'RO

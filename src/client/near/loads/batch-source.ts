@@ -97,7 +97,10 @@ export class BatchSource<T> implements LoaderSource<T> {
   }
 }
 
-/** Values in another form would look like missing rows, which `missTtl` would even cache. */
+/**
+ * Throws unless the loader returned a Map with string keys. With numeric keys, for example, no
+ * value would be found, and with `missTtl`, the cache would even remember that none exists.
+ */
 function checkValues<T>(values: ReadonlyMap<string, T>): ReadonlyMap<string, T> {
   if (typeof values?.get !== 'function' || typeof values.keys !== 'function') {
     throw new TypeError('getManyOrLoad(): the loader must return a Map from keys to values');

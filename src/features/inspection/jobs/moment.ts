@@ -1,8 +1,9 @@
 /**
- * Encodes a point in the keyspace's history as a token, `CHANGES-TIME`, so that a job can skip keys
- * that changed after they were counted. Every change gives its key the next value of a counter as
- * its version, which is the same on all nodes. The counter wraps around after 2^32 changes. That
- * takes at least an hour, so older tokens are rejected.
+ * Encodes a point in the keyspace's history as a token, `CHANGES-TIME`, which holds the number of
+ * changes so far and the log's time. A user first counts the keys that a bulk job would affect, and
+ * gets this token. The job then uses it to skip keys that have changed since. Every change gives
+ * its key the next value of a counter as its version, which is the same on all nodes. The counter
+ * wraps around after 2^32 changes. That takes at least an hour, so older tokens are rejected.
  */
 import type { StreamedView } from '../../../statemachine/api/keys.js';
 

@@ -9,14 +9,15 @@ export interface EvictionQueue {
 }
 
 /**
- * Why a key would be evicted or kept. Under TLRU, a new key starts on probation, and moves to the
- * main queue if it is used twice. There, it spends its uses on further rounds through the queue.
+ * Why a key would be evicted or kept. Under TLRU (time-aware LRU), a new key starts on probation,
+ * and moves to the main queue if it is used twice. There, it spends its uses on further rounds
+ * through the queue. The `tlru-due` policy instead evicts the key that expires soonest.
  *
  * Reasons to evict a key:
  * - `unproven`: it is on probation and wasn't used twice.
  * - `unpaid`: it is in the main queue and has too few uses for another round.
- * - `rounds-given`: it has enough uses, but this eviction has already spared as many keys as it
- *   may.
+ * - `rounds-given`: it has enough uses, but the search for a key to evict has already passed over
+ *   the maximum number of keys, so it takes this one anyway.
  * - `ends-first`: no other key expires sooner (`tlru-due`).
  * - `idle-longest`: no key has a TTL, and this one is the least recently used (`tlru-due`).
  * - `least-recent`: it is the least recently used key (LRU).
@@ -82,8 +83,8 @@ export interface Eviction {
     /** New keys. */
     readonly probation: EvictionQueue;
     /**
-     * Keys that have passed probation. Under LRU, all keys that aren't new. Under `tlru-due`, keys
-     * without a TTL.
+     * Keys that have passed probation. Under LRU, all keys except the newest 1% of the cache. Under
+     * `tlru-due`, keys without a TTL.
      */
     readonly main: EvictionQueue;
     /** Under `tlru-due` and `volatile-ttl`, keys with a TTL. */

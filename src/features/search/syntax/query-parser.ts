@@ -147,6 +147,7 @@ class QueryParser {
     if (!scanner.take(/(?=\)|=>|$)/y)) this.refuseInDialect1();
     if (isOptional) this.weigh(firstTerm, '1');
     else scanner.scored.length = firstTerm;
+    // An empty AllOf matches every row, so an optional part doesn't filter anything out.
     return part && (isOptional ? new AllOf([]) : new Not(part));
   }
 

@@ -52,7 +52,8 @@ export function replyText(wanted: Text, reply: ReplySink): number {
   });
   // DUMP is never refused, because keys must be able to leave the cluster.
   const allowance = frame === undefined ? new Allowance(budget) : null;
-  // admits() replies with an error if the budget doesn't have that much memory.
+  // Estimate the memory as three times the size of the values that are stored inline. admits()
+  // replies with an error if the budget doesn't have that much.
   if (allowance !== null && !budget.admits(0, 3 * inlineBytes, reply)) return 0;
   // Most pages are at least half full, and most values are longer as text. defers() returns true
   // if a reply of that size should be streamed, by passing it to late().
@@ -62,6 +63,8 @@ export function replyText(wanted: Text, reply: ReplySink): number {
   const parts: Uint8Array[] = [];
   try {
     for (const steps = writer.write(shown); !steps.next().done; ) {
+      // `taken` counts the bytes that have been moved to `parts`. If the very first part turns out
+      // to be large, discard it and stream the reply instead.
       if (writer.taken === 0 && reply.defers(text.length)) {
         text.clear();
         return streamed(wanted, allowance, reply);

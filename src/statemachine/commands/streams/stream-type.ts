@@ -70,7 +70,8 @@ const json: JsonForm = {
     const entries = entriesIn(value);
     const nodes = entries.flatMap(({ id, words }) => {
       const strings = words.map(bytesOf);
-      // With `isSame` false, the entry has its own field names instead of sharing its node's.
+      // A payload groups entries into nodes, whose entries can share one list of field names. Here,
+      // each entry gets its own node and spells out its field names, so `isSame` is false.
       return dumpedNode(id, [], [{ id, isSame: false, strings }]);
     });
     const ids = [entries.at(-1)!.id, entries[0]!.id, 0n].flatMap(dumpedId);
@@ -121,7 +122,10 @@ function entriesIn(value: unknown): readonly JsonEntry[] {
   });
 }
 
-/** Turns a stream's changes into commands for links. A new group is sent with the whole stream. */
+/**
+ * Turns a stream's changes into commands for links. There is no command here for creating a
+ * consumer group, so a link sends the whole stream in that case.
+ */
 const memberCommands: MemberCommands = {
   names: [
     'xadd',
@@ -245,6 +249,7 @@ export const streamType: ValueType = {
       return isWhole && readFacts(payload, stream, estimate, keyspace.wallAheadMs);
     }),
   restoredBytes: (payload) => payload.byteLength,
-  // Bounds the extra memory for field names that RESTORE has to store in several blocks.
+  // A payload stores field names once for many entries, but RESTORE may have to copy them into
+  // several blocks. This returns an upper bound on the extra memory.
   repeatedBytes: repeatedNameBytes,
 };

@@ -1,11 +1,13 @@
 /**
- * Remembers recently removed keys as ghost entries, so that TLRU recognizes a key that comes back
- * (rule 5 in ../eviction/README.md). The table is set-associative, with four 32-bit words per set:
+ * Remembers recently removed keys as ghost entries, so that the default eviction policy (TLRU)
+ * recognizes a key that comes back, and treats it as used (rule 5 in ../eviction/README.md). The
+ * table is set-associative, with four 32-bit words per set:
  *
  *   15-bit fingerprint | "hot" bit | 16-bit time of removal
  *
  * Time is measured in ticks, which advance with evictions. A ghost is valid for 1.35 evictions per
- * key in the cache. Once a read has missed the key, its fingerprint is inverted.
+ * key in the cache, such as 1,350 evictions in a cache of 1,000 keys. Once a read has missed the
+ * key, the bits of its fingerprint are inverted, which records that without needing another flag.
  *
  * The table starts empty, and grows one set at a time by linear hashing. A new set is a copy of the
  * one that it was split from, because a fingerprint doesn't tell which of the two a ghost belongs

@@ -51,8 +51,9 @@ const loadSteps = 5000;
 /** Stack space for compiling a chunk with the maximum number of nested levels. */
 const loadBytes = 200_000;
 /**
- * The least stack space that V8's parser has for a chunk from load(). It can reuse `loadBytes`, and
- * part of V8's real stack beyond the amount that scripts are allowed to use.
+ * The stack space that V8 can always use to parse the JavaScript for a chunk from load(). Our own
+ * compiler has finished by then, so its `loadBytes` are free again. The rest comes from the margin
+ * between V8's real stack (984 KB) and the 400 KB that scripts may use.
  */
 const parserBytesMin = loadBytes + 150_000;
 /** Steps for throwing and catching an error. */
@@ -113,7 +114,10 @@ function setMeta(given: Arguments): Results {
   return table;
 }
 
-/** Runs a function like pcall(). It doesn't catch ScriptEnd, so limits still stop the script. */
+/**
+ * Runs a function like pcall(). It only catches Lua errors, so the exception for exceeding a limit
+ * (ScriptEnd) still stops the script.
+ */
 export function guarded(
   machine: Machine,
   run: () => Results,

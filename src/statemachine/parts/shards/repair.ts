@@ -87,8 +87,9 @@ function changedOwners({ id, owners, isRestored }: ShardState, census: Census): 
     const [first, last, , owner] = run;
     const newest = newestRun(census, first);
     if (owner === id && reason === 'claimed') {
-      // If a hint from a lost log outranks our claim, raise our epoch, or it would mislead others
-      // forever.
+      // Some shard's map may list another owner for our slots at a higher epoch, which it learned
+      // from a log that has since been lost. The higher epoch always wins, so raise ours, or that
+      // shard would keep sending clients to the wrong owner.
       return outranks(newest, run) ? [[first, last, fresh, id]] : [];
     }
     if (owner === id) return [run];
@@ -126,8 +127,8 @@ function asSuccessor(
   }
   const known = knownShards(census.all).find((shard) => shard.id === id)!;
   return withShard(state, id, {
-    // An earlier repair may have set a count that no remaining shard remembers. Using the current
-    // time as the count exceeds that one too.
+    // `repairs` must exceed all of its earlier values, but an earlier repair may have set one that
+    // no remaining shard remembers. The current Unix time exceeds that one too.
     repairs: Math.max(known.repairs + 1, unixMs),
     isRemoved: known.isRemoved && ownSlots(state).length === 0,
     epochMin: freshEpoch(census),
