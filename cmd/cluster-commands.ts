@@ -214,8 +214,9 @@ function localCluster(options: StatusOptions): LocalCluster {
 }
 
 /**
- * With `clears` (--clear), also accepts the data after a dispute and deletes the saved copies.
- * Throws CommandError unless all nodes are confirmed to have the same data.
+ * Compares the nodes' data. After a dispute, `clears` (--clear) also declares the current data
+ * correct, and deletes the copies of the disputed data that nodes have saved. Throws CommandError
+ * unless all nodes are confirmed to have the same data.
  */
 async function verify(nodes: Nodes, clears?: boolean): Promise<void> {
   const rows = await verifyCluster(nodes, clears);

@@ -151,8 +151,9 @@ export function isFailedAllocation(error: unknown): boolean {
 }
 
 /**
- * Returns whether the error means damaged data. An unknown format counts too, because a running
- * node has already read or written its files, so only damage can explain it.
+ * Returns whether the error means damaged data. It is meant for a running node, which has read its
+ * files at startup or written them itself, and so knows their formats. UNKNOWN_FORMAT therefore
+ * counts too: it can only mean that the bytes have been damaged since.
  */
 export function isCorruption(error: unknown): error is TgError {
   return error instanceof TgError && (error.code === 'CORRUPT' || error.code === 'UNKNOWN_FORMAT');

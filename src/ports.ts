@@ -36,7 +36,10 @@ export interface LogStore {
    * able to open this log.
    */
   useLevel?(level: number): void;
-  /** Tells the store how much free disk space to leave for the copies that can undo a flush. */
+  /**
+   * Tells the store how much free disk space to leave for the UndoStore, which keeps the data from
+   * before a FLUSHALL or FLUSHDB.
+   */
   reserveSpace?(bytes: number): void;
   /**
    * The index of the entry that the previous process was applying when it died, or 0. Only entries

@@ -1,8 +1,9 @@
 /**
  * Finds out whether a shard supports guarded fills and SET's NOEVICT option, which protects a key
- * from eviction until it expires, and whether this user may use them. It probes with a read,
- * because a write would raise the cluster's feature level, after which an upgrade can't be rolled
- * back.
+ * from eviction until it expires, and whether this user may use them. It probes with the read
+ * TGCACHE UNCHANGED. Probing with one of the writes would have a side effect: a newly upgraded
+ * cluster raises its feature level when it first logs a new feature, and from then on its nodes
+ * can't be downgraded.
  */
 import { elapsedMs } from './clock.js';
 import type { CommandSender } from './command-sender.js';

@@ -5,8 +5,9 @@ export interface RaftConfig {
   readonly id: NodeId;
   readonly group: GroupId;
   /**
-   * Name of the data directory. If the member entry of a node names another one, the node lost its
-   * data and neither votes nor becomes a candidate (requirement 8). Undefined disables this check.
+   * The random ID of this node's data directory. If the configuration lists this node with a
+   * different one, the node has lost its data, and neither votes nor becomes a candidate
+   * (requirement 8). Undefined disables this check.
    */
   readonly incarnation?: string;
   /** The length of a lease in ms. All nodes must agree on it. */

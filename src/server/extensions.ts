@@ -1,7 +1,6 @@
-/** Holds a server's extensions, so that other parts can use them as a group. */
-
 /**
  * Holds a server's extensions, which are what the features add to it, such as commands and hooks.
+ * Other parts of the server reach all of them through this one object.
  */
 import { assert } from '../errors.js';
 import type { Client } from './clients/client.js';

@@ -154,7 +154,9 @@ export class JournalMover {
     // stay until `unmovedBytesMax` is waiting.
     const { movedRecordBytesMax, unmovedBytesMax } = storageLimits;
     const mustStay = this.options.isBuffer && this.beginsTooLong;
-    // Doubling a journal that already holds this much would ignore the limit on its disk space.
+    // Extending for a large record makes the file about twice as long as what it holds. With a
+    // backlog this large, that would exceed the journal's limit on disk space, so we move entries
+    // instead.
     const isFull = this.journal.size.isHeld && this.journal.keptBytes >= unmovedBytesMax;
     if (isFull && !mustStay && journalRecordBytes(entries) <= movedRecordBytesMax) return false;
     return this.journal.extendFor(entries, mustStay ? unmovedBytesMax : 0);

@@ -30,6 +30,7 @@ interface NodeFindings {
 export interface CheckReply {
   /** Each member's findings by node ID, or null if it didn't answer. */
   readonly nodes: Readonly<Record<string, NodeFindings | null>>;
+  /** The findings about users, search indexes and links, which are the same on every node. */
   readonly findings: readonly Finding[];
 }
 

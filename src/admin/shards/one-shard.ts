@@ -12,6 +12,7 @@ export async function shardNameAt(nodes: NodeFinder): Promise<string | null> {
   return info instanceof Error ? null : (parseInfo(String(info)).get('shard_name') ?? null);
 }
 
+/** The advice that `restore` and `recover` print if the data that they bring back is a shard's. */
 export const repairNote =
   "This is one shard, which serves nothing until you run 'tgcache-node shard repair' at it. To " +
   "use it as an ordinary cluster instead, run 'tgcache-node shard disable'";

@@ -108,9 +108,9 @@ async function sendAll(
   const settled = await replies;
   const answer = settled.at(-1)!;
   if (answer.status === 'fulfilled') return { answer: answer.value, refusal: null };
-  // Normally, the first error causes the later ones. MOVED is an exception: a shard still queues
-  // the command, because an earlier EXEC may have been executed before the slot moved. So prefer
-  // any other error.
+  // Normally, the first error causes the later ones. MOVED is an exception. A shard queues the
+  // command despite that reply, and still handles a numbered EXEC, because it may have stored the
+  // reply of an attempt that ran before the slot moved. So prefer any other error.
   const errors = settled.map((each) =>
     each.status === 'rejected' ? (each.reason as Error) : null,
   );

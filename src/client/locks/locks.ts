@@ -67,8 +67,9 @@ const contactEveryMs = 2000;
 const lastAnswerMs = 1000;
 
 /**
- * A token's low bits hold a log index, and there are enough for the large indexes after a restore.
- * The high bits count the slot's migrations, because the new shard's log may be shorter.
+ * The number of low bits in a token that hold a log index. It takes this many because a cluster
+ * that is restored from a backup starts its log at about 100 times the Unix time in ms. The high
+ * bits count the slot's migrations, because the new shard's log may be shorter.
  */
 const indexBits = 49n;
 

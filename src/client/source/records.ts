@@ -2,9 +2,10 @@
  * The records that relays keep in the cluster, and the messages that they send through its feeds.
  *
  * To send a message, a script creates a key with the message in its name, and deletes it again.
- * Readers see the name in the feed's `append` event. We create the key with APPEND because links
- * and imports never use that command to copy such a small key. So copying these keys to another
- * cluster can't deliver a message there.
+ * Readers see the name in the feed's `append` event. We create the key with APPEND because the
+ * features that copy keys between clusters (links and imports) write a small value whole, and never
+ * with that command. So if they copy one of these keys, the other cluster has no `append` event,
+ * and its readers don't mistake the copy for a message.
  */
 import { randomBytes } from 'node:crypto';
 import type { Reply } from '../driver/driver.js';

@@ -199,7 +199,7 @@ async function giveChanges(exchange: Exchange<Parts>): Promise<void> {
   const reader = await changes.follow(wanted, caller.client.session.user, after, stream);
   if (typeof reader === 'string') throw refusalOf(reader, server.group.status);
   request.resume();
-  // Mark the client as one that receives changes without asking for each.
+  // From now on, the server treats this client like a subscriber: one that is waiting for events.
   caller.client.session.follows = true;
   try {
     // With the `newest` parameter, the first batch may include recent changes from before this ID.

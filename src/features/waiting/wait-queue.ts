@@ -547,7 +547,8 @@ export class WaitQueue implements HandOutListener, WriteTrigger {
   private serve(queued: QueuedWait, claim: Claim): boolean {
     const { group } = this.parts;
     const { owner, wait, spec, words, attempt, keys } = queued;
-    // At lower cluster levels, a command with several keys can only be logged as a new command.
+    // Given `Wait.waits`, releases below this level only check the first key for elements. So while
+    // there may be such members, a command with several keys gets `Wait.new`, which always runs it.
     const mayWait = keys.length === 1 || group.level >= Level.wholeBlockedCommands;
     const isNew = this.due.has(queued) || claim.key.group !== null || !mayWait;
     const head = [owner, String(wait), isNew ? Wait.new : Wait.waits, ...attempt, spec.name];

@@ -17,7 +17,8 @@ export interface ChangeSink {
   write(changes: readonly Change[]): void;
   /**
    * Makes every follower copy all keys again, because changes were lost or can't be expressed as
-   * commands. Only call it once all later changes are sure to be written.
+   * commands. After a broken connection, for example, only call it once changes are reaching
+   * write() again. Otherwise, followers could miss the ones made right after their new copy.
    */
   restart(): void;
   /** The size of the replication backlog in bytes. */

@@ -58,7 +58,8 @@ export class KeyLosses {
     const { index, fittingBefore } = this;
     if (fittingBefore === null) return;
     const fitting = this.fittingShare();
-    // Evictions for the old limit can only raise the share, so a drop is due to the new settings.
+    // The entry may also have evicted keys to meet the old limit, but that only raises the fraction
+    // that fits. So if the fraction has dropped, the new settings are the cause.
     if (fitting > 1 / 2 || fitting >= fittingBefore) return;
     const { state, logger, onMostLost } = this.options;
     onMostLost(index, Math.ceil(state.machine.keyspace.size * (1 - fitting)));

@@ -264,8 +264,9 @@ export class PeerManager {
       return `this cluster is at level ${logged}: start a newer version of tgcache on ${nodeId}`;
     }
     if (named === undefined || named.incarnation === incarnation) return null;
-    // A node that lost its directory returns without a request to join, possibly under another
-    // address.
+    // The peer has a member's ID, but another data directory. If it asks to join from a different
+    // address, we treat it as a second node that was given the same ID. A member that has lost its
+    // directory may have a new address too, but it comes back without asking to join.
     if (joining && named.peerAddress !== peerAddress) return idTaken(named, peerAddress);
     return this.options.isAlive(nodeId)
       ? `${nodeId} is already running with another data directory`

@@ -76,7 +76,8 @@ export class Scrubber {
     const { logStore, snapshotStore, driver, clock, logger } = this.options;
     const fromMs = clock.monotonicMs();
     try {
-      // Check the files first, because LevelDB trusts the structure of what it reads.
+      // Verify the files' checksums before reading records through LevelDB. It doesn't verify them
+      // itself, so a damaged file could make it return wrong data or abort the process.
       await snapshotStore.checkFiles?.(this.rest);
       await logStore.checkFiles?.(this.rest);
       if (await this.readRecords()) {

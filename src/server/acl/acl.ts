@@ -89,10 +89,13 @@ export class Acl {
   readonly commands: AclCommands;
   readonly defaultUser: User;
   readonly tokens: Tokens;
+  /** The browser logins that were ended early, whose cookies no node may accept any more. */
   readonly logouts: Logouts;
   /** The login of clients that haven't authenticated. It holds while no password is required. */
   readonly openLogin: Login;
+  /** Rechecks logins once this node has caught up with the leader's changes to users. */
   readonly confirmations: Confirmations;
+  /** Ends the logins that this node only accepted because it learned of a user change late. */
   readonly lateLogins: LateLogins;
   /** Set by the feature that propagates changes to other shards. */
   route: ChangeRoute | null = null;
@@ -621,7 +624,7 @@ export class Acl {
   endLoggedOut(): void {
     for (const client of [...this.parts.clients.values()]) {
       // `listens` means that the client waits for events. Its `stall` is `busy` during a local
-      // command, and `wait` while it needs a leader or capacity.
+      // command, and `wait` while the group can't accept its command yet, as without a leader.
       const { session, listens, stall } = client;
       // A client without a login may still log in. A command that waits is refused when it is
       // dispatched again.

@@ -44,9 +44,10 @@ export function senderIn(text: string): Sender {
 }
 
 /**
- * Returns the permission checks for a script. They locate a command's keys the way all members do
- * at the given cluster `level`. `onRefusal` is called when a command is denied, but not when the
- * script merely asks whether it would be allowed.
+ * Returns the permission checks for a script. Releases can disagree about which arguments are keys
+ * (older ones don't know SET's GUARD keys, for example), so the checks use the rules of the
+ * cluster's `level`, and all members decide alike. `onRefusal` is called when a command is denied,
+ * but not when the script merely asks whether it would be allowed.
  */
 export function rightsOf(
   { userName, rules }: Sender,

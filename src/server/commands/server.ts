@@ -139,7 +139,7 @@ const forward = local(
   2,
   {
     group: 'server',
-    // Every user that may write may use this.
+    // It is in the ACL category `write`, so that a user with `+@write` may run it too.
     acl: ['connection', 'write', 'fast'],
     flags: ['fast', 'loading', 'stale', 'noscript'],
     since: '7.2.4',
@@ -174,6 +174,7 @@ function stateCommands(parts: ServerCommandParts): LocalSpec[] {
       forward,
       identityCommand(parts),
       inputCommand(parts),
+      // TGCACHE SLOTS, which is like CLUSTER SLOTS but also works with `cluster-enabled no`.
       slotsForTools(parts),
       ...memberCommands(parts),
       raiseLevelSpec,

@@ -215,7 +215,8 @@ function certainlyFits(context: ApplyContext, spec: WriteSpec, args: Args, free:
     if (agreedLimits.quickWriteBytesMax <= left && changesFewMembers(context, spec, args))
       return true;
   } else if (spec.movesValue === undefined && !needsMemory(spec, args)) {
-    // It only deletes keys or changes deadlines, or its commands are checked one by one.
+    // The write only deletes keys or changes deadlines, or it runs other commands, as EXEC does,
+    // each of which gets its own check.
     return true;
   } else if (group === 'scripting') return true;
   else if (group === 'cluster') return batchGrowthMax * ofArguments <= free;
@@ -251,7 +252,8 @@ function applyWithPages(
   // `blocks` is the slab. It throws once more than `pagesAllowed` of its pages would have memory.
   blocks.pagesAllowed = blocks.openPages + Math.max(0, pages);
   const isForMemory = pages < context.keyspace.capacity.pagesToGrow;
-  // Large members are stored outside the pages, so limit them too. Strings were already checked.
+  // If the limit comes from the node's free memory, apply it to separate buffers too, in which
+  // large members are stored. The size of a large string was already checked by memoryRefusal().
   if (isForMemory && context.keyspace.budget.bytesMax < Number.POSITIVE_INFINITY) {
     blocks.longBytesAllowed = pages * SLAB_PAGE_BYTES;
   }

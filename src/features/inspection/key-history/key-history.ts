@@ -145,6 +145,7 @@ export class KeyHistory implements HandOutListener {
 
   constructor(private readonly parts: KeyHistoryParts) {
     this.replaced();
+    // Register for changes to keys. Passing `false` would unregister.
     parts.listeners.use(this, true);
   }
 
@@ -262,7 +263,8 @@ export class KeyHistory implements HandOutListener {
     newest.tail = tail;
     newest.database = database;
     this.note(name, !isExpired);
-    // A rename reports the new name after the old one.
+    // `isNew` belongs to the next event that leaves a key in place. In a RENAME, `rename_from` for
+    // the old name comes first, so the flag must survive until `rename_to` for the new name.
     if (ring === this.rings.changed) {
       newest.isNew = this.isNew;
       this.isNew = false;

@@ -15,9 +15,10 @@ export interface KeyCount {
   /** The number of keys that the user can't export, because that would need the DUMP permission. */
   readonly notExportable: number;
   /**
-   * Only present if the request had `fence`. Null if the fence was set, so that loads that are
-   * already running can no longer store matching keys with a guarded fill. Otherwise, the reason
-   * why it wasn't set.
+   * Only present if the request had the `fence` parameter, which is for a count before a deletion.
+   * A fence makes the cluster refuse guarded fills of matching keys from loads that are already
+   * running, so they can't bring deleted keys back. Null if the fence was set. Otherwise, the
+   * reason why it wasn't set.
    */
   readonly whyNotFenced?: string | null;
   /** A random sample of the keys. */

@@ -17,7 +17,7 @@ export interface MemberChange {
   readonly node: string;
   /**
    * The node's state after the change. It is a voter (`votes`) or a learner (`learns`), was removed
-   * (`left`), or has a new peer address or incarnation (`moved`).
+   * (`left`), or has a new peer address or data directory (`moved`).
    */
   readonly now: 'votes' | 'learns' | 'left' | 'moved';
   /** True if the node was already a member before this change. */

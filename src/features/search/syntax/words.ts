@@ -49,7 +49,8 @@ export function literalOf(text: string): string {
 
 export function stemOf(word: string): string {
   if (word.length < STEMMED_BYTES_MIN || word.length > STEMMED_BYTES_MAX) return word;
-  // An empty stem would collide with the term that flags a missing value.
+  // A stem is indexed as its field's `secondMark` followed by the stem. That mark alone means that
+  // a key lacks the field, so the stem must not be empty.
   return stem(word) || word;
 }
 

@@ -51,7 +51,9 @@ export class Receiver {
       const request = Array.from({ length: args.count - 5 }, (_, at) =>
         Buffer.from(args.view(at + 5)),
       );
-      // Release this command's memory, so that the request's own reservation doesn't wait for it.
+      // This SEND has reserved part of the memory that all clients share for their input, and the
+      // HTTP request inside it is about to reserve its own. Release ours, or that might wait for
+      // it.
       client.memory.releaseCommand();
       this.forget(client);
       this.sockets.set(client, new ForwardedSocket(data, request));

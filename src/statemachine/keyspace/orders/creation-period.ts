@@ -48,8 +48,10 @@ export class CreationPeriod {
   }
 
   /**
-   * Returns true if a write to this key is part of its creation. A write that changes nothing
-   * can't prolong the creation, so it may also come in the following period.
+   * Returns true if a write to this key is part of its creation. Normally, the key must have last
+   * changed in the current period. If the write changes nothing (`isChange` is false), the previous
+   * period counts too: such a write leaves the key's version alone, so repeating it can't keep the
+   * key looking new.
    */
   includes(record: number, isChange: boolean): boolean {
     const { records } = this;
@@ -57,6 +59,8 @@ export class CreationPeriod {
     // did.
     const mark = isChange ? Num.creationAfter : Num.lastCreationAfter;
     if (!this.hasChangedSince(record, mark)) return false;
+    // Outside probation, only a persistent key counts as new. That is a key without a TTL, which
+    // the `volatile-` policies keep in no queue, even when it has just been created.
     if (records.queue(record) !== Queue.probation) return records.isPersistent(record);
     // Probation is ordered by creation, so this key is old if the next newer one is.
     const newer = records.get(record, Field.queuePrevious);

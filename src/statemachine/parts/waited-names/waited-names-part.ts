@@ -1,7 +1,8 @@
 /**
  * Registers the names of the keys that clients have blocked on as a part of the state machine. Such
- * keys are likely to be job queues, so they are never evicted. Nodes add names by logging KEEP, and
- * HAND-OUT adds its command's keys.
+ * keys are likely to be job queues, so they are never evicted. Nodes add names by logging KEEP.
+ * HAND-OUT, the logged command that runs a blocked client's command such as BLPOP, also adds that
+ * command's keys.
  */
 
 import { Level } from '../../../levels.js';
