@@ -51,8 +51,9 @@ export const agreedLimits = {
    */
   streamedValueBytesMin: 16 * KiB,
   /**
-   * A large reply may exceed `command-memory-limit` by borrowing memory that the data isn't using.
-   * That limit and the borrowed memory together may not exceed this size.
+   * A large reply may exceed `command-memory-limit` (the setting that limits one command's memory)
+   * by borrowing memory that the data isn't using. That limit and the borrowed memory together may
+   * not exceed this size.
    */
   borrowingBytesMax: 1024 * MiB,
   /**
@@ -113,7 +114,7 @@ export const agreedLimits = {
   historyRemovalsMax: 65_536,
   historyFencesMax: 1024,
   fenceBytesMax: 256,
-  /** Maximum number of prefixes in the setting `keep-prefixes`. */
+  /** Maximum number of prefixes in the setting `keep-prefixes`, whose keys are never evicted. */
   keepPrefixesMax: 100,
   /** Maximum number of members that HRANDFIELD returns if it may return one several times. */
   randomRepeatsMax: 100_000,
@@ -240,7 +241,7 @@ export const agreedLimits = {
   expirePerEntryMax: 1000,
   /**
    * Each entry frees this much memory of deleted large values. A write that allocates at least
-   * `pacedBytesMin` frees more.
+   * `pacedBytesMin` frees more, so that freeing keeps up with allocation.
    */
   bytesFreedPerEntry: 256 * KiB,
   pacedBytesMin: 64 * KiB,
@@ -310,9 +311,10 @@ export const agreedLimits = {
   /** A batch of touches also reports up to this many evicted keys that reads have missed. */
   touchMissesMax: 8192,
   /**
-   * Probation gets an adaptive share of the cache. While as many new keys arrive as the cache
-   * holds, the share is adjusted `probationPeriods` times. Apart from any growth, it shrinks by
-   * `probationShrinking` millionths of the cache, or one percentage point, in that time.
+   * Probation gets an adaptive share of the cache. In a cache of N keys, the share is adjusted
+   * `probationPeriods` times for every N new keys. Together, these adjustments subtract
+   * `probationShrinking` millionths of the cache, or one percentage point, and add the growth that
+   * is described below.
    */
   probationPeriods: 16,
   probationShrinking: 10_000,
@@ -322,8 +324,9 @@ export const agreedLimits = {
    */
   probationKeysPerLoss: 16,
   /**
-   * A client may also leave a missed key unstored because its own load has failed. To allow for
-   * that, one lost key is ignored for every this many evicted keys that clients do store again.
+   * Some keys only look lost because the client failed to fetch their values after the miss, for
+   * example from its database. To allow for that, one lost key is ignored for every this many
+   * evicted keys that clients do store again.
    */
   probationLoadsPerFailure: 32,
   /**
@@ -349,8 +352,9 @@ export const agreedLimits = {
   /**
    * A hash slot's epoch increases whenever the slot moves to another shard. It is part of a lock's
    * fencing token, a number that must grow each time the lock is granted. If both shards of a
-   * migration have lost their logs, its epoch may be forgotten. When that is possible, a repair
-   * skips this many epochs. A 64-bit token has space for 32,768 epochs.
+   * migration have lost their logs, nobody may remember the slot's latest epoch, and reusing it
+   * would repeat tokens. When that is possible, `shard repair` skips this many epochs. A 64-bit
+   * token has space for 32,768 epochs.
    */
   shardEpochsSkipped: 256,
   /**

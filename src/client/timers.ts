@@ -20,7 +20,10 @@ const real = {
   nextTick: process.nextTick,
 };
 
-/** A simulation marks its `setTimeout` with this symbol, because its timers must end with it. */
+/**
+ * tgcache's own tests run the library in virtual time, and mark their `setTimeout` with this
+ * symbol. Their leftover timers must be dropped when the test ends, and not move to the real clock.
+ */
 const isSimulated = Symbol.for('tgcache.isSimulated');
 const clearedBy = {
   setTimeout: 'clearTimeout',
@@ -95,8 +98,9 @@ export class Timer {
     const { clear, handle, kind } = this;
     const isAbandoned = faked.has(this) && currentStart(kind) !== this.startedBy;
     this.end();
-    // Clearing a timer on a discarded fake clock can corrupt that clock for the next test. But what
-    // looked like a fake may have been a wrapper around a real timer.
+    // Clearing a timer on a discarded fake clock can corrupt that clock for the next test. So an
+    // abandoned timer goes to the real clear function instead, in case the replaced function was
+    // only a wrapper that started a real timer.
     if (!isAbandoned) clear?.(handle as never);
     else if (kind !== 'setImmediate' && typeof handle === 'object') realClear(handle as never);
   }

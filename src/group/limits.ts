@@ -1,6 +1,10 @@
 /** Limits how much a node stores about other nodes. */
 
 export const groupLimits = {
-  /** Maximum number of channels, patterns or shard channels that are kept for each other node. */
+  /**
+   * Nodes tell each other which pub/sub channels and patterns their clients subscribe to. This is
+   * the most names that we store per node, counted separately for SUBSCRIBE, PSUBSCRIBE and
+   * SSUBSCRIBE.
+   */
   subscribedChannelsMax: 1_000_000,
 } as const;

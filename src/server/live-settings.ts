@@ -44,7 +44,9 @@ export class LiveSettings {
   bulkBytesMax!: number;
   /** Maximum size of one command or transaction (client-query-buffer-limit). */
   queryBytesMax!: number;
-  /** The budget of all clients (maxmemory-clients); 0 means none. */
+  /**
+   * The memory that all clients' buffers may use together (maxmemory-clients); 0 means no limit.
+   */
   clientsBytesMax!: number;
   /** The part of `clientsBytesMax` that commands in flight may take, in bytes. */
   inputBytesMax!: number;
@@ -82,11 +84,14 @@ export class LiveSettings {
   spreadsMasters!: boolean;
   /** True for `cluster-enabled no`: each node presents itself as a master without replicas. */
   isStandalone!: boolean;
-  /** Whether clients that opt in are sent to the leader with MOVING (`maint-notifications`). */
+  /**
+   * Whether clients that have asked for maintenance notifications get the push message MOVING,
+   * which tells them to reconnect to the leader (`maint-notifications`).
+   */
   movesClients!: boolean;
-  /** The value of `sentinel-master-name`. */
+  /** The name by which Sentinel clients look up the leader (`sentinel-master-name`). */
   masterName!: string;
-  /** The value of `shard-name`, which may be empty. */
+  /** The shard that this node belongs to (`shard-name`), or '' if that isn't set. */
   shardName!: string;
 
   /** The callbacks that were passed to onRefresh(). */

@@ -27,7 +27,7 @@ const commandAt = 4;
 const secretBytes = 16;
 const markLength = 8;
 const dot = 46;
-/** Maximum length of a session name, which consists of the number of the session and its secret. */
+/** Maximum length of a session's name, `ID-SECRET`. The secret comes from newSecret() below. */
 const nameLengthMax = 64;
 
 const wrongNumber = `ERR the number of an attempt must be from 1 to ${Number.MAX_SAFE_INTEGER}`;

@@ -144,7 +144,10 @@ export class TcpTransport implements Transport {
     return [...this.#peers.values()].filter((peer) => peer.usesPlainText).length;
   }
 
-  /** The connected peers that were only accepted because of this node's second secret. */
+  /**
+   * The connected peers that were only accepted because of `second-cluster-secret`, the additional
+   * secret that this node accepts while the cluster's secret is being changed.
+   */
   get secondSecretPeers(): readonly NodeId[] {
     return [...this.#peers].flatMap(([id, peer]) => (peer.usesSecondSecret ? [id] : [])).sort();
   }

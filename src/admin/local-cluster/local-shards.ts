@@ -86,7 +86,8 @@ export async function prepareShards(
     try {
       clusters.push(await prepareCluster({ ...options, dir, basePort, set }, sayFor(dir, say)));
     } catch (error) {
-      // Nothing has run yet, so undo a first start. The next attempt may use different ports.
+      // On a first start, no node has run yet, so discard the shards that we have prepared. Their
+      // files record their ports, and the next attempt may ask for different ones.
       if (before === null) for (const cluster of clusters) cluster.discard();
       throw error;
     }
@@ -152,7 +153,8 @@ export async function connectShards(
 ): Promise<readonly ShardRow[] | null> {
   const running = [];
   for (const { nodes } of clusters) {
-    // Don't use INFO, because a node that has just started may report stale state there.
+    // This gives null if the cluster isn't a shard. We don't ask INFO for that, because a node that
+    // has just started may report stale state there.
     const status = await shardStatus(nodes).catch((error: Error) => {
       if (!isNoShard(error)) throw error;
       return null;

@@ -22,7 +22,8 @@ export class StartProgress {
   stillMs(nodes: readonly NodeStatus[], nowMs: number): number {
     const leader = leaderOf(nodes);
     for (const node of nodes) {
-      // A node that is still loading its users can't report progress, so assume that it's moving.
+      // Until a starting node has loaded its ACL users, it refuses our request with LOADING. We
+      // can't see its progress then, so assume that it is making some.
       if (node.refusal?.startsWith('LOADING')) this.movedAtMs = nowMs;
       // Skip nodes that didn't respond. If they've made progress, their next reply will show it.
       if (node.applied === null || (leader !== null && isCaughtUp(node, leader))) continue;

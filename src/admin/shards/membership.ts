@@ -83,7 +83,8 @@ function freeName({ shards }: ShardsReport): string {
 }
 
 /**
- * Resolves when the shard is empty and no other shard depends on it, so its nodes can stop. With
+ * Moves the shard's slots away and removes it. Resolves when its nodes can stop, which is once the
+ * other shards know that it has left, and no longer need to ask it how a slot migration ended. With
  * `mayEvict`, the remaining shards may evict keys to make space for the ones that they take over.
  */
 export async function removeShard(

@@ -25,7 +25,11 @@ export class BlockTime {
     return time.leftMs > 0 ? time : null;
   }
 
-  /** Deducts the `ms` since the last call, if the timeout was running at both calls. */
+  /**
+   * Deducts the `ms` since the last call, if the timeout was running at both calls. `isRunning` is
+   * false while the node has yet to answer earlier commands, because the timeout only starts after
+   * those.
+   */
   count(ms: number, isRunning: boolean): void {
     if (isRunning && this.wasRunning) this.leftMs -= ms;
     this.wasRunning = isRunning;

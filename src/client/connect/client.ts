@@ -53,7 +53,10 @@ interface Work extends Pick<Operation, 'kind' | 'send' | 'commands'> {
   readonly blockTime?: BlockTime | null;
   /** Called if the operation times out after it may have been executed. */
   readonly onAbandoned?: Operation['onAbandoned'];
-  /** Returns true if `send` starts with a preliminary command, so later operations must wait. */
+  /**
+   * Returns true if `send` may first ask the node about a job that was kept from a pop that timed
+   * out. Later operations must then wait, or they could overtake this one.
+   */
   readonly asksFirst?: Operation['asksFirst'];
 }
 
@@ -237,7 +240,8 @@ class SafeClient {
     this.jobs.close(reason);
     this.subscriptions?.close(reason);
     this.subscriptions = null;
-    // node-redis counts its open clients, and this is one of them.
+    // node-redis keeps a registry of its open clients for its metrics. Call its original destroy(),
+    // which we have overridden, to remove this client from it.
     const { destroy } = Object.getPrototypeOf(this.facade) as AnyClient;
     discard({ destroy: () => destroy.call(this.facade) });
     notifySafely(() => this.facade.emit('end'));

@@ -263,7 +263,8 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     load: Loader<L>,
     options?: LoadOptions<L>,
   ): Promise<L>;
-  // For functions and classes that wrap a cache and have a type parameter for its values.
+  // In a generic function or class that wraps a cache, T is still a type parameter. TypeScript
+  // can't resolve Typed<T> or Untyped<T> there, so such callers need these three overloads.
   getOrLoad(key: string, load: Loader<T>, options?: LoadOptions<T>): Promise<T>;
   getOrLoad(
     key: string,
@@ -453,7 +454,10 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     this.reportError(new TgcacheError('CLOSED', `${text}: clear its prefix`));
   }
 
-  /** The package exports only the type of this class, so applications cannot call this. */
+  /**
+   * Gives the Keyv store access to a cache's private parts. The package exports only the type of
+   * this class, so applications cannot call this.
+   */
   static internalsOf<T>(cache: NearCache<T>): CacheInternals<T> {
     const { store, settings, counts, writes } = cache;
     const staleWhileDisconnected = (key: string) => cache.staleWhileDisconnected(key);
@@ -597,6 +601,8 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
    * simply as time passes.
    */
   private check(): void {
+    // If the cache was created under a test's fake timers, switch to the real clock once they are
+    // gone.
     this.store.refreshClock();
     noRequest.runInAsyncScope(() => this.store.reachability.check());
     const { connected } = this.stats;

@@ -28,11 +28,14 @@ const waitForOtherRelays = `SET LOCAL lock_timeout = '2s';
 /** Other clusters can't claim a prefix for this long after its relay last stored a cursor. */
 const holdSeconds = 5;
 const rowsPerDeletion = 20_000;
-/** A longer key or tag is replaced with a `clear`, which limits the size of a batch. */
+/**
+ * A longer key or tag is replaced with a `clear`, which invalidates a whole range of keys by the
+ * start of their names. That limits the size of the list that `read` returns.
+ */
 const nameCharactersMax = 2000;
 /**
- * A larger backlog clears the whole prefix even if it has few distinct names, which limits the cost
- * of a read.
+ * If more outbox rows than this are waiting, `read` clears the whole prefix, even if they only
+ * repeat a few keys or tags. That limits how many rows one call has to scan.
  */
 const scannedRowsMax = 1_000_000;
 

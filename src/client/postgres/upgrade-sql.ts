@@ -58,8 +58,9 @@ PERFORM tgcache.store_watch(ROW(name, schema_name, table_name, prefix, columns,
 const lockAttempts = 3;
 
 /**
- * Replaces the outbox's identity column with `newRowId`. This must be the last step, because it
- * blocks writers until the commit.
+ * In version 1, the outbox's `id` is an identity column, whose sequence changes the application's
+ * `lastval()`. This gives it the default `newRowId` instead, an expression that needs no sequence.
+ * This must be the last step, because it blocks writers until the commit.
  */
 export const upgradeOutbox = `
 IF pg_get_serial_sequence('tgcache.outbox', 'id') IS NOT NULL THEN

@@ -20,12 +20,17 @@ export class ShardLabel {
   }
 
   /**
-   * Returns the suffix for the log position at which the key in argument `at` is read. Once there
-   * is a second shard, the suffix is `@SHARD@EPOCH`. Client libraries up to 0.5.0 fail on it, which
-   * is safer than letting them compare positions from different logs. After `shard disable` they
-   * must work again, so the suffix is then normally empty. Locks still need the epoch for their
-   * fencing tokens, though, and get `@@EPOCH`. A lock asks for that by passing its key twice in a
-   * row, which nodes of every release accept without an extra permission.
+   * Returns the suffix to the log position that a command such as TGCACHE GET reports for the key
+   * in argument `at`.
+   *
+   * Once there is a second shard, the suffix is `@SHARD@EPOCH`. Client libraries up to 0.5.0 fail
+   * on it, which is safer than letting them compare positions from different logs.
+   *
+   * `shard disable` turns a shard back into an ordinary cluster. Those libraries must then work
+   * again, so the suffix is normally empty. But a lock's fencing token, a number that must grow
+   * each time the lock is granted, still includes the epoch. So a lock requests the suffix
+   * `@@EPOCH` by passing its key twice, as in `TGCACHE GET key key`. Nodes of every release accept
+   * that form, and it needs no extra permission.
    */
   suffixFor(args: Args, at: number): string {
     // `isAlone` means that no second shard has ever been known. A slot's epoch grows when the slot

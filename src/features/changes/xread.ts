@@ -1,7 +1,8 @@
 /**
  * Implements XREAD for the two virtual streams that expose key changes: `tgcache:changes:PREFIX`,
  * which includes values, and `tgcache:changed-keys:PREFIX`, which doesn't. Only the second accepts
- * `DELAYFILLS [PACKED]`.
+ * `DELAYFILLS [PACKED]`. With DELAYFILLS, fills and evictions don't wake a blocked reader, and are
+ * delivered later. PACKED combines each run of them into one stream entry.
  */
 
 import type { Group } from '../../group/group.js';

@@ -63,7 +63,10 @@ export class Caller implements ClientLink {
   /** Null unless another shard has forwarded the request. */
   private readonly forwarded: ForwardedSocket | null;
   isOfConsole = false;
-  /** Commands arrive through ask(), so there is no input buffer to read ahead into. */
+  /**
+   * A socket's link can buffer further commands until its client has read its replies. Here,
+   * commands arrive through ask(), so there is no such buffer.
+   */
   readonly hasInputRoom = false;
   readonly inputBytes = 0;
   private readonly commands: Args[] = [];
@@ -91,7 +94,8 @@ export class Caller implements ClientLink {
       this.forwarded === null ? input : this.forwarded.sender.isRouted ? ofShards : passingOn;
     this.memory = new RequestMemory(pool, this, server.group);
     this.client = server.connections.admit(this, ends);
-    // Limit each piece to the unread output that one client may currently have.
+    // A piece of a streamed reply may be no larger than one client's limit on unread output. That
+    // limit is a function, because it drops when memory is short.
     this.piece.allowedBytes = server.budget.unreadBytesMax;
   }
 

@@ -58,8 +58,9 @@ export class LinkConnection {
 
   /**
    * Logs in, and rejects if the node refuses or doesn't answer. It makes a round trip even without
-   * a password. Otherwise, a paused node could run our next command long after we had given up on
-   * it.
+   * a password, to check that the node is running. The operating system accepts connections for a
+   * paused node too, so our next command could otherwise wait in its socket, and run long after we
+   * had given up on it.
    */
   async login({ user, password }: LinkLogin): Promise<void> {
     const isDefault = user === '' && password === '';

@@ -134,7 +134,8 @@ async function caughtUp(
 ): Promise<boolean> {
   let untilMs = Number.POSITIVE_INFINITY;
   wait.onEnd(() => {
-    // A wait is "cut short" if it ends early because the client should leave this node.
+    // A wait is "cut short" if it ends early because the client's connection is about to close, as
+    // when this node stops. We then give up without waiting any longer for a leader.
     untilMs = clock.monotonicMs() + (wait.isCutShort ? 0 : waitingLimits.endedWaitMsMax);
   });
   while (!(await group.catchUp())) {

@@ -65,7 +65,10 @@ const ignored: ReadonlyMap<number, Shape> = new Map<number, Shape>([
   // A key's idle time in Redis Enterprise files.
   [107, ['length']],
 ]);
-/** Redis uses this opcode for modules' key metadata, and Valkey for slot migrations. */
+/**
+ * This opcode has a different meaning in each server. Redis uses it for the metadata that modules
+ * attach to a key, and Valkey for slot migrations. Both are skipped, using the two layouts below.
+ */
 const codeOfEach = 243;
 const metadata: Shape = [[4, 'module']];
 const movingSlots: Shape = ['string', ['length', 'length']];
@@ -394,8 +397,9 @@ export class RdbReader {
   }
 
   /**
-   * Skips an array value: its element count, an optional insert position, and then each element's
-   * index, type code and content.
+   * Skips a value of Redis's array type (RDB type code 28, which isn't a list). It consists of the
+   * element count, an optional insert position, and then each element's index, type code and
+   * content.
    */
   private *passElements(): Waiting {
     const count = yield* this.number();

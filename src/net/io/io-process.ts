@@ -45,9 +45,13 @@ function passed(bytes: number): void {
 class Connection {
   /** Bytes that were sent to the client, but haven't been reported to the node yet. */
   private unreported = 0;
-  /** Number of bytes that wait for the client. */
+  /**
+   * The number of reply bytes that are queued here, because the client's socket hasn't taken them.
+   */
   private unsent = 0;
-  /** Whether the node waits for the report of these bytes. */
+  /**
+   * True from the node's request for a `sent` report until all `unsent` bytes have been written.
+   */
   private isAsked = false;
   /** How many more bytes the node allows us to read. The last read may overshoot this. */
   private credit: number = limits.clientReadBytes;
@@ -102,7 +106,8 @@ class Connection {
 
   private sent(bytes: number): void {
     this.unreported += bytes;
-    // Short replies are reported with the next input.
+    // To save frames, a few sent bytes get no report of their own. Their count goes to the node in
+    // the header of this connection's next frame, usually with the client's next command.
     if (this.isAsked || this.unreported > netLimits.ioUnreportedBytes / 2)
       this.report(signals.sent);
     if (this.unsent === 0) this.isAsked = false;
@@ -150,7 +155,7 @@ function isLater(id: number, other: number): boolean {
   return ((id - other) | 0) > 0;
 }
 
-/** The descriptor that io-processes.ts passes. */
+/** The Unix socket to the node, which io-processes.ts passes as file descriptor 4. */
 const channel = new Socket({
   fd: 4,
   onread: new ReadBuffer(netLimits.ioFramesBytes).onread((bytes) => reader.read(bytes)),

@@ -107,7 +107,10 @@ export class RaftDriver {
   private willApply = false;
   /** The commit index that announcesFirst() last sent, so that it doesn't delay an entry twice. */
   private announcedThrough: LogIndex = 0;
-  /** Whether a leadership transfer was in progress when this node last acted as the leader. */
+  /**
+   * Whether a leadership transfer was in progress when this node last acted as the leader.
+   * role-log.ts reads it to tell a planned step-down from an unexpected one.
+   */
   wasTransferring = false;
   private pumpScheduled = false;
   private watchesCommit = false;
@@ -467,8 +470,8 @@ export class RaftDriver {
    * the same time, and allow for the delay (RaftCore.applyTook).
    *
    * Returns true if it has just sent the index, in which case the entry waits for the next
-   * iteration. Entries from earlier terms are assumed to be slow, because this leader hasn't
-   * examined them.
+   * iteration. Entries from earlier terms are assumed to be slow, because a leader only finds out
+   * whether commands may be slow when it proposes them itself.
    */
   private announcesFirst(entry: Entry): boolean {
     const { core } = this;

@@ -184,8 +184,9 @@ export class FlushedKeys {
   check(bytes: number): void {
     const growth = bytes - this.lastBytes;
     this.lastBytes = bytes;
-    // After the flush, trim the allocator to make up for the new keys' memory. When the snapshot
-    // has finished with the old keys, collect them.
+    // After the flush, new keys take memory on top of the old ones. To offset that, trim the
+    // allocator, which returns its free pages to the system. When the snapshot has finished with
+    // the old keys, collect them.
     if (growth > shrinkBytesMin) this.trimAllocator();
     else if (-growth > shrinkBytesMin) this.collect();
   }

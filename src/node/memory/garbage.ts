@@ -68,8 +68,9 @@ export class Garbage {
   private leastResidentBytes = 0;
   private checksAfterCommand = 0;
   /**
-   * True while a busy node is so full that clients' buffers could push it into the garbage share.
-   * It then collects more often, because being slow is better than being killed.
+   * True while a busy node is short of memory: if the clients used their whole share, its resident
+   * size would reach into the memory that the plan reserves for garbage. It then collects more
+   * often, because being slow is better than being killed.
    */
   private isShort = false;
   private isIdle = true;

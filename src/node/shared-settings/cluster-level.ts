@@ -53,7 +53,8 @@ export class ClusterLevel {
 
   /**
    * The lowest level of all members, including learners. The leader assumes the logged level for
-   * members that have not reported theirs. Other nodes leave this decision to the leader.
+   * members that have not reported theirs. Any other node assumes its own level for them, so it
+   * doesn't refuse a command on their account and leaves that to the leader.
    */
   get lowest(): number {
     return this.lowestWith(this.options.leads() ? this.logged : this.own);

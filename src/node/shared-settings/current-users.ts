@@ -2,8 +2,9 @@
  * Prevents commands from being authorized against outdated users. The client's node checks
  * permissions against the users that it has applied, which can be stale in two cases:
  *
- * A new leader may not have applied everything that earlier leaders acknowledged. It waits for
- * `known`, which also keeps it from refusing commands whose level has already been logged.
+ * A new leader may not have applied everything that earlier leaders acknowledged. So it waits until
+ * `known` is true. By then, it has also applied any entry that raised the cluster's level, so it
+ * won't refuse a command as too new if the log already allows it.
  *
  * A follower that forwards a command may be behind. The leader detects that by comparing `mark`.
  */

@@ -101,7 +101,8 @@ function findAgreement(
   isDisputed: boolean,
 ): { readonly digest: string; readonly isProven: boolean } | null {
   const diverged = findDivergedCopy(checked);
-  // Further copies of the same snapshot do not count, because the fault may be in its bytes.
+  // This excludes other nodes that received the same snapshot as `diverged`. If that snapshot was
+  // itself corrupt, they would all agree on the same wrong data.
   const predatesFault = (node: Checked) =>
     !node.before.isOut && (node === diverged || node.copiedIndex < (diverged?.copiedIndex ?? 0));
   for (const digest of new Set(checked.map(digestOf))) {

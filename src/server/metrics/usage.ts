@@ -101,7 +101,10 @@ export interface CommandSampler {
 export class UsageMeter implements ExecutionMeter {
   sampler: CommandSampler | null = null;
   private bySpec = new Map<SpecBase, CommandUsage>();
-  /** EXEC has two specifications, one for the client and one for the log. */
+  /**
+   * Specs with the same name share their counters. For example, EXEC has one spec for the client's
+   * command, and another for the transaction in the log.
+   */
   private byName = new Map<string, CommandUsage>();
   private current = new CommandUsage(false, null);
   /** Caches the last lookup, because the next command is usually the same. */
@@ -137,7 +140,8 @@ export class UsageMeter implements ExecutionMeter {
 
   /**
    * All commands that were called or refused, by full name. The nodes' internal commands are left
-   * out. Otherwise, one BLPOP would also count as the HAND-OUT and SETTLE that are logged for it.
+   * out. Otherwise, one BLPOP would also count as the internal HAND-OUT that pops its element, and
+   * the SETTLE that confirms the delivery.
    */
   get all(): ReadonlyMap<string, CommandUsage> {
     return new Map([...this.byName].filter(([name]) => this.parts.table.named(name) !== null));

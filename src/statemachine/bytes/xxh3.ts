@@ -1,7 +1,9 @@
 /**
- * The XXH3 hash from xxHash, with no seed and the default secret. Redis's DIGEST uses the 64-bit
- * variant, and IDMPAUTO the 128-bit one. Short inputs are hashed with BigInts. Those would block
- * the node for too long on large inputs, whose stripes therefore use 32-bit halves.
+ * The XXH3 hash from xxHash, with no seed and the default secret. Redis's DIGEST command uses the
+ * 64-bit variant, and XADD's IDMPAUTO option uses the 128-bit one to recognize a duplicate entry by
+ * its content. Short inputs are hashed with BigInts, but those would block the node for too long on
+ * large inputs. So the main loop, which takes 64 bytes (a "stripe") at a time, splits its 64-bit
+ * numbers into 32-bit halves.
  */
 
 const secretHex =

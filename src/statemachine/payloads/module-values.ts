@@ -9,7 +9,7 @@ import { DumpReader } from './dump-reader.js';
 
 /** The kind byte (Redis's RDB type) that the values of all modules share. */
 export const moduleKind = 7;
-/** The length of the ID of a type. */
+/** The encoded length of a type ID: RDB's one-byte marker for a 64-bit number, and its 8 bytes. */
 export const moduleIdBytes = 9;
 
 const Field = { end: 0, unsigned: 2, double: 4, string: 5 } as const;

@@ -54,9 +54,11 @@ function hasRoom(context: ReadContext, spec: WriteSpec, args: Args): boolean {
 }
 
 /**
- * A key may be larger than `maxmemory`, for example after that was lowered. It can be renamed if it
- * stays safe from eviction, or if it is a collection that was already too large. If the new name is
- * much longer than the old one, RENAME separately checks that those extra bytes fit.
+ * A key may be larger than `maxmemory`, for example after that was lowered. Returns true if the
+ * command renames such a key and may go ahead. That is so if the key can't be evicted under its new
+ * name, or if it is a collection, such as a hash, that already exceeds `maxmemory` under its old
+ * name. If the new name is much longer than the old one, RENAME separately checks that those extra
+ * bytes fit.
  */
 function isHarmlessRename(context: ReadContext, { name }: WriteSpec, args: Args): boolean {
   const { keyspace, level } = context;
@@ -68,7 +70,7 @@ function isHarmlessRename(context: ReadContext, { name }: WriteSpec, args: Args)
   // True if the new name is configured as a queue that may be evicted.
   const isReleased = keyspace.names.isEvictableQueue(args.bytes, args.start(2), args.end(2));
   if (keyspace.protection(record) === Protection.waitedFor && !isReleased) return true;
-  // A name with one of the `keep-prefixes` is protected too.
+  // The setting `keep-prefixes` lists prefixes whose keys are never evicted.
   if (keyspace.names.hasPrefix(args.bytes, args.start(2), args.end(2))) return true;
   return isTree(keyspace.typeOf(record)) && keyspace.charge(record) > maxmemory;
 }

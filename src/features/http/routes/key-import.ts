@@ -43,7 +43,8 @@ async function importKeys(exchange: Exchange): Promise<void> {
   });
   try {
     // This yields the body as it arrives. The callback says how much client memory the request
-    // needs once `received` bytes have arrived.
+    // needs once `received` bytes have arrived. The file is streamed, so that is only the size of
+    // the importer's buffers, and never more than has arrived.
     const parts = bodies.parts(exchange, (received) => Math.min(held, received));
     await importFile(parts, sender, {
       valueBytesMax: server.live.bulkBytesMax,

@@ -272,8 +272,10 @@ async function change(
     ? throwIfError(await caller.ask(command))
     : await onlyAt(caller, named.key!, await versionFor(exchange), command);
   if (reply !== null) return reply;
-  // A null reply means that nothing was written. With only If-None-Match, the key changed after our
-  // check, but its new version may satisfy the condition too. So ask the client to retry.
+  // A null reply means that nothing was written. That normally means a failed condition (412). But
+  // if we checked If-None-Match ourselves and there is no If-Match, it only shows that the key
+  // changed after our check. The new version may satisfy the condition too, so ask the client to
+  // retry.
   throw isFree || match !== undefined ? hasChanged() : busy('the key was changed in the meantime');
 }
 

@@ -39,7 +39,10 @@ export const orders = ['key', '-key', 'bytes', '-bytes', 'ttl', '-ttl'] as const
 export type SortOrder = (typeof orders)[number];
 
 export class TopKeys {
-  /** `found` counts all added keys, and `behind` counts those that sort after `after`. */
+  /**
+   * `found` counts all added keys, and `behind` counts those that sort after `after`, which is the
+   * previous page's last key, or null for the first page.
+   */
   found = 0;
   behind = 0;
   private rows: Found[] = [];

@@ -51,7 +51,8 @@ export interface NearApplication {
   readonly fills: boolean;
   /**
    * How far the slowest near cache is behind the log, in milliseconds. 0 means that it has received
-   * every change. Null if it is still loading, or tracks individual keys.
+   * every change. Null if it is still loading the existing keys, or uses CLIENT TRACKING instead of
+   * reading the change stream.
    */
   readonly behindMs: number | null;
   /** Reads as reported by the application, or null if it does not report them. */

@@ -72,7 +72,8 @@ export class Indexes implements KeyListener {
     this.cursors = new Cursors(parts.clock, parts.random, () => this.bytesMax.copied / 2);
     parts.sharedSettings.onSettings((changed) => {
       if (changed === null) return this.followDefinitions();
-      // A definition is only new if the node isn't still catching up after its start.
+      // `isNew` means that a client has just run FT.CREATE. A node that is still catching up after
+      // its start only replays definitions that were created earlier.
       const isNew = parts.sharedSettings.settingsKnown === 'current';
       for (const setting of changed) {
         if (!setting.startsWith(indexPrefix)) continue;

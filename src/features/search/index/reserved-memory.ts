@@ -9,7 +9,11 @@ import { searchLimits } from '../limits.js';
 
 /** Changes smaller than this fraction of maxmemory aren't logged. */
 const ignoredShare = 1 / 200;
-/** A build may exceed maxmemory by this fraction. The excess is what triggers evictions. */
+/**
+ * While an index is being built, keys and indexes together may exceed maxmemory by this fraction.
+ * Otherwise, a build in a full cache would stall, because keys are only evicted to make space for
+ * it once the total is over the limit.
+ */
 const excessShare = 1 / 8;
 
 export class ReservedMemory {

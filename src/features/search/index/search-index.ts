@@ -26,7 +26,10 @@ export class SearchIndex {
   readonly records: RecordTable;
   readonly rows: Rows;
   isDropped = false;
-  /** True during the initial walk after FT.CREATE, but not if FT.CREATE was replayed at startup. */
+  /**
+   * True during the initial walk after FT.CREATE, but not if FT.CREATE was replayed at startup.
+   * FT.INFO normally waits until the index is current, but may reply before this walk has finished.
+   */
   isFirstBuild = false;
   /** The number of keys that aren't indexed because of an invalid value. */
   failures = 0;

@@ -170,7 +170,8 @@ function checkFit(
         (mayEvict ? 'move fewer slots' : 'let it evict keys with --evict (EVICT in this command)'),
     );
   }
-  // `growing` lists the slots with a search index that is still being built.
+  // With shards, each search index belongs to one slot, and its memory counts toward that slot's
+  // size. `growing` lists the slots whose index is still being built, so their size isn't final.
   if (!mayEvict && space.freeBytes !== null && sizes.growing.some((slot) => hasSlot(slots, slot))) {
     throw new ShardError(
       'TRYAGAIN a search index of the slots is being built, and may not fit into the target: ' +

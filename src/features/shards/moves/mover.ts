@@ -29,7 +29,10 @@ const nextMove = ({ moves }: ShardState) => moves.find(({ outcome }) => outcome 
 
 export class Mover {
   readonly task: LeaderTask;
-  /** While this is set, a step keeps copying keys but doesn't start its handover. */
+  /**
+   * While this is set, a step keeps copying keys but doesn't hand its slots over to the target. A
+   * backup of all shards sets it.
+   */
   isPaused = false;
   private driver: StepDriver | null = null;
 
@@ -96,8 +99,9 @@ export class Mover {
 
   private async step(move: Move, target: PeerConnection): Promise<void> {
     const { log, logger, group } = this.parts;
-    // Step numbers follow the log's clock, so that a shard restored from a backup never reuses one,
-    // even if no other shard has heard of it yet.
+    // A shard that is restored from a backup forgets its later steps, so a plain counter would
+    // reuse their numbers. Following the log's clock prevents that, without relying on any other
+    // shard to remember them.
     const step = Math.max(log.known().steps + 1, Math.floor(group.clockMs));
     const answer = await log.apply('begin', { step, slotsMax: shardLimits.stepSlotsMax });
     const { giving } = log.known();

@@ -289,8 +289,9 @@ export class BloomFilter extends Collection implements Shape {
   }
 
   /**
-   * Reports the changed byte ranges to the listener, in place of a member's name. Many ranges are
-   * packed into one name, because a value with too many changed names is sent in full.
+   * Reports the changed byte ranges to the listener. It expects the name of a changed member, such
+   * as a hash field, but a filter has no names, so the ranges are encoded as one. Many ranges share
+   * one name, because a link sends the whole value if too many names have changed.
    */
   reportChanges(): void {
     const { changed, listener } = this;

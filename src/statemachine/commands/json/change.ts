@@ -123,7 +123,8 @@ export class Change {
     try {
       isChanged = edit();
     } catch (error) {
-      // After any other error, such as one at a capacity, the keyspace undoes the command.
+      // After any other error, such as running out of memory pages, the keyspace rolls back the
+      // whole command, so there is nothing to discard.
       if (error instanceof Refusal) this.discard();
       throw error;
     }

@@ -29,7 +29,9 @@ export const pieceEntries = 100;
 /** Returns the timestamp to store for consumers and pending entries, on the log's clock. */
 export const storedMs = ({ nowMs }: ReadContext) => Math.floor(nowMs);
 
-/** The delivery count that XNACK FATAL assigns. */
+/**
+ * The highest delivery count. XNACK's FATAL mode assigns it to mark an entry as failed for good.
+ */
 export const deliveriesMax = 2n ** 63n - 1n;
 
 /** Increments a delivery count, but leaves the XNACK FATAL marker unchanged. */
@@ -94,7 +96,8 @@ export function changeGroup(
   };
   changeStream(context, args, reply, shrinking, changeFound, key);
   const { listener } = context.keyspace;
-  // Report the group's change separately, because it may not have caused an event.
+  // Links and exports need every change to a group, including those that cause no keyspace
+  // notification, such as XACK. So they get this separate report.
   listener?.regrouped?.(args.bytes, args.start(key), args.end(key), context.database);
 }
 

@@ -14,8 +14,9 @@ import { idBytes, joined, Kind, readHead } from './stream-payload.js';
 const timeBytes = 8;
 
 /**
- * `payload` must come from dumpStream(). `onLost` receives the name of each feature that is
- * dropped, which `newerParts` lists by the command that uses it.
+ * `payload` must come from dumpStream(). `onLost` receives a description of each kind of state that
+ * is dropped, such as "the state of entries that XNACK has released". These texts are in
+ * `newerParts`, keyed by the command that sets that state.
  */
 export function olderDump(payload: DumpReader, onLost: (part: string) => void): Uint8Array {
   const parts: Uint8Array[] = [];

@@ -223,7 +223,8 @@ export function readEntries(payload: DumpReader, add: AddEntry): boolean {
 /**
  * Returns an upper bound on the bytes that RESTORE spends repeating field names, without
  * decompressing anything. A node stores its names once, but each of its short entries may end up in
- * its own block with a copy of them. The worst case is when the names make up half the node.
+ * its own block with a copy of them. The worst case is when the names make up half the node. For a
+ * node of L bytes, that is L/2 bytes of names, copied for each of L/2/`entryBytesMin` entries.
  */
 export function repeatedNameBytes(payload: DumpReader): number {
   let bytes = 0;
@@ -317,7 +318,8 @@ export function readFacts(
 ): boolean {
   const facts = readHead(payload);
   if (facts === null || facts.lastId < stream.newestId) return false;
-  // Redis 5 wrote payloads with a wrong number of entries, and all versions load them.
+  // Redis 5 wrote payloads with a wrong entry count, and all Redis versions load them. So the count
+  // needn't match, unless it is positive and there are no entries at all.
   if (facts.count > 0 && stream.count === 0) return false;
   const { lastId, deletedId } = facts;
   const added = payload.kind === Kind.first ? BigInt(stream.count) : facts.added;

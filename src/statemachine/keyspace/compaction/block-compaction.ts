@@ -17,8 +17,9 @@ const holeShare = 1 / 32;
 /**
  * After this many consecutive passes that left at least half of their pages in use, the remaining
  * blocks are considered immovable. One such pass isn't enough, because it may have missed blocks
- * that writes moved in the meantime. Releasing exactly half doesn't count as success, because the
- * released page may be the one that the previous pass opened.
+ * that writes moved in the meantime. Releasing exactly half, such as one page out of two, doesn't
+ * count as success. The previous pass may have opened that page to hold the blocks that it moved,
+ * in which case the two passes have gained nothing.
  */
 const futilePassesMax = 2;
 /** Immovable blocks are retried once the total charge drops below this fraction of what it was. */

@@ -25,7 +25,10 @@ export class RecordCompaction {
     this.ints = state.header.ints;
   }
 
-  /** The number of stored records without a key, including timers. */
+  /**
+   * The number of records that take memory but have no key. Besides free records, that includes
+   * timers, which are the records that schedule the expiry of hash fields.
+   */
   private get keyless(): number {
     return this.ints[Int.recordLimit]! - this.nums[Num.omittedRecords]! - this.ints[Int.size]!;
   }

@@ -1,6 +1,7 @@
 /**
- * What the parts of compaction cost, in steps of about 15 ns. The costs include the copies that an
- * open snapshot view needs, because the work of an entry must be the same on all nodes.
+ * What the parts of compaction cost, in steps of about 15 ns. A node that is writing a snapshot has
+ * to copy bytes before it changes them. The costs include those copies even on a node that isn't,
+ * because an entry must do the same amount of compaction on all nodes.
  */
 export const Steps = {
   /** Inspecting a record, a page or an item. */

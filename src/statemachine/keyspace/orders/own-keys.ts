@@ -1,7 +1,8 @@
 /**
  * Keeps a write from evicting the very keys that it needs space for (rule 7 in
  * ../eviction/README.md). Every change gives its key the next version number. So a single version
- * in the header identifies all keys written since the limits were last met, however many there are.
+ * in the header identifies all keys written since the cache was last within `maxmemory` and
+ * `maxkeys`, however many there are.
  */
 import { type Header, Int, Num } from '../memory/header.js';
 import { Field, type RecordTable } from '../records/record-table.js';

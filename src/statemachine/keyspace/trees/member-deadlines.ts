@@ -15,6 +15,11 @@ export const DEADLINE_BYTES = 6;
 /** The latest deadline of a member, the same as in Redis. */
 export const DEADLINE_MAX_MS = 2 ** 46 - 1;
 
+/**
+ * A large hash has an index of its deadlines in the same tree as its fields. The index's items
+ * start with a deadline, and the fields' items with a 31-bit hash code, so this bit makes the index
+ * sort after all fields.
+ */
 const ALWAYS = 0x80;
 const BY_WALL = 0x40;
 const WORD_RANGE = 2 ** 32;

@@ -18,7 +18,8 @@ export class GrowingText {
     this.bytes += sizes.string + 2 * part.length;
     this.machine.budget.need(this.bytes);
     this.machine.checkLength(this.bytes / 2);
-    // The part is temporary, so it is recorded as garbage rather than as memory that stays.
+    // The part is temporary, so it isn't charged as memory that stays. noteGarbage() only tells the
+    // node how much garbage is building up, so that it can run a garbage collection in time.
     this.machine.budget.noteGarbage(sizes.string + part.length);
     return part;
   }

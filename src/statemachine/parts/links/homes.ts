@@ -36,7 +36,11 @@ export interface Home {
   readonly epoch: number;
   /** The lineage that the epoch belongs to. Homes from before `Level.homeLineages` have none. */
   readonly line?: string | undefined;
-  /** The link that last wrote the keys, if that isn't the last cluster in `via`. */
+  /**
+   * The link that last wrote the keys. A link is named after its source, so that is normally the
+   * last name in `via`, and this field is absent. It is needed when news of a move has emptied
+   * `via`.
+   */
   readonly link?: string | undefined;
   /**
    * Set for a link added without REPLACE, until a scan has confirmed that it won't overwrite any

@@ -105,8 +105,9 @@ function apply(context: ApplyContext, args: Args, reply: ReplySink): void {
   // True if homes have lineages, in which case the batch must match the settings' version.
   const hasLines = context.level >= Level.homeLineages && next.version !== undefined;
   if (hasLines && next.version !== links.get(versionSetting)) return reply.error(changedError);
-  // A full copy doesn't report the source's deletions of keys that we don't have. So fence the
-  // history of removals, which refuses the guarded fills that are in progress.
+  // This batch starts a full copy, which only sends the keys that exist. If the source has deleted
+  // a key that we don't have, we never find out, although that deletion should make a guarded fill
+  // of the key fail. So add a fence, which refuses all guarded fills in progress.
   if (next.copies !== null && next.copies !== 'keep') keyspace.history.fence();
   // `changes` counts all modifications of keys, so it tells which keys are written after this.
   const since = keyspace.changes;
