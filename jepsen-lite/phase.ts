@@ -100,8 +100,8 @@ async function runNemesis(
   load: Load,
 ): Promise<Times & { readonly late: readonly string[] }> {
   await pause(beforeHarmMs);
-  // Start timing the gaps between acknowledged writes. The prober stops writing if the fault
-  // affects a majority.
+  // The prober is a client that writes through every node, and times the gaps between acknowledged
+  // writes. It stops writing if the fault affects a majority, since no write can succeed then.
   load.prober.begin(nemesis.hits === 'majority');
   await nemesis.run(harm);
   const gapMs = load.prober.end();

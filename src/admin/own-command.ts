@@ -2,7 +2,7 @@
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-/** The script of this program. Tests replace it. */
+/** The path of this program's entry script. Local clusters start their nodes with it by default. */
 export const ownScript = fileURLToPath(new URL('../../cmd/tgcache-node.js', import.meta.url));
 
 export const defaultDir = './tgcache-data';

@@ -154,7 +154,8 @@ export function decodePublished(reader: ByteReader): Published {
 /**
  * Builds a message that tells a peer how many Pub/Sub subscribers this node has, per channel or
  * pattern. The caller can watch `length` to split a long list across several messages. `says` is a
- * header byte whose meaning is up to the caller.
+ * header byte that the caller defines: it marks the message as a request for the peer's list, the
+ * start of a full list, or an update (node/members/subscriber-exchange.ts).
  */
 export class SubscribersWriter {
   private readonly message = begin('listeners');
@@ -167,7 +168,10 @@ export class SubscribersWriter {
     return this.message.length;
   }
 
-  /** Adds a subscriber count. `table` identifies the kind of subscription that `name` is for. */
+  /**
+   * Adds a subscriber count. `table` is 0 for a channel, 1 for a pattern, and 2 for a shard
+   * channel.
+   */
   add(table: number, count: number, name: string): void {
     this.message.u8(table);
     this.message.u32(count);
@@ -191,7 +195,10 @@ export function decodeSubscribers(reader: ByteReader) {
 /** A change to the cluster-wide settings, which a follower sends to the leader. */
 export interface SharedChange {
   readonly id: number;
-  /** Identifies the version of the ACL users against which the follower checked permissions. */
+  /**
+   * A fingerprint of the ACL users against which the follower checked the client's permissions. The
+   * leader refuses the change if its own users differ.
+   */
   readonly usersMark: number;
   /** The settings' names and new values. */
   readonly pairs: readonly (readonly [string, string])[];

@@ -7,7 +7,7 @@ import { Packr } from 'msgpackr';
 import { TgError } from '../errors.js';
 import { crc32 } from './checksums.js';
 
-/** The version of all records that have not changed since the first release. */
+/** The version that the first release wrote. Records whose format hasn't changed still use it. */
 const firstVersion = 2;
 const headBytes = 5;
 const packr = new Packr({ useRecords: false });

@@ -3,7 +3,7 @@
  * the socket to the log, and on to the keyspace, without allocating a Buffer or a string per
  * argument. The request parser and the log's batch reader reuse their Args, so it's only valid
  * until they read the next command. Argument 0 is the command's name, as in Redis's argv. It is
- * empty in commands that come from the log.
+ * empty in commands that come from the log, which stores a numeric opcode instead of the name.
  */
 import { limits } from '../limits.js';
 import { widened } from './growing-arrays.js';

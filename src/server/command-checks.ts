@@ -38,7 +38,8 @@ export function resolve(spec: AnySpec, args: Args, isQueued: boolean): AnySpec |
   if (!arityFits(spec.arity, args.count)) return wrongArity(spec.name);
   if (spec.kind !== 'local') return spec;
   if (spec.subcommands === undefined || args.count < 2) {
-    // With some arguments, a local command is replaced by a command that runs on the keyspace.
+    // A local command may only handle some of its forms. For example, XREAD with BLOCK is local,
+    // but an ordinary XREAD gets the spec that reads the keyspace through the group.
     return spec.keyspaceSpec?.(args, isQueued) ?? spec;
   }
   const given = args.text(1, shownMax);

@@ -92,9 +92,10 @@ export const serverLimits = {
   /** The console picks the slow commands that it shows from this many newest slow log entries. */
   slowCommandsSeenMax: 10_000,
   /**
-   * Limits for clients that use CLIENT MAINT_NOTIFICATIONS: the time in which they are asked to
-   * move, and the maximum time that a stopping node waits for them. Clients that connect to a fixed
-   * address reconnect after half of that time.
+   * With CLIENT MAINT_NOTIFICATIONS, a client gets a MOVING message when it should switch to
+   * another node. `movingSeconds` is the time that the message gives it, and `drainMovingMsMax` is
+   * the longest that a stopping node waits for such clients. A client that reconnects to its
+   * configured address, instead of one from the message, does so after half of `movingSeconds`.
    */
   movingSeconds: 10,
   drainMovingMsMax: 10_000,
@@ -104,8 +105,9 @@ export const serverLimits = {
    */
   shortLivedMsMax: 10_000,
   /**
-   * How long `listen-when-ready` keeps the client port closed on a loaded node that finds no
-   * leader, and on a node that makes no progress for any other reason.
+   * The `listen-when-ready` setting keeps the client port closed until the node can serve. The port
+   * opens anyway after the first time if the node has loaded its data but finds no leader, and
+   * after the second if it makes no progress for any other reason.
    */
   closedLeaderlessMsMax: 10_000,
   closedStuckMsMax: 60_000,

@@ -17,7 +17,10 @@ import { limits } from '../limits.js';
 import type { Entry, LogIndex } from '../raft/types.js';
 import type { EntrySpan } from './log-scan.js';
 
-/** The page size of the operating system. Writes of whole pages never wait for each other. */
+/**
+ * The operating system's page size. Records are padded to it, so that concurrent writes never share
+ * a page, which could make one wait for the other.
+ */
 export const blockBytes = 4096;
 export const saltBytes = 8;
 

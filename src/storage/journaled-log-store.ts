@@ -35,7 +35,10 @@ export interface JournaledLogStoreOptions extends LevelDbLogStoreOptions {
  */
 const outlineMark = Buffer.from('outline');
 
-/** Versions that support only one generation must not open a log with several. */
+/**
+ * The format version of the stored list of generations. Version 2 held a single salt. Code that
+ * only knows that version refuses this one, instead of misreading a log with several generations.
+ */
 const generationsVersion = 3;
 
 export class JournaledLogStore implements LogStore {

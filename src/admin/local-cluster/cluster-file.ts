@@ -84,6 +84,7 @@ export function readClusterFile(dir: string): ClusterFile | null {
 export function clusterIn(dir: string): ClusterFile {
   const cluster = readClusterFile(dir);
   if (cluster !== null) return cluster;
+  // If `dir` holds several shards, this throws an error that asks the operator to choose one.
   refuseShards(dir);
   throw new CommandError(
     `${dir} contains no cluster; to start one: ${clusterCommand(dir, 'start')}`,
@@ -154,8 +155,8 @@ export function placesEver(dir: string, cluster: ClusterFile): readonly NodeLoca
 /**
  * Returns the `tgcache-node` arguments that start a node. Once the cluster has grown, every node
  * gets --join instead of --initial-cluster. Otherwise, the original nodes could form a second
- * cluster if they lost their data. A node that still has its data uses the same addresses to find
- * its peers.
+ * cluster if they lost their data. A node that still has its data is already a member, and uses the
+ * --join addresses to find its peers.
  */
 export function nodeArguments(
   place: NodeLocation,

@@ -99,8 +99,10 @@ async function refuseOldData(dir: string, clusters: readonly LocalCluster[]): Pr
 /** Runs the repair that lets restored shards serve. Call it once their nodes are running. */
 export async function resumeShards(clusters: readonly LocalCluster[], say: Say): Promise<void> {
   const via = clusters.map(({ places }) => formatHostPort(places[0]!.client));
+  // `lost` would name shards that will never run again, and `via` has an address for each shard.
   await repairShards(clusters[0]!.nodes, { lost: [], via }, (shards) => {
-    // `hasOldUsers` means that the shared users had to be taken from a backup.
+    // `hasOldUsers` means that the ACL users that all shards share came from a backup. The warning
+    // tells the operator to revoke again any access that was revoked after that backup.
     if (shards.some(({ hasOldUsers }) => hasOldUsers)) say(oldUsersText);
   });
   for (const cluster of clusters) {

@@ -64,7 +64,10 @@ export interface ShardsReport {
   readonly self: string;
   /** Older releases omit the optional fields in this type. */
   readonly sharesUsers?: boolean;
-  /** The name of the shard that orders changes to shared users. */
+  /**
+   * The name of the shard that logs each change to the shared users first, and so decides the order
+   * in which all shards apply those changes.
+   */
   readonly orderingShard?: string | null;
   /** The users that `shard block` has locked out. */
   readonly blockedUsers?: readonly string[];
@@ -154,7 +157,11 @@ export function problemsIn({
   ].filter((problem) => typeof problem === 'string');
 }
 
-/** Returns a warning for each shard with nodes that lack the `shard-name` setting. */
+/**
+ * Returns a warning for each shard with nodes that lack the `shard-name` setting. That setting is
+ * how a node that has lost its data knows that it belongs to a shard. Without it, the node would
+ * act as an unsharded cluster, and accept keys in all slots.
+ */
 export function missingNames(shards: readonly ShardRow[]): string[] {
   return shards
     .filter(({ report, isRemoved }) => !isRemoved && report?.unnamedNodes?.length)

@@ -15,8 +15,9 @@ const waysPerSet = 4;
 const setsPerKey = 0.4;
 
 /**
- * `cold` is a key that was evicted from the probation queue, where new keys start. `hot` is a
- * useful key that was invalidated. Null means that the key isn't remembered.
+ * `cold` is a key that was evicted from the probation queue, where new keys start. `hot` is a key
+ * that was invalidated after it had been used or had reached the main queue. Null means that the
+ * key isn't remembered.
  */
 export type Ghost = 'cold' | 'hot' | null;
 

@@ -166,8 +166,8 @@ export class NearStore<T> implements FeedsUser {
    */
   private clock = performance;
   /**
-   * The log position where each feed began, from its first mark on. Earlier changes may not have
-   * been reported.
+   * For each shard, the log position of its feed's first mark. Changes before that position may not
+   * have been reported.
    */
   private readonly feedStarts = new Map<ShardId, LogPosition>();
 
@@ -534,8 +534,8 @@ export class NearStore<T> implements FeedsUser {
     this.errors.recovered();
     for (const each of received) {
       const { event, key, position } = each;
-      // A `packed` entry holds several fills and evictions. An entry without a key is a flush,
-      // unless it is a `place`.
+      // A `packed` entry holds several fills and evictions. An entry without a key means that the
+      // whole database was flushed, unless it is a `place`, which only advances the feed's ID.
       if (event === 'mark') this.settle(position, sentAtMs);
       else if (event === 'packed') unpack(each, this.keyspace.prefixBytes, this.takePacked);
       else if (key !== null) this.takeChange(this.keyspace.keyOf(key), event, position);
@@ -560,6 +560,7 @@ export class NearStore<T> implements FeedsUser {
     if (!this.isClosed && error !== unproven) this.errors.report(error);
   };
 
+  /** Returns the statistics for the web console, which a feed sends with `TGCACHE NEAR`. */
   stats(): Readonly<Record<string, string | number>> {
     const { hits, misses } = this.parts.listener.counts;
     const reads = hits + misses;

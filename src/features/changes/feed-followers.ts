@@ -123,6 +123,7 @@ export class FeedFollowers {
     // position of the first one that may.
     const { hasNews, firstDelayed, byteLength } = read;
     const isReleased = firstDelayed !== null && !isAfter(firstDelayed, released);
+    // All waiting reads have an equal share of `delayedBytesMax` for the changes that they delay.
     const isLarge = byteLength * this.reads.size > changeLimits.delayedBytesMax;
     if (hasNews || isReleased || isLarge) this.ready.add(read);
   }
@@ -181,7 +182,10 @@ export class FeedFollowers {
     this.ready.delete(read);
   }
 
-  /** Returns true if the read is one of these and must be answered in the next run. */
+  /**
+   * Schedules an urgent read to be answered in the next run(). Returns false if it isn't urgent, or
+   * isn't waiting here.
+   */
   resume(reader: Reader): boolean {
     // An urgent read must be answered without waiting for more changes.
     if (!reader.isUrgent || !this.reads.has(reader as FeedRead)) return false;

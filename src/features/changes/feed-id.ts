@@ -31,8 +31,9 @@ export interface FeedPlace {
 export const behindAll = 5_000_000;
 const placeMax = 9_999_999;
 /**
- * The value of `due` when the scan finished at this log index. It exceeds every record number, so
- * IDs keep increasing.
+ * The value of `due` for a complete scan, in IDs with the same log index as the scan's last keys.
+ * Going back to 0 would make those IDs smaller than the previous ones. This exceeds every record
+ * number, so IDs keep increasing.
  */
 const allGiven = 920_000_000;
 /** Number of digits of the second number after the part for `due`. */

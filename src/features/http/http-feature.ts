@@ -6,7 +6,10 @@ import type { OtherShards } from './forwarding/other-shards.js';
 import type { Metric } from './metric.js';
 import type { Route } from './route.js';
 
-/** The handlers find the parts of their feature in `exchange.parts`. */
+/**
+ * A feature with HTTP routes or metrics. `Parts` is the object that the feature's create() returns,
+ * and its handlers receive that object as `exchange.parts`.
+ */
 export interface HttpFeature<Parts extends Extension = Extension> extends Feature<Parts> {
   readonly routes?: readonly Route<Parts>[];
   /** Returns null unless requests are forwarded to other shards. At most one feature has this. */

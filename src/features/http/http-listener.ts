@@ -53,6 +53,7 @@ export interface HttpListenerOptions {
   readonly names: readonly string[];
   /** If null, the port serves plain text. */
   readonly tls?: ServerTls | null;
+  /** Logs connections that are refused because they use TLS on a plain-text port. */
   readonly refusals?: Pick<RefusalLog, 'refused'>;
   /**
    * Called if the port is in use. The node then runs without HTTP. If absent, open() fails instead.
@@ -153,10 +154,10 @@ export class HttpListener implements ClientListener {
   check(): void {}
 
   /**
-   * Accepts no more connections and answers further requests on the open ones with `Connection:
-   * close`, because a request that arrives while its connection is closed would fail. Resolves when
-   * all connections are closed, or when clients that are not idle have had enough time to receive
-   * the notice.
+   * Stops accepting connections, and answers further requests on the open ones with `Connection:
+   * close`. Closing them immediately would fail any request that is already on its way. Resolves
+   * when all connections are closed, or after `httpLeaveMsMax`, by which time active clients have
+   * had a chance to see that header.
    */
   async leave(): Promise<void> {
     const { clock } = this.server;

@@ -84,7 +84,10 @@ interface WaitingClient {
   isAnswered: boolean;
   /** The monotonic time at which the wait timed out or was withdrawn, or null until then. */
   endedMs: number | null;
-  /** True if the log decides how the wait ends, and stores that in the session of the client. */
+  /**
+   * True once a numbered wait has timed out. This node then logs the command one last time, and the
+   * client's session stores the result: an element if there is one, and otherwise nil.
+   */
   endsInLog: boolean;
   /** True if another wait of this attempt has got an answer, and this one has asked for it too. */
   asksForAnswer: boolean;
@@ -128,7 +131,10 @@ function mayHaveMoved(waiting: WaitingClient): boolean {
 
 export class WaitingClients implements HandOutListener, BlockingWrites {
   readonly queue: WaitQueue;
-  /** The name of this process in the state. */
+  /**
+   * The node's ID plus a random suffix, which identifies this process in the replicated state, for
+   * example as the holder of a handed-out element.
+   */
   private readonly owner: string;
   private readonly waits = new Map<number, WaitingClient>();
   /** The newest wait of each client. */
@@ -208,7 +214,10 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
     return names;
   }
 
-  /** Returns the number of the client (clients/senders.ts), or 0 if it is not at this node. */
+  /**
+   * Returns the number by which key histories identify a wait's client as the author of a change
+   * (server/clients/senders.ts), or 0 if that client isn't on this node.
+   */
   senderOf(owner: string, wait: number): number {
     return owner === this.owner ? (this.waits.get(wait)?.client.sender ?? 0) : 0;
   }

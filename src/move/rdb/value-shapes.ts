@@ -64,7 +64,10 @@ const shapes: ReadonlyMap<number, Shape> = new Map<number, Shape>([
   [valkeyKinds + 22, [['string', 'string', 8]]],
 ]);
 
-/** Returns the layout for a type code from `kindOf`, or null if the type is unknown. */
+/**
+ * Returns the layout for an RDB type code, or null if the type is unknown. For Valkey's own types,
+ * the caller must already have added `valkeyKinds` to the code.
+ */
 export function shapeOf(kind: number): Shape | null {
   return shapes.get(kind) ?? null;
 }

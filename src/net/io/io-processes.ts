@@ -22,7 +22,10 @@ import { RemoteSocket } from './remote-socket.js';
 
 const minuteMs = 60_000;
 
-/** The compiled program, also for tests, which load the source of this file. */
+/**
+ * The path of the script that an I/O process runs. Tests load this file as TypeScript, but the
+ * process needs compiled code, so they get the script from `dist/`.
+ */
 const ownProgram = fileURLToPath(
   new URL(
     import.meta.url.endsWith('.ts') ? '../../../dist/src/net/io/io-process.js' : './io-process.js',
@@ -228,7 +231,8 @@ export class IoProcesses {
     try {
       child = fork(this.options.program ?? ownProgram, [], {
         stdio: ['ignore', 'ignore', 'inherit', 'ipc', 'pipe'],
-        // Otherwise the process would have the flags of the node, such as those for profiling.
+        // The process triggers its own garbage collections, which needs `--expose-gc`. Setting
+        // `execArgv` also keeps it from inheriting the node's flags, such as those for profiling.
         execArgv: ['--expose-gc'],
       });
     } catch (error) {

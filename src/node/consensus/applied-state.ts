@@ -24,6 +24,7 @@ export class AppliedState {
    * True after a consistency check has found this state wrong, until a later one finds it correct.
    */
   isWrong = false;
+  /** How much of its data a starting node has loaded, for INFO and for clients that are waiting. */
   readonly loadingProgress: Loading;
   /** Bytes received of a snapshot from the leader, or null if none is being received. */
   receivedBytes: number | null = null;
@@ -65,7 +66,10 @@ export class AppliedState {
     this.machine.keyspace.listen(listener);
   }
 
-  /** Sets the host that gives scripts access to data outside of the state. */
+  /**
+   * Sets the object through which Lua scripts reach the rest of the node, for example to check ACL
+   * permissions, publish messages and report their commands to MONITOR.
+   */
   hostScripts(host: ScriptHost): void {
     this.scriptHost = host;
     this.machine.scripts.host = host;
@@ -122,7 +126,10 @@ export class AppliedState {
     this.signal.changed();
   }
 
-  /** Tells the key listener that some node had wrong data, so its consumers must start over. */
+  /**
+   * Tells the key listener that a consistency check has found wrong data on some node. Clients that
+   * follow key changes, such as near caches, may have received that data, so they must start over.
+   */
   distrustReaders(): void {
     this.listener?.distrusted?.();
   }

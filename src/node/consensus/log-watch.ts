@@ -47,7 +47,7 @@ class NotesRing {
     // An entry that was committed before the recording began has no commit time.
     const isTimed = cameMs !== undefined && committedMs >= cameMs;
     this.tookMs[at] = isTimed ? committedMs - cameMs : Number.NaN;
-    // Both counters start again at 0 after a snapshot.
+    // Loading a snapshot creates a new keyspace with both counters at 0, so they can go down.
     this.expired[at] = Math.max(0, expired - this.expiredBefore);
     this.evicted[at] = Math.max(0, evicted - this.evictedBefore);
     this.expiredBefore = expired;
@@ -106,7 +106,10 @@ export class LogWatch implements LogReport {
   private endWatch = () => {};
   /** Milestones of the applied log, newest first. */
   private known: LogMilestone[] = [];
-  /** Number of the newest milestones that are not yet followed by a command. */
+  /**
+   * How many of the newest milestones no command has followed yet. The next command's timestamp may
+   * still correct their times (see timeMilestones()).
+   */
   private untimed = 0;
   /** The corrections of the wall clock, newest first. */
   private shifts: readonly WallShift[] = [];

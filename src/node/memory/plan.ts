@@ -16,6 +16,7 @@ export interface Demands {
   readonly clientsBytes: number;
 }
 
+/** The memory that the main process needs for itself, including the log's buffers. */
 const programBytes = 140 * MiB;
 const ioProcessBytes = 30 * MiB;
 /** The part of the heap for the program, its clients and the stored scripts. */

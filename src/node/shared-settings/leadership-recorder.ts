@@ -52,8 +52,8 @@ export class LeadershipRecorder {
   constructor(private readonly options: LeadershipRecorderOptions) {}
 
   /**
-   * Called when this node becomes the leader. It queries its peers immediately, because the
-   * previous leader may be about to exit.
+   * Called when this node becomes the leader. It immediately asks its peers for their counts of
+   * writes with an unknown outcome, because the previous leader may be about to exit.
    */
   elected(): void {
     this.checksLeft = checksMax;

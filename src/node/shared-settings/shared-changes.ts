@@ -82,7 +82,10 @@ export class SharedChanges {
     }
   }
 
-  /** Retries waiting changes, because the role, leader or capacity has changed. */
+  /**
+   * Retries waiting changes. Call it when this node's role or the leader may have changed, or when
+   * an overloaded node may be able to accept operations again.
+   */
   readonly changed = () => {
     for (const retry of [...this.waiting]) retry();
   };

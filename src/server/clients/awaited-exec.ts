@@ -18,7 +18,8 @@ export class AwaitedExec extends HeldReply {
 
   /** The base class holds the reply, so that `onOutcome` can run before the client receives it. */
   constructor(readonly onOutcome: (isDiscarded: boolean) => void) {
-    // Nothing in the log depends on this reply, so it may stream as much as a read's reply.
+    // With `read`, a large reply refers to values in the keyspace instead of copying them. That
+    // suits a transaction's writes too, because nothing in the log depends on this reply.
     super({ of: 'read' });
   }
 

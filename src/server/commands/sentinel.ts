@@ -110,8 +110,8 @@ function listReplicas(
   if (!live.isStandalone) return list(replicaNodes(seen), 'slave', seen, reply);
   // A transaction cannot wait for other nodes.
   if (client.session.queued !== null) return reply.array(0);
-  // Tells the nodes to report their real role to this client, and returns the IDs of those that
-  // will.
+  // With `cluster-enabled no`, followers call themselves masters. announce() asks them to report
+  // their real role to this client's next connections, and returns the IDs of those that will.
   return shownRole.announce(client).then((ids) => {
     const ready = replicaNodes(seen).filter(({ id }) => ids.has(id));
     list(ready, 'slave', seen, client.reply);

@@ -111,7 +111,8 @@ export class Budget {
     return this.bytesMax - this.bytes - this.undoBytes - this.replyBytes - this.messageBytes;
   }
 
-  // Commands must not be interrupted, so the following methods for them never throw.
+  // The following methods are for commands. They return an error text instead of throwing it,
+  // because an exception could interrupt a command halfway through a change.
 
   /**
    * Returns true if this much memory is left, if necessary after excluding the script's garbage.
@@ -334,7 +335,11 @@ export class Budget {
   }
 }
 
-/** Unlike other capacity errors, this only interrupts a command where it can still clean up. */
+/**
+ * Thrown when an `Allowance` runs out. Other capacity errors can interrupt a write halfway through
+ * a change, which must then be undone. This one only comes from a command's own calls to the
+ * allowance, so the command can catch it, clean up and reply with the error.
+ */
 export class AllowanceError extends CapacityError {}
 
 /**

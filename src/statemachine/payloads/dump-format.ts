@@ -133,7 +133,10 @@ export function dumpedTime(timeMs: number): Uint8Array {
   return bytes;
 }
 
-/** Returns the kind of the value in a payload as it is known at this level of the cluster. */
+/**
+ * Returns the kind of the value in a payload. If the cluster's level is below `valkeyPayloads`, a
+ * Valkey payload isn't recognized as such, and its kind is read as one of Redis's.
+ */
 export function kindOfDump(payload: Uint8Array, level: number): number {
   const kind = payload[0]!;
   const at = payload.length - footerBytes;

@@ -70,7 +70,8 @@ export function replyItems(
 ): void {
   if (count === 0) return;
   tree.seekAt(from);
-  // Counting the items takes a pass over the root, which a small tree doesn't need.
+  // Estimate the reply's size from the average item. `tree.size` has to add up the counts of the
+  // root's children, so skip the estimate if the whole tree is too small to be streamed.
   const length =
     tree.charge < agreedLimits.streamedPieceBytes ? 0 : (tree.charge / tree.size) * count;
   if (length > agreedLimits.streamedPieceBytes && reply.defers(length)) {

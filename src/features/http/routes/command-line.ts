@@ -1,4 +1,8 @@
-/** Runs one command for a command line. The answer preserves the reply types of Redis. */
+/**
+ * Implements `POST /v1/command`, which runs one command for an interactive prompt like redis-cli's.
+ * The JSON response preserves Redis's reply types, so that the prompt can tell a status from a
+ * string or an integer.
+ */
 
 import { wordJson } from '../../../move/json/utf8-text.js';
 import type { Reply } from '../../../resp/reply.js';

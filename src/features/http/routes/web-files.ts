@@ -84,8 +84,9 @@ function give({ request, response }: Exchange, name: string, headers: Record<str
 }
 
 /**
- * Returns the origins at which the page can continue if this node is lost. Only users who may see
- * the members get them.
+ * Returns the other members' HTTP origins. The page's Content-Security-Policy lists them, so that
+ * the console can switch to another node if this one fails. Only users who may see the members get
+ * them.
  */
 async function otherSites(exchange: Exchange): Promise<readonly string[]> {
   try {

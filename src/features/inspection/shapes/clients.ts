@@ -49,9 +49,9 @@ export interface SlowCommandRow {
   /** The command's full name, such as `client|list`. */
   readonly command: string;
   /**
-   * The arguments, percent-encoded and truncated. Null if the user isn't allowed to run this
-   * command, and so isn't allowed to see its keys. Also null if the arguments were truncated,
-   * because they then can't be checked. A user who may read all keys always sees them.
+   * The arguments, percent-encoded. The slow log truncates long arguments and long argument lists.
+   * A user who may read all keys always sees them. Other users get null if they aren't allowed to
+   * run this command, or if it was truncated, because their permissions then can't be checked.
    */
   readonly words: readonly string[] | null;
   /** The number of arguments that are not in `words`. */

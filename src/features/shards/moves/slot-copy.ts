@@ -223,6 +223,7 @@ export class SlotCopy implements KeyListener, CopyTools {
     this.changed(bytes, start, end);
   }
 
+  /** Fails the copy, because a flush or a snapshot has changed keys without reporting each one. */
   flushed(): void {
     this.failure = 'the keys of this node were replaced';
   }

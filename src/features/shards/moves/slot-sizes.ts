@@ -7,7 +7,10 @@ import { HASH_SLOTS, type SlotRanges } from '../../../statemachine/api/shards.js
 import { shardLimits } from '../limits.js';
 import { ShardError } from '../shard-log.js';
 
-/** Arrays indexed by slot. `bytes` is what a slot's keys and indexes count toward `maxmemory`. */
+/**
+ * Arrays indexed by slot. `bytes` is what a slot's keys and their search indexes count toward
+ * `maxmemory`.
+ */
 export interface SlotSizes {
   readonly keys: readonly number[];
   readonly bytes: readonly number[];
@@ -16,7 +19,7 @@ export interface SlotSizes {
   readonly protectedBytes: readonly number[];
   /** The size of each slot's largest key. */
   readonly largestBytes: readonly number[];
-  /** The slots with an index that is being built, so that its size is not known yet. */
+  /** The slots with a search index that is still being built, so that its size isn't known yet. */
   readonly growing: readonly number[];
 }
 

@@ -103,6 +103,7 @@ export class StepDriver {
     await this.announce();
     this.phase = 'copying';
     const facts = await checkTarget(this.parts, this.target, this.mayEvict);
+    // If the target's level is lower than ours, ask it to raise its level before it gets any keys.
     if (facts.level < group.level) await matchLevel(this.parts, this.target);
     // The target's clock is at most `behindMs` behind ours.
     const { wallAheadMs, behindMs, batchBytesMax } = facts;
@@ -291,7 +292,10 @@ export class StepDriver {
     return all.filter(({ undo, answer }) => undo && this.isMoving[slotOfElements(answer)] === 1);
   }
 
-  /** Returns the names in the migrating slots that clients have blocked on. */
+  /**
+   * Returns the names of the migrating keys that clients have blocked on, as with BLPOP. Such keys
+   * are never evicted, and the target needs their names to protect them too.
+   */
   private waitedNames(): readonly Buffer[] {
     const { allWaitedFor } = this.parts.group.keyspace().names;
     const names = allWaitedFor.map((name) => Buffer.from(name, 'latin1'));

@@ -177,8 +177,9 @@ function createMerged(
   const refusal =
     merge.visitAll(({ bytes, start, end }) => {
       const isLarge = result.isSorted && result.encoding === SetEncoding.hashtable;
-      // Members arrive in hash order. Apart from its first byte, `bytes` holds the member with its
-      // hash code, exactly as a large set stores it, so we can append it without a search.
+      // Members arrive in hash order. `bytes` holds a zero byte, followed by the member's hash
+      // code, length and contents, exactly as a large set stores them. So we can skip that byte and
+      // append the rest without a search.
       if (isLarge) result.addLast(bytes, 1, end);
       else addMember(result, bytes, start, end);
       return result.count <= countMax;

@@ -73,8 +73,9 @@ export function forgetBetween(
 }
 
 /**
- * Like StreamItems.trim(), but skips entries that are still referenced. Beyond the first such entry
- * it has to delete one by one, so it removes at most `entriesMax` more.
+ * Removes the oldest entries as XTRIM does, but skips those that are still referenced. Returns how
+ * many it removed. Beyond the first referenced entry it has to delete one by one, which is slow, so
+ * it removes at most `entriesMax` (10,000) that way.
  */
 export function trimAcknowledged(
   stream: StreamItems,

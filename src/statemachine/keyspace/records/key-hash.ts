@@ -63,7 +63,10 @@ function mixWord(word: number): number {
   return mixed ^ (mixed >>> 15);
 }
 
-/** Derives a second 32-bit hash, for tables that should not grow in step with the first one. */
+/**
+ * Derives a second 32-bit hash from a first one. Other tables, such as the ghost table, use it so
+ * that a key's position in them is unrelated to its bucket in the key index.
+ */
 export function rehash(hash: number): number {
   return finish(Math.imul(hash, 0x9e3779b1) ^ 0x5bd1e995);
 }

@@ -56,6 +56,7 @@ export class TimingWheel {
       records.set(previous, Field.wheelNext, next);
       return;
     }
+    // A bucket's first record has no predecessor, so that field holds -1 minus the bucket's number.
     const bucket = -1 - previous;
     ints[WHEEL_HEADS + bucket] = next + 1;
     if (next === ABSENT) this.clearMask(bucket);
@@ -152,7 +153,7 @@ export class TimingWheel {
     return NO_BUCKET;
   }
 
-  /** Returns the start of the time that the bucket covers, in unix ms. */
+  /** Returns the start of the time that the bucket covers, in ms of log time. */
   private bucketStart(bucket: number): number {
     const level = (bucket / BUCKETS_PER_LEVEL) | 0;
     const digit = bucket & 63;

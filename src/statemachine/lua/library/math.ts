@@ -80,7 +80,10 @@ export function mathFunctions(generator: RandomGenerator): Functions {
     given.machine.took(elementarySteps);
     return compute(given.number(1));
   };
-  /** These cost more steps, because large angles need more digits. */
+  /**
+   * Wraps sin(), cos() or tan(). These cost more steps, because they are computed with BigInts that
+   * need more bits for large angles.
+   */
   const circular = (compute: (value: number) => number) => (given: Arguments) => {
     given.machine.took(4 * elementarySteps);
     return compute(given.number(1));

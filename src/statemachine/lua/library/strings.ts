@@ -85,7 +85,8 @@ function eachMatch(given: Arguments): Results {
   // The iterator captures `machine` rather than `given`, which would keep any extra arguments in
   // memory without counting them.
   const { machine } = given;
-  // An iterator's position can't be reset, so a library that keeps one must be loaded again.
+  // A function library's state is restored after each call, but an iterator's position can't be. So
+  // a library that creates an iterator while it loads is loaded again before its next call.
   machine.library?.createdIterator();
   machine.budget.allocate(sizes.routine);
   let from = 0;

@@ -55,7 +55,8 @@ export function formText(form: string, database: number, dueMs: number, marks = 
 /** Applies the change whose arguments start at `at`. Returns false if the whole value is needed. */
 export function applyCopied(context: ApplyContext, args: Args, at: number): boolean {
   const [form, database, dueMs, ...words] = args.text(at).split(' ');
-  // The link validated this before it logged the batch.
+  // The link validated the database number before it logged the batch. If it is invalid anyway,
+  // skip the change, because applying an entry must never throw.
   const number = Number(database);
   if (!(number >= 0 && number < DATABASES_MAX)) return true;
   context.database = number;
