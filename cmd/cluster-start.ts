@@ -31,9 +31,9 @@ export async function startCluster(
     prepareShards(options, print));
   const clusters = shards ?? [await prepareCluster(options, print)];
   const interrupt = new StopSignals();
-  // endWithTerminal() makes closing the terminal (SIGHUP) stop the cluster, as Ctrl-C does. With
+  // stopOnHangup() makes closing the terminal (SIGHUP) stop the cluster, as Ctrl-C does. With
   // --detach, closing the terminal ends this process but must not stop the nodes.
-  if (!options.detach) interrupt.endWithTerminal();
+  if (!options.detach) interrupt.stopOnHangup();
   const beganMs = performance.now();
   const started = await startNodes(clusters, interrupt, async () => {
     if (restoring !== null) await restoring.resumeShards(shards!, print);

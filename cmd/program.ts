@@ -89,7 +89,7 @@ function report(error: unknown): number {
     return error.code === 'BAD_CONFIG' ? 2 : 1;
   }
   if (error instanceof Error && 'code' in error && 'syscall' in error) {
-    say(describeSystemError(error as NodeJS.ErrnoException & Partial<Place>));
+    say(describeSystemError(error as NodeJS.ErrnoException & Partial<SocketAddress>));
     return 1;
   }
   say(error instanceof Error ? (error.stack ?? error.message) : String(error));
@@ -97,7 +97,7 @@ function report(error: unknown): number {
 }
 
 /** The address and port that Node.js attaches to a socket error. */
-interface Place {
+interface SocketAddress {
   readonly address: string;
   readonly port: number;
 }
@@ -107,7 +107,7 @@ function describeSystemError({
   address,
   port,
   message,
-}: NodeJS.ErrnoException & Partial<Place>) {
+}: NodeJS.ErrnoException & Partial<SocketAddress>) {
   if (address === undefined || port === undefined) return message;
   const place = formatHostPort({ host: address, port });
   if (code === 'EADDRINUSE') return `${place} is in use`;

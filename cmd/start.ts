@@ -118,7 +118,7 @@ async function serve(config: NodeConfig, logger: Logger, configFile: string | nu
   );
   stop.onSecond = () => process.exit(0);
   // Also stop on SIGHUP, which arrives when the terminal is closed.
-  stop.endWithTerminal();
+  stop.stopOnHangup();
   // Load the server lazily, so that operator commands start faster. Load it in stages, because an
   // import opens all of its files at once and the open file limit may be low.
   await import('../src/server/server.js');

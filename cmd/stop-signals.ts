@@ -26,7 +26,7 @@ export class StopSignals {
    * Also stops on SIGHUP, when the terminal is closed. SIGHUP never counts as a second signal,
    * because both the terminal and its shell may send it.
    */
-  endWithTerminal(): void {
+  stopOnHangup(): void {
     process.on('SIGHUP', () => this.askFirst('SIGHUP'));
   }
 

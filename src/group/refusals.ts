@@ -3,9 +3,9 @@
 import { Level } from '../levels.js';
 import type { Args } from '../resp/args.js';
 import {
-  fullMemory,
   fullText,
   largerThanMemory,
+  outOfMemoryText,
   valueTooLargeText,
 } from '../statemachine/api/admission.js';
 import type { StreamedView } from '../statemachine/api/keys.js';
@@ -99,11 +99,11 @@ export function refusalText(
       return tooNew(spec, args, `use level ${neededLevel(spec, args)}`, heldLevel);
     case 'unknown-member':
       return unknownMembers(group);
-    // fullMemory() adds the prefix that Redis uses if the command is EXEC.
+    // outOfMemoryText() adds the prefix that Redis uses if the command is EXEC.
     case 'out-of-memory':
-      return fullMemory(spec, outOfMemory(group.keyspace()));
+      return outOfMemoryText(spec, outOfMemory(group.keyspace()));
     case 'too-large':
-      return fullMemory(spec, tooLarge(group.keyspace(), args));
+      return outOfMemoryText(spec, tooLarge(group.keyspace(), args));
     default:
       return `TRYAGAIN ${transientCauses[refusal]}; the command was not executed`;
   }

@@ -40,7 +40,7 @@ import { AHEAD_MAX } from './keyspace/state/key-prefetcher.js';
 import { type PolicyName, policyNumbers } from './keyspace/state/policy-numbers.js';
 import { machineLimits } from './limits.js';
 import { FirstKeys } from './machine/first-keys.js';
-import { fullMemory, mayGrow } from './machine/growth.js';
+import { mayGrow, outOfMemoryText } from './machine/growth.js';
 import { specByOpcode } from './machine/logged-commands.js';
 import { LocalReadContext, LogApplyContext, type MissListener } from './machine/machine-context.js';
 import { NamedKeys } from './machine/named-keys.js';
@@ -339,7 +339,7 @@ export class StateMachine {
       mayGrow(spec, this.args) &&
       !this.applyContext.hasRoomFor(this.args.byteLength) &&
       slotRefusal(this.keyspace, spec, this.args) === null;
-    if (isRefused) recorder.error(fullMemory(spec, fullText(this.keyspace)));
+    if (isRefused) recorder.error(outOfMemoryText(spec, fullText(this.keyspace)));
     else this.carryOut(spec, recorder, watcher);
     // Store the reply for retries. `shortAnswer` is an error instead if the reply is too long.
     sessions.keep(recorder.shortAnswer);
@@ -535,7 +535,7 @@ export class StateMachine {
     });
     this.keyspace.protectPrefixes(this.protectedPrefixes);
     // Queues that match `evictable-queues` lose their protection from eviction.
-    this.keyspace.releaseQueues(this.evictableQueues);
+    this.keyspace.setEvictableQueues(this.evictableQueues);
     this.applyContext.defaultTtlMs = number('default-ttl') * 1000;
     this.applyContext.databaseCount = Number(this.settings.get('databases') ?? DATABASES_MAX);
     this.applyContext.maxTtlMs = number('max-ttl') * 1000;

@@ -241,19 +241,19 @@ export class PeerConnection {
   }
 
   #takeHello(payload: Uint8Array): void {
-    const refusal = this.#judge(payload);
-    if (typeof refusal === 'string') {
-      this.frames.refuse(refusal);
+    const verdict = this.#judge(payload);
+    if (typeof verdict === 'string') {
+      this.frames.refuse(verdict);
       return;
     }
-    if (refusal.usesTls === true && this.#shouldRetryWithTls()) {
+    if (verdict.usesTls === true && this.#shouldRetryWithTls()) {
       this.frames.close('the peer uses TLS; retrying with TLS');
       return;
     }
     const first = this.#peer === null;
-    this.#peer = refusal.hello;
-    this.#sequence = refusal.sequence;
-    if (first) this.#answer(refusal.purpose);
+    this.#peer = verdict.hello;
+    this.#sequence = verdict.sequence;
+    if (first) this.#answer(verdict.purpose);
     else if (this.#open) this.#options.events.onRenewed(this);
   }
 

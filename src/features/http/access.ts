@@ -97,7 +97,7 @@ export class Access {
     this.checkAddress(request);
     // The connection may have served a request of another user before.
     // So reset it to the state of a new connection.
-    acl.letInNobody(caller.client);
+    acl.assignInitialUser(caller.client);
     // This is the page's origin if another member's console sent the request, and otherwise null.
     const member = memberOriginOf(this.server, request);
     if (scheme?.toLowerCase() === 'basic') {

@@ -30,7 +30,7 @@ const pageName = ({ report }: LoginParts) => `tgcache-page-${report.clusterId ??
 const keyName = 'login-key';
 
 /** Returns the part of the signed text that is not in the cookie. If it changes, the login ends. */
-function rightsOf({ acl }: LoginParts, user: User): string {
+function credentialsOf({ acl }: LoginParts, user: User): string {
   const { noPassword, passwords } = acl.passwordsOf(user);
   return [user.enabled, noPassword, ...passwords].join('\n');
 }
@@ -92,7 +92,7 @@ function loginOfCookie(server: LoginParts, cookie: Cookie): Login | null {
   const key = sharedSettings.clusterSetting(keyName);
   const user = acl.find(cookie.userName);
   if (user === null || key === null) return null;
-  const rights = rightsOf(server, user);
+  const rights = credentialsOf(server, user);
   const seal = sealOf(key, cookie.text, rights);
   const [given, made] = [cookie.seal, cookie.isForPage ? pageSealOf(seal) : seal].map((text) =>
     Buffer.from(text),
@@ -106,7 +106,7 @@ function loginOfCookie(server: LoginParts, cookie: Cookie): Login | null {
     cookie.untilMs >= clock.wallMs() &&
     sharedSettings.clusterSetting(keyName) === key &&
     !acl.logouts.has(id) &&
-    rightsOf(server, user) === rights;
+    credentialsOf(server, user) === rights;
   // The login ends at `untilMs`, or when one of `ids` is logged out. One ID is this cookie's, and
   // the other is the signing key's, which all cookies share. When there are too many logouts to
   // store, the key is deleted and its ID is logged out, which ends all cookie logins.
@@ -140,7 +140,7 @@ export async function loginCookies(
 ): Promise<string[]> {
   const who = Buffer.from(user.name, 'latin1').toString('base64url');
   const said = `${who}.${server.clock.wallMs() + cookieLoginMs}`;
-  const seal = sealOf(await keyOf(server), said, rightsOf(server, user));
+  const seal = sealOf(await keyOf(server), said, credentialsOf(server, user));
   const login = `${said}.${seal}`;
   const cookies = [
     setCookie(cookieName, login),

@@ -69,7 +69,7 @@ const ignored: ReadonlyMap<number, Shape> = new Map<number, Shape>([
  * This opcode has a different meaning in each server. Redis uses it for the metadata that modules
  * attach to a key, and Valkey for slot migrations. Both are skipped, using the two layouts below.
  */
-const codeOfEach = 243;
+const serverSpecificCode = 243;
 const metadata: Shape = [[4, 'module']];
 const movingSlots: Shape = ['string', ['length', 'length']];
 
@@ -211,7 +211,7 @@ export class RdbReader {
       if (code === Code.database) database = yield* this.number();
       else if (code === Code.dueMs || code === Code.dueSeconds) {
         dueMs = yield* this.due(code === Code.dueMs);
-      } else if (code >= Code.library || ignored.has(code) || code === codeOfEach) {
+      } else if (code >= Code.library || ignored.has(code) || code === serverSpecificCode) {
         const other = yield* this.other(code);
         if (other !== null) yield other;
       } else {

@@ -237,7 +237,7 @@ export class Acl {
    * Called when a client connects and after RESET. Makes it the user that its certificate names, or
    * the default user without a login.
    */
-  letInNobody(client: AclClient): void {
+  assignInitialUser(client: AclClient): void {
     this.letIn(client, this.certificateLogin(client) ?? this.openLogin, false);
   }
 
@@ -255,7 +255,7 @@ export class Acl {
     for (const client of this.parts.clients.values()) {
       const { certificateUser, session } = client;
       const isLate = certificateUser !== null && session.login.isOpen;
-      if (isLate && this.users.has(certificateUser)) this.letInNobody(client);
+      if (isLate && this.users.has(certificateUser)) this.assignInitialUser(client);
     }
   }
 

@@ -45,7 +45,7 @@ export interface ConnectionsParts extends Omit<ClientParts, 'onClose'> {
   readonly group: ClientParts['group'] & Pick<Group, 'status' | 'onChange'>;
   readonly acl: ClientParts['acl'] & {
     readonly defaultIsOpen: boolean;
-    letInNobody(client: Client): void;
+    assignInitialUser(client: Client): void;
   };
   readonly stats: ClientParts['stats'] & { connections: number };
   readonly checks: Pick<PeriodicChecks, 'speedUp'>;
@@ -128,7 +128,7 @@ export class Connections {
     clients.set(client.id, client);
     this.parts.activeClients.add(client);
     // Makes the client the default user, or the user that its certificate names.
-    acl.letInNobody(client);
+    acl.assignInitialUser(client);
     // The periodic checks run less often while there are no clients.
     if (clients.size === 1) checks.speedUp();
     return client;

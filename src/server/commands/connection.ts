@@ -88,7 +88,7 @@ export function connectionCommands(parts: ConnectionCommandParts): LocalSpec[] {
         parts.tracking.disable(client);
         parts.maintenance.turnOff(client);
         // Makes the client the default user again, or the user that its certificate names.
-        parts.acl.letInNobody(client);
+        parts.acl.assignInitialUser(client);
         parts.monitors.forget(client);
         // Ends CLIENT REPLY OFF.
         client.replies.turn(true);

@@ -95,7 +95,7 @@ export class Tracking implements KeyListener {
    * True if a key has expired or was evicted during the current command. A BCAST client with NOLOOP
    * then gets the invalidations even for its own command, because they include that key.
    */
-  private hasUnwritten = false;
+  private hasExpiredOrEvicted = false;
   private isStopping = false;
   /** A monotonic time. Every key that clients still cache was read after it. */
   private heldSinceMs = 0;
@@ -292,7 +292,7 @@ export class Tracking implements KeyListener {
   settled(): void {
     if (this.waiting !== null) this.release(this.waiting);
     for (const { to, keys } of this.broadcasts.take()) this.broadcast(to, keys);
-    this.hasUnwritten = false;
+    this.hasExpiredOrEvicted = false;
   }
 
   private release(changes: readonly Change[]): void {
@@ -307,7 +307,7 @@ export class Tracking implements KeyListener {
     const own = this.parts.group.hooks.applyingOrigin;
     for (const client of this.clientsOf(to)) {
       const { noLoop } = this.tracked.get(client.id)!.mode;
-      if (client !== own || !noLoop || this.hasUnwritten) this.notify(client, keys, null);
+      if (client !== own || !noLoop || this.hasExpiredOrEvicted) this.notify(client, keys, null);
     }
   }
 
@@ -320,7 +320,7 @@ export class Tracking implements KeyListener {
   private notifyChange({ key, holders, why }: NonNullable<Change>): void {
     this.notifyHolders(key, holders, why);
     this.broadcasts.note(key);
-    this.hasUnwritten ||= !isWritten(why);
+    this.hasExpiredOrEvicted ||= !isWritten(why);
   }
 
   private notifyHolders(key: string, holders: Iterable<number>, why: InvalidationReason): void {

@@ -108,7 +108,7 @@ const exactMax = 2 ** 53;
  * integer power of an integer. pow() has shortcuts for most of these. Integer powers with a
  * negative exponent or a result of 2^53 or more take its slow path, but aren't charged either.
  */
-export function isQuickPower(base: number, exponent: number): boolean {
+export function isUnchargedPower(base: number, exponent: number): boolean {
   return (
     exponent === 2 || exponent === 0.5 || (Number.isInteger(exponent) && Number.isInteger(base))
   );

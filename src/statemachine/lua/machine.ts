@@ -7,7 +7,7 @@
 import { Budget, comparedBytesPerStep, copiedBytesPerStep } from '../bytes/budget.js';
 import { compileChunk, type Site, shortListMax } from './compiler.js';
 import { type Coroutine, isPaused } from './coroutine.js';
-import { isQuickPower, pow } from './elementary.js';
+import { isUnchargedPower, pow } from './elementary.js';
 import { Filling } from './filling.js';
 import type { LibraryMemory } from './library-memory.js';
 import { numberOfText, textOfNumber } from './numbers.js';
@@ -756,7 +756,7 @@ function callsOf(V: Machine): Operations {
 function arithmeticOf(V: Machine): Operations {
   const power = (a: number, b: number) => {
     // Squares, square roots and integer powers of integers cost no extra steps.
-    if (!isQuickPower(a, b)) V.took(elementarySteps);
+    if (!isUnchargedPower(a, b)) V.took(elementarySteps);
     return pow(a, b);
   };
   return {

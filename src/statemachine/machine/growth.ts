@@ -16,6 +16,6 @@ export function mayGrow(spec: SpecBase, args: Args): boolean {
 }
 
 /** Returns an out-of-memory error from apply-write.ts, with the prefix that Redis adds for EXEC. */
-export function fullMemory({ name }: Partial<Pick<SpecBase, 'name'>>, text: string): string {
+export function outOfMemoryText({ name }: Partial<Pick<SpecBase, 'name'>>, text: string): string {
   return name === 'exec' ? `EXECABORT Transaction discarded because of: ${text}` : text;
 }

@@ -68,8 +68,8 @@ function isHarmlessRename(context: ReadContext, { name }: WriteSpec, args: Args)
   const { policy, maxmemory } = keyspace;
   if (policy === 'noeviction' || (isVolatile(policy) && keyspace.dueMs(record) === 0)) return true;
   // True if the new name is configured as a queue that may be evicted.
-  const isReleased = keyspace.names.isEvictableQueue(args.bytes, args.start(2), args.end(2));
-  if (keyspace.protection(record) === Protection.waitedFor && !isReleased) return true;
+  const isEvictableQueue = keyspace.names.isEvictableQueue(args.bytes, args.start(2), args.end(2));
+  if (keyspace.protection(record) === Protection.waitedFor && !isEvictableQueue) return true;
   // The setting `keep-prefixes` lists prefixes whose keys are never evicted.
   if (keyspace.names.hasPrefix(args.bytes, args.start(2), args.end(2))) return true;
   return isTree(keyspace.typeOf(record)) && keyspace.charge(record) > maxmemory;

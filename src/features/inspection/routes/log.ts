@@ -156,7 +156,7 @@ function ofKind(log: LogReport, { from, to, count }: Range, kind: Kind): Look {
 }
 
 /** The number of commands to inspect before the clock is checked again. */
-const commandsPerRequest = 100;
+const commandsPerClockCheck = 100;
 
 /**
  * Searches from the newest entry back, for at most logSearchMs. Other clients are served in
@@ -177,7 +177,7 @@ async function find(
     const isEnd = entries.length >= count || clock.monotonicMs() > endMs;
     if (entry === null || isEnd) return { entries, lookedTo: index + 1 };
     search.open(entry);
-    while (!search.searchNext(commandsPerRequest) || clock.monotonicMs() > restMs) {
+    while (!search.searchNext(commandsPerClockCheck) || clock.monotonicMs() > restMs) {
       // Keep the entry readable beyond this event loop iteration.
       log.keep(entry);
       await new Promise<void>((resolve) => clock.nextIteration(resolve));

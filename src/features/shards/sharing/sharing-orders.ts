@@ -162,8 +162,8 @@ export class SharingOrders {
     const { all, lost } = census;
     // A shard does this if it was restored. If some shards were lost and none was restored, the
     // surviving shards do it instead.
-    const isLast = lost.length > 0 && all.every(({ isRestored }) => !isRestored);
-    if (!all.some(sharesUsers) || !(store.standing.news.isRestored || isLast)) return;
+    const hasOnlyLosses = lost.length > 0 && all.every(({ isRestored }) => !isRestored);
+    if (!all.some(sharesUsers) || !(store.standing.news.isRestored || hasOnlyLosses)) return;
     const answers = [];
     for (const place of places.values()) {
       answers.push(await peers.using(place, (other) => exchange.sync(other, true)));
