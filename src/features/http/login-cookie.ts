@@ -35,8 +35,8 @@ function credentialsOf({ acl }: LoginParts, user: User): string {
   return [user.enabled, noPassword, ...passwords].join('\n');
 }
 
-function sealOf(key: string, text: string, rights: string): string {
-  return createHmac('sha256', key).update(`${text}\n${rights}`).digest('base64url');
+function sealOf(key: string, text: string, credentials: string): string {
+  return createHmac('sha256', key).update(`${text}\n${credentials}`).digest('base64url');
 }
 
 /**
@@ -92,8 +92,8 @@ function loginOfCookie(server: LoginParts, cookie: Cookie): Login | null {
   const key = sharedSettings.clusterSetting(keyName);
   const user = acl.find(cookie.userName);
   if (user === null || key === null) return null;
-  const rights = credentialsOf(server, user);
-  const seal = sealOf(key, cookie.text, rights);
+  const credentials = credentialsOf(server, user);
+  const seal = sealOf(key, cookie.text, credentials);
   const [given, made] = [cookie.seal, cookie.isForPage ? pageSealOf(seal) : seal].map((text) =>
     Buffer.from(text),
   );
@@ -106,7 +106,7 @@ function loginOfCookie(server: LoginParts, cookie: Cookie): Login | null {
     cookie.untilMs >= clock.wallMs() &&
     sharedSettings.clusterSetting(keyName) === key &&
     !acl.logouts.has(id) &&
-    credentialsOf(server, user) === rights;
+    credentialsOf(server, user) === credentials;
   // The login ends at `untilMs`, or when one of `ids` is logged out. One ID is this cookie's, and
   // the other is the signing key's, which all cookies share. When there are too many logouts to
   // store, the key is deleted and its ID is logged out, which ends all cookie logins.
