@@ -51,7 +51,7 @@ export function mayBeEmpty(name: string): boolean {
 }
 
 /** Returns whether the name is known or similar to a known one. */
-export function isLikelyTypo(name: string): boolean {
+export function resemblesSetting(name: string): boolean {
   return namesInRedis.has(name) || closestName(name, allNames) !== null;
 }
 

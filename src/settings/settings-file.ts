@@ -7,7 +7,7 @@
 import { readFileSync, statSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import type { Document, Pair, Scalar, YAMLMap } from 'yaml';
-import { checkName, isLikelyTypo, mayBeEmpty, translatedName } from './known-names.js';
+import { checkName, mayBeEmpty, resemblesSetting, translatedName } from './known-names.js';
 import { replaceFile } from './replace-file.js';
 import { badConfig, type Given, isSecret } from './settings.js';
 import { decodeText, type TextFile } from './text-file.js';
@@ -133,7 +133,7 @@ class Source {
     let column: number | null = null;
     for (const [at, line] of this.text.split('\n').entries()) {
       const [, indent, name] = /^(\s*)["']?([\w.-]+)/.exec(line) ?? [];
-      if (name === undefined || !isLikelyTypo(name)) continue;
+      if (name === undefined || !resemblesSetting(name)) continue;
       const from = `${this.file}:${at + 1}`;
       if (!/^\s*(["']?)[\w.-]+\1\s*:([ \t]|$)/.test(line)) {
         return badConfig(from, syntaxAdvice(name));
