@@ -200,6 +200,8 @@ export class NodeParts {
       send,
       memory: this.entryMemory,
       isConnected: (node) => view.isConnected(node),
+      // If this node becomes the leader, it appends its unanswered batches to the log itself, as
+      // soon as this returns true.
       mayLog: () => this.group.hasAppliedSettings && !holds.isActive,
       timeoutTicks: this.ticksOf(operationTimeoutElections, 'election-timeout-ms'),
     });
@@ -297,6 +299,7 @@ export class NodeParts {
       users,
       freshness,
       holds,
+      // Proposes the client writes collected so far, so that they precede a change of settings.
       proposeFormingBatch: () => this.proposer.proposeFormingBatch(),
       catchUp: () => this.group.catchUp(),
       timeoutTicks: this.ticksOf(settingsTimeoutElections, 'election-timeout-ms'),
