@@ -15,6 +15,9 @@ const waitingMax = 256;
 export class ConfirmedAnswers {
   /** The round of that answer, or 0. */
   newest = 0;
+  /** The newest round that a majority is known to have answered. */
+  majorityRound = 0;
+  private hasLeaderReportedMajority = false;
   private readonly waiting: Pick<HeartbeatRequest, 'round' | 'answered'>[] = [];
 
   /**
@@ -22,11 +25,17 @@ export class ConfirmedAnswers {
    * follower the leader has received.
    */
   record({ round, answered, majorityAnswered }: HeartbeatRequest): void {
-    // A leader of an older release doesn't report its majority, so this is the best that we know.
     if (majorityAnswered === undefined) {
+      // A leader of an older release never reports its majority, so we have to trust it. A newer
+      // one only leaves the field out while it doesn't know this node's release.
+      if (this.hasLeaderReportedMajority) return;
       this.newest = answered;
+      this.majorityRound = answered;
       return;
     }
+    if (!this.hasLeaderReportedMajority) this.clear();
+    this.hasLeaderReportedMajority = true;
+    this.majorityRound = Math.max(this.majorityRound, majorityAnswered);
     const { waiting } = this;
     const isNews = answered > (waiting[waiting.length - 1]?.answered ?? this.newest);
     if (round !== 0 && isNews && waiting.length < waitingMax) waiting.push({ round, answered });
@@ -37,6 +46,8 @@ export class ConfirmedAnswers {
 
   clear(): void {
     this.newest = 0;
+    this.majorityRound = 0;
+    this.hasLeaderReportedMajority = false;
     this.waiting.length = 0;
   }
 }

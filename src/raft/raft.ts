@@ -186,15 +186,12 @@ export class RaftCore {
     // That leader may have been replaced without knowing it. So unless it and this node form a
     // majority, the round is only confirmed once a majority has answered a later round
     // (`confirmedAnswers`).
-    const { from, committed, answered, majorityAnswered = answered } = leaderStatus;
+    const { from, committed, answered } = leaderStatus;
+    const acknowledged = Math.min(answered, confirmedAnswers.majorityRound);
+    // We use `acknowledged` even if the two are a majority, because our member list may be old.
     const isMajority = areMajority(configurations.latest, id, from);
-    return {
-      term,
-      committed,
-      round: answeredRound,
-      confirmed: isMajority ? answered : Math.min(answered, confirmedAnswers.newest),
-      acknowledged: Math.min(answered, majorityAnswered),
-    };
+    const confirmed = isMajority ? acknowledged : Math.min(answered, confirmedAnswers.newest);
+    return { term, committed, round: answeredRound, confirmed, acknowledged };
   }
 
   /** Returns the term of an entry, or null if it is not known in memory. */

@@ -57,6 +57,8 @@ export class Replicator {
    * there, so the leader must apply them before it serves a read under its own lease.
    */
   announcedCommit: LogIndex = 0;
+  /** The newest heartbeat round that has been sent to any follower. */
+  private newestRound = 0;
   private readonly eager: EagerFollowers;
 
   constructor(private readonly state: CoreState) {
@@ -296,6 +298,7 @@ export class Replicator {
     const leaderCommit = Math.min(state.log.committed, progress.matchIndex);
     progress.commitSent = Math.max(progress.commitSent, leaderCommit);
     this.announcedCommit = Math.max(this.announcedCommit, leaderCommit);
+    this.newestRound = Math.max(this.newestRound, round);
     const leaseMs = round === 0 ? 0 : state.leases.boundMs;
     const heartbeat: HeartbeatRequest = {
       kind: 'heartbeat-request',
@@ -307,8 +310,8 @@ export class Replicator {
       committed: Math.max(state.log.committed, this.inheritedIndex),
       round,
       answered: progress.round,
-      // With a single voter, `confirmedRound` is infinite.
-      majorityAnswered: Math.min(this.confirmedRound, Number.MAX_SAFE_INTEGER),
+      // With a single voter, even rounds that haven't begun would count as confirmed.
+      majorityAnswered: Math.min(this.confirmedRound, this.newestRound),
     };
     state.send(leaseMs === 0 ? heartbeat : { ...heartbeat, leaseMs });
   }

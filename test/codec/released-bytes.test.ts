@@ -107,6 +107,20 @@ const messages: readonly [Message, string][] = [
       '4018000000000000',
   ],
   [
+    {
+      kind: 'heartbeat-request',
+      ...e,
+      leaderCommit: 41,
+      committed: 42,
+      round: 7,
+      answered: 6,
+      majorityAnswered: 5,
+      leaseMs: 500,
+    },
+    '00000001c500000001401400000000000040448000000000004045000000000000401c000000000000' +
+      '40180000000000004014000000000000000001f4',
+  ],
+  [
     { kind: 'heartbeat-response', ...e, round: 7 },
     '0000000106000000014014000000000000401c000000000000',
   ],

@@ -35,7 +35,8 @@ export const settingNotes: Readonly<Record<string, string>> = {
   storage: '`files` needs [less CPU time](../operate/tuning.md#storage) with many large values.',
   'max-staleness-ms':
     "If a node's data may be older than this, it refuses local reads and flushes " +
-    '[client-side caches](../develop/watching-keys.md).',
+    '[client-side caches](../develop/watching-keys.md). ' +
+    'Distant nodes [need more](../guarantees.md#reads).',
   'replace-after': 'See [Spare nodes](../operate/production.md#spare-nodes).',
   requirepass:
     '`CONFIG SET` changes it on one node. Once `ACL SETUSER` has set a password, or if ' +
