@@ -45,9 +45,10 @@ END IF;`,
  * a recovery, any of which may have lost transactions. The relays then notice that its random ID
  * has changed, and clear their prefixes.
  *
- * `tgcache.check_restored()` is called before we add rows to these tables. It raises an error while
- * primary keys are missing, which usually means that a dump is still being restored. A row of ours
- * could duplicate one from the dump, and the restore would then fail to add the primary key.
+ * `tgcache.check_restored()` is called before a relay claims a prefix, and before a watch is added
+ * or repaired. It raises an error while primary keys are missing, which usually means that a dump
+ * is still being restored. A row of ours could duplicate one from the dump, and the restore would
+ * then fail to add the primary key.
  */
 export const createTables = `
 CREATE TABLE IF NOT EXISTS tgcache.outbox (

@@ -47,7 +47,8 @@ class NotesRing {
     // An entry that was committed before the recording began has no commit time.
     const isTimed = cameMs !== undefined && committedMs >= cameMs;
     this.tookMs[at] = isTimed ? committedMs - cameMs : Number.NaN;
-    // Loading a snapshot creates a new keyspace with both counters at 0, so they can go down.
+    // Loading a snapshot replaces both counters with its own. They can then go down, if this node's
+    // data had diverged from the sender's.
     this.expired[at] = Math.max(0, expired - this.expiredBefore);
     this.evicted[at] = Math.max(0, evicted - this.evictedBefore);
     this.expiredBefore = expired;
@@ -85,7 +86,7 @@ interface WallShift {
   readonly aheadMs: number;
 }
 
-/** How many keys have expired or been evicted since the keyspace was created. */
+/** How many keys have expired or been evicted since the start of the log. */
 interface RemovalCounts {
   readonly expired: number;
   readonly evicted: number;

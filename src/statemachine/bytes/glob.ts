@@ -119,9 +119,9 @@ export class LimitedGlob {
   finish(isStreamed = false): string | null {
     const steps = (this.given - this.left) / patternBytesPerStep;
     // Report the steps to any enclosing transaction or script, which has a limit of its own. The
-    // budget only counts one of the two calls below, depending on the cluster level. Below level
-    // 10, a transaction only counts work that every node does (visitedByAll). Since then, it counts
-    // all the work for the reply (visitedForReply), as a script does.
+    // budget counts at most one of the two calls below. Below level 10, a transaction with writes
+    // only counts work that every node does (visitedByAll). Other transactions count all the work
+    // for the reply (visitedForReply), as a script does.
     if (!isStreamed) this.budget.visitedByAll(steps);
     if (this.left < 0) return this.budget.refuseWork();
     this.budget.visitedForReply(steps);

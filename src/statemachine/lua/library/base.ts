@@ -53,7 +53,8 @@ const loadBytes = 200_000;
 /**
  * The stack space that V8 can always use to parse the JavaScript for a chunk from load(). Our own
  * compiler has finished by then, so its `loadBytes` are free again. The rest comes from the margin
- * between V8's real stack (984 KB) and the 400 KB that scripts may use.
+ * beyond the 400 KB that scripts may use. At startup, checkStack() makes sure that this margin is
+ * at least 200 KB.
  */
 const parserBytesMin = loadBytes + 150_000;
 /** Steps for throwing and catching an error. */
