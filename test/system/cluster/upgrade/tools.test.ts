@@ -4,11 +4,12 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
+import { newestLevel } from '../../../../src/levels.js';
 import { program } from '../../../harness/processes/shared/compiled.js';
 import { releaseFolder, releases } from './releases.js';
 import { type Version, VersionedCluster } from './versions.js';
 
-const [last] = releases.at(-1)!;
+const [last, lastLevel] = releases.at(-1)!;
 
 it.each<[Version, Version]>([
   [last, 'this'],
@@ -23,14 +24,15 @@ it.each<[Version, Version]>([
       rmSync(cwd, { recursive: true });
     });
     const tool = tools === 'this' ? program : `${releaseFolder(last)}/dist/cmd/tgcache-node.js`;
-    const offline = (line: string) =>
+    const offline = (line: string, file = tool) =>
       new Promise<{ code: unknown; text: string }>((resolve) => {
-        const words = [tool, ...line.split(' ')];
+        const words = [file, ...line.split(' ')];
         execFile(process.execPath, words, { cwd }, (error, out, errors) =>
           resolve({ code: error?.code ?? 0, text: out + errors }),
         );
       });
-    const run = (line: string) => offline(`${line} --connect 127.0.0.1:${nodes.port('n1')}`);
+    const run = (line: string, file = tool) =>
+      offline(`${line} --connect 127.0.0.1:${nodes.port('n1')}`, file);
     const succeeds = async (line: string, runner = run) => {
       const { code, text } = await runner(line);
       expect(code, `${line}: ${text}`).toBe(0);
@@ -46,8 +48,18 @@ it.each<[Version, Version]>([
     expect((await succeeds('member list')).match(/^n\d +(leader|follower) /gm)).toHaveLength(3);
     await succeeds('member transfer-leader');
     await succeeds('backup create saved');
-    expect(await succeeds('backup check saved', offline)).toContain('complete and undamaged');
-    await succeeds('export file dump.rdb');
+    if (tools === 'this' || lastLevel === newestLevel()) {
+      expect(await succeeds('backup check saved', offline)).toContain('complete and undamaged');
+      await succeeds('export file dump.rdb');
+    } else {
+      // A tool can save the data of a level that it doesn't know, but it refuses to read it.
+      const text = expect.stringContaining(`this version knows ${lastLevel} at most`);
+      expect(await offline('backup check saved')).toEqual({ code: 1, text });
+      expect(await run('export file dump.rdb')).toEqual({ code: 1, text });
+      const current = (line: string) => offline(line, program);
+      expect(await succeeds('backup check saved', current)).toContain('complete and undamaged');
+      await succeeds('export file dump.rdb', (line) => run(line, program));
+    }
     await command('DEL', 'k');
     await succeeds('import file dump.rdb');
     expect(await command('GET', 'k')).toBe('v');
