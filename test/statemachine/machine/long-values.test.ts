@@ -18,6 +18,13 @@ function prepared(machine: CommandMachine, payload: Uint8Array): number {
   return turns;
 }
 
+/** Makes each step of the preparation cover 1 MiB, until the test ends. */
+function prefaultByMiB(): void {
+  const real = currentLimits();
+  onTestFinished(() => setLimits(real));
+  setLimits({ readyPieceBytes: MiB });
+}
+
 /** Writes up to 3 MiB to a few keys with all kinds of commands. */
 function change(machine: CommandMachine, random: (bound: number) => number): void {
   const key = `k${random(3)}`;
@@ -77,6 +84,7 @@ describe('long values', { tags: 'release' }, () => {
   it('are prefaulted in as many iterations as they need, short ones in none', {
     tags: 'release',
   }, () => {
+    prefaultByMiB();
     const plain = new CommandMachine();
     const other = new CommandMachine();
     const turnsOf = (...words: string[]) => {
@@ -84,7 +92,7 @@ describe('long values', { tags: 'release' }, () => {
       return prepared(other, plain.entries.at(-1)!);
     };
     expect(turnsOf('SET', 'short', 'value')).toBe(1);
-    expect(turnsOf('SET', 'a', 'x'.repeat(8 * MiB))).toBe(10);
+    expect(turnsOf('SET', 'a', 'x'.repeat(8 * MiB))).toBe(9);
     // The value is overwritten in place.
     expect(turnsOf('SET', 'a', 'y'.repeat(8 * MiB))).toBe(1);
     expect(turnsOf('SET', 'short', 'value')).toBe(1);
@@ -95,7 +103,7 @@ describe('long values', { tags: 'release' }, () => {
     expect(turnsOf('COPY', 'e', 'f')).toBeGreaterThan(8);
     const many = Array.from({ length: 60 }, (_, at) => [`m${at}`, 'x'.repeat(100_000)]).flat();
     expect(turnsOf('MSET', ...many)).toBe(6);
-    expect(turnsOf('MSET', 'c', 'x'.repeat(2 * MiB), 'd', 'x'.repeat(2 * MiB))).toBe(7);
+    expect(turnsOf('MSET', 'c', 'x'.repeat(2 * MiB), 'd', 'x'.repeat(2 * MiB))).toBe(6);
   });
 });
 
@@ -118,9 +126,7 @@ describe('prefaulted memory', () => {
     ['a value that grows', ['APPEND', 'a', 'x'.repeat(100)]],
     ['a new one', ['SETBIT', 'b', String(8 * 8 * MiB), '1']],
   ])('is not more for many changes of %s than for one', (_, command) => {
-    const real = currentLimits();
-    onTestFinished(() => setLimits(real));
-    setLimits({ readyPieceBytes: MiB });
+    prefaultByMiB();
     const machine = new CommandMachine();
     machine.run('SET', 'a', 'x'.repeat(8 * MiB));
     const turns = readyFor(
