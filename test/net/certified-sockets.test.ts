@@ -5,7 +5,7 @@ import { expect, it } from 'vitest';
 import { CertifiedSockets } from '../../src/net/tls/certified-sockets.js';
 import { makeAuthority } from './certificates.js';
 
-it('closes all untrusted connections although the same CAs are loaded again meanwhile', async () => {
+it('closes all untrusted connections even if the same CAs are loaded again meanwhile', async () => {
   const [removed, kept] = await Promise.all([makeAuthority('Removed'), makeAuthority('Kept')]);
   const certificate = new X509Certificate((await removed.issue()).cert);
   const certified = new CertifiedSockets([new X509Certificate(removed.cert)], { warn() {} });

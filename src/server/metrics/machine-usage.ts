@@ -42,8 +42,8 @@ export class MachineUsage {
       if (this.hasDiskFailed) return;
       this.hasDiskFailed = true;
       const text =
-        "Can't determine the free disk space. Until that works again, the node can't warn about a " +
-        "full disk, and doesn't extend its journal under heavy load.";
+        "Can't determine the free disk space. Until that works again, the node can't warn about " +
+        "a full disk, and doesn't extend its journal under heavy load.";
       this.onWarning({ error: String(error) }, text);
     }
   }
