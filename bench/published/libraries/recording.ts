@@ -28,10 +28,14 @@ export interface Recording {
 
 const readBytes = 16 * 1024 * 1024;
 
-export async function record(workload: Workload, units: number): Promise<Recording> {
+/**
+ * Runs the workload on the build in `dist`. Use the oldest build that will replay the recording,
+ * because a build can't apply a log of a higher level than its own.
+ */
+export async function record(workload: Workload, units: number, dist: string): Promise<Recording> {
   // Without snapshots, the node keeps its whole log.
   const set = ['snapshot-threshold-bytes=100gb'];
-  const cluster = await startCluster({ name: 'recorder', size: 1, set });
+  const cluster = await startCluster({ name: 'recorder', size: 1, set, dist });
   try {
     const running = await workload.start(cluster.ports[0]!);
     const setupEntries = await infoField(cluster.ports[0]!, 'raft', 'commit_index');

@@ -3,6 +3,7 @@
  * or disk, so this shows gains that a cluster's noise would hide.
  */
 import { execFile } from 'node:child_process';
+import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -37,10 +38,12 @@ const replayer = fileURLToPath(new URL('./replayer.js', import.meta.url));
 export async function benchReplay(workload: Workload, options: ReplayOptions): Promise<void> {
   const { name, unit, recordedUnits: units } = workload;
   const { baseline, profile, passes = workload.passes } = options;
-  const file = path.join(options.recordings, `${name}-${units}`);
+  const recorder = path.resolve(baseline ?? compiled('.'));
+  const recorderId = createHash('sha1').update(recorder).digest('hex').slice(0, 8);
+  const file = path.join(options.recordings, `${name}-${units}-${recorderId}`);
   if (!existsSync(file)) {
     mkdirSync(options.recordings, { recursive: true });
-    writeFileSync(file, serialize(await record(workload, units)));
+    writeFileSync(file, serialize(await record(workload, units, recorder)));
   }
   const { entries, firstCalls }: Recording = deserialize(readFileSync(file));
   const nodeFlags = profile === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${profile}`];
