@@ -162,8 +162,8 @@ export class NodeParts {
 
   /** True if a leader is known, but the applied state may be more than an election timeout old. */
   get lags(): boolean {
-    const isFresh = this.freshness.isWithin(this.options.settings.number('election-timeout-ms'));
-    return this.consensus.leader !== null && !isFresh;
+    const timeoutMs = this.options.settings.number('election-timeout-ms');
+    return this.consensus.leader !== null && !this.freshness.isKeepingUp(timeoutMs);
   }
 
   private ticksOf(count: number, setting: 'election-timeout-ms' | 'heartbeat-interval-ms'): number {

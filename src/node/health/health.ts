@@ -24,8 +24,8 @@ export interface HealthOptions {
   readonly electionTimeoutMs: number;
   /** `isWrong` is true if a consistency check found that this node's data differs. */
   readonly state: { readonly isWrong: boolean };
-  /** `isWithin` returns true if the applied state was up to date at most `ms` ago. */
-  readonly freshness: { readonly freshAtMs: number; isWithin(ms: number): boolean };
+  /** `isKeepingUp` returns true if the applied state is at most `ms` behind the leader's. */
+  readonly freshness: { readonly freshAtMs: number; isKeepingUp(ms: number): boolean };
   readonly status: () => NodeStatus;
   readonly isWritingSnapshot: () => boolean;
   /** Returns false if the message was certainly not sent. */
@@ -239,7 +239,7 @@ export class Health implements OwnHealth {
     // doesn't bring clients back.
     let bits = this.conditions & (bit.stuck | bit.lagging);
     const mayEnd = bits !== 0 && hungMs < hangMs;
-    if (mayEnd && (core.role === 'leader' || this.options.freshness.isWithin(hangMs))) bits = 0;
+    if (mayEnd && (core.role === 'leader' || this.options.freshness.isKeepingUp(hangMs))) bits = 0;
     if (hungMs >= hangMs) bits |= bit.hungDisk;
     const isFaster = (id: NodeId) => hangTimeouts * this.of(id).worstDiskMs <= waitedMs;
     if (behindMs >= hangMs && isMajority(core, isFaster)) {

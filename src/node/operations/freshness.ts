@@ -9,8 +9,8 @@
  * index that it sent has been applied. The state is then fresh as of the noted time.
  *
  * The leader may itself have been replaced. The *full* proof therefore only accepts a confirmation
- * if a majority still followed the leader after our response. The *quick* proof, for very short
- * staleness limits, doesn't wait for that.
+ * if a majority still followed the leader after our response. The *quick* proof doesn't wait for
+ * that. It's used for very short staleness limits, and to tell whether this node lags.
  */
 import type { Clock } from '../../ports.js';
 import type { Contact, LogIndex } from '../../raft/types.js';
@@ -55,10 +55,21 @@ export class Freshness {
 
   /** Returns true if the applied state was current at most `ms` ago, as far as this node knows. */
   isWithin(ms: number): boolean {
-    const { clock, heartbeatMs } = this.options;
-    const proof = ms < fullProofHeartbeats * heartbeatMs ? this.quick : this.full;
+    const proof = ms < fullProofHeartbeats * this.options.heartbeatMs ? this.quick : this.full;
+    return this.ageMsOf(proof) <= ms;
+  }
+
+  /**
+   * Returns true if this node is at most `ms` behind its leader. No read may rely on this. It uses
+   * the quick proof, because the full one would make a healthy but distant node appear to lag.
+   */
+  isKeepingUp(ms: number): boolean {
+    return this.ageMsOf(this.quick) <= ms;
+  }
+
+  private ageMsOf(proof: Proof): number {
     // Reads the clock again, because this iteration may have begun before the process was paused.
-    return clock.elapsedMs() - proof.freshAtMs <= ms;
+    return this.options.clock.elapsedMs() - proof.freshAtMs;
   }
 
   /** Call it on every tick. */
