@@ -46,8 +46,8 @@ export interface Past {
 /**
  * The reasons why two clusters exchange neither keys nor homes. The source is `pending` if it
  * doesn't know the home itself, and `unlinked` if it doesn't share the prefix. `line` means
- * different lineages, and `tie` different homes with the same epoch. A `stranger` names a different
- * home, and has no lineage by which to compare the two.
+ * different lineages, and `tie` different homes with the same epoch. A `stranger` isn't linked with
+ * the source and names a different home, and at least one of the two has no lineage to compare.
  */
 export const reasons = ['pending', 'unlinked', 'line', 'tie', 'stranger'] as const;
 export type Reason = (typeof reasons)[number];
