@@ -106,9 +106,9 @@ export const nodeLimits = {
    */
   shrunkSnapshotBytesMin: 16 * MiB,
   /**
-   * A short log can still be slow to replay. So a snapshot is also due once applying the entries
-   * since the last one has taken both `slowLogMsMin` and one ms per `slowLogBytesPerMs` of state.
-   * The latter is about twenty times as long as writing the snapshot takes.
+   * A short log can still be slow to replay. So a snapshot is also due once the slow entries since
+   * the last one have taken both `slowLogMsMin` and one ms per `slowLogBytesPerMs` of state. The
+   * latter is about twenty times as long as writing the snapshot takes.
    */
   slowLogMsMin: 1000,
   slowLogBytesPerMs: 10 * KiB,

@@ -21,8 +21,8 @@ export function requestedTerm(request: VoteRequest): number {
 }
 
 /**
- * Answers a request. The caller has already handled a higher term, so the request's term isn't
- * above this node's.
+ * Answers a request. If it is for a real vote in a higher term, the caller must already have
+ * adopted that term. A pre-vote doesn't change this node's term, so its term may still be higher.
  */
 export function answerVoteRequest(state: CoreState, request: VoteRequest): void {
   const granted = request.preVote ? grantsPreVote(state, request) : grantsVote(state, request);

@@ -10,8 +10,8 @@ export interface ReplySink {
    */
   defers(bytes: number): boolean;
   /**
-   * True if the client has no memory for more replies, so that even small values should be
-   * streamed. Only the sink that is a client's output buffer provides this.
+   * True if even small values should be streamed. A client's output buffer sets this when the
+   * client has no memory for more replies, and a read's `HeldReply` sets it once it is large.
    */
   readonly isFull?: boolean;
   /**

@@ -412,7 +412,7 @@ export class Dispatcher {
 
   /**
    * Queues a command inside MULTI. If `moved` is given, that MOVED error is the reply instead of
-   * QUEUED, and EXEC will abort.
+   * QUEUED, and EXEC will abort unless it is wrapped in TGCACHE ONCE (see Session.isRedirected).
    */
   private enqueue(client: Client, spec: AnySpec, args: Args, moved?: string): Stall | null {
     const { session } = client;

@@ -106,8 +106,8 @@ export const serverLimits = {
   shortLivedMsMax: 10_000,
   /**
    * The `listen-when-ready` setting keeps the client port closed until the node can serve. The port
-   * opens anyway after the first time if the node has loaded its data but finds no leader, and
-   * after the second if it makes no progress for any other reason.
+   * opens anyway after `closedLeaderlessMsMax` if the node has loaded its data but finds no leader,
+   * and after `closedStuckMsMax` if it makes no progress for any other reason.
    */
   closedLeaderlessMsMax: 10_000,
   closedStuckMsMax: 60_000,

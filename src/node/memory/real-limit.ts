@@ -9,8 +9,9 @@ import type { Settings } from '../../settings/settings.js';
 import { leastBytes } from './plan.js';
 
 /**
- * The log message includes `advice` if the loaded snapshot and the log together exceed this share
- * of the limit. It is well below 1, because replaying a log can take more memory than its size.
+ * The log message includes `advice` if the node's own memory, the loaded snapshot and the log
+ * together exceed this share of the limit. It is well below 1, because replaying a log can take
+ * more memory than its size.
  */
 const advisedShare = 1 / 2;
 

@@ -27,7 +27,7 @@ export type FindingKind =
 
 export interface Finding {
   readonly kind: FindingKind;
-  /** The command, script, user, index or setting. */
+  /** The command, script, user, index or linked prefix. For a setting, it is the node's ID. */
   readonly what: string;
   /**
    * The client program, identified by its host, user and library, as in `10.0.0.7 user=app
