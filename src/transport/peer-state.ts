@@ -78,7 +78,7 @@ export class PeerState {
     return [this.#outgoing, this.#incoming].some((one) => one !== null && !one.isEncrypted);
   }
 
-  /** Whether a connection was only accepted because the peer proved `second-cluster-secret`. */
+  /** Whether a connection was only accepted because of `second-cluster-secret`. */
   get usesSecondSecret(): boolean {
     return [this.#outgoing, this.#incoming].some((one) => one?.usesSecondSecret);
   }

@@ -69,8 +69,8 @@ const noBytes = new Uint8Array(0);
 /**
  * The maximum number of keys that BY and GET patterns may look up in a read. The lookups happen in
  * one go, so more of them could block a leader long enough to cause an election. A SORT that goes
- * through the log is exempt, because the other nodes are told that its entry may be slow to apply,
- * and wait longer for the leader before they start an election.
+ * through the log is exempt, because the other nodes apply it at the same time, and a node that has
+ * just been busy waits longer for the leader before it starts an election.
  */
 const lookUpsMax = 20_000;
 

@@ -104,8 +104,8 @@ export class LogApplyContext implements ApplyContext {
   /** True while a transaction runs writes whose memory has already been checked together. */
   isAdmitted = false;
   /**
-   * The running write's arguments. Each of its keys is touched once after the write has finished,
-   * so find() doesn't touch them.
+   * The running write's arguments. find() doesn't count a use of their keys, because each gets one
+   * use anyway: when the write first changes it, or else after the write (specs/key-uses.ts).
    */
   writeArgs: Args | null = null;
   /** Limits the total size of the elements that are popped for a client that had to wait. */

@@ -158,8 +158,8 @@ export class Engine {
     // its replies.
     const borrows = this.level >= Level.realCosts && budget.isCommandAlone;
     const spareBytes = borrows ? this.borrowedBytes : noBytes;
-    // `running` is null during FUNCTION LOAD. Every table that a library creates then stays in
-    // memory, so we pass no function for measuring what is still reachable.
+    // `running` is null while a function library is being loaded. Every table that it creates then
+    // stays in memory, so we pass no function for measuring what is still reachable.
     budget.beginScript(running !== null && this.level >= Level.realCosts ? this.countMemory : null);
     try {
       const value = work();

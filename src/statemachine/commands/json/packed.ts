@@ -47,8 +47,8 @@ export const STUB_BYTES = 16;
 /** The maximum length of an array's or object's head: its Tag, content length and entry count. */
 export const HEAD_BYTES_MAX = 11;
 /**
- * Containers with at least this much content always use the longest head, so that a change in their
- * length or count never requires moving that much content.
+ * Containers with at least this much content always use the longest head. The packer reserves space
+ * for that head before it writes the content, and would have to move the content for a shorter one.
  */
 const LONG_CONTENT_BYTES = 0x4000;
 const WORD_RANGE = 2 ** 32;

@@ -195,8 +195,7 @@ function answerOf(context: ApplyContext, args: Args, spec: WriteSpec): string | 
 
 /**
  * Returns the strings and doubles in a stored reply as a flat list, ignoring its array structure.
- * Stored replies extend RESP3: besides `,`, a double that hasn't been formatted yet starts with
- * `;`.
+ * A double starts with `,` as in RESP3, or with `;` if it hasn't been formatted yet.
  */
 function scalarsIn(answer: string): string[] {
   const found: string[] = [];

@@ -38,8 +38,8 @@ export interface Home {
   readonly line?: string | undefined;
   /**
    * The link that last wrote the keys. A link is named after its source, so that is normally the
-   * last name in `via`, and this field is absent. It is needed when news of a move has emptied
-   * `via`.
+   * last name in `via`, and this field is absent. It is needed while `via` is empty, such as after
+   * news of a move.
    */
   readonly link?: string | undefined;
   /**

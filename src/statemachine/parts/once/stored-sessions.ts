@@ -2,11 +2,11 @@
  * Stores sessions in snapshots, and restores them. A view is copy-on-write: it copies a session
  * before its first change, and so shows the sessions as they were when it was opened.
  *
- * The chunks contain latin1 text. Each session starts with the line `session id secret newest
- * forgotten`. The session's name is `id-secret`, and sessionOf() explains the other two fields.
- * Each of its replies is the line `number length`, followed by the reply itself. For a held reply,
- * that line also ends with `heldSinceMs`, which is the log time at which the session's latest held
- * reply was added.
+ * The chunks contain latin1 text. Each session starts with the line
+ * `session id secret newest forgotten`. The session's name is `id-secret`, and sessionOf() explains
+ * the other two fields. Each of its replies is the line `number length`, followed by the reply
+ * itself. For a held reply, that line also ends with `heldSinceMs`, which is the log time at which
+ * the session's latest held reply was added.
  */
 
 import { agreedLimits } from '../../../agreed-limits.js';
