@@ -32,6 +32,8 @@ export function eventually<T>(what: string, probe: () => Promise<T | null> | T |
 }
 
 function hasKvm(): boolean {
+  // Some cloud machines offer /dev/kvm without hardware support, and it can't boot a stock kernel.
+  if (!/^flags.* (vmx|svm)\b/m.test(fs.readFileSync('/proc/cpuinfo', 'latin1'))) return false;
   try {
     fs.closeSync(fs.openSync('/dev/kvm', 'r+'));
     return true;
