@@ -82,6 +82,7 @@ const fields = new Layout<
   place: 'textOrNull',
   // How long the node promises not to vote against its leader. Releases after 0.4.0 send 0.
   leaseMs: 'u32',
+  // The log index at which the configuration was committed, or 0 if it isn't known to be committed.
   configurationIndex: 'integer',
   joining: 'flag',
 });

@@ -103,6 +103,7 @@ export class CoreState {
     this.configurations = new ConfigurationHistory(restored.snapshot, restored.configurations);
     this.durability = new Durability(this.log, restored.hardState, config.logWritesMax);
     this.timer = new ElectionTimer(config);
+    // A node in term 0 is new, so it can't have helped to confirm a lease before this start.
     this.leases = new Leases(config, this.term === 0);
     this.role = this.restingRole;
     const known = [restored.snapshot, ...restored.configurations];
@@ -180,6 +181,10 @@ export class CoreState {
     this.ack = this.appendResponse(to, true, index, 0, 0);
   }
 
+  /**
+   * Builds a response. On success, `index` is the last matching entry. In a rejection, it is the
+   * rejected prevLogIndex, and the hint tells the leader where to look for a match next.
+   */
   appendResponse(
     to: NodeId,
     success: boolean,
@@ -270,6 +275,7 @@ export class CoreState {
     if (this.snapshots.length > 0) this.snapshots = [];
   }
 
+  /** True if takeWrite() would return a write or send a waiting message. */
   get writeReady(): boolean {
     if (this.durability.ready) return true;
     const { ack } = this;

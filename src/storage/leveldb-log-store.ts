@@ -105,6 +105,7 @@ export class LevelDbLogStore {
   private lastKeyIndex: LogIndex = 0;
   private mappedBytes = mappedBytesMin;
   private writing = false;
+  /** True if LevelDB has a hard state with the same term as the identity file. */
   private hardStateStored = false;
 
   constructor(options: LevelDbLogStoreOptions) {
@@ -195,6 +196,7 @@ export class LevelDbLogStore {
       const pairs = await database.pairs(next(), end, scannedAtOnceBytes);
       if (pairs.length === 0) return;
       for (const [key, value] of pairs) {
+        // `true` verifies the entry's checksum.
         const entry = decodeEntry(value, true);
         const index = indexOfEntryKey(key);
         if (index > scan.lastIndex + 1) return;

@@ -50,6 +50,8 @@ export function globMatchesRange(
       t++;
     } else if (starAt >= 0 && starText < end) {
       if (work !== null) {
+        // Charge the pattern bytes since the last star. We don't know where a failed [class] ends,
+        // so it counts as reaching the end of the pattern.
         work.left -= 1 + (pattern[p] === OPEN ? pattern.length : p) - starAt;
         if (work.left < 0) return false;
       }

@@ -61,6 +61,7 @@ export class KeyspaceRestorer {
    * UNKNOWN_FORMAT.
    */
   chunk(bytes: Uint8Array): void {
+    // A chunk starts with four words: its `Kind`, its page, its offset in that page and a checksum.
     const words = wordsOf(bytes);
     if (this.mode !== 'load' && words[3] !== checksum(words.subarray(CHUNK_HEADER_BYTES / 4))) {
       throw corrupt('checksum');
@@ -130,7 +131,10 @@ export class KeyspaceRestorer {
   }
 }
 
-/** Counts the charges per database, which older snapshots lack. */
+/**
+ * Counts the charges per database, which older snapshots lack. Database 0 needs no counting,
+ * because its charge is the total minus the other databases' charges.
+ */
 function countCharges(state: KeyspaceState): void {
   const { records, databases, header } = state;
   if (databases.stored(Measure.keys, 0) === header.ints[Int.size]) return;
@@ -147,6 +151,11 @@ function wordsOf(bytes: Uint8Array): Int32Array {
   return new Int32Array(aligned.buffer, aligned.byteOffset, aligned.length / 4);
 }
 
+/**
+ * Parses the first chunk. Its payload has the magic number, the format version, the lengths of
+ * `nums` and `ints`, and those two arrays. Newer versions add a bit mask of the snapshot's regions,
+ * and then the packed length of each page of records.
+ */
 function parseHeader(words: Int32Array): {
   readonly header: Header;
   readonly packed: Int32Array;

@@ -116,6 +116,7 @@ export class HeldReply implements ReplySink, StreamedReply {
         call.close();
         this.streamed.delete(call);
         segment.next++;
+        // If the part's length is unknown (0), assume that it has filled this piece.
         left -= call.length || left;
       }
     }

@@ -83,7 +83,10 @@ export function limitedWrite(each: PerArgument, apply: WriteSpec['apply']): Writ
   };
 }
 
-/** Runs a write that replies to `held`. It is undone and refused if it meets a limit. */
+/**
+ * Runs a write that replies to `held`. It is undone and refused if it meets a limit.
+ * refusalIn() returns the message of a CapacityError, and rethrows any other exception.
+ */
 export function applyOnTrial(
   context: ApplyContext,
   held: HeldReply,

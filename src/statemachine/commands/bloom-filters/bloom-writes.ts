@@ -107,6 +107,8 @@ function create(context: ApplyContext, filter: BloomFilter, options: Options): s
 }
 
 function reserve(context: ApplyContext, args: Args, reply: ReplySink): void {
+  // The filter has no layers if the key is missing. The callback returns true if it has changed the
+  // filter, and the keyspace event `bf.reserve` is then sent.
   changeFilter(context, args, reply, 'bf.reserve', (filter) => {
     const isNew = filter.layers.length === 0;
     const options = reserveOptions(args) as Options;

@@ -129,12 +129,16 @@ export class TransactionRun {
     }
     // Held replies may use this much unused data memory without counting towards the budget.
     const borrowed = borrowedBytes(keyspace);
+    // Tell the budget how much memory the replies and the undo log are already using.
     budget.setHeld(Math.max(0, held.bytes - borrowed), changes?.undoExcessBytes ?? 0);
     held.bytesMax = Math.max(held.bytes, borrowed) + budget.bytesLeft;
     return budget.bytesLeft < 0 ? budget.refuseMemory('transaction') : null;
   }
 
-  /** Runs the next command, and returns the error of a limit that has stopped it, or null. */
+  /**
+   * Runs the next command, and returns the error of a limit that has stopped it, or null.
+   * refusalIn() returns the message of such an error, and rethrows any other exception.
+   */
   private tryNext(held: HeldReply): string | null {
     const { budget } = this.context.keyspace;
     // These record the next command's last error from one of our limits, and its last error reply.
@@ -164,6 +168,7 @@ export class TransactionRun {
     const code = readQueued(args, index, queued);
     const spec = this.commandOf(opcodeOf(code));
     context.database = databaseOf(code);
+    // readServed() runs the read, or replies with an error if this shard doesn't serve its keys.
     if (spec.kind === 'read') readServed(context, spec, queued, reply);
     else {
       assert(writes !== null, 'a transaction of reads has a write');

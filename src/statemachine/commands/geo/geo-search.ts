@@ -50,6 +50,7 @@ export class GeoSearch {
     set: SortedSetItems,
     private readonly options: SearchOptions,
   ) {
+    // Each match is charged these steps and bytes, in addition to the memory for its name.
     this.allowance = new Allowance(keyspace.budget, foundSteps, 3 * foundBytes);
     this.members = new PackedStrings(this.allowance);
     const cells: HeldTree[] = [];
@@ -152,6 +153,7 @@ export class FoundMembers implements StreamedReply {
   next(reply: ReplySink): boolean {
     const { order, members } = this.search;
     if (!this.isDone) {
+      // Run until the next pause. 'refused' means that a limit was hit and its error was sent.
       const outcome = collectStep(this.steps, reply);
       if (outcome !== 'done') return outcome === 'refused';
       this.isDone = true;

@@ -54,10 +54,16 @@ function jsonAnswer(
   };
 }
 
+/**
+ * Parses JSON.GET's arguments, in which anything other than an option is a path. The default path
+ * is the root, `.`. `compact` is the default layout, whose keys are the layout options' names.
+ */
 function getOptions(call: Call): { paths: Path[]; layout: Layout; format: Format | null } {
   const { args } = call;
   const found = { paths: [] as Path[], layout: compact, format: null as Format | null };
   for (let at = 2; at < args.count; at++) {
+    // Every option has at least five letters. Paths that start with `$` or `.` sort before 'A'
+    // (0x41), so they are ruled out without creating a string.
     const isWord = args.length(at) >= 5 && args.bytes[args.start(at)]! >= 0x41;
     const option = isWord ? args.text(at, 9).toLowerCase() : '';
     if (option === 'noescape') continue;
@@ -230,6 +236,8 @@ function spec(
 ) {
   const complexity = 'O(N) for the values that the path visits';
   const all = { ...described, complexity, syntax: 'key [path]', ...more };
+  // limitedRead() limits the reply's size, and answering() limits the command's steps and sends its
+  // Answer or Refusal. The strings name limits in `agreedLimits`.
   const limited = limitedRead('streamedPieceBytes', answering('jsonReadStepsMax', read));
   return readSpec(opcode, `json.${name}`, arity, all, limited);
 }

@@ -172,7 +172,10 @@ export class Reader {
     return null;
   }
 
-  /** Returns where a new member of an object belongs. */
+  /**
+   * Returns where a new member of an object belongs. A packed object gets it at the end. A paged
+   * object is sorted by the hashes of its names, without their lowest `HASH_SHIFT` bits.
+   */
   gapFor(object: Place, name: Uint8Array): Place {
     if (object.tag === Tag.object) {
       return new Place(object.page, object.end, object.end, object.rank, object, -1);

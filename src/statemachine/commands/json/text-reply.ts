@@ -15,7 +15,11 @@ import { type Document, PAGE_BYTES, Page, type Place, placeOf } from './pages.js
 import { Reader } from './reader.js';
 import { Refusal, Work } from './work.js';
 
-/** Wraps a text of the given length in an envelope, such as a DUMP payload. */
+/**
+ * Wraps a text of the given length in an envelope, such as a DUMP payload. The output is `head`,
+ * then the result of add() for each part of the text, and then the result of finish(). The returned
+ * `length` is the size of all that output.
+ */
 export type Frame = (length: number) => {
   readonly length: number;
   readonly head: Uint8Array;

@@ -33,6 +33,7 @@ export class MergedMembers implements StreamedReply {
   next(reply: ReplySink): boolean {
     const { members } = this;
     if (!this.isMerged) {
+      // Run until the next pause. 'refused' means that a limit was hit and its error was sent.
       const outcome = collectStep(this.steps, reply);
       if (outcome !== 'done') return outcome === 'refused';
       this.isMerged = true;

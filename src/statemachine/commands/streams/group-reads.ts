@@ -186,6 +186,10 @@ interface WantedPending {
 /** Skipping this number of entries takes as long as writing one. */
 const skippedPerWritten = 16;
 
+/**
+ * Streams XPENDING's reply. `counted` and `held` are two views of the same pending entries. The
+ * reply starts with its length, so we count the matches in one, and then write them from the other.
+ */
 class PendingReply extends SteppedReply {
   constructor(
     held: HeldTree,
@@ -321,6 +325,7 @@ function replyFull(
   replyEntries(context.keyspace, stream, { first: 0n, last: ID_MAX, most }, reply);
   reply.text('groups');
   reply.array(groups.count);
+  // Whatever COUNT says, the lists of pending entries have at most `entriesMax` elements in total.
   let left = entriesMax;
   const atMost = () => Math.min(most, left);
   for (const group of groups.all()) {

@@ -67,6 +67,7 @@ const keysOfRead: KeySpec = { first: 1, last: -1, step: 1, behind: 'STREAMS' };
 
 /** Never blocks, even with BLOCK. Waiting is done by the server, and only outside transactions. */
 function xread(context: ReadContext, args: Args, reply: ReplySink): void {
+  // A read in the log only accepts the options of the cluster's level. Any other read accepts all.
   const options = readOptionsIn(args, false, levelOfRead(context));
   if (typeof options === 'string') return reply.error(options);
   // `streams` is the number of keys. One ID per key follows them.
@@ -143,6 +144,8 @@ export function replyNews(
     .map((id, nth) => ({ key: keysAt + nth, id }))
     .filter(({ key, id }) => isOpen(key) && stream.lastId > id && stream.newestId > id);
   if (served.length === 0) return false;
+  // This sends an error instead if the reply needs too much memory. The second argument is a rough
+  // upper bound on that memory: one piece per stream, since larger results are streamed.
   replyLimited(keyspace, served.length * agreedLimits.streamedPieceBytes, reply, (sink) => {
     sink.nestedMap(served.length);
     for (const { key, id } of served) {

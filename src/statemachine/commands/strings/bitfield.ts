@@ -92,6 +92,7 @@ function operationAt(args: Args, at: number, left: number): FieldOperation['name
 /** Parses a type such as i16 in argument `index` and the offset in the next one. */
 function fieldAt(args: Args, index: number): Field | string {
   const sign = args.length(index) > 0 ? args.bytes[args.start(index)] : 0;
+  // 105 is 'i', and 117 is 'u'.
   const signed = sign === 105;
   if (!signed && sign !== 117) return badType;
   const bits = parseInt64(args.bytes, args.start(index) + 1, args.end(index));

@@ -169,6 +169,8 @@ function lcs(context: ReadContext, args: Args, reply: ReplySink): void {
   // Match Redis's size limit, which comes from its table using four bytes per cell.
   if ((lengths[0]! + 1) * (lengths[1]! + 1) * 4 > stringBytesMax) return reply.error(tooMuchMemory);
   const [height, width] = [lengths[0]! + 1, lengths[1]! + 1];
+  // The memory is one bit per cell, the first string, and `columnBytes` per column. The work is the
+  // number of cells, plus a fixed overhead of 8 cells per row.
   const bytes = Math.ceil((height * width) / 8) + height + columnBytes * width;
   if (!keyspace.budget.admits((height * (width + 8)) / cellsPerStep, bytes, reply)) return;
   keyspace.budget.replied(bytes);

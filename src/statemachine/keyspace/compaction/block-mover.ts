@@ -100,6 +100,9 @@ export class BlockMover {
     return null;
   }
 
+  /**
+   * Moves a long item if necessary. Its block starts with a reference count (`LONG_HEAD_BYTES`).
+   */
   private moveLongItem(node: number, place: number): void {
     const { nodes, blocks } = this;
     const { address, length } = nodes.longItem(node, place);

@@ -114,6 +114,10 @@ export class ProtectingPolicy implements EvictionPolicy {
     return this.state.records.protection(record) !== Protection.none;
   }
 
+  /**
+   * Returns true if the key matches a pattern in `evictable-queues`. A key's name is stored just
+   * before its value.
+   */
   private isEvictableQueue(record: number): boolean {
     if (!this.names.hasPatterns) return false;
     const { bytes, start } = this.state.valueAt(record);

@@ -33,6 +33,7 @@ export class CreationPeriod {
   advance(): void {
     const passedMs = this.nums[Num.nowMs]! - this.nums[Num.creationBeganMs]!;
     if (passedMs >= agreedLimits.creationPeriodMs) this.begin();
+    // After two periods, begin another one, so that old keys drop out of the previous period too.
     if (passedMs >= 2 * agreedLimits.creationPeriodMs) this.begin();
   }
 

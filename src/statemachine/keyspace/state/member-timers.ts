@@ -60,6 +60,7 @@ export class MemberTimers {
     const { records, wheel } = this.state;
     const timer = records.allocateTimer(owner);
     this.count(owner, 1);
+    // `false` says that the due time doesn't follow corrections of the wall clock.
     records.setDue(timer, dueMs, false);
     wheel.add(timer);
     const { bytes, start } = this.state.valueAt(owner);

@@ -32,7 +32,10 @@ interface ReadState {
 export type VisitKey = (bytes: Uint8Array, start: number, end: number) => void;
 
 export class StreamedReads {
-  /** True if there are readers. If false, changes need not be reported here. */
+  /**
+   * True if a value is held or a walk is being notified. If false, changes to keys need not be
+   * reported here. Readers of trees are notified separately, through `keepers`.
+   */
   active = false;
   private readonly values = new Map<number, HeldValue>();
   private readonly walks = new Set<KeyWalk>();

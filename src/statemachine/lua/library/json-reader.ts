@@ -239,6 +239,7 @@ export class JsonReader {
       this.next();
       if (!this.is('T_COLON')) throw this.unexpected('colon');
       this.next();
+      // A table's set() and append() return the number of bytes by which it has grown.
       this.machine.budget.allocate(table.set(key, this.value(depth + 1)));
       this.next();
       if (this.is('T_OBJ_END')) return;

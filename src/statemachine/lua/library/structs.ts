@@ -6,6 +6,7 @@ import type { Arguments } from './arguments.js';
 import { floatAt, floatBytes, integerAt, integerBytes } from './binary.js';
 import type { Functions } from './library.js';
 
+/** The largest size in bytes that the formats `i` and `I` accept. */
 const integerMax = 32;
 const sizes: Readonly<Record<string, number>> = { b: 1, h: 2, l: 8, t: 8, f: 4, d: 8, x: 1 };
 
@@ -98,6 +99,7 @@ function pack(given: Arguments): Results {
     } else if (kind === 'f' || kind === 'd') {
       text += floatBytes(given.number(at), size as 4 | 8, littleEndian);
     } else text += integerBytes(given.number(at), size, littleEndian);
+    // The 0 charges no memory for this intermediate string. The final one is charged below.
     given.machine.making(text.length, 0);
   }
   given.machine.budget.allocate(
