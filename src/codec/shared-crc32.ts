@@ -10,7 +10,10 @@ import { crc32 } from './checksums.js';
 /** Shorter buffers are not remembered, because reading them again costs little. */
 export const sharedBytesMin = 16 * 1024;
 const polynomial = 0xedb88320;
-/** `powers[n]` is x^(2^n) modulo the polynomial. */
+/**
+ * `powers[n]` is x^(2^n) modulo the polynomial. Polynomials are stored with their bits reversed, so
+ * 2 ** 31 stands for 1, and 2 ** 30 for x.
+ */
 const powers = buildPowers();
 /** Checksums of buffers that do not change any more. */
 const known = new WeakMap<Uint8Array, number>();
@@ -30,7 +33,10 @@ export function rememberCrc32(bytes: Uint8Array, checksum: number): void {
   if (bytes.length >= sharedBytesMin) known.set(bytes, checksum);
 }
 
-/** Like crc32(), but doesn't read the bytes if rememberCrc32() has cached their checksum. */
+/**
+ * Like crc32(), but doesn't read the bytes if rememberCrc32() has cached their checksum. `before`
+ * is the CRC of the data that precedes them.
+ */
 export function sharedCrc32(bytes: Uint8Array, before: number): number {
   const own = bytes.length < sharedBytesMin ? undefined : known.get(bytes);
   return own === undefined ? crc32(bytes, before) : combineCrc32(before, own, bytes.length);

@@ -175,7 +175,8 @@ export class RaftCore {
    * Returns what this node knows about the cluster's commit index, or null if it hasn't heard from
    * a leader within the minimum election timeout. On a follower, `round` is the newest heartbeat
    * round that it has answered. `confirmed` is the newest round whose answer reached the leader,
-   * and after which a majority still followed that leader.
+   * and after which a majority still followed that leader. `acknowledged` is weaker: a majority has
+   * answered that round, but possibly before this node did.
    */
   get contact(): Contact | null {
     const { leader } = this.roles;
@@ -188,7 +189,8 @@ export class RaftCore {
     // (`confirmedAnswers`).
     const { from, committed, answered } = leaderStatus;
     const acknowledged = Math.min(answered, confirmedAnswers.majorityRound);
-    // We use `acknowledged` even if the two are a majority, because our member list may be old.
+    // If the two form a majority, `answered` should be enough. But our member list may be out of
+    // date, so we also wait for the leader to report a majority for that round (`acknowledged`).
     const isMajority = areMajority(configurations.latest, id, from);
     const confirmed = isMajority ? acknowledged : Math.min(answered, confirmedAnswers.newest);
     return { term, committed, round: answeredRound, confirmed, acknowledged };
@@ -375,6 +377,7 @@ export class RaftCore {
     const { state } = this;
     if (ticks < state.config.heartbeatTicks || state.leader === null) return;
     state.timer.startGracePeriod(ticks);
+    // The grace period ends early once the leader acknowledges our answer to a later round.
     state.answeredBeforeBusy = state.answeredRound;
     this.paused(ticks);
   }
@@ -425,8 +428,9 @@ export class RaftCore {
   }
 
   /**
-   * While this is on, no further entry is handed out to be applied, and a snapshot is also accepted
-   * at or below the commit index. The log, the term and the vote stay as they are.
+   * Turn this on while the node waits for a snapshot to replace its incorrect state. No further
+   * entry is then handed out to be applied, and a snapshot is also accepted at or below the commit
+   * index. The log, the term and the vote stay as they are.
    */
   awaitRepair(isOn: boolean): void {
     this.state.awaitsRepair = isOn;

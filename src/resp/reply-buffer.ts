@@ -284,6 +284,7 @@ export class ReplyBuffer implements ReplySink {
     this.header(this.protocol === 3 ? 126 : 42, length);
   }
 
+  /** Begins an array of pairs, which RESP2 flattens. Call pair() before each of them. */
   pairs(length: number): void {
     this.header(42, this.protocol === 3 ? length : length * 2);
   }
@@ -292,6 +293,7 @@ export class ReplyBuffer implements ReplySink {
     if (this.protocol === 3) this.header(42, 2);
   }
 
+  /** Begins a map that RESP2 sends as an array of pairs. Call nested() before each key. */
   nestedMap(length: number): void {
     this.header(this.protocol === 3 ? 37 : 42, length);
   }
@@ -363,6 +365,10 @@ export class ReplyBuffer implements ReplySink {
     return taken;
   }
 
+  /**
+   * Writes a line such as `*3`. `type` is the ASCII code of RESP's type character: 36 is `$`, 37 is
+   * `%`, 42 is `*`, 58 is `:`, 61 is `=`, 62 is `>` and 126 is `~`.
+   */
   private header(type: number, length: number): void {
     this.room(headerBytesMax);
     const { buffer } = this;

@@ -259,6 +259,7 @@ export class RequestParser implements ArgsOwner {
       this.bulkBytes = noBulk;
       this.argumentsLeft--;
     }
+    // Setting `owner` allows the log to take over our buffer by calling letGo().
     if (this.owned) this.args.owner = this;
     this.isReusable &&= this.buffer.length < limits.takenBytesMin;
     return true;

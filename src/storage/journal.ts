@@ -114,6 +114,7 @@ export class Journal {
       for (const span of spans) found.push(...within(span, through, record.lastIndex));
       through = record.lastIndex;
     }
+    // This restores the ring's normal length, unless the extension is still needed.
     this.size.endExtension();
     return found;
   }
@@ -423,7 +424,10 @@ function within(span: EntrySpan, after: LogIndex, through: LogIndex): EntrySpan[
   return first > last ? [] : [{ ...span, first, last, bytes: 0 }];
 }
 
-/** Copies a small entry, because a view would keep the whole buffer in memory. */
+/**
+ * Copies a small entry, because a view would keep the whole buffer in memory. Its record's checksum
+ * has already been verified, so `false` tells decodeEntry() to skip that check.
+ */
 function withoutBuffer(entry: Entry, buffer: Buffer): Entry {
   const bytes = encodeEntry(entry);
   return bytes.length > buffer.length / 2 ? entry : decodeEntry(new Uint8Array(bytes), false);

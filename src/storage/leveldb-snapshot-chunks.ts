@@ -48,10 +48,12 @@ export class LevelDbChunkWriter implements ChunkWriter {
     }
     const value = sealChunk(chunk, this.chunks, this.sealed);
     const key = chunkKey(this.group, this.id, this.chunks++);
+    // `false` skips the sync, and the last argument names this part of the key space.
     await this.database.batch([{ type: 'put', key, value }], false, `chunks of ${this.id}`);
   }
 
   async end(): Promise<ChunksWritten> {
+    // `table` lists the lengths and checksums of chunks in a file, so there is none here.
     return { chunks: this.chunks, table: null };
   }
 

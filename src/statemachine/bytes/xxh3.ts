@@ -46,6 +46,7 @@ class Words {
   }
 }
 
+/** The secret. The offsets into it, like all shifts and multipliers here, are defined by XXH3. */
 const key = new Words(secret);
 
 /** Returns unsigned 64 bits. */

@@ -37,6 +37,7 @@ function keys(context: ReadContext, args: Args, reply: ReplySink): void {
   const pattern = new Uint8Array(args.view(1));
   // 42 is `*`, which matches every key.
   const all = pattern.length === 1 && pattern[0] === 42;
+  // KEYS is charged two steps per record, whether or not the record holds a key.
   keyspace.budget.visited(2 * keyspace.recordLimit);
   const glob = new LimitedGlob(pattern, keyspace.budget);
   const wants: KeyTest = (...key) => all || glob.matches(...key);

@@ -310,6 +310,10 @@ export class TransactionBuilder {
     this.newest = [];
   }
 
+  /**
+   * Encodes each watch as its version (u32), a u32 that combines the key's length and database, and
+   * the key itself.
+   */
   private watchBytes(): Uint8Array {
     const watches = [...this.watches.values()];
     // Force an abort by watching one key at two versions. This works on nodes of every release.

@@ -11,6 +11,7 @@ import type { Held, Holder, Value } from './value.js';
 /** The part of the machine that stores an element. */
 interface Storing {
   readonly budget: Budget;
+  /** The running function library, or null. It tracks the tables that it creates while loading. */
   readonly library: { created(table: Table): void } | null;
   /** Charges the script for a list of values, and returns the list. */
   listed(values: readonly Value[]): readonly Value[];
@@ -35,7 +36,7 @@ export class Filling implements Holder {
     return [this.table];
   }
 
-  /** Stores the waiting positional elements in the table. */
+  /** Stores the waiting positional elements, and charges the bytes by which the table grows. */
   private list(): void {
     for (const value of this.machine.listed(this.listed)) {
       this.machine.budget.allocate(this.table.setListed(++this.length, value));

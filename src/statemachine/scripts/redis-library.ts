@@ -43,6 +43,7 @@ const commandStackBytes = 100_000;
  * arguments and reply.
  */
 const callSteps = 20;
+/** Below `Level.scriptUndo`, a reply also costs steps per value and for its length. */
 const valueSteps = 10;
 const replyBytesPerStep = 4;
 /** Redis up to 7.0 formats numbers with %.17g. */
@@ -93,6 +94,7 @@ export class RedisLibrary {
         if (given.count !== 1) throw this.failure('wrong number of arguments');
         // Other types count as an empty string.
         const text = textOf(given.values[0]) ?? '';
+        // Hashing a byte is charged as much as copying 16.
         machine.worked(text.length * 16);
         const sha = sha1Hex(text);
         machine.budget.allocate(sizeOfString(sha.length));

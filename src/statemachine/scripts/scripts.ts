@@ -32,6 +32,7 @@ export interface Script {
   readonly shaBytes: Uint8Array;
   readonly engine: Engine;
   readonly main: LuaFunction;
+  /** The flags from the script's `#!` line, or null if it has no such line. */
   readonly flags: readonly ScriptFlag[] | null;
   readonly source: string;
   readonly bytes: Uint8Array;
@@ -103,7 +104,8 @@ export class Scripts implements KnownScripts {
 
   /**
    * Keeps fewer compiled scripts on small nodes. `commandBytes` is the memory that is planned for
-   * one command, or 0 if that is not known.
+   * one command, or 0 if that is not known. Scripts get twice the amount by which it exceeds
+   * `tightCommandBytes`, but at least a quarter of `commandBytes` and at most all of it.
    */
   fitInto(commandBytes: number): void {
     const spareBytes = Math.min(commandBytes, 2 * (commandBytes - tightCommandBytes));
@@ -156,6 +158,7 @@ export class Scripts implements KnownScripts {
     this.outbox = null;
   }
 
+  /** Rolls back the stored scripts. If that changes the libraries, they must be loaded again. */
   undoChanges(): void {
     if (this.store.undoChanges()) this.functions.forgetAll();
     this.outbox = null;

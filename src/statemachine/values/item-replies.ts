@@ -190,7 +190,10 @@ class ItemsReply implements StreamedReply {
     return false;
   }
 
-  /** Skips up to `most` items to reach the next one to send. Returns how many it skipped. */
+  /**
+   * Skips up to `most` items to reach the next one to send, and returns how many it skipped. If
+   * items can expire, it only checks the current one, and always returns 1 for that work.
+   */
   private seekWanted(most: number): number {
     const { held, strings, choose } = this;
     if (strings.isExpired) {

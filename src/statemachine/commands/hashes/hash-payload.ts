@@ -39,6 +39,7 @@ export const Kind = {
   oldTimedListpack: 23,
   timed: 24,
   timedListpack: 25,
+  // Valkey also uses the type byte 22, so an offset is added to tell it from `oldTimed`.
   ofValkey: valkeyKinds + 22,
 } as const;
 type ReadPacked = (bytes: Uint8Array, level: number) => Uint8Array[] | null;
@@ -79,6 +80,7 @@ class TimedStrings implements ItemStrings {
   readonly count = 3;
   readonly isPaired = false;
   readonly isExpired: ExpiredTest | null;
+  /** The encoded deadline if locate() was asked for it. It is sent instead of `start`..`end`. */
   encoded: Uint8Array | undefined;
   private readonly strings: HashStrings;
   /** The number of bytes in each item before the field. */

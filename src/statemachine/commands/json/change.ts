@@ -56,6 +56,7 @@ export class Change {
     this.document = document;
     this.chargeBefore = tree.charge;
     const fits = this.refusalFor(tree.charge + GROWTH_MAX * options.addedBytes) === null;
+    // Without a draft, an edit can't be undone, so the work limit must not interrupt it.
     if (options.isSimple && fits) call.work.stepsMax = Number.POSITIVE_INFINITY;
     else if (opened !== null) {
       this.stored = tree.root;

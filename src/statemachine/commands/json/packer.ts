@@ -53,6 +53,7 @@ export class Packer {
    * an array or object.
    */
   checkSize(more = 0): void {
+    // Each open array or object has reserved the largest possible header, which doesn't count yet.
     const heads = HEAD_BYTES_MAX * this.depth;
     if (this.out.length + more - heads > agreedLimits.jsonBytesMax)
       throw new LimitRefusal(tooLarge);

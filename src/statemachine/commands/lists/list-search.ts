@@ -117,6 +117,7 @@ class ElementSearch implements StreamedReply {
     return overheadBytes + this.held.heldBytes + indexBytes * this.found.length;
   }
 
+  /** If the search exceeds the budget, it throws, and refusalIn() extracts the error reply. */
   next(reply: ReplySink): boolean {
     const { found, wanted } = this;
     if (!this.isSearched) {

@@ -121,6 +121,7 @@ function spop(context: ApplyContext, args: Args, reply: ReplySink): void {
 function store(operation: Operation): WriteSpec['apply'] {
   return (context, args, reply) => {
     const { keyspace } = context;
+    // `true` says that the result is stored, which affects its cost. Null follows an error reply.
     const sources = findSets(context, args, 2, args.count, reply, operation, true);
     if (sources === null) return;
     const result = keyspace.collection(SetItems);

@@ -6,7 +6,7 @@ import { type Compare, insertionSort, sortInSteps } from '../../values/stepwise-
 
 /** Below this many members, a comparison sort is faster. */
 const manyMembers = 10_000;
-/** Number of members that are moved in one step. */
+/** The number of members moved between two yields, at which other clients can be served. */
 const stepMembers = 16_384;
 const digits = 2 ** 16;
 /** Members with equal scores, up to this number, are sorted by insertion. */

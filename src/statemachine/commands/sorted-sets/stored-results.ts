@@ -110,6 +110,7 @@ function combine(name: string, operation: Operation, use: 'reply' | 'count'): Re
     const isLong = sources.reduce((sum, source) => sum + (source?.count ?? 0), 0) > fewMembers;
     const { aggregate, isCounted } = options;
     // `isHeld` reads frozen views of the sets, because other commands run between the steps.
+    // `sorting` holds the work and memory to charge per member for sorting the result.
     const merge = new SetMerge(context.keyspace, operation, sources, {
       isHeld: true,
       aggregate,
@@ -181,6 +182,7 @@ function changeCopy(
       result.delete(bytes, start, end);
       return true;
     }
+    // The score is NaN if the copy doesn't have this member.
     const before = result.score(bytes, start, end);
     // Like Redis, add the largest set's score last, because the order affects rounding.
     const after = Number.isNaN(before) ? score : aggregate(score, before);

@@ -61,7 +61,7 @@ export class SortedElements {
     return this.elements.byteLength + (this.weights?.byteLength ?? 0) + orderBytes * this.count;
   }
 
-  /** Returns an error text if an element cannot be compared. */
+  /** Returns null, or an error text if an element can't be compared or a limit is exceeded. */
   *sort(): Generator<void, string | null> {
     try {
       const error = yield* this.read();

@@ -83,6 +83,7 @@ export function trimAcknowledged(
   drop: DropNodes,
   budget: Budget,
 ): number {
+  // `most` is the maximum number of entries to remove, and may be infinite.
   const { minId, maxLength = 0, most } = options;
   const { groups } = stream;
   const all = groups.all();
@@ -92,6 +93,7 @@ export function trimAcknowledged(
   const wanted = Math.min(most, minId === undefined ? stream.count - maxLength : stream.count);
   let removed = 0;
   if (most === Number.POSITIVE_INFINITY && wanted > 0) {
+    // No group references the entries before `free`, so they can be trimmed all at once.
     let free = end;
     for (const group of all) {
       const [pending] = groups.pendingFrom(group, 0n, 1);

@@ -76,6 +76,8 @@ const json: JsonForm = {
     });
     const ids = [entries.at(-1)!.id, entries[0]!.id, 0n].flatMap(dumpedId);
     const count = dumpedLength(entries.length);
+    // The payload has the node count, the nodes, the entry count, three IDs (last, first and
+    // highest deleted), the number of entries ever added, and the number of groups.
     return dumpOf(Kind.counted, [count, ...nodes, count, ...ids, count, dumpedLength(0)]);
   },
 };
@@ -218,6 +220,7 @@ export const streamType: ValueType = {
     // One item holds several entries, so links compare these instead of the items.
     membersIn: entriesInBlock,
   }),
+  // Reports how far the consumer groups have come, for monitoring queues.
   progress: (keyspace, record) => progressOf(keyspace, open(keyspace, record)),
   isUnsortable: true,
   commands: [
@@ -245,6 +248,8 @@ export const streamType: ValueType = {
           fields.map((bytes) => new ByteRange(bytes)),
         ),
       );
+      // readFacts() restores the metadata, groups and producers that follow the entries. The oldest
+      // format lacks a group's `entries-read`, so that is estimated from its last ID.
       const estimate = (id: StreamId) => addedUpTo(stream, stream.firstId, id);
       return isWhole && readFacts(payload, stream, estimate, keyspace.wallAheadMs);
     }),

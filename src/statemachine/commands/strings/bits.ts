@@ -97,7 +97,10 @@ function countRange(args: Args, level: number): BitRange | null | string {
   return inBits === null ? syntaxError : { from, to, inBits };
 }
 
-/** Returns true if the range's error is sent before the key lookup. Older levels send it after. */
+/**
+ * Returns true if the range's error is sent before the key lookup. Older levels send it after.
+ * levelOfRead() is the cluster's level for a logged read, and otherwise the newest level.
+ */
 function failsAtOnce(context: ReadContext, range: BitRange | string | null): boolean {
   return typeof range === 'string' && levelOfRead(context) >= Level.redis8Replies;
 }
@@ -239,6 +242,11 @@ function bitOp(context: ApplyContext, args: Args, reply: ReplySink): void {
   reply.integer(length);
 }
 
+/**
+ * Returns BITOP's cost for a result of `length` bytes. The memory is the result, plus a second
+ * buffer for DIFF, DIFF1, ANDOR and ONE. The work covers that memory and all sources. Older levels
+ * treat each source as being as long as the result, and charge for up to four buffers.
+ */
 function costOf(
   { keyspace }: ApplyContext,
   operation: BitOperation,

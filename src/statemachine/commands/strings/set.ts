@@ -26,6 +26,7 @@ const setKeys: KeySpec = {
   // `GUARD key value` makes the SET depend on another key having that value. `guardsAt` finds those
   // keys, which are compared but never written. `shownUseOf` is the use that COMMAND
   // GETKEYSANDFLAGS shows, which is Redis's and may need fewer permissions than `useOf`.
+  // GUARD requires IFUNCHANGED and its position, so a SET with a guard has at least 8 arguments.
   guardsAt: (args) => (args.count < 8 ? null : (stringOptions(args, 3, 'set')?.guardsAt ?? null)),
   shownUseOf: (args) => {
     for (let at = 3; at < args.count; at++) if (args.is(at, 'GET')) return 'RW access update';
@@ -80,6 +81,7 @@ export function setExpiring(
       invalidateAbsent(context, args, key);
       context.notify('n', 'new', args, key);
     } else {
+      // The last argument tells the listener whether the old value had a different type.
       keyspace.listener?.overwritten?.(
         args.view(key),
         context.database,
@@ -116,6 +118,7 @@ function checkSet(args: Args, level: number): string | null {
     : checkExpire(args, options.expireAt, options.unit, 'set', true);
 }
 
+/** Applies SET. With WITHPOSITION, a successful one replies with its log position instead of OK. */
 function applySet(context: ApplyContext, args: Args, reply: ReplySink): void {
   if (args.count === 3) {
     setPair(context, args, 1, 2, 0);

@@ -31,6 +31,7 @@ export class DuePolicy implements EvictionPolicy {
     else if (queue === Queue.probation && this.hasPostponed) this.requeue(record);
   }
 
+  /** `_had` says whether the key had a due time before, which makes no difference here. */
   dueChanged(record: number, _had: boolean): void {
     this.requeue(record);
   }

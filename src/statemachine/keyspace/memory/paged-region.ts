@@ -153,7 +153,8 @@ export class OpenViews {
   }
 
   /**
-   * Passes a granule last saved in `savedEpoch` to the views that need it. Copies it at most once.
+   * Passes a granule last saved in `savedEpoch` to the views that need it, which share one copy.
+   * Pass false for `copy` if its memory will never be written again, so that they can keep it.
    */
   save(
     region: PagedRegion,
@@ -240,6 +241,7 @@ export class PagedRegion {
     return sum;
   }
 
+  /** True if so much arena memory is unused that returnMemory() should release some. */
   get hasSurplus(): boolean {
     return this.pools.some((pool) => pool.hasSurplus);
   }

@@ -68,6 +68,7 @@ export class Entries {
     const record = records.allocate();
     // Streamed replies that are listing the keys must skip this new one.
     if (this.state.late.active) this.state.late.keyComes(record);
+    // `false` means that the value isn't being extended, so it needs no spare capacity.
     const address = blocks.allocate(keyLength + valueLength, false);
     const large = blocks.isLarge(keyLength + valueLength);
     const words = records.forWrite(record);

@@ -27,6 +27,9 @@ function concat(given: Arguments): Results {
   return parts.join(between);
 }
 
+/**
+ * Implements table.insert(). Here and in remove(), shifting an element counts as copying 8 bytes.
+ */
 function insert(given: Arguments): Results {
   const { machine } = given;
   const table = given.table(1);

@@ -138,6 +138,7 @@ function answerOnce(context: ApplyContext, args: Args, spec: WriteSpec): string 
   const holds = isHeld(spec, context.level);
   if (holds && !sessions.makeRoomToHold(context.nowMs)) return `-${noSpaceToWait}\r\n`;
   const found = answerOf(context, args, spec);
+  // At older levels, a wait that has timed out gets nil even if its command returned an error.
   const isNothing =
     found === null || (isError(found) && context.level < Level.wholeBlockedCommands);
   const isOver = args.is(3, Wait.ends) && isNothing;

@@ -12,6 +12,7 @@ export const openSessionSpec = {
   ...writeSpec(
     160,
     'session',
+    // The arity describes the command as clients send it, before the node appends the secret.
     2,
     {
       keys: noKeys,

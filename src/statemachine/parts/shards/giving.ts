@@ -30,6 +30,10 @@ import {
   unite,
 } from './slot-ranges.js';
 
+/**
+ * A request to migrate `slots` to the shard `to`. `bytes` is the current size of their keys, and
+ * `mayEvict` allows the target to evict keys to make space for them.
+ */
 export type MoveRequest = Pick<Move, 'name' | 'to' | 'slots' | 'bytes' | 'mayEvict'>;
 
 /** Returns the slots for which this shard currently runs commands. */
@@ -109,6 +113,7 @@ export interface Closing {
   readonly step: number;
   /** True if the target took the slots, and false if it refused the step for good. */
   readonly isTaken: boolean;
+  /** The size of the keys that this step has migrated. */
   readonly bytes: number;
   /**
    * A new epoch for slots that come back from a restored or lost target, which may have served

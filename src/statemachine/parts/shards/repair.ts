@@ -77,7 +77,7 @@ export function reclaim(before: ShardState, census: Census, facts: RuleFacts): R
 /**
  * Returns the runs that a repair writes into this shard's slot map. A restored shard replaces its
  * whole map. An intact shard only changes the slots that it gains, loses or must claim again, and
- * learns the rest from news.
+ * learns the rest from news. freshEpoch() returns an epoch above all that may have been used.
  */
 function changedOwners({ id, owners, isRestored }: ShardState, census: Census): Owners {
   const fresh = freshEpoch(census);

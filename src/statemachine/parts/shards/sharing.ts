@@ -86,6 +86,7 @@ export function changedSince(sharing: Sharing, older: Stamp): readonly string[] 
   return [...new Set(recent.slice(recent.length - missed).flat())];
 }
 
+/** Returns true unless the shard has been removed, or was restored and still awaits its repair. */
 export function isMember(news: ShardNews): boolean {
   return !news.isRestored && !ownShard(news).isRemoved;
 }
@@ -148,6 +149,7 @@ export function unconfirmed(
   confirms: (sharing: Sharing) => boolean,
 ): readonly Shard[] {
   const all = answers.map(({ news }) => news);
+  // An answer doesn't count if another cluster has since taken its sender's place as that shard.
   const confirmed = answers
     .filter(({ news, sharing }) => !news.isRestored && !wasReplaced(news, all) && confirms(sharing))
     .map(({ news }) => news.id);
