@@ -28,7 +28,10 @@ export const { crc32, crc32c, libraryError } = chooseChecksums(createRequire(imp
 
 /** Up to this length, a JavaScript loop is faster than creating a view and calling the library. */
 const loopBytesMax = 64;
-/** The lookup table for computing CRC-32 one byte at a time. */
+/**
+ * The lookup table for computing CRC-32 one byte at a time. CRC-32 inverts its state at the start
+ * and at the end, which the table must not include, so 0xffffffff and `~` cancel that out.
+ */
 const byteSums = Int32Array.from(
   { length: 256 },
   (_, byte) => ~portableCrc32(Uint8Array.of(byte), 0xffffffff),

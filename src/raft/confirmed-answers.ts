@@ -9,11 +9,14 @@
  */
 import type { HeartbeatRequest } from './messages.js';
 
-/** Heartbeats are skipped while this many wait for a majority, which only delays a proof. */
+/**
+ * At most this many heartbeats are remembered until a majority has answered their rounds. Further
+ * ones aren't remembered, which only makes `newest` advance later.
+ */
 const waitingMax = 256;
 
 export class ConfirmedAnswers {
-  /** The round of that answer, or 0. */
+  /** The round of the newest answer after which a majority still followed the leader, or 0. */
   newest = 0;
   /** The newest round that a majority is known to have answered. */
   majorityRound = 0;

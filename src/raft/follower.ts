@@ -130,6 +130,11 @@ export class Follower {
     this.state.timer.leaderContacted();
   }
 
+  /**
+   * Handles a heartbeat, and keeps it as `state.leaderStatus`. `message.answered` is the newest
+   * round for which the leader has this node's response. `state.answeredBeforeBusy` is the newest
+   * round that this node had answered when it last finished applying a slow entry.
+   */
   private heartbeat(message: HeartbeatRequest): void {
     const { state } = this;
     state.leaderStatus = message;

@@ -82,6 +82,10 @@ export class JournaledLogStore implements LogStore {
     return restored;
   }
 
+  /**
+   * Like load(), but doesn't change the log. LevelDB is scanned first, and `laterThan` then
+   * supplies the journal's entries that follow LevelDB's last one.
+   */
   async inspect(
     windowBytesMax: number,
     look?: (index: LogIndex, bytes: number) => void,
@@ -108,6 +112,7 @@ export class JournaledLogStore implements LogStore {
     }
   }
 
+  /** Prepares an inspected log for writes, and cleans up after the previous process. */
   async accept(): Promise<void> {
     if (this.isAccepted) return;
     await this.options.database.endTrial();
@@ -136,6 +141,7 @@ export class JournaledLogStore implements LogStore {
     return this.options.durableIndex.applying;
   }
 
+  /** Records that an entry that may take long is being applied. Pass 0 when it is done. */
   recordApplying(index: LogIndex): void {
     this.options.durableIndex.recordApplying(index);
   }
@@ -188,6 +194,7 @@ export class JournaledLogStore implements LogStore {
     });
   }
 
+  /** Frees the disk space of compacted entries now, however few they are. */
   reclaim(): Promise<void> {
     return this.log.reclaim();
   }
@@ -318,6 +325,7 @@ export class JournaledLogStore implements LogStore {
       capacityMax: this.isBuffer ? storageLimits.journalBytes : storageLimits.journalBytesMax,
       fsync: this.options.fsync,
     };
+    // `true` leaves the file's length as it is until accept().
     this.journal = await Journal.open(options, true);
     this.mover = new JournalMover({
       journal: this.journal,
@@ -353,6 +361,7 @@ export class JournaledLogStore implements LogStore {
     const { durableIndex } = this.options;
     const end = this.journal!.last ?? this.log.last;
     if (end === 0) await this.log.addMissingHardState();
+    // writeMarks() stores the new list of generations in a synced batch of its own.
     await this.beginGeneration(end, this.outline!.termsWith(end, []), (named) =>
       this.log.writeMarks(named),
     );

@@ -128,7 +128,11 @@ export class LevelDbSnapshotStore implements SnapshotStore {
     return { write, commit, abort };
   }
 
-  /** If the node crashes, the next start deletes the spool like any file without a manifest. */
+  /**
+   * Opens the spool, a temporary file for chunks that are waiting to be stored. The disk needs
+   * space for both it and the snapshot. If the node crashes, the next start deletes the spool like
+   * any file without a manifest.
+   */
   async openSpool(aboutBytes: number): Promise<SnapshotSpool> {
     await this.accept();
     await this.checkSpace(2 * aboutBytes);
@@ -143,6 +147,7 @@ export class LevelDbSnapshotStore implements SnapshotStore {
     return this.find(meta).bytes;
   }
 
+  /** If `reusesMemory` is true, a chunk is only valid until the next one is requested. */
   async *read(meta: SnapshotMeta, reusesMemory = false): AsyncGenerator<Uint8Array> {
     const found = this.find(meta);
     this.readers.set(found.id, (this.readers.get(found.id) ?? 0) + 1);

@@ -75,6 +75,7 @@ function keysError(args: Args, isFunction: boolean): string | null {
  */
 function givenIn({ keyspace }: ReadContext, args: Args): Given {
   let bytes = 0;
+  // Besides its bytes, each argument counts as much memory as a field of a Lua table.
   for (let at = countAt + 1; at < args.count; at++) bytes += sizes.field + args.length(at);
   if (bytes > keyspace.budget.bytesLeft) return { keys: [], values: [], bytes };
   const count = Number(parseInt64(args.bytes, args.start(countAt), args.end(countAt)));
@@ -125,6 +126,10 @@ const evaluateKnown: Run = (context, writes, args, reply) => {
 const call: Run = (context, writes, args, reply) =>
   scriptsOf(context).call(args.text(1), givenIn(context, args), context, writes, reply);
 
+/**
+ * Creates the spec of a command whose script may write. withFullShape() only adds the missing
+ * properties as undefined, because V8 is faster if all specs have the same shape.
+ */
 function writing(
   opcode: number,
   described: Described & Pick<WriteSpec, 'isQuick'>,
@@ -316,6 +321,7 @@ function storeLibrary(context: ApplyContext, args: Args, reply: ReplySink): void
   }
   // Writing a snapshot copies all libraries' sources. Refuse this library if those copies would
   // then exceed the memory limit of one command.
+  // `false` says that the other stored libraries stay, and so count too.
   const bytes = store.libraryBytesWith([read.library], false);
   if (!context.keyspace.budget.admits(0, bytes, reply)) return;
   functions.add(read);
@@ -376,6 +382,7 @@ function restoreLibraries(context: ApplyContext, args: Args, reply: ReplySink): 
   const policy = args.count === 3 ? 'APPEND' : policies.find((word) => args.is(3, word));
   const sources = sourcesIn(new Uint8Array(args.view(2)));
   if (typeof sources === 'string') return reply.error(sources);
+  // These are the existing functions, with whose names the restored ones must not clash.
   const others = policy === 'FLUSH' ? new FunctionIndex() : functions.index;
   const libraries: ReadLibrary[] = [];
   for (const source of sources) {

@@ -48,6 +48,7 @@ function openMembers(
     return undefined;
   }
   const { count, tree } = members.collection;
+  // Sorting needs a copy of all members. Otherwise, only those that LIMIT selects are copied.
   const copied = options.isSorted ? count : limited(options, count).count;
   const bytes = (tree.charge / count) * copied;
   if (bytes > agreedLimits.sortedBytesMax) {
@@ -105,12 +106,13 @@ function sort(context: ReadContext, args: Args, reply: ReplySink, options: SortO
     );
   }
   const isLong = members.collection.tree.charge > agreedLimits.streamedPieceBytes;
+  // levelOfRead() is the cluster's level for a logged command, and otherwise the newest level.
   const isFixed = context.scripts.isRunning && levelOfRead(context) >= Level.redis8Replies;
   const used = isFixed ? withFixedOrder(options, members) : options;
   sendStreamed(new SortReply(new Sorting(context, args, used, members)), isLong, reply);
 }
 
-/** SORT ... STORE writes the result to a list. */
+/** SORT ... STORE writes the result to a list. Passing `true` to sortOptions() allows STORE. */
 function sortAndStore(context: ApplyContext, args: Args, reply: ReplySink): void {
   const options = sortOptions(args, true) as SortOptions;
   // `storeAt` is the position of the STORE destination, or 0 without one.

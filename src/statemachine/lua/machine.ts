@@ -112,7 +112,10 @@ export class Machine {
   /** Total number of steps that the script has been granted so far. */
   private stepsGiven = 0;
   private readonly places: Place[] = [];
-  /** Site.isStatement for each place. Calls read it, and `places` is scattered in memory. */
+  /**
+   * For each place, whether it is a call whose results are discarded. This is a separate array for
+   * speed, because calls read it, and the objects in `places` are scattered in memory.
+   */
   private readonly areStatements: boolean[] = [];
   private readonly operations: Operations = operationsOf(this);
 
@@ -250,6 +253,7 @@ export class Machine {
     chunk: string,
     globals: Table,
     isLibrary = false,
+    /** The stack space left for V8's parser, which is less if a running script is compiling. */
     parserBytesLeft = Number.POSITIVE_INFINITY,
   ): LuaFunction {
     // Functions that can pause are slower, so they are only compiled for chunks that use
@@ -271,6 +275,7 @@ export class Machine {
       this.areStatements.push(isStatement);
     }
     const names = Object.keys(this.operations).join();
+    // The generated code calls the machine `V`, the globals `E` and the operations `O`.
     const make = new Function('V', 'E', 'O', `'use strict';const {${names}}=O;${js}`);
     return make(this, globals, this.operations) as LuaFunction;
   }
@@ -357,7 +362,10 @@ export class Machine {
     return place === undefined ? '' : `${place.chunk}:${place.line}: `;
   }
 
-  /** Creates an error such as "attempt to index local 'x' (a nil value)". */
+  /**
+   * Creates an error such as "attempt to index local 'x' (a nil value)". `operand` selects which of
+   * the site's operands to name, and -1 names none.
+   */
   misuse(what: string, value: Value, site: number, operand: number): LuaError {
     const name = this.places[site]?.names[operand] ?? '';
     const type = typeName(value);
@@ -733,6 +741,8 @@ function callsOf(V: Machine): Operations {
       return run;
     },
     deep: (make: Maker, parserBytes: number) => deepMaker(V, make, parserBytes),
+    // A cell that is created while a function library loads is fixed. assigning() saves such a
+    // cell's value before it changes, so that it can be restored after the call.
     cell: (value: Value) => new Cell(value, V.library?.isLoaded === false),
     assigning: (cell: Cell) => V.library?.assigning(cell),
     listed: (values: readonly Held[]) => V.listed(values),
@@ -745,6 +755,7 @@ function callsOf(V: Machine): Operations {
       run.pausing = pausing;
       return run;
     },
+    // This wraps a call's last argument, to restore the site after any calls in the arguments.
     at: (site: number, value: Results) => {
       V.site = site;
       return value;
@@ -752,7 +763,10 @@ function callsOf(V: Machine): Operations {
   };
 }
 
-/** The operations don't share a factory, as V8 optimizes all closures of a function together. */
+/**
+ * The arithmetic operations are written out one by one. If one helper created them all, V8 would
+ * optimize them as a single function, instead of specializing each.
+ */
 function arithmeticOf(V: Machine): Operations {
   const power = (a: number, b: number) => {
     // Squares, square roots and integer powers of integers cost no extra steps.
@@ -831,6 +845,7 @@ function operationsOf(V: Machine): Operations {
       const called = what === 'initial' ? 'initial value' : what;
       throw V.fault(`'for' ${called} must be a number`, site);
     },
+    // This builds a table whose constructor depends on its order, such as `{'a', [1] = 'b'}`.
     filling: () => new Filling(V),
     table: (list: readonly Value[], pairs: Value[], site: number) => {
       V.steps -= tableSteps;

@@ -31,6 +31,7 @@ const byOpcode = indexByOpcode([
 function indexByOpcode(specs: readonly KeyspaceSpec[]): readonly (KeyspaceSpec | undefined)[] {
   const index: (KeyspaceSpec | undefined)[] = [];
   for (const spec of specs) {
+    // The log stores other fields in the bits above the opcode, and opcodeOf() masks those off.
     assert(opcodeOf(spec.opcode) === spec.opcode, `opcode ${spec.opcode} is too large`);
     assert(index[spec.opcode] === undefined, `opcode ${spec.opcode} is used twice`);
     index[spec.opcode] = spec;

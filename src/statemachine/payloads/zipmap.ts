@@ -30,5 +30,6 @@ export function readZipmap(bytes: Uint8Array): Uint8Array[] | null {
     at = end + unused;
   }
   const count = bytes[0]!;
+  // A count of 254 or more means that the number of fields isn't stored.
   return count >= longLength || 2 * count === strings.length ? strings : null;
 }

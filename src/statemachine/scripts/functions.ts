@@ -93,6 +93,7 @@ export class Functions {
     // Make these tables read-only, and make reading a missing name an error.
     engine.guard(forLoading);
     const loading = new Table();
+    // Expose the table as the global `redis`, and at newer levels also as `server`.
     engine.nameApi(loading, forLoading);
     engine.guard(loading);
     // Globals resolve to a minimal API during loading, and to the full one while a function runs.
@@ -200,6 +201,7 @@ export class Functions {
     const { engine } = compiled;
     const { functions, memory, cost } = compiled.loaded!;
     const { machine } = engine;
+    // Functions take their keys and arguments as parameters, instead of in KEYS and ARGV.
     engine.setArguments(null);
     machine.library = memory;
     const value = engine.run(name, running, () => {
@@ -233,12 +235,14 @@ export class Functions {
     const memory = new LibraryMemory();
     try {
       const source = bodyOf(library.source);
+      // `true` compiles the source as a function library.
       const main = known?.main ?? engine.compile(source, chunkName, this.globalsOf(engine), true);
       this.registering = functions;
       machine.library = memory;
       const ended = engine.run(library.name, null, () => first(main()));
       if (!isFailure(ended)) {
         const cost = engine.costOfRun();
+        // `keptBytes` estimates the memory of the engine's sources and loaded libraries.
         engine.keptBytes += cost.memoryBytes;
         // This is the state to which the library is reset after each call.
         memory.loaded();

@@ -14,6 +14,7 @@ export function arrayJson(
   isSet: boolean,
   readStrings: (payload: DumpReader, add: (string: Uint8Array) => unknown) => void,
 ): JsonForm {
+  // `jsonOf` converts a member's bytes to a JSON value, and `bytesOf` converts a string back.
   const members = (payload: DumpReader, jsonOf: (bytes: Uint8Array) => unknown) => {
     const found: unknown[] = [];
     readStrings(payload, (string) => found.push(jsonOf(string)));

@@ -22,7 +22,9 @@ export const numberBytes = 4;
 /** Eight blocks fill a node, and each can be changed in place. */
 export const blockBytes = 248;
 const firstBlock = 2 ** 16;
+/** Item 0 holds three 32-bit numbers: the options, the expansion and the number of layers. */
 const optionsBytes = 12;
+/** A changed range is reported as two 32-bit numbers: its offset and its length. */
 const rangeBytes = 8;
 /** The maximum number of changed byte ranges in one report to the listener. */
 const rangesAtOnce = 4096;
@@ -68,6 +70,7 @@ export class BloomFilter extends Collection implements Shape {
   private readonly view = new DataView(this.item.buffer);
 
   constructor(nodes: Nodes) {
+    // `true` keeps the tree's items sorted by their bytes.
     super(nodes, true);
   }
 

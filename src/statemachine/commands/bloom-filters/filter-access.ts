@@ -23,6 +23,7 @@ export const describedWrite = {
   ...described,
   flags: ['denyoom'],
   // In the worst case, each bit that a member sets allocates a whole new block.
+  // The final 1 allows for the size of the arguments on top of those blocks.
   unpackedGrowth: (_context: ReadContext, args: Args) =>
     Math.min(agreedLimits.bloomBytesMax, args.count * agreedLimits.bloomHashesMax * blockBytes) /
       args.byteLength +

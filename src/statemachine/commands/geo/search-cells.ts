@@ -28,7 +28,11 @@ const around: readonly (readonly [eastward: number, northward: number])[] = [
   [-1, -1],
 ];
 
-/** Returns the precision, in bits per coordinate, at which 3 by 3 cells usually cover the area. */
+/**
+ * Returns the precision, in bits per coordinate, at which 3 by 3 cells usually cover an area with
+ * this radius. Each bit halves a cell's width, down to a score's own precision, `scoreBits`.
+ * Counting from -1 makes a cell at the equator two to four times as wide as the radius.
+ */
 function bitsFor(metres: number, latitude: number): number {
   if (metres === 0) return scoreBits;
   let bits = -1;

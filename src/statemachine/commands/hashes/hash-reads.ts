@@ -81,6 +81,7 @@ function hrandfield(context: ReadContext, args: Args, reply: ReplySink): void {
   if (hash === undefined) return;
   if (wanted !== null) {
     if (hash === null) return reply.array(0);
+    // The last argument is `isPaired`, which gives each field and value their own array in RESP3.
     const strings = new HashStrings(hash, wanted.hasValues ? 'both' : 'fields', wanted.hasValues);
     return replyRandom(context, hash, wanted, strings, reply);
   }

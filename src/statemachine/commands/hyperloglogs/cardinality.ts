@@ -8,6 +8,7 @@ import { registerCount, registerMax } from './hyperloglog.js';
 const alpha = 0.7213475204444817;
 
 export function cardinalityOf(registers: Uint8Array): number {
+  // Count how many registers hold each 6-bit value. PFADD only sets values up to `registerMax`.
   const counts = new Array<number>(64).fill(0);
   for (const value of registers) counts[value]!++;
   let sum = registerCount * tau((registerCount - counts[registerMax]!) / registerCount);

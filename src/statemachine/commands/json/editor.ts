@@ -132,6 +132,7 @@ export class Editor extends Reader {
   private splice(first: Splice, isPacked: boolean): void {
     let next: Splice | null = isPacked ? this.splicePacked(first) : first;
     while (next?.container) next = this.spliceLeaf(next, next.container);
+    // The change has reached the document's root value, so overwrite page 0, which holds it.
     if (next !== null) this.writer.put(0, true, entries.bytes, 0, entries.length);
     entries.clear();
     content.clear();
@@ -187,6 +188,8 @@ export class Editor extends Reader {
     let [page, height] = [leaf, 0];
     for (; ; page = page.above, height++) {
       references.clear();
+      // split() stores `content` as one or more pages, and adds them to `references`. With `true`,
+      // the first one overwrites the old page.
       if (content.length === 0) this.dropPages(page.rank, 1);
       else this.writer.split(references, content, { isObject, height, rank: page.rank }, true);
       if (page.above === null) break;

@@ -17,7 +17,11 @@ import {
 import { HASH_SHIFT, hashOfName, PAGE_BYTES, REFERENCE_BYTES } from './pages.js';
 import type { Work } from './work.js';
 
-/** An exclusive upper bound on the number of members in an object. */
+/**
+ * An exclusive upper bound on the number of members in an object. To sort them, members() packs a
+ * name's hash and the member's index into a double's 53 bits. The hash takes 32 - HASH_SHIFT of
+ * those, which leaves the rest for the index.
+ */
 const MEMBER_RANGE = 2 ** (21 + HASH_SHIFT);
 /** The steps charged for writing a page, in addition to those for its bytes. */
 const PAGE_STEPS = 8;
@@ -139,6 +143,9 @@ export class PageWriter {
     const { bytes, length } = entries;
     const { isObject, height } = level;
     const wanted = length / Math.ceil(length / PAGE_BYTES);
+    // A reference has two 32-bit words. The first counts the page and all pages below it. The
+    // second is their number of elements for an array, or their lowest name hash for an object. In
+    // a leaf, an object's member consists of a sequence number, a name and a value.
     const keyAt = (at: number) =>
       height > 0 ? wordAt(bytes, at + 4) : hashOfName(bytes, endOf(bytes, at));
     // Members whose names have the same hash must stay in one page.

@@ -33,6 +33,9 @@ const NEW_LINE = 10;
  * Case folding covers code points below this: Latin, Greek and Cyrillic, whose cases are stable.
  */
 const CASES_END = 0x530;
+/**
+ * Visiting an instruction is one check, and every four ranges in its character class add another.
+ */
 const CHECKS_PER_STEP = 3;
 
 function isIn(ranges: Ranges, point: number): boolean {
@@ -68,11 +71,13 @@ export class Regex {
   private readonly reached: Int32Array;
   /** Counts the character positions that test() has processed, over all its calls. */
   private round = 0;
+  /** The number of pattern parts compiled so far. Each copy of a repeated part counts. */
   private size = 0;
 
   /** Returns null if the syntax is wrong. @throws Refusal if it is too long or not supported. */
   static compile(source: Uint8Array, work: Work): Regex | null {
     if (source.length > agreedLimits.jsonRegexSizeMax) throw tooLong();
+    // Parsing is charged a fixed number of steps, plus some for each byte.
     work.add(200 + 16 * source.length);
     const pattern = parseRegex(source);
     const regex = pattern === null ? null : new Regex(pattern);

@@ -9,6 +9,7 @@ export class LimitRefusal extends Refusal {}
 
 /** A step is about the time that it takes to visit one value, or to search this many bytes. */
 const BYTES_PER_STEP = 32;
+/** Processing JSON text costs one step for this many bytes. */
 const TEXT_BYTES_PER_STEP = 8;
 
 export const stepsOfText = (length: number) => Math.floor(length / TEXT_BYTES_PER_STEP);
@@ -18,6 +19,7 @@ export class Work {
 
   private keptBytes = 0;
 
+  /** `budget` limits the memory that keep() counts. If it is null, that memory isn't limited. */
   constructor(
     public stepsMax = Number.POSITIVE_INFINITY,
     private readonly budget: Budget | null = null,

@@ -29,6 +29,8 @@ const searchesMax = 10_000;
 /** Returns true if lookups would take too long, so that SetMerge should be used instead. */
 export function areLarge(operation: Operation, sets: Operands): boolean {
   const counts = sets.map((set) => set?.count ?? 0);
+  // A union reads each member, and looks it up in all earlier sets. The other operations read one
+  // set (the smallest or the first), and look its members up in all the others.
   const searches =
     operation === 'union'
       ? counts.reduce((sum, count, at) => sum + count * (at + 1), 0)

@@ -128,6 +128,8 @@ export class MergedScores implements StreamedReply {
   next(reply: ReplySink): boolean {
     const { result, hasScores } = this;
     if (!this.isSorted) {
+      // Run the merge and the sort up to their next pause. If they hit a limit, collectStep() sends
+      // the error and returns `refused`, which completes the reply.
       const outcome = collectStep(this.steps, reply);
       if (outcome !== 'done') return outcome === 'refused';
       this.isSorted = true;

@@ -31,6 +31,9 @@ const optionNames: ReadonlyMap<string, Exclude<keyof AddOptions, 'first'>> = new
   ['CH', 'countsChanged'],
   ['INCR', 'increments'],
 ]);
+/**
+ * An option has at most this many bytes, and starts with a letter, which is at least 0x41 (`A`).
+ */
 const optionLengthMax = 4;
 
 function addOptions(args: Args): AddOptions {

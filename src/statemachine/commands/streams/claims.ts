@@ -93,7 +93,10 @@ function checkClaim(args: Args): string | null {
   return typeof options === 'string' ? options : null;
 }
 
-/** Returns the delivery time that IDLE or TIME specifies, converted to the log's clock. */
+/**
+ * Returns the delivery time that IDLE or TIME specifies, converted to the log's clock. storedMs()
+ * is the current log time in whole milliseconds, and wallMs() is the current Unix time.
+ */
 function deliveredMsOf(context: ApplyContext, { idleMs, timeMs }: ClaimOptions): number {
   const nowMs = storedMs(context);
   const given = timeMs === null ? nowMs - (idleMs ?? 0) : timeMs - (wallMs(context) - nowMs);
@@ -145,10 +148,11 @@ function replyClaimed(
 
 // XAUTOCLAIM
 
+/** The default for COUNT. */
 const claimedMax = 100;
 /** Number of pending entries that are checked for each one that is wanted. */
 const checksPerEntry = 10;
-/** Redis: LONG_MAX / sizeof(streamID) */
+/** The largest COUNT that Redis accepts, which is LONG_MAX / sizeof(streamID). */
 const countMax = Math.floor(2 ** 63 / 16);
 
 interface AutoClaimOptions {

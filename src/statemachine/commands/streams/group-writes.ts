@@ -82,10 +82,12 @@ function create(context: ApplyContext, args: Args, reply: ReplySink): void {
       reply.error(context.keyspace.budget.noteLimit(refusal));
       return null;
     }
+    // boundedRead() caps ENTRIESREAD at the number of entries that were ever added.
     stream.groups.add(args.view(3), id ?? stream.lastId, boundedRead(context, stream, read));
     reply.ok();
     return 'xgroup-create';
   };
+  // The last argument is the key's position.
   changeStream(context, args, reply, growing, add, 2);
 }
 
@@ -129,6 +131,7 @@ function createConsumer(context: ApplyContext, args: Args, reply: ReplySink): vo
   changeNamed(context, args, reply, (stream, group) => {
     const events: string[] = [];
     const isHeld = stream.groups.findConsumer(group, args.view(4)) !== null;
+    // consumerFor() creates the missing consumer, and adds its notification to `events`.
     if (!isHeld) consumerFor(context, stream, group, args.view(4), events);
     reply.integer(isHeld ? 0 : 1);
     return isHeld ? null : events;
@@ -158,6 +161,7 @@ function xack(context: ApplyContext, args: Args, reply: ReplySink): void {
 }
 
 function xackdel(context: ApplyContext, args: Args, reply: ReplySink): void {
+  // `references` is the choice of KEEPREF, DELREF or ACKED.
   const { ids, references } = deletedIdsIn(args, 3) as DeletedIds;
   const absent = () => {
     reply.array(ids.length);

@@ -79,6 +79,7 @@ function checkMsetEx(args: Args): string | null {
   if (options === null) return syntaxError;
   // `unit` is EX, PX, EXAT, PXAT or null, and `expireAt` is the position of its time.
   const { unit, expireAt } = options;
+  // `true` rejects times that are zero or negative.
   return unit === null ? null : checkExpire(args, expireAt, unit, 'msetex', true);
 }
 

@@ -69,6 +69,7 @@ export class RecordCompaction {
 
   private visit(page: number): void {
     const { records } = this.state;
+    // A record is used if it has a key or is a timer.
     const used = records.usedRecords(page);
     const count = records.recordCount(page);
     this.budget.left -= Steps.page + count * Steps.record;

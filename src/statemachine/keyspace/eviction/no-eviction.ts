@@ -28,6 +28,7 @@ export class NoEvictionPolicy implements EvictionPolicy {
     this.places.dueChanged(record, had);
   }
 
+  /** Called before a key is removed because it expired or was deleted. */
   leaving(record: number): void {
     this.places.leaving(record);
   }
@@ -52,6 +53,7 @@ export class NoEvictionPolicy implements EvictionPolicy {
     return false;
   }
 
+  /** Nothing is evicted, so nodes needn't report which keys their clients read. */
   wantsTouch(_record: number): boolean {
     return false;
   }

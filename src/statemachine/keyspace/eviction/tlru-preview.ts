@@ -85,6 +85,8 @@ export class TlruPreview {
    */
   private *untilOneLeaves(shortage: Shortage): Generator<Previewed, number | null> {
     const { state } = this;
+    // By rule 4, the search turns to the other queue after `allowed` steps. At step `last`, it
+    // evicts the next key regardless of its uses.
     const allowed = stepsAllowed(state, this.spentSteps);
     const last = lastStep(state, allowed);
     for (let step = 0, stepsInMain = 0; ; step++) {
@@ -116,6 +118,8 @@ export class TlruPreview {
         return charge;
       }
       this.moved.push({ record, uses: left });
+      // The key stays. It leaves probation thanks to its size alone (`small`) or because it was
+      // used (`proven`), or it has `paid` for another round in the main queue.
       const why = fromProbation ? (usesForSize === uses ? 'small' : 'proven') : 'paid';
       yield { record, uses, usesForSize, leaves: false, why };
     }

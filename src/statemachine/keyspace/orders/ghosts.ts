@@ -163,7 +163,7 @@ export class GhostTable {
     return SETS_MIN + Math.floor((this.ints[Int.size]! * 2) / 5);
   }
 
-  /** True if the table is far larger than the number of keys requires. */
+  /** True if the table is over twice the size that the keys need, by a fixed margin of words. */
   get isOversized(): boolean {
     return (
       this.ints[Int.ghostSets]! > 2 * this.wantedSets + agreedLimits.spareTableEntriesMax / WAYS

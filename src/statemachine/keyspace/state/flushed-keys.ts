@@ -21,6 +21,12 @@ interface FlushedState {
   readonly timers: MemberTimers;
 }
 
+/**
+ * A measure is one of the totals that are kept per database, such as its keys or their bytes.
+ * `timedValues` counts the values whose members have their own TTLs. For flushed keys, the header
+ * has all measures in order: overall from `Num.flushedKeys` on, and per database from
+ * `Num.flushedByDatabase` on.
+ */
 const measures = Object.values(Measure);
 
 function positionOf(measure: Measure, internal: number): number {

@@ -31,7 +31,10 @@ const hashesPerStep = 64;
 export class RemovalHistory {
   /** The index of the newest log entry that has been applied completely. */
   index = 0;
-  /** For each entry: the newest version of a key at its end, and the number of removals so far. */
+  /**
+   * For each entry, these hold the newest key version at its end, and the number of removals so
+   * far. A ring is indexed by age, so `at(0)` belongs to the newest entry.
+   */
   readonly versions: IntRing;
   readonly removalCounts: IntRing;
   /** The hashes of the keys that these entries have removed. */
@@ -66,6 +69,7 @@ export class RemovalHistory {
     // If there are too many fences, add one last fence for all keys, which covers any further ones.
     const isFull = this.fences.length >= 2 * this.limits.historyFencesMax;
     if (isFull && this.fences.at(-1)!.prefix.length === 0) return;
+    // A long prefix is truncated, which is safe because it then invalidates more keys.
     const length = isFull ? 0 : Math.min(prefix.length, agreedLimits.fenceBytesMax);
     const kept = length === 0 ? allKeys : new Uint8Array(prefix.subarray(0, length));
     this.fences.push({ index: this.index + 1, prefix: kept });

@@ -57,13 +57,18 @@ export function leavesOf(nodes: Nodes, node: number, leaves: number[] = []): num
   return leaves;
 }
 
-/** Returns a number that identifies a block, whether it is in the slab or a separate buffer. */
+/**
+ * Returns a number that identifies a block. A slab block and a separate buffer can have the same
+ * address, so adding 0.5 tells them apart.
+ */
 const nameOf = (address: number, large: boolean) => (large ? address + 0.5 : address | 0);
 
 export class TreeChanges implements NodeKeeper {
   /** A separate Nodes object, because a command may be using the shared one's current item. */
   private readonly nodes: Nodes;
+  /** The pieces whose leaves haven't changed since they were copied, by the leaf's address. */
   private readonly unchanged = new Map<number, Piece>();
+  /** The serial number of each long item, by the nameOf() of its block. */
   private readonly longItems = new Map<number, number>();
   private nextLongItem = 0;
   /** The pieces whose old items have been saved, oldest first. */
@@ -205,6 +210,7 @@ export class TreeChanges implements NodeKeeper {
     for (let place = 0, count = nodes.count(leaf); place < count; place++) {
       if (nodes.isLong(leaf, place)) {
         const { address, length } = nodes.longItem(leaf, place);
+        // A long item's block starts with a reference count, which takes LONG_HEAD_BYTES.
         const name = nameOf(address, nodes.blocks.isLarge(LONG_HEAD_BYTES + length));
         if (!longItems.has(name)) longItems.set(name, this.nextLongItem++);
         items.push(longItems.get(name)!);

@@ -19,8 +19,9 @@ import { libraryOf } from './library.js';
 const createSteps = 50;
 /** Steps for resuming a coroutine. Resuming each function on its stack costs further steps. */
 const resumeSteps = 20;
+/** Resuming costs another step for this many bytes of the coroutine's paused stack. */
 const heldBytesPerStep = 100;
-/** Stack space in addition to that of the functions that it runs. */
+/** The stack space that resume() itself takes, besides the coroutine's functions. */
 const resumeBytes = 1500;
 
 function create(given: Arguments): Coroutine {
@@ -100,6 +101,7 @@ export function coroutineLibrary(machine: Machine): Table {
     resume: (given) => {
       const coroutine = coroutineIn(given);
       const run = () => resume(machine, coroutine, given.values.slice(1));
+      // The last argument handles an error's value, which is returned unchanged.
       return guarded(machine, run, (value) => value);
     },
     status: (given) => coroutineIn(given).status,

@@ -78,6 +78,7 @@ export function applyCopied(context: ApplyContext, args: Args, at: number): bool
 
 /** Returns the cluster level that is needed for the change whose arguments start at `at`. */
 export function levelOfCopied(args: Args, at: number): number {
+  // Read only the first byte, which is the `Form` letter.
   const form = args.text(at, 1);
   if (form === Form.dump) return typeOfDump(args.view(at + 2))?.level ?? firstLevel;
   let level = firstLevel;
@@ -114,7 +115,10 @@ function restoreCopy(context: ApplyContext, args: Args, key: number, due: number
   else putCopy(context, args, key, value, type.code, due);
 }
 
-/** Stores the value with exactly the given deadline, ignoring `default-ttl` and `max-ttl`. */
+/**
+ * Stores the value with exactly the given deadline, ignoring `default-ttl` and `max-ttl`. `type` is
+ * the code of the value's type, which is 0 for a string.
+ */
 function putCopy(
   context: ApplyContext,
   args: Args,

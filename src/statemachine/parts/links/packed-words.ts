@@ -49,6 +49,7 @@ export function* unpackWords(args: Args, key: number): Generator<readonly [strin
       else {
         name = latin1Text(bytes.subarray(start, at));
         command.push(start, at);
+        // The name fills the subcommand's position too, so that the key is argument 2 as usual.
         if (name.includes('|')) command.push(start, at);
         command.push(args.start(key), args.end(key));
       }
