@@ -161,9 +161,10 @@ export class Replicator {
   }
 
   /**
-   * Sends entries, heartbeats and commit indexes. A commit index above `commitMax` is sent only
-   * with another message. The exception is an entry that a follower's clients are waiting for
-   * (`awaited`).
+   * Sends entries, heartbeats and commit indexes. A new commit index normally travels with an
+   * append or a heartbeat. A follower that gets neither is sent a separate message, but only if it
+   * doesn't know about a commit up to `commitMax`, or up to the entry that its clients are waiting
+   * for (`awaited`).
    */
   flush(heartbeats: HeartbeatRound | null, commitMax: LogIndex): void {
     const { log, configurations } = this.state;
@@ -197,7 +198,8 @@ export class Replicator {
 
   /**
    * Call this when a peer responds. It unpauses the peer. If the entries in flight seem to be lost,
-   * it sends an empty append, whose response shows which entries the peer has.
+   * it sends an empty append, whose response shows which entries the peer has. If the term for that
+   * append is unknown, it probes again from the last match, without pausing.
    */
   resume(progress: Progress): void {
     if (!progress.resume(this.state.log.lastIndex)) return;
@@ -389,6 +391,7 @@ export class Replicator {
       progress.becomeProbe(progress.nextIndex, true);
       return;
     }
+    // The snapshot covers at least the entries that are no longer on disk.
     progress.becomeSnapshot(log.firstOnDisk - 1);
     this.state.snapshots.push(progress.id);
   }

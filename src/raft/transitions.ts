@@ -7,6 +7,7 @@ import type { NodeId, Term } from './types.js';
 
 export interface Transitions {
   becomeFollower(term: Term, leader: NodeId | null): void;
+  /** `transfer` is true if the leader requested this election, to hand over its leadership. */
   becomeCandidate(transfer: boolean): void;
   becomeLeader(): void;
   /** Starts a pre-vote after an election timeout, to find out whether this node could win. */

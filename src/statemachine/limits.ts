@@ -29,7 +29,10 @@ export const machineLimits = {
    * first. They are compiled again when they are needed.
    */
   compiledBytesMax: 192 * MiB,
-  /** A library that takes more memory than this once loaded is reloaded for each call. */
+  /**
+   * A Lua function library (FUNCTION LOAD) that takes more memory than this once loaded is reloaded
+   * for each call.
+   */
   loadedLibraryBytesMax: 16 * MiB,
   /**
    * A node limits how many commands it applies per event loop iteration. Copying this much data for

@@ -85,6 +85,7 @@ async function lock(
   const [logDirectory, snapshotDirectory] = databaseDirectories(dir);
   // Take the database's lock first, so that nothing is written while another process is using the
   // directory.
+  // The second argument says whether the database may be created.
   const log = await LevelDb.open(logDirectory, isNew, onChecked);
   let snapshots: LevelDb | null = null;
   try {
@@ -132,6 +133,8 @@ export class DataDirectory {
     await mkdir(dir, { recursive: true, mode: 0o700 }).catch((error: unknown) => {
       throw writeFailed(dir, error);
     });
+    // Remove other users' access. A restore or recovery leaves a root-owned directory alone if
+    // others can write to it, because the node may run as one of them.
     const isPrivate = await makePrivate(dir, options.rebuilds);
     if (options.rebuilds !== true) await refuseUnfinished(dir);
     for (const directoryPath of databaseDirectories(dir))

@@ -50,6 +50,7 @@ const slack = 5 / 4;
 
 export class JournalMover {
   private readonly journal: Journal;
+  /** The newest entries, kept in memory so that a move needn't read them back from the journal. */
   private readonly recent = new RecentEntries();
   /** The first entry of the move in progress, if that uses the bytes of `recent`. */
   private borrowedFrom: LogIndex = Number.POSITIVE_INFINITY;
@@ -86,6 +87,7 @@ export class JournalMover {
   async start(): Promise<void> {
     if (this.journal.size.isHeld) {
       this.mode = 'holding';
+      // Assume that the load is heavy until it has been measured.
       this.load = new WriteLoad(true);
     } else while (this.options.isBuffer && !this.beginsTooLong && (await this.move()));
     this.isRunning = true;
@@ -159,6 +161,7 @@ export class JournalMover {
     // instead.
     const isFull = this.journal.size.isHeld && this.journal.keptBytes >= unmovedBytesMax;
     if (isFull && !mustStay && journalRecordBytes(entries) <= movedRecordBytesMax) return false;
+    // The second argument is the minimum length of the extended ring.
     return this.journal.extendFor(entries, mustStay ? unmovedBytesMax : 0);
   }
 
@@ -299,6 +302,8 @@ export class JournalMover {
   private async readSpace(): Promise<Space> {
     const full = { freeBytes: 0, totalBytes: 0 };
     const space = await diskSpace(path.dirname(this.options.journalFile)).catch(() => full);
+    // `space` is null if the file system answers but doesn't report its size. We then assume that
+    // there is no limit.
     const unknown = { freeBytes: Number.POSITIVE_INFINITY, totalBytes: 0 };
     return { ...(space ?? unknown), reservedBytes: this.options.reservedBytes() };
   }

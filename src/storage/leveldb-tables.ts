@@ -265,7 +265,8 @@ function* changesIn(manifest: Buffer): Generator<Buffer> {
 /**
  * Applies one manifest record (LevelDB's `VersionEdit`). Each field starts with a tag: 1 is the
  * comparator's name, 5 a compaction pointer, 6 a deleted table and 7 a new table. All other fields
- * are a single number.
+ * are a single number. Fields 5 to 7 start with a LevelDB level, which we skip. A new table then
+ * has its file number, its size, and its smallest and largest keys.
  */
 function applyChange(change: VarintReader, tables: Map<number, number>): void {
   while (change.left > 0) {

@@ -41,8 +41,8 @@ interface RestoreOptions {
 }
 
 /**
- * IDLETIME and FREQ are validated but ignored, because our eviction policy (TLRU) ranks keys
- * differently from Redis.
+ * IDLETIME and FREQ are validated but ignored, because our eviction ranks keys differently from
+ * Redis.
  */
 function restoreOptions(args: Args): RestoreOptions | string {
   const found = { replace: false, absolute: false };
@@ -115,12 +115,15 @@ function restore(context: ApplyContext, args: Args, reply: ReplySink): void {
     keyspace.dropTree(value);
     return reply.error(context.keyspace.budget.noteLimit(largerThanMemory));
   }
+  // Count the work of reading the payload and building the value. Each divisor is the number of
+  // bytes per step. For a tree, `value` is the handle, from which chargeIn() reads its charge.
   keyspace.budget.visited(
     payload.length / 4 + (isTree(type.code) ? chargeIn(value, 0) / 2 : value.length / 16),
   );
   const at = dueOf(BigInt(ttl), absolute ? 0 : nowMs);
   const due = absolute && at !== 0 ? deadlineAtWall(keyspace, at) : at;
   if (ttl === 0 || due > nowMs) {
+    // Redis replaces a key by deleting it and creating a new one, so send the `new` event too.
     if (record !== ABSENT) context.notify('n', 'new', args, 1);
     context.put(args, 1, value, due, type.code);
     context.notify('g', 'restore', args, 1);
@@ -146,8 +149,9 @@ function levelOfDump(payload: Uint8Array): number {
 }
 
 /**
- * Returns the length of the value in a payload, or 0 if the payload is damaged, or if the value is
- * a tree and `ofTrees` is false.
+ * Returns the length of the value in a payload. It only measures trees if `ofTrees` is true, and
+ * otherwise only strings. It returns 0 for other values and for a damaged payload, such as one that
+ * claims to expand by more than `growthMax`, the highest possible compression ratio.
  */
 function restoredBytes(context: ReadContext, args: Args, ofTrees: boolean): number {
   const payload = args.view(3);
@@ -173,7 +177,7 @@ function unpackedGrowth(context: ReadContext, args: Args): number {
 /**
  * Returns the expiry time `fromMs + ttl` in milliseconds, or 0 for no expiry. That is a log time,
  * or a Unix time with ABSTTL, where `fromMs` is 0. Like Redis, this uses 64-bit addition, so the
- * sum may wrap around.
+ * sum may wrap around. The result is clamped to FAR_DUE_MAX_MS, the latest supported deadline.
  */
 function dueOf(ttl: bigint, fromMs: number): number {
   if (ttl === 0n) return 0;

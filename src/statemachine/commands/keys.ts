@@ -137,6 +137,7 @@ function copy(context: ApplyContext, args: Args, reply: ReplySink): void {
     if (target < 0) return reply.error(outOfRange);
   }
   if (target === database && sameArgument(args, 1, 2)) return reply.error(sameObject);
+  // lookUp() is like peek(), but reports a miss if the key doesn't exist.
   const record = lookUp(context, args, 1);
   if (record === ABSENT) return reply.integer(0);
   const held = keyspace.find(args.bytes, args.start(2), args.end(2), target);
@@ -220,6 +221,7 @@ function randomKey(context: ReadContext, _args: Args, reply: ReplySink): void {
   for (let step = 0; step < recordLimit; step++) {
     const record = (from + step) % recordLimit;
     if (!keyspace.isLiveIn(record, context.database)) continue;
+    // Skipping four records counts as one step of the budget.
     keyspace.budget.visited(step / 4);
     const start = keyspace.keyStart(record);
     return reply.bulk(keyspace.keyBuffer(record), start, start + keyspace.keyLength(record));
@@ -301,6 +303,7 @@ export const keyCommands: readonly KeyspaceSpec[] = [
       summary: 'Counts how many of the given keys exist.',
       syntax: 'key [key ...]',
     },
+    // inspectKey() finds a key without counting a use or a miss for eviction.
     countFound(inspectKey),
   ),
   readSpec(

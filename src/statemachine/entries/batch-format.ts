@@ -171,6 +171,7 @@ export class BatchWriter {
     const { attempt } = args;
     const code = commandCode(opcode, database, attempt !== null);
     if (this.isEmpty && this.take(code, args)) return;
+    // This is enough for two varints.
     this.reserve(10);
     this.varint(code);
     this.varint(args.count - 1 + (attempt?.count ?? 0));
@@ -430,6 +431,7 @@ export class PayloadReader {
       this.at += length;
     }
     this.at = at;
+    // `args.count` includes the name, which isn't stored, and excludes an attempt's two arguments.
     if (!isAttempt(code)) return { code, count: count + 1 };
     takeAttempt(args);
     return { code, count: count - 1 };
@@ -472,6 +474,7 @@ export class PayloadReader {
     for (let left = commands; left > 0; left--) {
       const code = this.varint();
       const opcode = opcodeOf(code);
+      // The stored arguments omit the command's name, and an attempt adds two before the others.
       const first = locator.positionIn(opcode) + (isAttempt(code) ? 1 : -1);
       const count = this.varint();
       for (let index = 0; index < count; index++) {

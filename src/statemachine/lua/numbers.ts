@@ -16,6 +16,7 @@ export function fractionOf(value: number): { readonly whole: bigint; readonly sh
   const bits = view.getBigUint64(0);
   const exponent = Number((bits >> 52n) & 0x7ffn);
   const mantissa = (bits & 0xfffffffffffffn) | (exponent === 0 ? 0n : 1n << 52n);
+  // 1075 is the exponent's bias of 1023, plus the mantissa's 52 fraction bits.
   const power = (exponent === 0 ? 1 : exponent) - 1075;
   return power >= 0
     ? { whole: mantissa << BigInt(power), shift: 0n }
@@ -56,7 +57,7 @@ function withPoint(whole: string, fraction: string, keepsPoint: boolean): string
   return fraction === '' && !keepsPoint ? whole : `${whole}.${fraction}`;
 }
 
-/** Formats like %e, without a sign. */
+/** Formats like %e, without a sign. `keepsPoint` is the flag #, which keeps a trailing point. */
 export function scientific(value: number, precision: number, keepsPoint = false): string {
   const { digits, point } = significant(value, precision + 1);
   return `${withPoint(digits[0]!, digits.slice(1), keepsPoint)}e${exponentOf(point)}`;
@@ -84,6 +85,7 @@ export function general(value: number, precision: number, keepsZeros = false): s
   return withPoint(whole, kept.slice(point), keepsZeros);
 }
 
+/** Integers below this have at most 14 digits, so %.14g prints them in full. */
 const shortMax = 1e14;
 
 const usualDigits = 14;
@@ -150,6 +152,7 @@ function behindBlanks(text: string, at: number): number {
   return at + blanks.exec(text)![0].length;
 }
 
+/** A double holds any integer with this many digits exactly. */
 const exactDigitsMax = 15;
 
 /** Fast path for numerals that only have digits. Returns -1 for others. */

@@ -6,6 +6,7 @@
 import { sizes } from './sizes.js';
 import type { Value } from './value.js';
 
+/** Removed keys are dropped from `pairs` once they exceed both this number and half of its keys. */
 const deletedPlacesMax = 8;
 /** Up to this many keys are searched linearly, because a Map takes at least 200 bytes. */
 const searchedKeysMax = 8;
@@ -68,6 +69,7 @@ export class Table {
   /** The table's own memory, excluding its list's values, and any objects and long strings. */
   get ownBytes(): number {
     const { length } = this.list;
+    // A field that is added later costs `sizes.field`, which includes its share of `positions`.
     const fields = this.placeCount - length;
     if (!this.hasGrown) return sizes.table + length * sizes.slot + fields * sizes.place;
     // `shortList` is the spare capacity that V8 reserves when a short list first grows.

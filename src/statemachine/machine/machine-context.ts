@@ -94,6 +94,7 @@ export class LocalReadContext implements ReadContext {
 export class LogApplyContext implements ApplyContext {
   readonly isApplied = true;
   database = 0;
+  /** The log index of the entry that is being applied. */
   entryIndex = 0;
   databaseCount = DATABASES_MAX;
   /** Default TTL in milliseconds; 0 means none. */
@@ -183,6 +184,7 @@ export class LogApplyContext implements ApplyContext {
     return record;
   }
 
+  /** Sets the key in argument `key`, and returns its record. The `type` 0 is a string. */
   put(args: Args, key: number, value: Uint8Array, dueMs: number, type = 0): number {
     this.value.set(value, 0, value.length);
     return this.putValue(args, key, dueMs, type);

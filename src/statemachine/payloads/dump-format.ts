@@ -47,7 +47,10 @@ export function dumpOf(
   return bytes;
 }
 
-/** Writes a payload whose value is sent in parts. */
+/**
+ * Writes a payload whose value is sent in parts. `head` is the start of the payload, including the
+ * kind, and `restBytes` is the total size of the parts that follow it.
+ */
 export class DumpWriter {
   readonly length: number;
   private readonly checksum = new Crc64();
@@ -96,10 +99,12 @@ function smallInteger(value: Uint8Array): Uint8Array | null {
       : integer === (integer << 16) >> 16
         ? Encoding.int16
         : Encoding.int32;
+  // The top two bits mark a special encoding. Encodings 0, 1 and 2 take 1, 2 and 4 bytes.
   bytes[0] = 0xc0 | encoding;
   return bytes.subarray(0, 1 + 2 ** encoding);
 }
 
+/** Encodes a length as RDB does. The first byte says whether it has 6, 14, 32 or 64 bits. */
 export function dumpedLength(length: number): Uint8Array {
   if (length < 64) return Uint8Array.of(length);
   if (length < 16_384) return Uint8Array.of(0x40 | (length >> 8), length & 0xff);
@@ -159,7 +164,10 @@ export function isDump(payload: Uint8Array): boolean {
   return new Crc64().add(payload, 0, end).isAt(payload, end);
 }
 
-/** Returns a reader for the value in a payload for which isDump() returned true. */
+/**
+ * Returns a reader for the value in a payload for which isDump() returned true. The reader treats
+ * any length above `lengthMax` as damage.
+ */
 export function openDump(
   payload: Uint8Array,
   lengthMax?: number,

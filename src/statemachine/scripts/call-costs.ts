@@ -40,14 +40,21 @@ export class CallCosts {
     this.stepsLeft = agreedLimits.scriptCallStepsMax;
   }
 
-  /** Call before a command runs. `cost` is null for commands that do not need the keyspace. */
+  /**
+   * Call before a command runs. `cost` is null for commands that do not need the keyspace. `bytes`
+   * is the size of the command's arguments.
+   */
   calling(cost: CommandCost | null, words: readonly string[], bytes: number): void {
     let steps = cost === null ? readSteps : cost.steps;
     if (cost?.isScan === true) steps += visitedBy(cost.spec.name, words, this.level);
     this.took(steps + Math.floor(bytes / givenBytesPerStep), 0);
   }
 
-  /** Call with the reply of the command. */
+  /**
+   * Call with the command's reply. Its sink has counted the reply's `values`, the `bytes` in its
+   * strings, and the `steps` for the command's work and those strings. `givenBytes` is the size of
+   * the arguments.
+   */
   called({ values, bytes, steps }: LuaSink, givenBytes: number): void {
     const more = codeSteps * (1 + values) + Math.ceil((givenBytes + bytes) / givenBytesPerStep);
     this.took(steps + valueSteps * values, more);

@@ -11,9 +11,9 @@ import { depthMax, pairsOf } from './lua-reply.js';
 
 /** Approximate length of a number in a reply, or of what a reply adds to a string. */
 const elementBytes = 16;
-/** The buffer of a reply grows by copying. */
+/** A reply's buffer grows by copying, so each byte is charged twice. */
 const replyCopies = 2;
-/** The fields whose strings replyValue() may send. */
+/** The fields with which a Lua table stands for an error, a status or a big number in a reply. */
 const textFields = ['err', 'ok', 'big_number'];
 
 /**
@@ -73,6 +73,7 @@ function countFields(table: Table, budget: ReplyBudget, depth: number): void {
     if (typeof text === 'string') count(text, budget, depth);
   }
   const verbatim = table.get('verbatim_string');
+  // Passing the nesting limit as the depth keeps count() from descending if this is a table.
   if (verbatim instanceof Table) count(verbatim.get('string'), budget, depthMax);
   const map = table.get('map');
   const members = map instanceof Table ? map : table.get('set');

@@ -80,6 +80,7 @@ function resultCharge(context: ReadContext, spec: WriteSpec, args: Args): number
   const { resultBytes, treeBytes, movesValue, keys } = spec;
   if (resultBytes === undefined && movesValue === undefined) return null;
   const key = movesValue ? 2 : keys.first;
+  // heldBytes() is the length of the source key's current value, excluding a tree's members.
   const bytes = resultBytes?.(context, args) ?? heldBytes(context, args, 1);
   const inTree = treeBytes?.(context, args) ?? (movesValue ? movedTreeBytes(context, args) : 0);
   return chargeFor(args.length(key), bytes + inTree);
@@ -108,6 +109,7 @@ export function fitsBesideProtected(context: ApplyContext, spec: WriteSpec, args
   // Only commands that may need memory are refused. That excludes EVAL and its relatives
   // (`noscript`), because each write that a script makes is checked separately.
   if (!spec.flags.includes('denyoom') || spec.flags.includes('noscript')) return true;
+  // The write may still fit if it replaces protected keys, because that frees their memory.
   const written = spec.movesValue ? [2] : keyPositions(spec, args);
   const replaced = written.map((key) => {
     const record = keyspace.find(args.bytes, args.start(key), args.end(key), database);

@@ -106,6 +106,7 @@ function memoryRefusal(context: ApplyContext, spec: WriteSpec, args: Args): stri
   }
   if (spec.resultBytes === undefined || !needsMemory(spec, args)) return null;
   const bytes = spec.resultBytes(context, args);
+  // Allow a result that is no longer than the key's current value, whose length is heldBytes().
   if (!capacity.isTooLarge(bytes) || bytes <= heldBytes(context, args, spec.keys.first))
     return null;
   // A string above the maximum length can never fit, so let the command report its own error.
@@ -127,6 +128,7 @@ export function admitsTogether(
   const { capacity, usedBytes } = keyspace;
   // Nodes that COPY has shared are copied when they change.
   const unshared = Math.min(count * MEMBER_CHANGE_BYTES, 2 * usedBytes);
+  // chargeOf(0) is the overhead of one tree item, which each argument might become.
   const needed = growthMax * (bytes + count * chargeOf(0)) + unshared;
   // `pagesToGrow` is the number of new pages that writes which add data may still use.
   if (needed > (capacity.pagesToGrow - roundingPages) * SLAB_PAGE_BYTES) return false;
@@ -180,6 +182,7 @@ function treeRefusal(context: ApplyContext, spec: WriteSpec, args: Args): string
   const { treeItemsMax, treeBytesMax } = agreedLimits;
   for (const record of recordsOf(context, spec, args)) {
     if (!isTree(keyspace.typeOf(record))) continue;
+    // The key's value is a handle, which has the tree's charge, member count and root node.
     const [bytes, start] = [keyspace.valueBuffer(record), keyspace.valueStart(record)];
     const charge = chargeIn(bytes, start);
     if (charge < least) continue;
@@ -200,7 +203,10 @@ export function recordsOf(
     .filter((record) => record !== ABSENT);
 }
 
-/** Returns true if the write cannot allocate more than `free` bytes, or must never be refused. */
+/**
+ * Returns true if the write cannot allocate more than `free` bytes, or must never be refused. The
+ * group `cluster` includes the batches of links and slot migrations.
+ */
 function certainlyFits(context: ApplyContext, spec: WriteSpec, args: Args, free: number): boolean {
   const { keyspace } = context;
   const { group } = spec;
@@ -254,6 +260,7 @@ function applyWithPages(
   const isForMemory = pages < context.keyspace.capacity.pagesToGrow;
   // If the limit comes from the node's free memory, apply it to separate buffers too, in which
   // large members are stored. The size of a large string was already checked by memoryRefusal().
+  // `budget.bytesMax` is infinite if commands have no memory limit, which turns this off too.
   if (isForMemory && context.keyspace.budget.bytesMax < Number.POSITIVE_INFINITY) {
     blocks.longBytesAllowed = pages * SLAB_PAGE_BYTES;
   }

@@ -4,7 +4,8 @@ import type { Words } from './value-type.js';
 /**
  * Returns a command that adds members and one that removes the others. `wordsFor` returns the
  * arguments that add a member, or null if the value does not contain it. Members are added first,
- * so that the value is never empty in between.
+ * so that the value is never empty in between. `adding` and `removing` are the commands' names,
+ * such as `hset` and `hdel`. The returned commands omit the key.
  */
 export function changesOf(
   adding: string,

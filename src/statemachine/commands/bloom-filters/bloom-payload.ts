@@ -103,6 +103,7 @@ export function restoreFilter(
   });
 }
 
+/** Returns the size of a payload's bits without unpacking them, or 0 if the filter is invalid. */
 export function restoredBytes(payload: DumpReader): number {
   const shape = readShape(payload, (fields) => fields.skipString());
   return shape === null ? 0 : sumOf(shape, 'bytes');

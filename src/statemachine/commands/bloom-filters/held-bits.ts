@@ -27,6 +27,7 @@ export class HeldBits {
       const piece = new Uint8Array(blocks * blockBytes);
       for (; held.exists(); held.next()) {
         held.read();
+        // Each item starts with its block's number, which takes `numberBytes`.
         const nth = numberAt(held.bytes, held.start) - first;
         if (nth >= blocks) break;
         piece.set(held.bytes.subarray(held.start + numberBytes, held.end), nth * blockBytes);
@@ -58,5 +59,6 @@ export function replyPieces(
     },
     close: () => held.close(),
   };
+  // A reply that fits in one piece is sent in one go.
   sendStreamed(streamed, length > agreedLimits.streamedPieceBytes, reply);
 }

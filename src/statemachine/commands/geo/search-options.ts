@@ -14,7 +14,7 @@ import { areaOfPolygon, verticesAt } from './polygon.js';
 export interface SearchForm {
   /** The name as Redis shows it in errors. */
   readonly name: string;
-  /** Position of the argument with the key to search. */
+  /** The position of the key to search. It is 2 for GEOSEARCHSTORE, whose destination is first. */
   readonly source: 1 | 2;
   /** How the centre is given. The GEORADIUS commands have it and the radius at fixed positions. */
   readonly center: 'options' | 'position' | 'member';
@@ -52,6 +52,7 @@ class OptionReader {
   /** These two are set by FROMMEMBER and FROMLONLAT. */
   private hasMember = false;
   private hasCenter = false;
+  /** The position of the current option. The options start after the fixed arguments. */
   private at: number;
 
   /** `set` is null if there is no key to search. */
@@ -190,6 +191,7 @@ class OptionReader {
       return `ERR ${what} is not compatible with WITHDIST, WITHHASH and WITHCOORD options`;
     }
     if (form.center === 'options' && vertices === null) {
+      // The log stores an opcode instead of the name, so argument 0 is empty in a logged command.
       const name = this.args.length(0) > 0 ? this.args.printed(0) : form.name;
       if (!this.hasMember && !this.hasCenter) {
         return `ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for ${name}`;
@@ -224,12 +226,14 @@ export function searchOptions(
   return reader.read() ?? reader.options;
 }
 
+/** Creates a spec's `levelOf`, which requires a newer level if the arguments use BYPOLYGON. */
 export const levelOfSearch = (form: SearchForm) =>
   levelOfParser((args, level) => searchOptions(args, form, null, level));
 
 /** Returns the position of the key to which GEORADIUS writes its result, or 0 if there is none. */
 export function storedAt(args: Args): number {
   let found = 0;
+  // The options start at argument 5 at the earliest, as in GEORADIUSBYMEMBER.
   for (let at = 5; at < args.count - 1; at++) {
     if (args.is(at, 'STORE') || args.is(at, 'STOREDIST')) found = ++at;
   }

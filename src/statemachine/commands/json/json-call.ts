@@ -169,6 +169,7 @@ export class Opened {
       return this.select(path);
     } catch (error) {
       if (!(error instanceof WrongPath)) throw error;
+      // The command continues, so charge for the error: 100 steps, plus one per character.
       this.reader.work.add(100 + path.text.length);
       return null;
     }

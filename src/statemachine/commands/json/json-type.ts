@@ -38,6 +38,7 @@ const Version = { json: 3, cbor: 4 } as const;
 const otherVersion =
   'ERR Bad data format: only the documents of RedisJSON 2.0 to 8.x and of Valkey are supported';
 
+/** Wraps a JSON text of this length in a DUMP payload, while the text is written in parts. */
 const dumpFrame: Frame = (length) => {
   const head = Uint8Array.of(...moduleHead(name, Version.json), ...moduleField.stringHead(length));
   const end = moduleField.end();
@@ -80,6 +81,7 @@ function restore(payload: DumpReader, keyspace: MutableTrees & StreamedView): Ui
   const document = keyspace.collection(Document);
   document.create();
   const drop = (root: number, charge: number) => keyspace.dropNodes(root, charge);
+  // The last argument is null because no listener needs to be notified of this edit.
   const editor = new Editor(document, new Work(), drop, null);
   editor.replace(editor.root(), value);
   return handleOf(document);

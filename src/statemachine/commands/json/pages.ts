@@ -87,7 +87,10 @@ export class Place {
     return weightOf(this.page.bytes, this.at);
   }
 
-  /** The position of the name of a member. */
+  /**
+   * The offset of a member's name. In a packed object (`Tag.object`), the entry starts with the
+   * name. In an object with its own pages, the sequence number comes first.
+   */
   get nameAt(): number {
     return this.parent!.tag === Tag.object ? this.entryAt : endOf(this.page.bytes, this.entryAt);
   }
@@ -108,6 +111,7 @@ export function placeOf(bytes: Uint8Array, at = 0, rank = 0): Place {
 export class Document extends Collection implements Pages {
   /** `count` is 1 if there is a document, whatever it contains. */
   constructor(nodes: Nodes) {
+    // `false` says that the tree's items aren't sorted by their bytes.
     super(nodes, false);
   }
 

@@ -43,6 +43,7 @@ export class Selection {
         found.push(place);
       };
       for (const place of places) this.apply(segments[nth]!, place, keep);
+      // The previous segment's matches are no longer needed, so release their memory charge.
       if (nth > 0) work.keep(-KEPT_BYTES * places.length);
       places = found;
     }
@@ -126,6 +127,7 @@ export class Selection {
     reader.work.add(KEPT_STEPS);
     if (string.kind !== 'string' || pattern.kind !== 'string') return false;
     const source = reader.string(pattern);
+    // Looking the pattern up in the cache costs one step per 8 bytes.
     reader.work.add(source.length >>> 3);
     const name = textOfBytes(source, 0, source.length);
     this.regexes ??= new Map();
@@ -143,6 +145,7 @@ function orderOf(reader: Reader, one: Place, other: Place): number {
     return left < right ? -1 : Number(left > right);
   }
   if (kind !== other.kind || isContainer(one)) return Number.NaN;
+  // Nulls and booleans consist of just their tag, and false has a lower tag than true.
   if (kind !== 'string') return one.tag - other.tag;
   reader.work.addBytes(Math.min(one.count, other.count));
   const [left, right] = [reader.packedString(one), reader.packedString(other)];

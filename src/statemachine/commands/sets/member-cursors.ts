@@ -38,6 +38,7 @@ export function compareMembers(one: Member, other: Member): number {
  */
 export class MemberKey extends Member {
   copy({ hash, bytes, start, end }: Member): void {
+    // The encoded length takes at most 5 bytes.
     const needed = 1 + HASH_BYTES + 5 + end - start;
     if (needed > this.bytes.length)
       this.bytes = new Uint8Array(Math.max(64, needed + (needed >>> 2)));
@@ -77,10 +78,14 @@ type SortedItems = Pick<
   'bytes' | 'start' | 'end' | 'heldBytes' | 'exists' | 'read' | 'next' | 'skipTo' | 'close'
 >;
 
+/** Reads one of the merge's inputs (`operand`), which is a sorted set if it `hasScores`. */
 export class TreeCursor extends Cursor {
   private readonly items: SortedItems;
 
-  /** If `isHeld`, the cursor reads a frozen view, so the set may change in the meantime. */
+  /**
+   * If `isHeld`, the cursor reads a frozen view, so the set may change in the meantime. holdTree()
+   * takes the number of items to read, so Infinity means all of them.
+   */
   constructor(
     keyspace: StreamedView,
     private readonly operand: Operand,

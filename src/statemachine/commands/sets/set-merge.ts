@@ -75,6 +75,7 @@ export class SetMerge {
   ) {
     const { budget } = keyspace;
     const { steps, bytes } = options.sorting ?? { steps: 0, bytes: 0 };
+    // The last two arguments are the steps and the extra memory for each member of the result.
     this.allowance = new Allowance(
       budget,
       stepsPerResult(budget, operation, operands) + steps,
@@ -90,6 +91,7 @@ export class SetMerge {
     }
   }
 
+  /** Creates the cursors for the input sets. A null operand is a key that doesn't exist. */
   private open(operands: Operands): void {
     const { operation } = this;
     const sets = operands.filter((set) => set !== null);
@@ -140,6 +142,7 @@ export class SetMerge {
     const { scores, hits } = table;
     let nth = 0;
     const combine = (bytes: Uint8Array, start: number, end: number, given: number) => {
+      // Infinity times 0 is NaN, which `|| 0` turns into 0 below.
       const score = weighted(given, sets[nth]!.weight, isCounted);
       const index = table.find(bytes, start, end);
       if (index < 0) {
@@ -155,6 +158,7 @@ export class SetMerge {
     };
     for (; nth < sets.length; nth++) {
       forEachMember(this.keyspace, sets[nth]!, combine);
+      // `probes` measures the work of the hash table's lookups. Four probes count as one step.
       this.steps += table.probes / 4;
       table.probes = 0;
       this.countSteps();
@@ -221,6 +225,7 @@ export class SetMerge {
     return false;
   }
 
+  /** Counts the work of reading a member, with one extra step per 32 bytes of the current key. */
   private countRead(): void {
     this.steps += readSteps + (this.key.end >>> 5);
   }

@@ -18,6 +18,7 @@ const waiting: Waiting = { type: sortedSetCode, timeoutAt: -1, undoneBy: () => '
 
 function pop(isMax: boolean): WriteSpec['apply'] {
   return (context, args, reply) => {
+    // This is the position of the first key that exists, or 0 if none does.
     const key = firstKeyIn(context, args, 1, args.count - 1);
     if (key === 0) return reply.nilArray();
     changeSortedSet(

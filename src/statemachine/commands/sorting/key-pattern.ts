@@ -12,6 +12,7 @@ import type { ReadContext } from '../../specs/command-spec.js';
 import { hashCode } from '../hashes/hash-values.js';
 import { stringCode } from '../strings/string-values.js';
 
+/** The byte values of the special characters. `number` is the number sign, `#`. */
 const [star, number, minus, greater] = [...'*#->'].map((char) => char.charCodeAt(0)) as [
   number,
   number,

@@ -78,6 +78,8 @@ function xreadgroup(context: ApplyContext, args: Args, reply: ReplySink): void {
       stream.groups.saveConsumer(group, consumer);
       return events;
     };
+    // This opens the group, runs `change` and saves the group. `undefined` selects the default
+    // error for a missing group.
     changeGroup(context, args, reply, change, undefined, key, groupAt);
   }
   if (served.length === 0) return reply.nilArray();
@@ -181,6 +183,8 @@ function idleEntries(stream: StreamItems, group: Group, untilMs: number, most: n
   const { groups } = stream;
   // Build the group's time index, unless it already has one.
   groups.sortByTime(group);
+  // If deleted entries leave us with too few, try again and read `more` extra IDs: as many as we
+  // have skipped so far, but at least a batch of `pieceEntries`.
   for (let [skipped, more] = [0, 0]; ; more = Math.max(skipped, pieceEntries)) {
     const found = stream.pick(groups.idleIds(group, untilMs, most + more));
     const deleted = found.filter(({ block }) => block < 0);
@@ -315,6 +319,7 @@ const xreadgroupSpec: WriteSpec = {
       syntax:
         'GROUP group consumer [COUNT count] [BLOCK milliseconds] [CLAIM min-idle-time] [NOACK] ' +
         'STREAMS key [key ...] id [id ...]',
+      // The CLAIM option needs a newer level.
       levelOf: levelIf((args) => {
         const options = readOptionsIn(args, true);
         return typeof options !== 'string' && options.claimMs !== null;
@@ -328,6 +333,7 @@ const xreadgroupSpec: WriteSpec = {
     checkRead,
     limitedWrite('streamedPieceBytes', xreadgroup),
   ),
+  // The timeout comes from `reads.timeoutMs()`, which takes precedence over `timeoutAt`.
   waiting: { type: streamCode, timeoutAt: -1, undoneBy: () => null, reads },
 };
 

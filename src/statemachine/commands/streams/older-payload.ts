@@ -30,6 +30,8 @@ export function olderDump(payload: DumpReader, onLost: (part: string) => void): 
     return result;
   }
   const { groups } = copy(() => {
+    // Each block of entries is two strings: an ID and a listpack. readHead() then reads the
+    // stream's metadata, which ends with the number of groups.
     for (let left = 2 * payload.length(); left > 0; left--) payload.string();
     return readHead(payload)!;
   });
@@ -49,6 +51,7 @@ export function olderDump(payload: DumpReader, onLost: (part: string) => void): 
 /** Moves past the name of a group, its last ID, its read entries and its pending entries. */
 function skipToConsumers(payload: DumpReader): void {
   payload.string();
+  // The last ID takes two numbers, and `entries-read` is the third.
   for (let numbers = 3; numbers > 0; numbers--) payload.number();
   for (let left = payload.length(); left > 0; left--) {
     payload.take(idBytes + timeBytes);
@@ -60,6 +63,7 @@ function olderConsumers(payload: DumpReader, onLost: (part: string) => void): Ui
   const readIds = () => payload.take(payload.length() * idBytes)!;
   const consumers = Array.from({ length: payload.length() }, () => {
     const [name, seen] = [payload.string()!, payload.take(timeBytes)!];
+    // Skip the time at which the consumer was last active, which the older format doesn't have.
     payload.take(timeBytes);
     return { name, seen, ids: readIds() };
   });

@@ -37,6 +37,10 @@ const zeroId = 'ERR The ID specified in XADD must be greater than 0-0';
 const exhausted = 'ERR The stream has exhausted the last possible ID, unable to add more items';
 const notNewer = 'ERR The ID specified in XADD is equal or smaller than the target stream top item';
 
+/**
+ * Returns true if an XADD has IDMP or IDMPAUTO, which need a newer level. trimOptionsIn() parses
+ * XADD's options if its second argument is true, and otherwise XTRIM's.
+ */
 function hasProducer(args: Args): boolean {
   // Most calls have no options, so skip parsing them again.
   const options = args.is(2, '*') ? '' : trimOptionsIn(args, true);
@@ -50,6 +54,7 @@ function messageIn(args: Args, { producerAt, end }: TrimOptions) {
   const isNamed = args.is(producerAt, 'IDMP');
   const views = () =>
     fieldsFrom(args, end + 1).map((each) => args.bytes.subarray(each.start, each.end));
+  // IDMPAUTO names the message by a hash of its fields and values.
   const name = isNamed ? args.view(producerAt + 2) : nameOfFields(views());
   return { producer: args.view(producerAt + 1), name };
 }
@@ -60,6 +65,7 @@ function checkAdd(args: Args, level: number): string | null {
   // `options.end` is the position of the ID, which the fields follow.
   const strings = args.count - options.end - 1;
   if (strings < 2 || strings % 2 !== 0) return "ERR wrong number of arguments for 'xadd' command";
+  // `id` is null for `*`, and `isPartial` is true for an ID such as `5-*`.
   const { id, isPartial } = newIdAt(args, options.end)!;
   return id === 0n && !isPartial ? zeroId : null;
 }
@@ -122,6 +128,7 @@ const checkIds = (args: Args) => (idsFrom(args, 2) === null ? invalidId : null);
 function xdel(context: ApplyContext, args: Args, reply: ReplySink): void {
   if (context.peek(args, 1) === ABSENT) return reply.integer(0);
   changeStream(context, args, reply, shrinking, (stream) => {
+    // `keep` (KEEPREF) leaves the consumer groups alone, so their list can be empty.
     const deleted = idsFrom(args, 2)!.filter((id) => deleteEntry(stream, [], id, 'keep')).length;
     reply.integer(deleted);
     return deleted > 0 ? 'xdel' : null;

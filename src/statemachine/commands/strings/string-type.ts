@@ -39,6 +39,7 @@ function encodingOf(keyspace: KeyspaceView, record: number): 'int' | 'embstr' | 
 
 function dump(keyspace: StreamedView, record: number, reply: ReplySink): void {
   if (keyspace.valueLength(record) > agreedLimits.streamedPieceBytes) {
+    // `true` says that the reply is long enough to be sent in pieces.
     return sendStreamed(new DumpReply(keyspace.holdValue(record)), true, reply);
   }
   const payload = dumpString(copyValue(keyspace, record));

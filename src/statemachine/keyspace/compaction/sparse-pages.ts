@@ -29,11 +29,14 @@ function addOf(blocks: BlockStore, sizeClass: number, chosen: SparsePages): void
   const order = Float64Array.from(open, (page) => usedIn(page) * PAGE_RANGE + page).sort();
   const pages = Array.from(order, (both) => both % PAGE_RANGE);
   const used = sum(pages, usedIn);
+  // `pageBlocks` is the number of blocks that fit in a page. The fullest pages are last, and stay.
   let staying = Math.ceil(used / blocks.pageBlocks[sizeClass]!);
   // If even the last page would be mostly holes, its blocks move to a new one.
   if (staying === 1 && 2 * used < reachedIn(pages.at(-1)!)) staying = 0;
   const leaving = pages.slice(0, pages.length - staying);
   for (const page of leaving) chosen.pages.push(page);
+  // Emptying the pages frees all the blocks that they have ever used. But their live blocks need
+  // space elsewhere, so we can't gain more than the total number of holes.
   const gain = Math.min(sum(leaving, reachedIn), sum(pages, reachedIn) - used);
   chosen.gainBytes += gain * classBytes(sizeClass);
 }

@@ -31,8 +31,9 @@ export const Num = {
   protectedKeys: 12,
   protectedBytes: 13,
   /**
-   * The number of evicted keys that had no TTL of their own, and so may have been jobs. Counting
-   * starts when a client first blocks on a queue.
+   * The number of evicted keys that had no TTL of their own, counted since a client first blocked
+   * on a queue. Blocking only protects the queue's own key, so these may have been other keys that
+   * held its jobs' data.
    */
   evictedWithoutTtl: 14,
   /**
@@ -129,6 +130,7 @@ export const Num = {
   databaseBytes: 149,
   databaseProtectedKeys: 165,
   databaseProtectedBytes: 181,
+  /** A database's generation changes with FLUSHDB ASYNC, and determines its keys' hash seed. */
   databaseGenerations: 197,
   /** Total size of the separate buffers that are in use. */
   longBytes: 213,
@@ -149,7 +151,9 @@ export const COMPACTED_NUM_COUNT = 30;
 export const EARLY_NUM_COUNT = 16;
 
 export const Int = {
+  /** The eviction policy's number (state/policy-numbers.ts). */
   policy: 0,
+  /** The number of keys, including flushed ones that haven't been freed yet. */
   size: 1,
   keysWithTtl: 2,
   /** Number of modifications, modulo 2^32. */
@@ -240,6 +244,7 @@ export interface Header {
 
 export function newHeader(): Header {
   const numCount = Math.max(...Object.values(Num)) + 1;
+  // This is the number of databases, since the table at DATABASE_SIZES omits database 0.
   const timedCount = DATABASE_TTLS - DATABASE_SIZES + 1;
   const buffer = new ArrayBuffer(8 * numCount + 4 * (INT_COUNT + timedCount));
   const nums = new Float64Array(buffer, 0, numCount);

@@ -12,6 +12,8 @@ export const BLOCK_BYTES_MAX = 256 * 1024;
 /** `length` must be from 0 to BLOCK_BYTES_MAX. */
 export function sizeClassOf(length: number): number {
   if (length <= 128) return length <= 8 ? 0 : ((length + 7) >>> 3) - 1;
+  // The first 16 classes reach 2^7 bytes, and each doubling adds 8. The top four bits of `length -
+  // 1` are 8 to 15, and pick the class within the doubling, so only 8 is left to add.
   const exponent = 31 - Math.clz32(length - 1);
   return (exponent - 7) * 8 + ((length - 1) >>> (exponent - 3)) + 8;
 }
@@ -19,6 +21,7 @@ export function sizeClassOf(length: number): number {
 /** Returns the size of a block in bytes. */
 export function classBytes(sizeClass: number): number {
   if (sizeClass < 16) return (sizeClass + 1) * 8;
+  // `step` counts the doublings above 128. Each has classes of 9 to 16 times 2^(step + 4) bytes.
   const step = (sizeClass - 16) >>> 3;
   return (((sizeClass - 16) & 7) + 9) << (step + 4);
 }

@@ -12,6 +12,7 @@ import type { BlockStore } from '../memory/slab.js';
 import { linearBucket, linearParent } from './key-hash.js';
 import { ABSENT, Field, isLargeIn, keyWord, type RecordTable } from './record-table.js';
 
+/** A link of 0 ends a bucket's list. Subtracting 1 turns it into ABSENT, which is -1. */
 export class HashIndex {
   private readonly ints: Int32Array;
 

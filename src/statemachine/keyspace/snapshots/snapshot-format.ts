@@ -116,6 +116,7 @@ export function* snapshotParts(
   for (let page = 0, left = ints[Int.recordLimit]!; left > 0; page++, left -= PAGE_RECORDS) {
     yield* pieces(Kind.records, page, packed[page] || Math.min(left, PAGE_RECORDS) * RECORD_BYTES);
   }
+  // Ghosts are stored in sets of four, which take 16 bytes each.
   yield* tableParts(Kind.ghosts, ints[Int.ghostSets]! * 16, TABLE_PAGE_BYTES);
   yield* tableParts(Kind.heap, ints[Int.heapSize]! * 4, TABLE_PAGE_BYTES);
   for (let page = 0; page < slabPages; page++) {
@@ -141,6 +142,7 @@ function* pieces(kind: number, page: number, bytes: number): Generator<Part, voi
 
 /** Returns how many bytes of a slab page have ever been used. The rest is zero. */
 export function slabPageEnd(meta: MetaReader, page: number): number {
+  // The metadata stores the size class + 1, or 0 if the page has no memory.
   const sizeClass = meta(Kind.slabMeta, page * PAGE_META_WORDS + PageMeta.sizeClass);
   if (sizeClass === 0) return 0;
   if (sizeClass < 0 || sizeClass > SIZE_CLASSES) throw corrupt('size class');

@@ -84,6 +84,7 @@ export class KeyPrefetcher {
     this.readSplits(count - this.found);
   }
 
+  /** A bucket stores its first record + 1, so an empty bucket gives -1, which is ABSENT. */
   private readBuckets(keys: Args, count: number, seed: number): void {
     const { buckets, hashes, recordIds } = this;
     const bucketCount = this.ints[Int.bucketCount]!;

@@ -43,6 +43,7 @@ export class MemberItems extends Collection {
   protected found: number = Found.plain;
 
   constructor(nodes: Nodes) {
+    // `true` says that the tree's items are sorted, which applies once the hash is large.
     super(nodes, true);
   }
 
@@ -83,6 +84,7 @@ export class MemberItems extends Collection {
   }
 
   private setField(bytes: Uint8Array, from: number, to: number): void {
+    // The encoded length takes at most 5 bytes.
     this.reserve(HASH_BYTES + 5 + to - from);
     const { item } = this;
     const at = writeLength(item, HASH_BYTES, to - from);
@@ -228,6 +230,7 @@ export class MemberItems extends Collection {
    */
   scan(cursor: number, count: number, visit: () => boolean, isPaged: boolean): number {
     // scanSmall() pages through a small hash in the order that a large one would have.
+    // The 0 is the hash code's offset in the items from sortedFields().
     if (this.isPlain && isPaged) return scanSmall(this, 0, cursor, count, visit);
     const { tree, nodes, item } = this;
     writeHash(item, this.isPlain ? 0 : cursor);
@@ -237,6 +240,7 @@ export class MemberItems extends Collection {
     for (let more = tree.exists(); more; more = tree.next()) {
       tree.read();
       const hash = this.isPlain ? -1 : readHash(nodes.bytes, nodes.start);
+      // A negative hash code has its top bit set, so we have reached the expiry index.
       if (hash < 0 && !this.isPlain) break;
       if ((visited >= count || isFull) && hash !== last) return hash;
       isFull = visit();

@@ -65,6 +65,7 @@ export const newerParts = {
   xnack: 'the state of entries that XNACK has released',
 } as const;
 
+/** The sizes of the fixed fields after a group's name, and after a consumer's name. */
 const GROUP_BYTES = 40;
 const CONSUMER_BYTES = 20;
 const TIME_BYTES = 6;
@@ -197,6 +198,7 @@ export class StreamGroups {
     for (let more = tree.exists(); more && found.length < most; more = tree.next()) {
       if (!tree.begins(this.item, 0, 1)) break;
       const { bytes, start } = tree.nodes;
+      // The 4 bytes are the mark, the name's two-byte terminator and the time index's flag.
       if (tree.nodes.end - start > 4 + nameBytesMax + GROUP_BYTES) continue;
       const read = nameIn(bytes, start + 1);
       found.push(this.readGroup(read.name, read.end - start));
@@ -473,6 +475,7 @@ export class StreamGroups {
   /** The highest ID of a pending entry. There must be one. */
   lastPending(group: Group): StreamId {
     const from = this.beginPart(group, Part.pending);
+    // Incrementing the Part gives a key that sorts after all of the group's pending entries.
     this.item[from - 1]!++;
     this.tree.seek(this.item, 0, from);
     // We are just past the last pending entry. Move onto the next item, if any, and then step back.
@@ -514,6 +517,8 @@ export class StreamGroups {
     const { tree } = this;
     this.sortByTime(group);
     const from = this.beginPart(group, Part.byTime);
+    // In the time index, released entries (0) sort before those with a consumer (1). So the item
+    // just before the latter has the counter of the latest release, if there is one.
     this.item[from] = 1;
     tree.seek(this.item, 0, from + 1);
     tree.seekAt(tree.rank() - 1);

@@ -96,6 +96,7 @@ export function mathFunctions(generator: RandomGenerator): Functions {
   };
   // Math.max() and Math.min() won't do, because they return NaN if any argument is NaN.
   const first = (isBefore: (a: number, b: number) => boolean) => (given: Arguments) => {
+    // This throws if there are no arguments.
     given.number(1);
     const numbers = given.values.map((_, at) => given.number(at + 1));
     return numbers.reduce((a, b) => (isBefore(b, a) ? b : a));

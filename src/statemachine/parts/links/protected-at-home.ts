@@ -46,9 +46,11 @@ export function keepAsLastHome(
     (Array.isArray(found) ? found : [])
       .filter(isPrefixText)
       .filter((text) => text !== '' && text.startsWith(prefix));
+  // The keyspace remembers at most `waitedNamesMax` such names.
   for (const name of under(names).slice(-agreedLimits.waitedNamesMax)) {
     keyspace.protectWaitedFor(decodePrefix(name));
   }
+  // Skip the prefixes that this cluster's `keep-prefixes` already covers.
   const added = under(prefixes).filter((text) => {
     const bytes = decodePrefix(text);
     return !keyspace.names.hasPrefix(bytes, 0, bytes.length);

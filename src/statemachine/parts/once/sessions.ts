@@ -216,7 +216,10 @@ export class Sessions {
     for (const watcher of this.watchers) watcher.changing(session);
   }
 
-  /** Returns the session that an attempt names, or null if it is unknown or the secret is wrong. */
+  /**
+   * Returns the session that an attempt names, or null if it is unknown or the secret is wrong. An
+   * attempt's argument 0 is the session's name, and its argument 1 is the write's number.
+   */
   private named(attempt: Args): Linked | null {
     const { bytes } = attempt;
     const start = attempt.start(0);

@@ -38,7 +38,10 @@ function newestOwners({ owners }: ShardState, others: readonly ShardNews[]): Own
   return others.reduce((known, news) => overlay(known, news.owners, isNewer), owners);
 }
 
-/** Returns true if any shard has heard that the target took this step. */
+/**
+ * Returns true if any shard has heard that the target took this step. Taking a step gives all its
+ * slots the step's epoch, so it is enough to check the first slot.
+ */
 function wasTaken(owners: Owners, { slots, epoch }: Step): boolean {
   return runOf(owners, slots[0]![0])[2] >= epoch;
 }
@@ -95,6 +98,7 @@ export function giveUp(before: ShardState, { lost, others }: Loss, facts: RuleFa
     return [state, 'TRYAGAIN another shard still expects slots from the lost one'];
   }
   const isTaken = wasTaken(newestOwners(state, others), giving);
+  // close() ends the step on the source. `bytes` is only used for the move's progress.
   return close(state, { step: giving.step, isTaken, bytes: 0 }, facts);
 }
 

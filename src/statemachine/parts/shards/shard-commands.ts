@@ -55,6 +55,7 @@ function begin(shards: Shards, args: Args, { parts }: ApplyContext): string {
   // A key's version is its ETag in the HTTP API. Each shard starts its versions at a random offset,
   // so that one shard's ETags don't match in another.
   const random = state.isRestored ? args.text(2) : state.id;
+  // Seven hexadecimal digits are 28 bits, so the offset is below 2^30.
   if (!mayHaveKeys) shards.keyspace.skipVersions(Number.parseInt(random.slice(0, 7), 16) * 4);
   shards.use(state);
   return Answer.ok;
@@ -84,6 +85,8 @@ function applyRule(shards: Shards, state: ShardState, args: Args, { parts }: App
   shards.use(next);
   const indexes = parts.get(IndexDefinitions);
   const { uses } = shards.keyspace.slots.shard!;
+  // Drop the search indexes of foreign slots. replace() takes an index's old and new definitions,
+  // where an empty string means that it doesn't exist.
   for (const [index, text] of indexes.inSlots((slot) => uses[slot] === SlotUse.foreign)) {
     indexes.replace(index, text, '');
   }
@@ -106,6 +109,7 @@ function storeBatch(shards: Shards, state: ShardState, args: Args): string {
   }
   const { keyspace } = shards;
   const { maxmemory, usedBytes } = keyspace;
+  // Only a step that may evict keys to make space records the eviction settings.
   const mayEvict = next.taking[head.from]!.protection !== undefined;
   const lacksMemory = head.charge > keyspace.capacity.freeMemoryBytes;
   const isFull = mayEvict
@@ -114,6 +118,7 @@ function storeBatch(shards: Shards, state: ShardState, args: Args): string {
   // Update the state last, because hitting a capacity limit may interrupt the batch and undo its
   // keys.
   if (isFull || !storeMovedKeys(keyspace, args.view(2), mayEvict)) {
+    // settle() refuses the step for good.
     shards.use(settle(next, head)[0]);
     return Answer.full;
   }
@@ -166,6 +171,7 @@ function command(opcode: number, name: string, run: Run, ...flags: CommandFlag[]
   } as const;
   const spec = writeSpec(opcode, name, -1, described, noCheck, (context, args, reply) => {
     const answer = run(context.parts.get(Shards), args, context);
+    // Only errors consist of more than one word.
     if (answer.includes(' ')) reply.error(answer);
     else reply.simple(answer);
   });
@@ -177,6 +183,7 @@ export const shardBeginSpec: WriteSpec = {
   levelOf: (args) => (args.count > 2 ? Level.shardRepairs : Level.shards),
 };
 export const shardEndSpec = command(476, 'shard-end', ofShard(end));
+/** The three rules listed here were introduced after the others, so they need a newer level. */
 export const shardRuleSpec: WriteSpec = {
   ...command(477, 'shard-rule', ofShard(applyRule)),
   levelOf: (args) =>

@@ -94,8 +94,11 @@ class BatchReader {
       const type = this.byte();
       this.deadline();
       if (isTree(type)) this.text(this.value);
+      // The key may only be lost if it is marked `evictable`, and not also `kept` (see mark()).
       return (this.marks & untilDueMarks) === KeyMark.evictable;
     }
+    // A `range` has a total length, an offset and its bytes. A `splice` has a position, the number
+    // of items to remove and a list of items (see insertItems()).
     this.number();
     this.number();
     if (kind === RecordKind.range) this.text(this.value);
@@ -122,6 +125,7 @@ class BatchReader {
       return this.put(type, this.deadline());
     }
     const { tree } = this.itemsOf(type);
+    // Start with an empty leaf (level 0, charge 0), whose form and size come from the batch.
     tree.open(this.keyspace.nodes.create(0, this.number(), this.number()), 0);
     this.insertItems(tree, 0);
     this.putTree(type, tree.root);
@@ -167,6 +171,7 @@ class BatchReader {
     keyspace.saveTree(record, items);
   }
 
+  /** Inserts a list of items. Each is prefixed with its length + 1, and a 0 ends the list. */
   private insertItems(tree: ItemTree, position: number): void {
     const { bytes } = this;
     // At the boundary between two leaves of a sorted tree, a position doesn't say which leaf an
