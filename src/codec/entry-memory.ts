@@ -75,6 +75,7 @@ export class EntryMemory implements MessageMemory {
     this.spare.free = free;
   }
 
+  /** Returns uninitialized memory, or null if the caller should allocate its own buffer. */
   take(bytes: number): Buffer | null {
     if (bytes > codecLimits.entryPageBytes) return this.takeUnshared(bytes);
     if (!this.isWorthPage(bytes)) return null;
@@ -86,6 +87,7 @@ export class EntryMemory implements MessageMemory {
     return page.bytes.subarray(page.usedBytes - bytes, page.usedBytes);
   }
 
+  /** Like take(), but the slice gets its own page. Returns null if it is too large to pool. */
   takeUnshared(bytes: number): Buffer | null {
     if (bytes > Math.min(codecLimits.pooledEntryBytesMax, this.spare.bytesMax)) return null;
     const usedBytes = bytes + 2 * marginBytes;
@@ -128,6 +130,7 @@ export class EntryMemory implements MessageMemory {
     else this.addFull(page);
   }
 
+  /** Like place(), for the received bytes from which `messages` were decoded. */
   placeMessages(bytes: Uint8Array, messages: readonly Message[]): void {
     let lastIndex = 0;
     for (const message of messages) {

@@ -36,6 +36,7 @@ export class ApplyQueue {
     return this.state.log.handedOut >= this.state.log.beforeIndex;
   }
 
+  /** True if take() or takeWanted() has work to do. */
   get ready(): boolean {
     if (!this.mayHandOut) return false;
     return this.inWindow || this.fromDisk.length > 0 || !this.readingDisk;
@@ -64,6 +65,7 @@ export class ApplyQueue {
     };
   }
 
+  /** Receives the entries that the driver has read from disk, as requested by takeWanted(). */
   read(entries: readonly Entry[]): void {
     this.readingDisk = false;
     this.fromDisk = entries;

@@ -16,6 +16,7 @@ export class EagerFollowers {
    * up.
    */
   private chosen: readonly NodeId[] | null = null;
+  /** The leader's last log index at the previous tick, or infinity until a tick records it. */
   private endAtTick: LogIndex = Number.POSITIVE_INFINITY;
 
   constructor(

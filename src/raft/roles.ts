@@ -43,10 +43,12 @@ export class Roles implements Transitions {
     state.clearRequests();
   }
 
+  /** Starts a pre-vote. Candidate's two boolean arguments are `preVote` and `transfer`. */
   campaign(): void {
     this.standAs('pre-candidate', new Candidate(this.state, this, true, false));
   }
 
+  /** Starts an election without a pre-vote, for a leadership transfer. */
   campaignNow(): void {
     if (this.state.mayCampaign) this.becomeCandidate(true);
   }
@@ -83,6 +85,7 @@ export class Roles implements Transitions {
     else this.follower.step(message);
   }
 
+  /** Requests a read index. Here and in requestLease(), null means that this node itself asks. */
   requestRead(token: number): void {
     if (this.leader !== null) this.leader.requestRead(token, null);
     else this.follower.requestRead(token);

@@ -131,6 +131,7 @@ export interface PeerStatus {
   readonly matchIndex: LogIndex;
   readonly nextIndex: LogIndex;
   readonly inflightBytes: number;
+  /** True if the peer has responded in this term, and within the last election timeout. */
   readonly recentlyActive: boolean;
   readonly lastContactTicksAgo: number;
 }

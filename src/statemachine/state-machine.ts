@@ -126,6 +126,7 @@ export class StateMachine {
     readonly keyspace: Keyspace = new Keyspace(),
     appliedIndex = 0,
     settings: readonly (readonly [string, string])[] = [],
+    /** Supplies the parts' state from a snapshot. Without it, they start empty. */
     partSource?: PartSource,
   ) {
     this.appliedIndex = appliedIndex;
@@ -584,6 +585,7 @@ export class StateMachineRestorer {
   private readonly parts = new PartsRestorer();
   private readonly keyspace: KeyspaceRestorer;
 
+  /** `mode` says whether to validate the keyspace's chunks, load them, or do both. */
   constructor(mode?: RestoreMode) {
     this.keyspace = new KeyspaceRestorer(mode);
   }

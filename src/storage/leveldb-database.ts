@@ -113,7 +113,10 @@ export class LevelDb {
     private trial: Trial | null,
   ) {}
 
-  /** Creates the database only if `mayCreate` is true and the directory has no data. */
+  /**
+   * Creates the database only if `mayCreate` is true and the directory has no data. `onChecked`
+   * receives the size of each table that is found to be intact.
+   */
   static async open(path: string, mayCreate = false, onChecked?: OnChecked): Promise<LevelDb> {
     if ((await isLocked(path)) || isOpenHere(path)) throw usedByAnother(path);
     openHere.add(resolve(path));

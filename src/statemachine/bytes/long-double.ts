@@ -93,7 +93,7 @@ export function compareLongDoubles(a: LongDouble, b: LongDouble): number {
 
 /**
  * Returns the long double closest to n / d * 2^exponent, or null if it is too small, which strtold
- * reports as an error.
+ * reports as an error. `last` is the exponent of the result's lowest bit.
  */
 function round(n: bigint, d: bigint, exponent: number): LongDouble | 'infinite' | null {
   const size = n < 0n ? -n : n;
@@ -121,6 +121,7 @@ function scaledToEven(n: bigint, d: bigint, shift: number): bigint {
   return up ? quotient + 1n : quotient;
 }
 
+/** Counts 4 bits per hex digit, minus the first digit's leading zeros, which are clz32() - 28. */
 function bitLength(value: bigint): number {
   const text = value.toString(16);
   return text.length * 4 - Math.clz32(Number.parseInt(text[0]!, 16)) + 28;

@@ -1,6 +1,6 @@
 /**
- * A small random number generator (mulberry32). All replicas seed it with the entry, so they draw
- * the same numbers.
+ * A small random number generator (mulberry32). All replicas derive its seed from the log entry
+ * that they are applying, so they draw the same numbers.
  */
 export class Prng {
   private state = 0;

@@ -114,7 +114,10 @@ export interface TouchBatch {
 
 const VARINT_BYTES_MAX = 5;
 
-/** `records` must be in ascending order without duplicates. */
+/**
+ * `records` must be in ascending order without duplicates. Each delta is then at least 1, so it is
+ * stored minus 1. The buffer has space for three more varints: `validAt` and the two counts.
+ */
 export function encodeTouches({ validAt, records, missed }: TouchBatch): Uint8Array {
   const bytes = new Uint8Array((records.length + (missed?.length ?? 0) + 3) * VARINT_BYTES_MAX);
   let at = writeVarint(bytes, 0, validAt >>> 0);

@@ -186,6 +186,7 @@ class Compiler {
   private lineBefore = 1;
   private ahead: Token | null = null;
   private readonly sites: Site[] = [];
+  /** The lists of operand names, so that sites with the same operands can share one array. */
   private readonly operands = new Map<string, readonly string[]>();
   readonly locals: Local[] = [];
   /** The code of each function's maker, which creates the closure from its captured variables. */
@@ -343,14 +344,22 @@ class Compiler {
     return this.options.isBounded && this.scope.parserBytes > freeParserBytesMax;
   }
 
-  /** Emits the current function's maker, and returns an expression that refers to it. */
+  /**
+   * Emits the current function's maker, and returns an expression that refers to it. deep() wraps
+   * it in checks that the script has left enough stack for V8's parser.
+   */
   private maker(js: string): string {
     const name = `M${this.makers.length}`;
     this.makers.push(`function ${name}(U){return ${js}}`);
     return this.isDeep ? `deep(${name},${this.scope.parserBytes - freeParserBytesMax})` : name;
   }
 
-  /** Wraps a body in a function with its prologue. `first` initializes the first frame slots. */
+  /**
+   * Wraps a body in a function with its prologue. `first` initializes the first frame slots. A call
+   * costs one step, plus one per Site in the function. V.entered() charges for a large frame.
+   * `scope.bytes` estimates the stack space from the variables, and `scope.registerBytes` from V8's
+   * registers.
+   */
   private functionAround(parameters: readonly string[], first: readonly string[], body: string) {
     const { scope, options } = this;
     // A function that calls no other one cannot be paused.
@@ -501,6 +510,7 @@ class Compiler {
 
   /** Drops the variables of a loop, and those of the blocks that `break` has left. */
   private afterLoop(from: number): string {
+    // `variablesEnd` is the first slot that no variable has used so far.
     this.scope.top = Math.max(from, this.scope.variablesEnd);
     return this.cleared('', from);
   }
@@ -565,6 +575,8 @@ class Compiler {
     const to = single(this.expression());
     const step = this.take(',') ? single(this.expression()) : '1';
     this.need('do');
+    // `loops` is the nesting depth, and `counters` collects these names for the prologue to
+    // declare.
     const at = `I${loops}`;
     const last = `J${loops}`;
     const by = `S${loops}`;
@@ -749,6 +761,7 @@ class Compiler {
   /** Concatenates a whole chain at once, as Lua does. */
   private concatenation(left: Code, line: number): Code {
     const parts = [left];
+    // 5 is the left precedence of `..`, so each part ends at the next `..`.
     do parts.push(this.expression(5));
     while (this.take('..'));
     const site = this.site(
@@ -952,6 +965,7 @@ class Compiler {
     const items: Item[] = [];
     // Holds the table while its elements are evaluated, if they must be added one by one.
     const held = this.scope.takeTemporary();
+    // The nesting depth of table constructors counts toward the function's stack space.
     this.scope.constructors++;
     while (!this.is('}')) {
       items.push(this.item());
@@ -981,6 +995,10 @@ class Compiler {
     return { key, isNamed, value, depth: value.depth };
   }
 
+  /**
+   * Creates the table with a single call if it has no list elements, or if they come first and only
+   * named fields follow. Otherwise, filling() returns a builder that takes the elements in order.
+   */
   private tableOf(items: readonly Item[], held: string, site: number): string {
     const list = items.flatMap(({ key, value }) => (key === null ? value : []));
     const pairs = items.flatMap(({ key, value }) => (key === null ? [] : [key, single(value)]));

@@ -74,7 +74,10 @@ export class Matcher {
     return this.captures.map((_, at) => this.captured(at, start, end));
   }
 
-  /** Returns one capture, counted from 0. */
+  /**
+   * Returns one capture, counted from 0. `start` and `end` delimit the whole match, which serves as
+   * capture 0 if the pattern has no captures.
+   */
   captured(at: number, start: number, end: number): Value {
     const capture = this.captures[at];
     if (capture === undefined) {

@@ -101,7 +101,11 @@ export class DumpReader {
     return length <= this.lengthMax ? length : -1;
   }
 
-  /** Returns the next number that is encoded like a length, or -1 if it is damaged. */
+  /**
+   * Returns the next number that is encoded like a length, or -1 if it is damaged. The top two bits
+   * of the first byte give its form: 00 for 6 bits, and 01 for 14 bits. 0x80 and 0x81 precede 32
+   * and 64 bits. 11 marks a string with a special `Encoding`, which isn't a number.
+   */
   number(): number {
     const first = this.bytes[this.at++];
     if (first === undefined || first >= 0xc0) return -1;
@@ -134,7 +138,10 @@ export class DumpReader {
     return bytes === null ? Number.NaN : this.view.getFloat64(this.at - 8, true);
   }
 
-  /** Returns the next double that is written as text, or NaN if the payload is damaged. */
+  /**
+   * Returns the next double that is written as text, or NaN if the payload is damaged. The length
+   * bytes 253, 254 and 255 stand for NaN, infinity and negative infinity.
+   */
   doubleText(): number {
     const length = this.nextByte() ?? 253;
     if (length > 252)
@@ -164,6 +171,10 @@ export class DumpReader {
     return latin1Bytes(String(wide ? view.getInt32(at, true) : view.getInt16(at, true)));
   }
 
+  /**
+   * Reads an LZF string. `growthMax` is the highest compression ratio that LZF can reach.
+   * budget.refusal() takes steps and bytes of memory, and returns an error if they don't fit.
+   */
   private compressed(): Uint8Array | null {
     const packed = this.length();
     const length = this.length();

@@ -186,6 +186,7 @@ export class ScriptCommands {
     const command = this.lookUp(words);
     // The cache is bounded, because a script can spell one name in many mixes of case.
     if (command !== null && fullName(command.spec) === name && this.known.size < knownMax)
+      // intern() stops the cached word from keeping alive a longer string that it was sliced from.
       this.known.set(intern(word), command);
     return command;
   }
@@ -265,6 +266,7 @@ export function callOther(
   }
   const command = commands.lookUp(words);
   if (command !== null) return callCommand(run, command, words, reply);
+  // whyLacking() returns an explanation if the command belongs to an unsupported data type.
   const why =
     commands.level >= Level.reasonsForMissingCommands ? whyLacking(name, commands.level) : null;
   // The search commands exist outside scripts, so they are "not allowed" rather than unknown.
@@ -310,6 +312,7 @@ export function callCommand(
   const { keyspace } = writes;
   const { usedBytes } = keyspace;
   applyWrite(writes, spec, args, reply);
+  // Charge the script for the bytes that the write added or removed.
   keyspace.budget.visited(stepsOfChange(spec, keyspace.usedBytes - usedBytes));
   return null;
 }

@@ -30,6 +30,7 @@ function exists(context: ReadContext, args: Args, reply: ReplySink, isMultiple: 
 
 function card(context: ReadContext, args: Args, reply: ReplySink): void {
   const filter = openFilter(context, args, reply);
+  // openFilter() returns null for a missing key, and undefined after an error reply.
   if (filter !== undefined) reply.integer(filter === null ? 0 : sumOf(filter, 'members'));
 }
 
@@ -69,6 +70,7 @@ function info(context: ReadContext, args: Args, reply: ReplySink): void {
   });
 }
 
+/** Implements BF.DEBUG. general() formats the error rate like `%g` in C. */
 function debug(context: ReadContext, args: Args, reply: ReplySink): void {
   const filter = openFilter(context, args, reply);
   if (filter === undefined) return;

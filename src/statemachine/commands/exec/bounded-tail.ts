@@ -47,9 +47,11 @@ const lists: readonly (readonly [names: string, weigh: Weigh])[] = [
   ],
   // They can remove each member only once, however often they are repeated.
   ['ltrim zremrangebyrank zremrangebyscore zremrangebylex', () => 0],
+  // With ACKED or DELREF, each call may have to visit all of the stream's consumer groups.
   ['xadd xtrim', (args) => (hasWord(args, 2, 'ACKED', 'DELREF') ? unbounded : 0)],
   [
     'set',
+    // IFDEQ and IFDNE hash the whole stored value, and GET returns one value.
     (args) => (hasWord(args, 3, 'IFDEQ', 'IFDNE') ? passWeight : Number(hasWord(args, 3, 'GET'))),
   ],
   ['get getset getdel getex getrange hget lindex', () => 1],
@@ -137,12 +139,14 @@ export class BoundedTail {
       if (isLiteral(args, index)) continue;
       const code = readQueued(args, index, queued);
       const spec = this.commandOf(opcodeOf(code));
+      // After SWAPDB, a name may refer to another database's value, which could hold all the data.
       if (spec.name === 'swapdb') gained += keyspace.usedBytes;
       const moves = moving.has(spec.name);
       if (spec.kind === 'read' || !(moves || mayAdd(spec, queued))) continue;
       if (spec.check(queued, context.level) !== null) continue;
       if (spec.movesValue && nameNeedsSpace(context.level, queued)) return false;
       context.database = databaseOf(code);
+      // The value must fit in the memory that the protected keys leave.
       if (!fitsBesideProtected(context, spec, queued)) return false;
       if (spec.group === 'string') continue;
       const records = recordsOf(context, spec, queued).filter((record) => !moved.has(record));

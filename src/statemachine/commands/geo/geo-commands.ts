@@ -108,6 +108,7 @@ function each(
 
 function geodist(context: ReadContext, args: Args, reply: ReplySink): void {
   if (args.count > 5) return reply.error(syntaxError);
+  // This is the unit's length in meters, or an error text.
   const unit = args.count === 5 ? unitAt(args, 4) : 1;
   if (typeof unit === 'string') return reply.error(unit);
   const set = openSortedSet(context, args, reply);
@@ -128,6 +129,7 @@ function openSearch(context: ReadContext, args: Args, reply: ReplySink, form: Se
   const set =
     record === ABSENT ? null : new SortedSetItems(keyspace.collection(SortedSetItems).tree.nodes);
   if (set !== null) keyspace.openTree(record, set);
+  // levelOfRead() gives the cluster's level for a logged command, and otherwise the newest level.
   const options = searchOptions(args, form, set, levelOfRead(context));
   if (typeof options !== 'string') return { set, options };
   if (options === tooManyVertices) keyspace.budget.noteLimit(options);
@@ -169,6 +171,7 @@ function searchAndStore(form: SearchForm, event: string) {
     }
     const result = context.keyspace.collection(SortedSetItems);
     const found = set === null ? null : new GeoSearch(context.keyspace, set, options);
+    // Run the search to its end. collectAll() returns false if it has replied with an error.
     const isCollected = found === null || collectAll(found.run(), reply);
     // Charge the search to an enclosing transaction. That is only safe for work that every node
     // does, which is the case here because the result is stored.

@@ -7,7 +7,10 @@
 /** Pi, split into its nearest double and the remainder, to keep subtractions from it accurate. */
 const [pi, piRest] = [Math.PI, 1.2246467991473532e-16];
 
-/** The coefficients of the Taylor series, highest power first. */
+/**
+ * The coefficients of the Taylor series, highest power first. `first` is the power of the leading
+ * term, which is left out: 1 for the sine, and 0 for the cosine.
+ */
 const series = (first: number): readonly number[] => {
   const found: number[] = [];
   let factorial = 1;
@@ -33,6 +36,7 @@ const arcsineSeries: readonly number[] = (() => {
   return found;
 })();
 
+/** Evaluates a polynomial in `square` that has no constant term, by Horner's method. */
 function sum(coefficients: readonly number[], square: number): number {
   let total = 0;
   for (const coefficient of coefficients) total = total * square + coefficient;

@@ -21,7 +21,7 @@ const outdatedFlag = 0x80;
 const headBytes = 16;
 
 export const registerCount = 2 ** 14;
-/** Maximum value of a register. */
+/** A register's maximum value, reached when the hash's upper 50 bits are all zero (see add()). */
 export const registerMax = 51;
 const registerBits = 6;
 const denseBytes = headBytes + (registerCount * registerBits) / 8;
@@ -99,6 +99,7 @@ export class HyperLogLog {
     // The low 14 bits select the register. Its value is the 1-based position of the lowest set bit
     // in the rest of the hash.
     const rest = (low >>> 14) | (high << 18);
+    // `rest` holds 32 of those 50 bits. `1 << 18` stops the search just after the other 18.
     const position = rest === 0 ? 32 + lowestBit((high >>> 14) | (1 << 18)) : lowestBit(rest);
     return this.raise(low & (registerCount - 1), position + 1);
   }

@@ -59,6 +59,7 @@ function editAll<Result>(call: WriteCall, wanted: Edit<Result>): Edited<Result> 
   const hasFound = places.length > 0;
   const edited: Edited<Result> = { all: selected.map(() => null), last: null, hasFound };
   if (!hasFound) return edited;
+  // `key` is the key's position among the arguments.
   const change = new Change(call, opened, { key: 1, addedBytes, isSimple: places.length === 1 });
   let isChanged = false;
   const editOne = (place: Place, nth: number) => {
@@ -98,6 +99,7 @@ interface Operation {
 function power(base: bigint, exponent: bigint): bigint | null {
   if (exponent < 0n || exponent >= 2n ** 32n) return null;
   if (exponent <= 64n) return base ** exponent;
+  // Only the bases -1, 0 and 1 don't overflow here. For them, only the exponent's parity matters.
   return base * base > 1n ? null : base ** (2n + (exponent % 2n));
 }
 
@@ -186,6 +188,7 @@ export function appendToString(call: WriteCall): Answer {
   let suffix: Uint8Array | undefined;
   return answerFor(call, 'not a string', {
     event: 'json.strappend',
+    // A position beyond the last argument gives the default path, which is the root.
     path: call.path(at === 3 ? 2 : args.count),
     fits: ({ kind }) => kind === 'string',
     addedBytes: args.length(at),
@@ -252,6 +255,7 @@ function within(index: number, length: number): number {
 export function pop(call: WriteCall): Answer {
   const { args } = call;
   const hasFormat = args.count > 3 && args.is(2, 'FORMAT');
+  // Reading 8 bytes is enough, because every format's name is shorter.
   const format: Format = hasFormat ? formatNamed(args.text(3, 8)) : 'STRINGS';
   if (format === 'STRING') throw new Refusal(wrongFormat);
   const path = call.path(hasFormat ? 4 : 2);
@@ -276,6 +280,7 @@ export function pop(call: WriteCall): Answer {
   });
 }
 
+/** In a packed container, the tag is followed by the content's length and the entry count. */
 const emptyArray = Uint8Array.of(Tag.array, 0, 0);
 const emptyObject = Uint8Array.of(Tag.object, 0, 0);
 
@@ -299,6 +304,7 @@ export function trim(call: WriteCall): Answer {
         [0, from],
       ] as const) {
         for (let left = count; left > 0; ) {
+          // remove() stops at the end of a page, and returns how many elements it removed.
           left -= editor.remove(editor.element(editor.find(steps)!, index), left);
         }
       }
@@ -318,6 +324,7 @@ export function clear(call: WriteCall): Answer {
         : isNumber(place) && numberAt(place.bytes, place.at) !== 0,
     edit: (editor, place) => {
       const { kind } = place;
+      // A single zero byte is the packed form of the number 0.
       const empty =
         kind === 'array' ? emptyArray : kind === 'object' ? emptyObject : Uint8Array.of(0);
       editor.replace(place, empty);

@@ -16,6 +16,7 @@ const [OPEN_ARRAY, BACKSLASH, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT] = [91, 92,
 const [PLUS, SMALL_E, CAPITAL_E, NEW_LINE] = [0x2b, 0x65, 0x45, 0x0a];
 /** A double holds every integer with this number of digits. */
 const EXACT_DIGITS = 15;
+/** The number of digits in 2^64 - 1, the largest number that is stored as an integer. */
 const INTEGER_DIGITS_MAX = 20;
 const powersOfTen = Array.from({ length: EXACT_DIGITS + 1 }, (_, nth) => Number(`1e${nth}`));
 const escaped: Readonly<Record<string, number>> = {

@@ -8,6 +8,7 @@ import type { Reader } from './reader.js';
 import { textOf } from './text-reply.js';
 import { Refusal } from './work.js';
 
+/** The steps charged for converting one value or copying one string, apart from its bytes. */
 const VALUE_STEPS = 8;
 /** The estimated memory per answer entry, and the overhead per copied string. */
 const ENTRY_BYTES = 100;

@@ -16,6 +16,7 @@ const moves: Waiting = { type: listCode, timeoutAt: -1, targetAt: 2, undoneBy: (
 
 function pop(atStart: boolean): WriteSpec['apply'] {
   return (context, args, reply) => {
+    // This is the position of the first key that exists, or 0 if none does.
     const key = firstKeyIn(context, args, 1, args.count - 1);
     if (key === 0) return reply.nilArray();
     changeList(
@@ -84,6 +85,7 @@ export const blockingListPops: readonly WriteSpec[] = [
       type: listCode,
       timeoutAt: 1,
       countIn: (args) => popCount(withoutTimeout(args), ends),
+      // `ends` holds the keywords LEFT and RIGHT, in that order.
       undoneBy: (args) => (popsFirstEnd(withoutTimeout(args), ends) ? 'lpush' : 'rpush'),
     },
   },
@@ -121,6 +123,7 @@ export const blockingListPops: readonly WriteSpec[] = [
         isQuick: () => true,
       },
       (args) => timeoutError(args, 3),
+      // Move the source's last element to the start of the destination.
       (context, args, reply) => move(context, args, reply, false, true),
     ),
     waiting: moves,

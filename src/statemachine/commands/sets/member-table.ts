@@ -12,6 +12,10 @@ import { Cursor, compareMembers, END, type MemberKey } from './member-cursors.js
 /** Memory of a member in addition to its bytes. */
 export const tableMemberBytes = 64;
 
+/**
+ * After sort(), the inherited fields `hash`, `bytes`, `start`, `end` and `score` describe the
+ * current member. `hash` is END once all members have been read.
+ */
 export class MemberTable extends Cursor {
   /** Each member's combined score so far. */
   readonly scores: number[] = [];
@@ -48,6 +52,7 @@ export class MemberTable extends Cursor {
       const from = members.start(index);
       if (members.end(index) - from !== length) continue;
       if (equalBytes(members.bytes, from, bytes, start, length)) return index;
+      // A failed comparison counts as one more probe per 32 bytes.
       this.probes += length >>> 5;
     }
     this.hash = hash;

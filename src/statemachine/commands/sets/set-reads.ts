@@ -102,6 +102,7 @@ function combine(operation: Operation): ReadSpec['read'] {
       length += end - start;
       return true;
     });
+    // This sends an error instead if the reply is too large.
     replyLimited(keyspace, length, reply, (sink) => {
       sink.set(count);
       visitResult(keyspace, operation, sets, (bytes, start, end) => {
@@ -141,6 +142,7 @@ function sintercard(context: ReadContext, args: Args, reply: ReplySink): void {
     return sendStreamed(new MergedCount(merge, limit), true, reply);
   }
   let count = 0;
+  // Returning false stops the visit.
   visitResult(context.keyspace, 'inter', sets, () => ++count !== limit);
   reply.integer(count);
 }

@@ -68,6 +68,7 @@ function countBefore(set: SortedSetItems, args: Args, at: number, isMax: boolean
   if (args.is(at, '+')) return set.count;
   const start = args.start(at);
   const isOpen = args.bytes[start] === roundBracket;
+  // The last argument says whether a member that equals the bound is counted too.
   return set.countBefore(args.bytes, start + 1, args.end(at), isMax !== isOpen);
 }
 
@@ -94,7 +95,7 @@ interface RangeOptions {
 
 /**
  * Parses `key min max [options]`, where the key is in argument `key`. Returns an error text if the
- * arguments are invalid.
+ * arguments are invalid. `isStored` is true for ZRANGESTORE, which doesn't accept WITHSCORES.
  */
 export function wantedRange(
   args: Args,

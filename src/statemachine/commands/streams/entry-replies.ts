@@ -38,6 +38,7 @@ export function replyEntries(
   const counted = isWhole ? null : hold();
   const entries = new RangeReply(hold(), counted, range, stream.count);
   const { tree } = stream;
+  // Estimate the reply's size from the average tree item, to decide whether to stream it.
   const bytes = (tree.charge / tree.size) * Math.min(blocks.count, range.most ?? blocks.count);
   sendStreamed(entries, bytes > agreedLimits.streamedPieceBytes, reply);
 }

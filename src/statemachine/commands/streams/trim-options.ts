@@ -65,6 +65,7 @@ export function trimOptionsIn(
     if (isAdd && args.is(at, '*')) break;
     const more = args.count - 1 - at;
     const references = referencesAt(args, at);
+    // IDMP is followed by a producer's name and a message's name, and IDMPAUTO by just the first.
     const names = args.is(at, 'IDMP') ? 2 : args.is(at, 'IDMPAUTO') ? 1 : 0;
     if (names > 0 && more >= names && isAdd && level >= Level.streamProducers) {
       const fault = producerFault(args, at, found);
@@ -151,6 +152,7 @@ export function trim(context: ApplyContext, stream: StreamItems, options: TrimOp
   const removed = stream.trim({ minId, maxLength, isCoarse, most }, drop);
   if (references === 'delete' && removed > 0) {
     const end = stream.count === 0 ? stream.lastId + 1n : stream.firstId;
+    // Remove the consumer groups' references to the trimmed entries.
     forgetBetween(stream, first, end, drop);
   }
   return removed;

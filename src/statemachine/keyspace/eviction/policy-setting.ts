@@ -37,7 +37,7 @@ export function policyAtLevel(name: string, level: number): string {
   return newerPolicies.find((each) => each.name === name && level < each.since)?.stored ?? name;
 }
 
-/** Returns the shared settings that stand for a policy. */
+/** Returns the shared settings that stand for a policy. An empty value removes a flag. */
 export function settingsOfPolicy(name: string): (readonly [string, string])[] {
   const newer = newerPolicies.find((each) => each.name === name);
   const flags = policyFlags.map((flag) => [flag, flag === newer?.flag ? 'yes' : ''] as const);

@@ -94,6 +94,7 @@ export class TlruPolicy implements EvictionPolicy, MissObserver {
     if (use < USE_MAX) records.setUse(record, use + 1);
   }
 
+  /** Called after a key's due time has changed. `_had` says whether it had one before. */
   dueChanged(record: number, _had: boolean): void {
     if (!this.volatileOnly) return;
     const { state } = this;
@@ -125,6 +126,10 @@ export class TlruPolicy implements EvictionPolicy, MissObserver {
     }
   }
 
+  /**
+   * Returns the key to evict, or ABSENT (rule 4). After `allowed` steps, the search tries the other
+   * queue, and at step `last`, it takes the next key regardless of its uses.
+   */
   victim(protectedRecord: number, shortage: Shortage): number {
     const { state } = this;
     const { nums } = state.header;

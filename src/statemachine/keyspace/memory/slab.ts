@@ -48,6 +48,10 @@ export const LARGE_META_WORDS = 2;
 /** The most spare capacity that a growing value's separate buffer gets. */
 const OWN_GROWTH_BYTES_MAX = 1024 * 1024;
 
+/**
+ * For each size class, `ints[CLASS_PAGES + sizeClass]` is the head of its list of pages with free
+ * blocks, as page number + 1, or 0 if the list is empty.
+ */
 export class BlockStore {
   private readonly ints: Int32Array;
   private readonly nums: Float64Array;

@@ -68,6 +68,7 @@ export class ProbationShare {
     const fading = Math.floor(Math.max(0, before - GROWTH_MAX) / probationPeriods);
     const change = Math.trunc((lost * probationKeysPerLoss * WHOLE) / keys) - SHRINKING - fading;
     nums[Num.probationGrowth] = Math.max(0, before + change);
+    // Reset the period's four counters, which are adjacent in the header.
     nums.fill(0, Num.periodInserts, Num.periodLateReturns + 1);
   }
 }

@@ -38,6 +38,7 @@ export class SnapshotView implements GranuleKeeper {
    * large that rehashing it would block the node.
    */
   private readonly kept: readonly Map<number, Granules>[];
+  /** The byte ranges that are left to read. Each lies within one page, and becomes one chunk. */
   private readonly parts: Iterator<Part, void, void>;
   private readonly meta: MetaReader = (kind, word) => this.metaWord(kind, word);
   /** The memory of the chunks, which grows to the largest one. */
@@ -103,6 +104,7 @@ export class SnapshotView implements GranuleKeeper {
       return false;
     }
     const { passed } = this;
+    // Regions are read in the order of their kinds.
     if (region.kind !== passed.kind) return region.kind > passed.kind;
     if (page !== passed.page) return page > passed.page;
     return (granule + 1) * region.granuleBytes > passed.end;
@@ -141,6 +143,7 @@ export class SnapshotView implements GranuleKeeper {
       [SNAPSHOT_MAGIC, version, nums.length, INT_COUNT],
       new Int32Array(nums.buffer, 0, nums.length * 2),
       header.ints,
+      // This word has one bit for each kind of region in the snapshot.
       version >= Version.withRegions ? [ALL_REGIONS] : [],
       version >= Version.compacted ? this.packed : [],
     ];

@@ -23,6 +23,7 @@ export function textOfId(id: StreamId): string {
   return textOfHalves(Number(time), Number(sequence)) ?? `${time}-${sequence}`;
 }
 
+/** Fits a dash and two 16-digit safe integers. writeDigits() fills it from the end. */
 const textBytes = new Uint8Array(33);
 
 /** Formats an ID without using BigInts. Returns null if either half is not a safe integer. */

@@ -50,7 +50,7 @@ export class HandedOut implements DatabaseWatcher {
     return this.entries.size;
   }
 
-  /** True if no more elements may be handed out until some are settled. */
+  /** True if no more elements may be handed out until take() has removed some entries. */
   get isFull(): boolean {
     return this.count >= agreedLimits.handedOutMax || this.bytes >= agreedLimits.handedOutBytesMax;
   }
@@ -69,7 +69,7 @@ export class HandedOut implements DatabaseWatcher {
     this.bytes += overheadBytes + handed.answer.length;
   }
 
-  /** Removes and returns an entry. Returns null if it has already been settled. */
+  /** Removes and returns an entry. Returns null if it has already been removed. */
   take(owner: string, wait: number): Handed | null {
     const handed = this.find(owner, wait);
     if (handed === null) return null;

@@ -98,6 +98,7 @@ export function meet(state: ShardState, { news }: Told): Ruling {
 
 /**
  * Marks our slots as contested, and stops serving them, if the sender has a newer claim to them.
+ * Our unfinished migrations then fail.
  */
 function withContested(state: ShardState, news: ShardNews, facts: RuleFacts): ShardState {
   const claims = news.owners.filter((run) => run[3] === news.id);
