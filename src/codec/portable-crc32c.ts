@@ -13,6 +13,7 @@ export function portableCrc32c(bytes: Uint8Array): number {
   // An Int32Array can only begin at a multiple of four bytes.
   const head = isLittleEndian ? Math.min(bytes.length, -bytes.byteOffset & 3) : bytes.length;
   const words = (bytes.length - head) >>> 2;
+  // ofWords() consumes four words per step, so it only gets a multiple of four.
   const inSteps = words - (words % 4);
   let crc = ofBytes(-1, bytes, 0, head);
   if (inSteps > 0) {
@@ -63,6 +64,7 @@ function buildTable(): Int32Array {
     made[byte] = crc;
   }
   for (let at = 256; at < made.length; at++) {
+    // This is the same byte's entry in the previous table, which we extend by one zero byte.
     const shorter = made[at - 256]!;
     made[at] = (shorter >>> 8) ^ made[shorter & 255]!;
   }

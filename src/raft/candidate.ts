@@ -28,6 +28,7 @@ export class Candidate {
   start(): void {
     const { state, preVote, transfer, votes } = this;
     const kind = { term: this.askedTerm, preVote, isHandOver: transfer };
+    // An Election only records what happens, for operators. No decision depends on it.
     state.election = new Election(state, state.timer.now, kind, votes);
     this.requestVotes();
     if (this.preVote) this.count(this.state.id, true);

@@ -42,6 +42,7 @@ export class Leader {
    */
   readyToServe = false;
   private readonly reads: LeaderReads;
+  /** Remembers when each round was sent, for two election timeouts. */
   private readonly rounds: RoundClock;
   private readonly quick = new QuickVoters();
   /** True if the newest round was sent only to the quickest voters. */
@@ -87,6 +88,10 @@ export class Leader {
     return this.flushWanted || this.heartbeatWanted;
   }
 
+  /**
+   * Advances the timeouts. promises.tick() returns true if a lease that may have delayed a commit
+   * has ended.
+   */
   tick(): void {
     const { timer, config, log } = this.state;
     // The result is true if some followers' entries were waiting for this tick.
@@ -197,6 +202,8 @@ export class Leader {
       if (progress === undefined || !this.promises.give(progress, holder)) return;
     }
     const lease = { holder, askedMs, logMs: Math.ceil(state.config.logMs()) };
+    // Unless the two nodes form a majority, the lease waits for a round like a read does. Its
+    // token, 0, is unused.
     if (from !== null && this.isMajorityWith(from)) this.grant(lease, from, state.log.committed);
     else reads.add(0, from, state.log.committed, lease);
     this.flushWanted = true;
@@ -210,6 +217,7 @@ export class Leader {
     state.send({ kind: 'lease-grant', group, from: id, to, term, index, ...lease });
   }
 
+  /** Handles a peer's message. `state.election` only records the election, for operators. */
   step(message: Message): void {
     switch (message.kind) {
       case 'append-response':
@@ -305,6 +313,10 @@ export class Leader {
     this.replicator.flush(heartbeats, commitMax);
   }
 
+  /**
+   * Starts a round. With `everyone`, it goes to all peers, including learners. `only` lists the
+   * voters to ask, or is null for all. quick.at() returns the recently quickest voters, or null.
+   */
   private nextHeartbeatRound(): HeartbeatRound {
     const { reads, quick, heartbeatWanted } = this;
     const { now } = this.state.timer;
@@ -483,6 +495,7 @@ export class Leader {
     const { log } = this.state;
     const committed = this.readyToServe ? log.committed : log.lastIndex;
     const confirmed = this.replicator.confirmedRound;
+    // `acknowledged` is a weaker form of `confirmed`, which only differs from it on a follower.
     return { committed, round: this.reads.round, confirmed, acknowledged: confirmed };
   }
 

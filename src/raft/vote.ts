@@ -22,7 +22,7 @@ export function requestedTerm(request: VoteRequest): number {
 
 /**
  * Answers a request. If it is for a real vote in a higher term, the caller must already have
- * adopted that term. A pre-vote doesn't change this node's term, so its term may still be higher.
+ * adopted that term. A pre-vote's term is never adopted, so it may be higher than this node's.
  */
 export function answerVoteRequest(state: CoreState, request: VoteRequest): void {
   const granted = request.preVote ? grantsPreVote(state, request) : grantsVote(state, request);

@@ -38,7 +38,10 @@ export class Push {
   }
 }
 
-/** Encodes a push message with `length` elements, which `write` must write. */
+/**
+ * Encodes a push message with `length` elements, which `write` must write. The buffer's push()
+ * writes the header before them.
+ */
 export function encodePush(
   protocol: 2 | 3,
   length: number,

@@ -11,7 +11,8 @@ export interface ReplySink {
   defers(bytes: number): boolean;
   /**
    * True if even small values should be streamed. A client's output buffer sets this when the
-   * client has no memory for more replies, and a read's `HeldReply` sets it once it is large.
+   * client has no memory for more replies. So does a sink that holds back a read's reply to measure
+   * it, once that reply is large.
    */
   readonly isFull?: boolean;
   /**

@@ -74,7 +74,10 @@ export class DurableIndex {
     this.writeHint(this.#commit, hintAt, sync);
   }
 
-  /** The slow entry that is being applied, or that the previous process died in. 0 means none. */
+  /**
+   * The slow entry that is being applied, or that the previous process died in. 0 means none. An
+   * entry is slow if applying it may block the node for a long time.
+   */
   get applying(): LogIndex {
     return this.#applying;
   }

@@ -26,7 +26,7 @@ export const storageLimits = {
   heavyWriteBytesMin: 16 * KiB,
   /**
    * The load becomes heavy after `heavyPeriodsMin` consecutive periods with this many bytes each,
-   * and light again after `quietPeriodsMin` consecutive quiet periods.
+   * and light again after `quietPeriodsMin` consecutive periods with less than a quarter of that.
    */
   heavyPeriodBytes: 4 * MiB,
   heavyPeriodsMin: 2,

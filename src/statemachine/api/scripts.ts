@@ -3,6 +3,7 @@
 // The stack space that a script may use, so that a starting node can check that it has enough.
 export { stackBytes } from '../lua/machine.js';
 export {
+  // The ScriptHost for a state machine that doesn't belong to a running node.
   noHost,
   type Rights,
   type ScriptCall,

@@ -1,5 +1,6 @@
 /** Decompresses LZF, which compresses long strings in the RDB files of Redis. */
 
+/** A control byte n below this is followed by n + 1 literal bytes. */
 const literalsMax = 32;
 /** Maximum ratio of unpacked to packed length: three bytes represent at most 264. */
 export const growthMax = 88;
@@ -18,6 +19,9 @@ export function unpackLzf(input: Uint8Array, length: number): Uint8Array | null 
       while (at < end) output[to++] = input[at++]!;
       continue;
     }
+    // Other control bytes repeat earlier output. The top three bits are the length minus 2, and if
+    // all are set, an extra byte adds to it. The low five bits and the byte after that are the
+    // distance back, minus 1.
     let size = (control >> 5) + 2;
     if (size === 9) size += input[at++] ?? 0;
     const low = input[at++];

@@ -2,6 +2,7 @@
 
 const blockBytes = 64;
 
+/** Pads to whole blocks with at least 9 bytes: 0x80, any zeros, and the length in bits as a u64. */
 function padded(text: string): Uint8Array {
   const blocks = Math.ceil((text.length + 9) / blockBytes);
   const bytes = new Uint8Array(blocks * blockBytes);

@@ -30,6 +30,7 @@ const sharedDigitsMax = 4;
 
 /** Returns true if Redis would share this value. The value must be an integer. */
 function isSmallNumber(keyspace: KeyspaceView, record: number): boolean {
+  // 45 is the ASCII code of '-'.
   const isNegative = keyspace.valueBuffer(record)[keyspace.valueStart(record)] === 45;
   return keyspace.valueLength(record) <= sharedDigitsMax && !isNegative;
 }
@@ -86,6 +87,7 @@ const objectReads: readonly ReadSpec[] = [
     },
     91,
     ofKey(nil, ({ keyspace }, record, reply) => {
+      // This is null if the eviction policy doesn't count uses.
       const uses = keyspace.useCount(record);
       if (uses === null) reply.error(noFrequency);
       else reply.integer(uses);

@@ -41,6 +41,7 @@ export class SpaceReclaimer {
 
   constructor(
     private readonly state: KeyspaceState,
+    /** Changes and removes keys with their values. It has nothing to do with log entries. */
     private readonly entries: Entries,
     private readonly policy: EvictionPolicy,
     private readonly names: ProtectedNames,
@@ -65,7 +66,10 @@ export class SpaceReclaimer {
     if (!this.areEvictionsOwed) this.state.ownKeys.releaseAll();
   }
 
-  /** Spares the starting write's keys from eviction, until the cache is within its limits again. */
+  /**
+   * Spares the starting write's keys from eviction, until the cache is within its limits again.
+   * `named` holds the keys in the write's arguments.
+   */
   beginWrite(named: NamedRecords): void {
     const { header, level, ownKeys } = this.state;
     if (level < Level.evictionSparesOwnKeys || !isLimited(header)) return;
@@ -283,7 +287,10 @@ export class SpaceReclaimer {
     return Step.postponed;
   }
 
-  /** Counts a key that is about to be evicted. */
+  /**
+   * Updates the statistics for a key that is about to be evicted. Once clients have blocked on a
+   * queue, a key without its own TTL may hold a job's data, so those keys are counted separately.
+   */
   private countKindOf(record: number): void {
     const { nums } = this;
     const { records } = this.state;
@@ -331,6 +338,7 @@ export class SpaceReclaimer {
       // expecting this loop to subtract it later.
       ints[WALL_SHIFT_AT] = record + 2;
       this.entries.setDue(record, records.isDueImposed(record) ? imposed(due) : due);
+      // `true` means that the key already had a deadline.
       this.policy.dueChanged(record, true);
       moves++;
     }

@@ -44,6 +44,7 @@ export function listCommands(payload: Uint8Array): LoggedCommand[] {
   };
   const args = new Args();
   for (let left = reader.count; left > 0; left--) {
+    // This points `args` at the next command, and returns its opcode and database in one number.
     const code = reader.next(args);
     add(opcodeOf(code), args, databaseOf(code));
   }
@@ -54,7 +55,8 @@ function describeOther(reader: PayloadReader): LoggedCommand {
   const [name = 'unknown'] =
     Object.entries(PayloadKind).find(([, kind]) => kind === reader.kind) ?? [];
   const settings = reader.kind === PayloadKind.settings ? decodeSettings(reader.rest()) : [];
-  // Drop the part after the colon, except in user names, because it may be a token's hash.
+  // An access token's setting is named `token:<hash>`, and that hash must not be shown. So drop the
+  // part after the colon, except in `user:<name>`.
   const keys = settings.map(([setting]) => setting.replace(/^(?!user:)([^:]*):.*/s, '$1'));
   return { command: name.toLowerCase(), database: null, keys };
 }

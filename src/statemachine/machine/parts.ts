@@ -113,7 +113,10 @@ export class PartsRestorer {
   );
   private readonly summaries = new Map<string, string>();
 
-  /** Returns false if this setting of the header is not the summary of a part. */
+  /**
+   * A snapshot's header lists the summaries among the shared settings, under their parts' names.
+   * Returns false if this pair isn't a summary.
+   */
   takeSummary(name: string, value: string): boolean {
     if (!this.restorers.has(name)) return false;
     this.summaries.set(name, value);

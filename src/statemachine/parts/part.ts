@@ -35,7 +35,8 @@ export interface Part<State extends object = object> {
 }
 
 /**
- * How a part is stored in snapshots. The state digest hashes the same bytes, so it covers the part.
+ * How a part is stored in snapshots. The digest by which nodes compare their states hashes the same
+ * bytes, so it covers the part.
  */
 export interface StoredPart<State> {
   /** The name under which its summary appears among the settings in the snapshot's header. */

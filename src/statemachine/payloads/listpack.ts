@@ -49,12 +49,14 @@ function entryOf(string: Uint8Array): Uint8Array {
   return entry;
 }
 
+/** The first byte's high bits say whether the length has 6, 12 or 32 bits. */
 function stringHead(length: number): readonly number[] {
   if (length < 64) return [0x80 | length];
   if (length < 4096) return [0xe0 | (length >>> 8), length & 0xff];
   return [0xf0, length & 0xff, (length >>> 8) & 0xff, (length >>> 16) & 0xff, length >>> 24];
 }
 
+/** Encodes an integer in 7 unsigned bits, 13 signed bits, or one of the `wideIntegers` lengths. */
 function integerEntry(value: bigint): readonly number[] {
   if (value >= 0n && value < 128n) return [Number(value)];
   if (BigInt.asIntN(13, value) === value) {
@@ -137,6 +139,7 @@ function readEntry(bytes: Uint8Array, at: number): Entry | null {
   if (first < 0xc0) return stringAt(bytes, at + 1, first & 0x3f);
   if (first < 0xe0) {
     const bits = ((first & 0x1f) << 8) | second;
+    // The shifts extend the sign from 13 to 32 bits.
     return { string: latin1Bytes(String((bits << 19) >> 19)), end: at + 2 };
   }
   if (first < 0xf0) return stringAt(bytes, at + 2, ((first & 0x0f) << 8) | second);

@@ -48,7 +48,9 @@ export interface Cost {
 const faultText = 'ERR internal error in a script; see the log of the node';
 /** Approximate memory of an operation in compiled code, with its position for error messages. */
 const placeBytes = 130;
-/** Number of copies of a source: as a string, as bytes, and in the compiled code. */
+/**
+ * Approximate memory per source byte, for its copies as a string, as bytes and in compiled code.
+ */
 const sourceCopies = 4;
 /** Approximate memory of the shortest compiled script. */
 const chunkBytes = 4000;
@@ -77,6 +79,7 @@ export class Engine {
     private readonly budget: Budget,
     private readonly onFault: (error: unknown) => void,
   ) {
+    // The flags give vararg functions Lua's `arg` table, and limit long lists and deep nesting.
     const machine = new Machine(level >= Level.luaArgTable, budget, level >= Level.boundedLua);
     this.machine = machine;
     this.environment = environmentOf(machine, level >= Level.cjsonArrayMetatables);
@@ -90,6 +93,7 @@ export class Engine {
     this.nameApi(globals, this.redis.table);
     const running = () => this.running;
     if (level >= Level.osClockInScripts) globals.set('os', osLibrary(machine, running));
+    // As in Redis, pcall() returns an error table's `err` text instead of the table.
     globals.set('pcall', plainErrors(globals.get('pcall')));
     this.guard(globals);
     // The order of the globals must not depend on whether a script has run.
@@ -165,6 +169,7 @@ export class Engine {
       const value = work();
       if (running !== null && budget.isLimited)
         replyBytes = measureResult(value, machine, spareBytes);
+      // This tells the host about a failed command whose error the script didn't return.
       redis.end(value);
       this.keep(running);
       return value;

@@ -213,6 +213,7 @@ export function neededLevel(
   { level = firstLevel, levelOf }: Pick<SpecBase, 'level' | 'levelOf'>,
   args: Args,
 ): number {
+  // `attempt` is set if the command was wrapped in TGCACHE ONCE, which needs its own level.
   const least = args.attempt === null ? level : Math.max(level, Level.onceSessions);
   return levelOf === undefined ? least : Math.max(least, levelOf(args));
 }
@@ -313,9 +314,12 @@ export interface ReadContext {
    * miss, unless `wantsValue` is false. find() calls this itself.
    */
   missed(args: Args, index: number, wantsValue?: boolean): void;
-  /** Returns an unsigned 32-bit number. In apply it is derived from the entry's seed. */
+  /**
+   * Returns a random unsigned 32-bit number. For a logged command, it is derived from a seed in the
+   * log entry, so that all nodes get the same one.
+   */
   random(): number;
-  /** Commands that run scripts use scriptsOf() (scripts/scripts.ts). */
+  /** A limited view of the scripts. scriptsOf() (scripts/scripts.ts) returns the full interface. */
   readonly scripts: KnownScripts;
   /** True if the command comes from the log, so that all nodes execute it. */
   readonly isApplied: boolean;
@@ -355,9 +359,10 @@ export interface ApplyContext extends ReadContext {
    */
   hasRoomFor(bytes: number): boolean;
   /**
-   * Sets the key in argument `key`, and returns its record. A `dueMs` of 0 means no TTL. Unless the
-   * key is exempt, `default-ttl` fills in a missing TTL and `max-ttl` caps it. `type` is a
-   * ValueType.code, and defaults to string.
+   * Sets the key in argument `key`, and returns its record. A `dueMs` of 0 means no TTL.
+   * `default-ttl` fills in a missing TTL and `max-ttl` caps it, unless the key is *exempt*.
+   * Protected keys are exempt, except for a link's copies and keys that only NOEVICT protects.
+   * `type` is a ValueType.code, and defaults to string.
    */
   put(args: Args, key: number, value: Uint8Array, dueMs: number, type?: number): number;
   /** Like put(), with the string in argument `value`. */
@@ -366,7 +371,7 @@ export interface ApplyContext extends ReadContext {
    * Sends a keyspace notification about the key in argument `index`, with the event name of Redis.
    */
   notify(kind: EventClass, event: string, args: Args, index: number, database?: number): void;
-  /** Sets the due time as keyspace.setDue does, limited by max-ttl unless the key is protected. */
+  /** Sets the time at which the key expires, capped by `max-ttl` unless the key is exempt. */
   setDue(record: number, dueMs: number): void;
   /** Returns the deadline after applying `default-ttl` and `max-ttl`, as for a non-exempt key. */
   limited(dueMs: number): number;

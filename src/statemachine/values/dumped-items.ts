@@ -52,6 +52,10 @@ class DumpedItems implements StreamedReply {
   private part = new Uint8Array(1024);
   private used = 0;
   private encodedBytes = 0;
+  /**
+   * Null until all items are encoded. Its add() passes a part through while computing the checksum,
+   * and finish() returns the footer.
+   */
   private payload: DumpWriter | null = null;
 
   constructor(

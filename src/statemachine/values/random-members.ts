@@ -49,6 +49,7 @@ export function randomWanted(
   if (count < -longMax) return outOfLong;
   const hasValues = args.count > 3;
   if (args.count > 4 || (hasValues && !args.is(3, word))) return syntaxError;
+  // With values, the reply has twice as many elements, and that number must fit in an int64.
   const isTooLong = count < -longMax / 2n || count > longMax / 2n;
   if (hasValues && isTooLong) return 'ERR value is out of range';
   if (count < -randomRepeatsMax) return keyspace.budget.noteLimit(tooManyRepeats);

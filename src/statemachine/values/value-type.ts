@@ -35,7 +35,8 @@ export interface JsonForm {
   /** True if the value is one text, which write() gets as it is, even if it contains JSON. */
   readonly isText?: true;
   /**
-   * Returns the value in a dump() payload, or null if plain strings and scores can't express it.
+   * Converts a dump() payload to a JSON value, or returns null if that can't express all of it.
+   * `textOf` decodes each string.
    */
   read(payload: DumpReader, textOf: (bytes: Uint8Array) => string): unknown;
   /** Lists the members in a dump() payload. `unixMs` is the current time, for computing TTLs. */

@@ -36,6 +36,7 @@ export const bloomType: ValueType = {
   // Equal filters have equal tree items, so links use the items as members in their digests.
   openMembers: (keyspace, record) => ({
     collection: open(keyspace, record),
+    // Each item is read as one string, like a list's element.
     strings: elements,
     isOrdered: true,
   }),

@@ -4,6 +4,7 @@
  */
 import { MurmurHash, murmurHash32 } from '../../bytes/murmur-hash.js';
 
+/** Redis's seeds for the first hash: the halves of the 64-bit seed, and then the 32-bit one. */
 const [seedHigh, seedLow] = [0xc6a4a793, 0x5bd1e995];
 const narrowSeed = 0x9747b28c;
 const wordRange = 2 ** 32;

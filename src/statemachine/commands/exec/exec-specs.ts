@@ -39,6 +39,7 @@ export function makeExecSpec(commandOf: CommandOf): WriteSpec {
     if (elsewhere !== null) return reply.error(elsewhere);
     const refusal = refusalOfParts(context, args, commandOf);
     if (refusal !== null) return reply.error(discardedText(refusal));
+    // The second argument is the context for writes, which is null in a read-only transaction.
     new TransactionRun(context, context, args, commandOf).run(reply);
   };
   const isQuick: WriteSpec['isQuick'] = (args, scripts) => {

@@ -57,6 +57,7 @@ export function scoreOf({ longitude, latitude }: Position): number {
 function wordsOf(score: number): readonly [high: number, low: number] {
   if (score >= 0 && score < 2 ** 53)
     return [Math.floor(score / wordRange), Math.floor(score) >>> 0];
+  // Scores that don't fit in 64 bits become 0 if they are too high, and -2^63 if too low.
   if (!(score < 2 ** 64)) return [0, 0];
   if (score < -(2 ** 63)) return [2 ** 31, 0];
   const bits = BigInt.asUintN(64, BigInt(Math.trunc(score)));

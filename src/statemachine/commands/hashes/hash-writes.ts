@@ -86,6 +86,7 @@ function heldValue(hash: HashItems, args: Args): Uint8Array | null {
 
 function storeNumber(hash: HashItems, args: Args, text: string): void {
   const bytes = latin1Bytes(text);
+  // Unlike setField(), this keeps the field's deadline.
   updateField(hash, args, 2, bytes, 0, bytes.length);
 }
 

@@ -32,6 +32,7 @@ const PAGES_MAX = limits.linkBatchBytesMax / PAGE_BYTES;
  */
 function isPlain(step: Step): boolean {
   if (typeof step === 'number') return true;
+  // The pattern rejects an empty name, a leading space, quotes, backslashes and bytes below 32.
   return step.length <= PATH_BYTES_MAX && /^(?! )[ !#-&(-[\]-\xff]+$/.test(latin1Text(step));
 }
 
@@ -107,6 +108,7 @@ class ChangeCommands {
     return this.pagesLeft < 0;
   }
 
+  /** Returns a value as JSON without whitespace, and subtracts its size from `pagesLeft`. */
   private text(place: Place): Uint8Array | string {
     const bytes = place.tag === Tag.stringStub ? place.count : place.end - place.at;
     this.pagesLeft -= place.weight + bytes / PAGE_BYTES;
@@ -142,6 +144,7 @@ class ChangeCommands {
     for (let index = from; index < array.count && !this.isTooLong; index++) {
       element = element ? this.reader.nextElement(element) : this.reader.element(array, index);
       values.push(this.text(element));
+      // Each element also has a fixed overhead, which limits the number of tiny ones.
       this.pagesLeft -= 1 / 64;
       this.sent.add(`-${path}[${index}]`);
     }

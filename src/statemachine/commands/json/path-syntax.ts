@@ -222,6 +222,7 @@ class PathParser {
   }
 }
 
+/** Packs a number as an integer if it fits in 64 bits, which takes at most 20 characters. */
 function addNumber(out: ByteBuffer, text: string): void {
   const integer = text.length > 20 || text.includes('.') ? null : BigInt(text);
   const isInteger = integer !== null && integer >= -(2n ** 63n) && integer < 2n ** 64n;

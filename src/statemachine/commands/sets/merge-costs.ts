@@ -26,8 +26,9 @@ export function admitsKeys(budget: Budget, count: number, reply: ReplySink): boo
 }
 
 /**
- * Returns false after an error reply. `isCopied` is true if the result starts as a copy of one
- * dominant set (mainPart()), so that only the other sets cost work.
+ * Returns false after an error reply. A null in `sets` is a missing key. `isCopied` is true if the
+ * result may start as a copy of a set that the others only change slightly. mainPart() returns that
+ * set, if there is one, and only the other sets then cost work.
  */
 export function admitsOperands(
   budget: Budget,
@@ -50,6 +51,7 @@ export function admitsOperands(
 /** Returns the steps for one member of the result. */
 export function stepsPerResult(budget: Budget, operation: Operation, sets: Operands): number {
   if (budget.countsRealCost || operation !== 'union') return resultSteps;
+  // At older levels, each member of a union also costs half a step per set.
   return resultSteps + sets.filter((set) => set !== null).length / 2;
 }
 
@@ -66,6 +68,7 @@ function estimate(
   const held = sets.filter((set) => set !== null);
   const sum = (of: (set: Operand) => number) =>
     held.reduce((total, set) => (set === main ? total : total + of(set)), 0);
+  // Reading a set costs a step per member, plus a quarter of the steps for comparing its bytes.
   const stepsOf = (set: Operand | null) =>
     set === null ? 0 : set.count + set.charge / comparedBytesPerStep / 4;
   let read = sum(stepsOf);

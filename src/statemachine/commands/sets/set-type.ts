@@ -118,6 +118,7 @@ const memberCommands: MemberCommands = {
   commandsFor(keyspace, record, members) {
     const set = open(keyspace, record);
     const isHeld = (member: Uint8Array) => set.find(member, 0, member.length);
+    // The callback returns SADD's arguments for a member, or null if it must be removed with SREM.
     return changesOf('sadd', 'srem', members, (member) => (isHeld(member) ? [member] : null));
   },
 };

@@ -11,6 +11,7 @@ import { parseScore } from './scores.js';
 const numberOr = (value: number, otherwise: number) => (Number.isNaN(value) ? otherwise : value);
 
 const aggregates: Readonly<Record<string, Aggregate>> = {
+  // A sum that is NaN, such as infinity minus infinity, becomes 0.
   SUM: (one, other) => one + other || 0,
   MIN: (one, other) => Math.min(one, numberOr(other, one)),
   MAX: (one, other) => Math.max(one, numberOr(other, one)),

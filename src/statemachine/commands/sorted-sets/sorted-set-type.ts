@@ -40,6 +40,7 @@ function encodingOf(keyspace: StreamedView, record: number): string {
 
 function dump(keyspace: StreamedView, record: number, reply: ReplySink): void {
   const set = open(keyspace, record);
+  // With 'flat', each item yields its member and then its score, without an array around them.
   const strings = new MemberStrings('flat');
   // Redis writes the members of large sets from the last one to the first.
   if (set.encoding !== Encoding.listpack) {
@@ -128,6 +129,8 @@ const memberCommands: MemberCommands = {
   names: ['zadd', 'zrem'],
   commandsFor(keyspace, record, members) {
     const set = open(keyspace, record);
+    // The callback returns ZADD's arguments for a member, or null to remove it. A missing member's
+    // score is NaN.
     return changesOf('zadd', 'zrem', members, (member) => {
       const score = set.score(member, 0, member.length);
       return Number.isNaN(score) ? null : [textOfDouble(score), member];

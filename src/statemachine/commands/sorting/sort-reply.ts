@@ -108,6 +108,7 @@ export class Sorting {
       values.push(found && new ByteRange(found.bytes, found.start, found.end));
       bytes += elementBytes + (found === null ? 0 : found.length);
       if (bytes > agreedLimits.sortedBytesMax) return budget.noteLimit(tooLarge);
+      // A reply's bytes count twice, because its buffer grows by copying.
       if (!this.sorted.allowance.fits(2 * bytes + nth * foundBytes)) return budget.refuseMemory();
     }
     budget.replied(2 * bytes);

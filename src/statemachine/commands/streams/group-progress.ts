@@ -15,6 +15,7 @@ export function progressOf(keyspace: StreamedView, stream: StreamItems): StreamP
   const { groups, firstId, newestId } = stream;
   const firstMs = Number(firstId >> HALF_BITS);
   return {
+    // A time that is more than a second in the future isn't treated as a timestamp either.
     oldestMs: firstMs >= clockMsMin && firstMs <= keyspace.unixMs + 1000 ? firstMs : null,
     groupCount: groups.count,
     groupsAfter(name, most) {

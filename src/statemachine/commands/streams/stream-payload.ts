@@ -51,7 +51,10 @@ const pendingBytesMax = idBytes + 8 + 9;
 
 // DUMP
 
-/** Encodes each block of a stream as a node. */
+/**
+ * Encodes each block of a stream as one node. locate() leaves the result in `encoded`, so `start`
+ * and `end` are unused.
+ */
 export class BlockNodes implements ItemStrings {
   readonly count = 1;
   readonly isPaired = false;
@@ -69,6 +72,7 @@ export class BlockNodes implements ItemStrings {
       return found;
     };
     const entries = block.entries.map((entry): NodeEntry => {
+      // This has four offsets per field: the start and end of its name, and then of its value.
       const strings = block.stringsOf(entry, bytes, start);
       const { id, isSame } = entry;
       return { id, isSame, strings: stringsAt(strings, isSame ? 2 : 0, isSame ? 4 : 2) };
@@ -90,6 +94,8 @@ export function dumpedNode(
   names: readonly Uint8Array[],
   entries: readonly NodeEntry[],
 ): readonly Uint8Array[] {
+  // A node starts with the numbers of live entries, deleted entries and names, then the names and a
+  // closing 0. Each entry ends with the number of its preceding elements.
   const words: (Uint8Array | bigint | number)[] = [entries.length, 0, names.length, ...names, 0];
   for (const { id, isSame, strings } of entries) {
     words.push(isSame ? Flag.sameFields : 0, (id >> HALF_BITS) - (first >> HALF_BITS));
@@ -293,6 +299,7 @@ export function readHead(payload: DumpReader): Facts | null {
   const count = payload.length();
   const lastId = idOf(payload);
   const isCounted = payload.kind !== Kind.first;
+  // Skip the first entry's ID, which the entries already provide.
   if (isCounted) idOf(payload);
   const deletedId = isCounted ? idOf(payload) : 0n;
   const added = isCounted ? payload.wide() : BigInt(count);
@@ -347,6 +354,7 @@ function readGroup(
   const lastId = idOf(payload);
   if (name === null || lastId === null || groups.find(name) !== null) return false;
   const read = payload.kind === Kind.first ? estimate(lastId) : signed(payload.wide());
+  // Converts a Unix time to log time, clamped to the 48 bits in which it is stored.
   const storedMs = (timeMs: number | null) =>
     Math.min(Math.max(0, Math.floor((timeMs ?? 0) - wallAheadMs)), 2 ** 48 - 1);
   const pending: PendingByName = new Map();
@@ -372,6 +380,7 @@ function readGroup(
   if (payload.kind === Kind.released && payload.level >= Level.releasedStreamEntries) {
     if (!readPending(payload, group, null, pending, groups)) return false;
   } else if (payload.kind === Kind.released && pending.size > 0) {
+    // This level can't store released entries, so give them to a consumer named `released`.
     const consumer =
       groups.findConsumer(group, releasedConsumer) ??
       groups.addConsumer(group, releasedConsumer, 0);
@@ -405,4 +414,5 @@ function readPending(
   return true;
 }
 
+/** Returns null for a value that is negative as an int64, such as -1 for an unknown count. */
 const signed = (value: bigint | null) => (value === null || value > HALF_MAX >> 1n ? null : value);

@@ -11,6 +11,7 @@ export const badBitOffset = 'ERR bit offset is not an integer or out of range';
  * times `fieldBits`. Commands that don't allow that form pass 0 for `fieldBits`.
  */
 export function bitOffset(args: Args, index: number, fieldBits: number): number {
+  // 35 is the ASCII code of '#'.
   const inFields = fieldBits > 0 && args.length(index) > 0 && args.bytes[args.start(index)] === 35;
   const value = parseInt64(args.bytes, args.start(index) + (inFields ? 1 : 0), args.end(index));
   if (value === null) return -1;
@@ -60,6 +61,7 @@ export function countBits(bytes: Uint8Array, first: number, last: number): numbe
 
 /** Returns the position of the first bit in first..last that equals `bit`, or -1. */
 export function findBit(bytes: Uint8Array, bit: number, first: number, last: number): number {
+  // This is the byte that doesn't contain `bit`.
   const without = bit === 1 ? 0 : 0xff;
   const end = (last >>> 3) + 1;
   let at = first >>> 3;
@@ -69,6 +71,7 @@ export function findBit(bytes: Uint8Array, bit: number, first: number, last: num
     if (at === end) return -1;
     wanted = bytes[at]! ^ without;
   }
+  // clz32() also counts the 24 zero bits above the byte.
   const position = at * 8 + Math.clz32(wanted) - 24;
   return position <= last ? position : -1;
 }

@@ -215,9 +215,11 @@ function store(
   const expires = unit !== null && !(onlyWithoutTtl && hasTtl);
   const due = expires ? dueOf(context, args, expireAt, unit) : 0;
   if (expires && due <= nowMs) {
+    // If the key doesn't exist, this calls invalidateAbsent() instead of removing it.
     removeOrInvalidate(context, args, 1, record);
     return;
   }
+  // `held` is the key's record. An existing key keeps its TTL.
   const held = storeNumber(context, args, record, text);
   context.notify('$', float > 0 ? 'incrbyfloat' : 'incrby', args, 1);
   if (expires) setDeadline(context, args, held, due);

@@ -66,6 +66,7 @@ export function replyStrings(
   // reply so that it can send an error instead. A streamed value isn't copied, so it only counts as
   // `streamedValueBytesMin`.
   const records = new Array<number>(args.count - first);
+  // To cover what `begin` writes, each argument before the keys counts as one streamed value.
   let bytes = first * agreedLimits.streamedValueBytesMin;
   for (let at = 0; at < records.length; at++) {
     const record = stringRecord(context, args, first + at);
@@ -176,6 +177,7 @@ function getEx(context: ApplyContext, args: Args, reply: ReplySink): void {
   const record = findString(context, args, 1, reply);
   if (record === null) return;
   const { unit, expireAt: timeAt, persist } = stringOptions(args, 2, 'getex')!;
+  // The last argument rejects times that are zero or negative.
   const error = unit === null ? null : checkExpire(args, timeAt, unit, 'getex', true);
   if (record === ABSENT) {
     if (unit !== null && error === null && dueOf(context, args, timeAt, unit) <= context.nowMs) {

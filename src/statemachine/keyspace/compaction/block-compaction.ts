@@ -78,6 +78,7 @@ export class BlockCompaction {
     this.budget.left -= blocks.openPages * Steps.read;
     nums[Num.settledHoleBytes] = blocks.holeBytes;
     nums[Num.settledUsedBytes] = nums[Num.usedBytes]!;
+    // Skip the pass unless it would recover at least half of the growth that triggers one.
     if (2 * gainBytes < this.worthwhileBytes) return;
     for (const page of pages) blocks.evacuate(page);
     nums[Num.movingRecord] = 1;
@@ -105,6 +106,7 @@ export class BlockCompaction {
     const isLarge = records.isLarge(record);
     const keyLength = records.keyLength(record);
     let address = records.get(record, Field.address);
+    // The 1 is the number of references, because a key's block is never shared.
     if (!isLarge && mover.mustMove(address, 1)) {
       address = mover.moveBlock(address, keyLength + records.get(record, Field.valueLength));
       records.set(record, Field.address, address);
@@ -115,6 +117,7 @@ export class BlockCompaction {
     this.budget.left -= Steps.read;
     const root = mover.moveNode(before);
     if (root !== before) {
+      // The handle follows the key, and starts with the root's 4-byte address.
       blocks.guard(address, isLarge, keyLength, keyLength + 4);
       setRootIn(blocks.buffer(address, isLarge), handleAt, root);
     }
@@ -140,6 +143,10 @@ export class BlockCompaction {
     if (page >= end) this.endPass();
   }
 
+  /**
+   * Makes the remaining holes count as new, so that another pass can follow. After too many futile
+   * passes, they stay settled instead.
+   */
   private endPass(): void {
     const { nums } = this;
     nums[Num.futilePasses] = nums[Num.passScore]! > 0 ? 0 : nums[Num.futilePasses]! + 1;

@@ -82,7 +82,8 @@ export class EvictionPreview {
   }
 
   /**
-   * Returns up to `count` keys in the order in which they are considered, or none without a limit.
+   * Returns up to `count` keys in the order in which eviction checks them. The list is empty if
+   * neither `maxmemory` nor `maxkeys` is set.
    */
   next(count: number): readonly NextKey[] {
     const found: NextKey[] = [];

@@ -74,7 +74,10 @@ export class ProtectedNames {
     return [...this.waitedFor.keys()];
   }
 
-  /** `hash` must come from hashBytes(), without a database's seed. */
+  /**
+   * `hash` must come from hashBytes(), which only hashes the name. The hash by which the keyspace
+   * finds a key won't do, because it also depends on the database.
+   */
   isWaitedFor(
     bytes: Uint8Array,
     start: number,

@@ -45,6 +45,7 @@ export class VolatileTtlPolicy extends DuePolicy {
     return this.state.header.ints[Int.keysWithTtl]! > 0;
   }
 
+  /** Reads don't affect which key expires first, so they needn't be logged. */
   override wantsTouch(): boolean {
     return false;
   }

@@ -21,6 +21,7 @@ const KIND_BITS = 4;
 const COUNT_BITS = 6;
 /** Up to this many words, a loop is faster than creating a subarray to copy from. */
 const LOOP_WORDS = 48;
+/** The sizes of a savepoint's first buffer for copies, and of each further one. */
 const FIRST_WORDS = 16 * 1024;
 const PIECE_WORDS = 256 * 1024;
 /** Larger bitmaps belong to large values, and aren't reused so that they don't outlive them. */
@@ -154,6 +155,7 @@ class Savepoint {
   private visitPiece(words: Int32Array, end: number, restores: boolean): void {
     for (let at = 0; at < end; ) {
       const name = words[at]!;
+      // Region kinds start at 1, because 0 stands for the header.
       const undo = this.regions[(name & ((1 << KIND_BITS) - 1)) - 1]!;
       const unit = name >>> KIND_BITS;
       const page = words[at + 1]! >>> COUNT_BITS;

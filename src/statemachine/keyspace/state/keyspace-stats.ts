@@ -37,7 +37,8 @@ export class KeyspaceStats {
 
   /**
    * The number of evicted keys that had no TTL of their own, since a client first blocked on a
-   * queue. They may have been jobs.
+   * queue. The queue itself is protected, but job libraries often store each job's data in a
+   * separate key without a TTL, so these evictions may have lost jobs.
    */
   get evictedWithoutTtl(): number {
     return this.num(Num.evictedWithoutTtl);
@@ -74,6 +75,7 @@ export class KeyspaceStats {
   /** Local: the approximate size of a snapshot. */
   get snapshotBytes(): number {
     const { liveBytes, holeBytes, pages } = this.state().blocks;
+    // Add up all regions, but count only the slab's blocks and holes instead of its whole `pages`.
     return this.total('usedBytes') - pages.total('usedBytes') + liveBytes + holeBytes;
   }
 

@@ -25,6 +25,7 @@ export class SetItems extends MemberItems {
   add(bytes: Uint8Array, from: number, to: number): boolean {
     if (this.find(bytes, from, to)) return false;
     // Insert it as a new field with an empty value.
+    // `false` passes on the result of find().
     this.put(false, bytes, from, to, bytes, 0, 0);
     return true;
   }

@@ -31,6 +31,7 @@ export class Names {
   }
 
   of(value: object): string {
+    // Multiples of 32 look like aligned addresses.
     const name = this.known.get(value) ?? `0x${(++this.count * 32).toString(16).padStart(8, '0')}`;
     this.known.set(value, name);
     return name;
@@ -66,11 +67,13 @@ const nameBytes = { running: 60, compiling: 80 } as const;
 
 export function unpack(given: Arguments): Results {
   const table = given.table(1);
+  // int32() takes the argument's number, and a default for when it is missing.
   const from = given.int32(2, 1);
   const to = given.int32(3, table.length);
   if (to - from >= unpackedMax) throw given.machine.fault('too many results to unpack');
   const values: Value[] = [];
   for (let at = from; at <= to; at++) values.push(table.get(at));
+  // Each value counts as 8 bytes of work.
   given.machine.worked(values.length * 8);
   return values;
 }
@@ -240,12 +243,14 @@ function walkFunctions(machine: Machine, globals: Table): Functions {
 function loadText(machine: Machine, globals: Table, source: string, name: string): Results {
   const named = name.split('\0', 1)[0]!;
   const chunk = chunkName(named, nameBytes.running);
+  // Compiling costs another 10 steps per byte of source.
   machine.took(loadSteps + 10 * source.length);
   machine.takeRoom(loadBytes);
   // Compiled code counts toward the script's memory until the script ends.
   machine.keep(sizeOfSource(source));
   if (source.startsWith('\x1b')) return [undefined, `${chunk}: bad header in precompiled chunk`];
   try {
+    // `false` means that the chunk isn't a function library.
     return machine.compile(source, chunk, globals, false, parserBytesMin + machine.stackLeft);
   } catch (error) {
     if (!(error instanceof SyntaxFault)) throw error;

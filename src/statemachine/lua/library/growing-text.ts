@@ -27,6 +27,7 @@ export class GrowingText {
   /** Like add(), for the result of `change`, which may be longer than `text`. */
   addChanged(text: string, change: (piece: string) => string): string {
     this.machine.budget.work(text.length / comparedBytesPerStep);
+    // mapPieces() transforms a few KiB at a time, so the limit is checked while the result grows.
     return mapPieces(text, (piece) => this.add(change(piece)));
   }
 }

@@ -29,6 +29,7 @@ function byte(given: Arguments): Results {
   const start = Math.max(1, from);
   const end = Math.min(text.length, place(given.integer(3, from), text.length));
   const codes: number[] = [];
+  // Each value after the first counts as 16 bytes of work.
   given.machine.worked(Math.max(0, end - start) * 16);
   given.machine.budget.need((end - start) * sizes.place);
   for (let at = start; at <= end; at++) codes.push(text.charCodeAt(at - 1));
@@ -119,6 +120,7 @@ function replacementOf(given: Arguments): Replace {
   if (text === null) throw given.fault(3, 'string/function/table expected');
   if (!text.includes('%')) return () => text;
   return (matcher, start, end) => {
+    // Assume the worst case, in which each character of the replacement becomes a separate string.
     let bytes = text.length * sizes.string;
     machine.budget.need(bytes);
     machine.budget.work(text.length);
@@ -166,6 +168,8 @@ function substitute(given: Arguments): Results {
       done = end;
       length += part.length - (end - at);
       machine.checkLength(length);
+      // A callback may allocate while `parts` is held, so charge for the two new parts as memory
+      // that stays. Otherwise, it is enough to check that all parts fit.
       const isCounted = callsBack && machine.isBounded;
       if (isCounted) machine.budget.allocate(2 * sizes.place);
       machine.budget.need(length + (isCounted ? 0 : parts.length * sizes.place));
@@ -196,6 +200,7 @@ export function stringFunctions(machine: Machine): Functions {
     byte,
     char,
     rep: repeated,
+    // mapPieces() converts a few KiB at a time, because replace() keeps all its matches in memory.
     lower: copied((text) => mapPieces(text, lower)),
     upper: copied((text) => mapPieces(text, upper)),
     reverse: copied((text) => latin1Text(latin1Bytes(text).reverse())),

@@ -120,6 +120,8 @@ function apply(context: ApplyContext, args: Args, reply: ReplySink): void {
     // elsewhere, the key is still a copy, so it is written.
     const isHere = links.homes.isHere(args.bytes, start, end);
     if (isHere && !(hasLines && links.homes.isElsewhere(args.bytes, start, end))) continue;
+    // This fails if only changed members were sent for a key that we don't have, such as an evicted
+    // one. We then need its whole value.
     if (!applyCopied(context, args, key)) missing.push((key - firstKey) / 3);
   }
   const position: LinkPosition = {
@@ -176,6 +178,7 @@ function applyHomes(
     if (!hasLines && !wasAccepted(sent, homeIn(text), isOwn)) continue;
     const takesOver = isOwn && context.level >= Level.protectedCopies;
     if (takesOver && !hasAll) continue;
+    // A home's `since` is the log index at which this cluster took over.
     const found = isOwn
       ? { home, epoch, via: [], since: context.entryIndex }
       : { home, epoch, via };
@@ -219,6 +222,8 @@ export const linkSetSpec: WriteSpec = {
 /** Returns true if the batch writes any key, rather than only deleting keys. */
 function writesKeys(args: Args): boolean {
   for (let key = firstKey; key < args.count; key += argumentsOfKey) {
+    // A key's first argument starts with a letter for the kind of change. Its name and value
+    // follow.
     if (!args.text(key).startsWith(Form.gone)) return true;
   }
   return false;

@@ -44,7 +44,10 @@ export class AnswerRecorder implements ReplySink {
     return this.isWhole ? this.kept : tooLong;
   }
 
-  /** The reply, or the `tooLong` error if it exceeds the limit for a session's ordinary replies. */
+  /**
+   * The reply, or the `tooLong` error if it exceeds the default `bytesMax`. This only differs from
+   * `answer` in a recorder with a higher limit, such as one for replies that contain jobs.
+   */
   get shortAnswer(): string {
     return this.kept.length > agreedLimits.onceAnswerBytesMax ? tooLong : this.answer;
   }
@@ -171,6 +174,7 @@ export class AnswerRecorder implements ReplySink {
 
   verbatim(format: string, text: string): void {
     this.reply.verbatim(format, text);
+    // The three-letter format and the colon add 4 to the length.
     this.add(`"${text.length + 4}\r\n${format}:${text}\r\n`);
   }
 

@@ -34,6 +34,7 @@ import { chargeOf } from '../../keyspace/trees/item-tree.js';
 import { writeLength } from '../../keyspace/trees/lengths.js';
 import { leavesOf, type Splices } from '../../keyspace/trees/tree-changes.js';
 
+/** The kinds of a batch's entries, which are unrelated to the keyspace's records. */
 export const RecordKind = {
   gone: 0,
   whole: 1,
@@ -146,6 +147,7 @@ export class MovedKeys {
   openingMarks(record: number): number {
     const { keyspace } = this;
     if (!this.mayEvict) return 0;
+    // A `volatile-` policy only evicts keys with a TTL, so tell the target that this key has one.
     if (keyspace.isEvictable(record)) return isVolatile(keyspace.policy) ? KeyMark.due : 0;
     // The target applies `keep-prefixes` and the policy itself, so only other reasons need a mark.
     const reason = keyspace.protection(record);
@@ -160,6 +162,8 @@ export class MovedKeys {
     if (this.mayEvict) this.bytes[this.length++] = this.openingMarks(record);
     const { keyspace } = this;
     // Leave out a tree's items, which are added to the charge as they are sent.
+    // For a tree, valueSize() includes the items, whereas valueLength() is only the handle's
+    // length.
     this.charge +=
       keyspace.charge(record) - keyspace.valueSize(record) + keyspace.valueLength(record);
   }
@@ -190,6 +194,7 @@ export class MovedKeys {
       },
       insert: (at, leaf, place) => {
         if (at !== next) begin(at, 0);
+        // Overwrite the 0 that ends the list of items.
         this.length--;
         this.charge += chargeOf(this.item(shape & 0xff, shape >>> 8, leaf, place));
         this.number(0);
@@ -263,6 +268,7 @@ export class MovedKeys {
     this.length = writeLength(this.bytes, this.length, value);
   }
 
+  /** Writes bytes, prefixed with their length plus `added`. */
   private text(source: Uint8Array, start: number, end: number, added = 0): void {
     const needed = this.length + end - start + fieldsBytesMax;
     if (needed > this.bytes.length) {

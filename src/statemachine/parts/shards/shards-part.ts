@@ -39,6 +39,7 @@ export const shardsPart: Part<Shards> = {
     restorer: () => new ShardsRestorer(chunkKind),
   },
   beginLog(shards) {
+    // Mark the shard as restored, which also ends its moves.
     if (shards.state !== null) shards.use(restored(shards.state, shards.facts));
   },
 };
