@@ -85,7 +85,10 @@ export class Roles implements Transitions {
     else this.follower.step(message);
   }
 
-  /** Requests a read index. Here and in requestLease(), null means that this node itself asks. */
+  /**
+   * Requests a read index. Here and in requestLease(), we pass null to the leader as the sender,
+   * which means that the request comes from this node.
+   */
   requestRead(token: number): void {
     if (this.leader !== null) this.leader.requestRead(token, null);
     else this.follower.requestRead(token);

@@ -49,9 +49,10 @@ const enginesMax = 10;
  */
 const keptArgumentBytes = 64 * 1024;
 /**
- * Apart from its data, a node's memory is three times the limit for one command. If that limit is
- * this size or less, a running command and its garbage need nearly all of that memory, which leaves
- * little for compiled scripts. See fitInto().
+ * A node has about three times one command's memory limit as headroom (node/memory/plan.ts). The
+ * running command may take one third, and compiled scripts share the other two with garbage.
+ * fitInto() allows a fixed amount for that garbage, twice this size, however small the node is. So
+ * with a limit of this size or less, nothing is spare, and scripts only get their minimum.
  */
 const tightCommandBytes = 64 * 1024 * 1024;
 
@@ -334,6 +335,8 @@ export class Scripts implements KnownScripts {
     }
     const { rights, host, args, outbox } = this;
     const allowed = onlyReads ? null : writes;
+    // `heldBytes` estimates the memory of `messages`, which the script publishes but which are held
+    // back until it ends. It counts each message's channel and payload, plus a fixed overhead.
     const effects = { hasWritten: false, messages: [], heldBytes: 0 };
     return {
       name,

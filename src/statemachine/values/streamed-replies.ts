@@ -50,8 +50,8 @@ export function replyRange(
 ): void {
   const length = to - from;
   const isLong = length >= agreedLimits.streamedValueBytesMin;
-  // If the client is out of memory, also stream a short value, provided that its copy would take
-  // clearly more memory than a pending streamed reply.
+  // If the sink is full, for example because its client is out of memory, also stream a short
+  // value, provided that its copy would take clearly more memory than a pending streamed reply.
   if (isLong ? reply.defers(length) : length > 2 * overheadBytes && reply.isFull === true) {
     return reply.late(new ValueReply(keyspace.holdValue(record), from, to));
   }

@@ -163,7 +163,7 @@ export class GhostTable {
     return SETS_MIN + Math.floor((this.ints[Int.size]! * 2) / 5);
   }
 
-  /** True if the table is over twice the size that the keys need, by a fixed margin of words. */
+  /** True if the table exceeds twice the size that the keys need, plus a fixed margin. */
   get isOversized(): boolean {
     return (
       this.ints[Int.ghostSets]! > 2 * this.wantedSets + agreedLimits.spareTableEntriesMax / WAYS

@@ -116,7 +116,7 @@ export function* snapshotParts(
   for (let page = 0, left = ints[Int.recordLimit]!; left > 0; page++, left -= PAGE_RECORDS) {
     yield* pieces(Kind.records, page, packed[page] || Math.min(left, PAGE_RECORDS) * RECORD_BYTES);
   }
-  // Ghosts are stored in sets of four, which take 16 bytes each.
+  // Each set of four ghosts takes 16 bytes.
   yield* tableParts(Kind.ghosts, ints[Int.ghostSets]! * 16, TABLE_PAGE_BYTES);
   yield* tableParts(Kind.heap, ints[Int.heapSize]! * 4, TABLE_PAGE_BYTES);
   for (let page = 0; page < slabPages; page++) {
