@@ -41,7 +41,10 @@ function targetName(text: string): TargetName {
   return text as TargetName;
 }
 
-/** Parses the value of --db. */
+/**
+ * Parses one --db value, which imports database FROM into database TO, and appends it to the values
+ * of the earlier --db flags (`before`).
+ */
 function databaseMove(text: string, before: readonly DatabaseMove[]): readonly DatabaseMove[] {
   const [, from, to = from] = /^(\d+)(?::(\d+))?$/.exec(text) ?? [];
   if (from === undefined)

@@ -33,6 +33,7 @@ export interface RestoreOptions extends OfflineOptions {
 
 export async function restore(name: string, options: RestoreOptions): Promise<void> {
   const file = backupAt(name);
+  // Null means that the data directory doesn't have to contain a node yet.
   const config = await offlineConfig(options, null);
   // A `shard backup` directory holds a set of backups, and `part` is the one for this node's shard.
   const isSet = isDirectory(file) || options.shard !== undefined;

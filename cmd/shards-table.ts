@@ -13,7 +13,9 @@ const columns: Columns<ShardRow> = [
   ['memory', ({ report }) => (report ? decimalSize(report.usedBytes) : '-')],
   ['maxmemory', ({ report }) => (report?.maxmemory ? decimalSize(report.maxmemory) : '-')],
   ['nodes', ({ nodes }) => String(nodes.length)],
+  // A shard lists its leader first.
   ['leader', ({ nodes }) => nodes[0]!.address],
+  // This shows at most four ranges.
   ['ranges', ({ slots }) => slotsText(slots, 4)],
 ];
 

@@ -33,6 +33,7 @@ export function sizeText(bytes: number): string {
   if (bytes < 1024) return `${Math.ceil(bytes)} B`;
   const units = ['KiB', 'MiB', 'GiB', 'TiB'];
   let [size, unit] = [bytes / 1024, 0];
+  // A size of 1023.95 or more would be rounded to at least 1024.0, so it gets the next unit.
   for (; size >= 1023.95 && unit < units.length - 1; unit++) size /= 1024;
   return `${size.toFixed(1)} ${units[unit]}`;
 }

@@ -16,6 +16,7 @@ function mustSignal(place: NodeLocation, signal: NodeJS.Signals): void {
 
 export async function killNode(cluster: LocalCluster, place: NodeLocation): Promise<void> {
   mustSignal(place, 'SIGKILL');
+  // This repeats the signal, and waits for the process to exit.
   await cluster.killNode(place);
   const command = clusterCommand(cluster.dir, 'restart', place.id);
   cluster.say(`${place.id} was killed; to bring it back: ${command}`);

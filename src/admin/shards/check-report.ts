@@ -9,6 +9,7 @@ export interface Finding {
   readonly kind: string;
   /** The command, script, user, index or setting that the finding is about. */
   readonly what: string;
+  /** The client program's host, user and library, or an empty string if none is known. */
   readonly client: string;
   readonly count: number;
   readonly example: string;

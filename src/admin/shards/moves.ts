@@ -60,6 +60,8 @@ export async function moveSlots(
   say: Say,
   mayEvict = false,
 ) {
+  // statusWhen() polls until the callback returns null instead of a problem. On a timeout, it
+  // throws the last problem.
   const status = await statusWhen(nodes, (found) => {
     const owners = found.shards.filter((shard) => overlaps(shard.slots, slots));
     const unowned = subtract(slots, unite(...owners.map((shard) => shard.slots)));

@@ -200,7 +200,8 @@ function passwordIn(given: string): readonly [string, string] {
 
 /**
  * Protects against cross-site request forgery. Throws HttpError 403 for a request from a page that
- * this node didn't serve, unless its origin is `allowed`.
+ * this node didn't serve. A caller that already trusts the page passes its origin as `allowed`,
+ * which skips the check.
  */
 export function refuseForeignPage(
   { headers }: IncomingMessage,

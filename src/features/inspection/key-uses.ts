@@ -88,6 +88,7 @@ export class KeyUses implements CommandSampler {
     }
     this.skip();
     const positions = keyPositions(spec, args);
+    // If the command has many keys, only count one in every `step`, with `step` times the weight.
     const step = Math.ceil(positions.length / inspectionLimits.keyUsesPerCommandMax);
     for (let nth = Math.floor(this.random() * step); nth < positions.length; nth += step) {
       // Skip arguments that aren't real keys, such as the change feed that near caches read.
@@ -180,6 +181,10 @@ function usesOf<T>(all: Map<T, Uses>, name: T): Uses {
   return uses;
 }
 
+/**
+ * Adds a sample that stands for `weight` uses. Each of those uses had a 1 in `weight` chance of
+ * being counted `weight` times, so each adds `weight - 1` to the variance.
+ */
 function addTo(uses: Uses, isRead: boolean, weight: number): void {
   if (isRead) uses.reads += weight;
   else uses.writes += weight;

@@ -95,6 +95,7 @@ export class ChangeRecorder implements KeyListener {
     if (isWanted === this.isOn) return;
     this.isOn = isWanted;
     listeners.use(this, isWanted);
+    // endOf() returns the position after all of an entry's changes.
     if (isWanted) this.replaced();
     else keyLog.restart(endOf(group.appliedIndex));
   }

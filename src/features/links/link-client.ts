@@ -148,6 +148,7 @@ export class LinkClient {
     };
   }
 
+  /** Describes a conflict between this link and an overlapping prefix, or is null without one. */
   private get nestingError(): string | null {
     const { session } = this;
     if (session === null) return null;
@@ -295,6 +296,7 @@ export class LinkClient {
     const error = await linkChanges.change(() => {
       if (this.isStopped) return [];
       const prefixStateOf = prefixStatesIn(sharedSettings);
+      // foundEmpty() clears `keepsKeys`, and stored() turns the result into shared settings.
       return pending.flatMap((prefix) => stored(prefix, foundEmpty(prefixStateOf(prefix))));
     });
     if (error !== null) throw new Error(`this cluster has not stored the homes: ${error}`);
@@ -356,6 +358,8 @@ export class LinkClient {
       if (areIn(opened.served, prefixes)) return opened;
       throw wrongAnswer('served: a prefix that this cluster has not asked for');
     }
+    // REOPEN means that the homes have changed, and TOOOLD that the source's node no longer has the
+    // changes after our position.
     if (reply.message.startsWith('REOPEN ')) return null;
     if (!reply.message.startsWith('TOOOLD ')) throw reply;
     this.tooOldCount++;
@@ -516,6 +520,7 @@ export class LinkClient {
     if ('refusal' in outcome && outcome.refusal === 'out-of-memory') return false;
     if ('refusal' in outcome) throw new Error(`this cluster refused a batch: ${outcome.refusal}`);
     const { reply } = outcome;
+    // This matches the OOM error for a command that would exceed a node's capacity.
     if (reply instanceof Error && reply.message.startsWith(capacityText(''))) return false;
     // The links' settings have changed since we read `version`, so retry with the current one.
     if (reply instanceof Error && reply.message === changedError)
@@ -523,10 +528,13 @@ export class LinkClient {
     if (reply instanceof Error) throw reply;
     this.position = positionOf(this.parts.sharedSettings, this.name) ?? noPosition;
     this.storedMs = this.parts.clock.monotonicMs();
+    // This is the position from which the batch would be sent again. There is no such position if
+    // the batch starts a full copy.
     const before = Array.isArray(next.copies) ? '' : this.reached;
     // The reply lists the keys whose changed members couldn't be applied, because we lack them.
     for (const nth of reply as readonly Reply[]) {
       const [form, key] = words.slice(3 * Number(nth)) as [Buffer, Buffer];
+      // The form's second word is the key's database.
       this.lacking.add(String(form).split(' ')[1]!, key, before);
     }
     return true;

@@ -25,6 +25,7 @@ export function linkInfo(statuses: readonly LinkStatus[]): InfoFields {
 const behindMsMax = 30_000;
 
 export function linkFindings({ name, state, behindMs, server }: LinkStatus): Finding[] {
+  // Null means that the finding is about the whole cluster rather than one node.
   const is = (what: string) => [finding('link', null, `The link ${name} is ${what}.`)];
   // `server` is the address of the source's node, or null if the link isn't connected.
   if (state === 'waits') return is(server ? 'refused' : 'interrupted');

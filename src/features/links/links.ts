@@ -198,6 +198,7 @@ export class Links {
       const known = home ?? past.home;
       return known === undefined ? [] : [[prefix, known] as const];
     });
+    // The last argument is the name of the cluster that is asking, which isn't known here.
     const origins = originsOf(this.parts.sharedSettings, prefixes, '');
     return { homes: Object.fromEntries(homes), origins };
   }
@@ -253,7 +254,10 @@ export class Links {
     ];
   }
 
-  /** Returns the changes that a new link makes to its prefixes' homes, or an error message. */
+  /**
+   * Returns the changes that a new link makes to its prefixes' homes, or an error message.
+   * added() returns a prefix's new state, or the name of a cluster that prevents the change.
+   */
   private homesWith(
     { name, prefixes, replaces }: NewLink,
     own: string,
@@ -348,6 +352,7 @@ export class Links {
 
   /**
    * Returns the changes for when these prefixes lose a link, a reader or both, or an error message.
+   * removed() returns a prefix's new state, or the name of a reader that still needs the link.
    */
   private homesWithout(
     prefixes: readonly string[],
@@ -464,6 +469,7 @@ export class Links {
     // The count comes with each acknowledgement. Log a new entry, so that the one we get is fresh.
     const error = await linkChanges.advance();
     if (error !== null) return error;
+    // The result is null on a timeout. The last argument could end the wait early.
     const report = await linkReaders.wait(name, group.appliedIndex, untilMs, () => false);
     if (typeof report === 'string') return report;
     if (report !== null) return report.evicted ?? 0;

@@ -103,6 +103,7 @@ export class Router implements ShardRouter {
     return wait;
   }
 
+  /** Rewrites a MOVED error to use the node's address for TLS clients. */
   movedWithTls(error: string): string {
     if (!isMoved(error)) return error;
     return error.replace(/\S+$/, (address) => this.tlsAddresses.get(address) ?? address);

@@ -112,7 +112,8 @@ async function run(
 
 /**
  * Parses the options of REPAIR and PLAN. `lost` names the shards that are gone for good, and
- * `returning` lists those that REJOIN is about to replace.
+ * `returning` lists those that REJOIN is about to replace. `via` holds the addresses of shards that
+ * this one may not know.
  *
  * A lock's fencing token starts with its slot's epoch. `usedEpoch` is the epoch of the highest
  * token that the operator knows of, and the repair continues above it, so that tokens keep growing.

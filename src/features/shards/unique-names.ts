@@ -91,7 +91,9 @@ export function renaming(log: ShardLog, logger: Pick<Logger, 'warn'>): Work {
     },
     async run(state) {
       const { id, name: from, cluster, nodes, users } = ownShard(state);
+      // Cutting the old name to 55 characters keeps the new one within the limit of 64.
       const facts = { cluster, nodes, users, name: `${from.slice(0, 55)}-${id.slice(0, 8)}` };
+      // The rule `describe` replaces this shard's facts.
       await log.apply('describe', { facts });
       logger.warn(
         { from, to: facts.name },

@@ -15,9 +15,13 @@ import { commandIn } from './record-commands.js';
 
 export class TextImport implements FileImport {
   private readonly records: AnyRecords;
+  /** Converts the next part to UTF-8. It is called without a part at the end of the file. */
   private readonly decode: (part?: Buffer) => Buffer;
 
-  /** Throws FileError if the file isn't text, or if database 0 isn't selected for import. */
+  /**
+   * `first` is the file's first part, which is only used to detect the encoding. Throws FileError
+   * if the file isn't text, or if database 0 isn't selected for import.
+   */
   constructor(
     first: Buffer,
     private readonly sender: KeySender,

@@ -25,7 +25,10 @@ const strings: Shape = [['string']];
 /** Returns the layout of a stream in versions 1 to 5 of its format, each of which added fields. */
 function streamShape(version: number): Shape {
   const from = (least: number, ...parts: Shape): Shape => (version >= least ? parts : []);
+  // A raw entry ID takes 16 bytes, and a time takes 8. A consumer has a name, one or two times, and
+  // the IDs of its pending entries.
   const consumer: Shape = ['string', version >= 3 ? 16 : 8, [16]];
+  // A pending entry has an ID and a delivery time, followed by its delivery count.
   const pending: Shape = [24, 'length'];
   const entriesRead = from(2, 'length');
   const group: Shape = [
@@ -38,11 +41,13 @@ function streamShape(version: number): Shape {
     ...from(5, [16]),
   ];
   const counters = from(2, 'length', 'length', 'length', 'length', 'length');
+  // A producer (`XADD ... IDMP`) has a name, and a list of message names with their entry IDs.
   const producer: Shape = ['string', ['string', 'length', 'length']];
   const producers = from(4, 'length', 'length', producer, 'length', 'length');
   return [['string', 'string'], 'length', 'length', 'length', ...counters, group, ...producers];
 }
 
+/** The layouts by type code. The codes are the `RDB_TYPE_*` constants in Redis's rdb.h. */
 const shapes: ReadonlyMap<number, Shape> = new Map<number, Shape>([
   ...[0, 9, 10, 11, 12, 13, 16, 17, 20, 23].map((kind) => [kind, packed] as const),
   ...[1, 2, 14].map((kind) => [kind, strings] as const),

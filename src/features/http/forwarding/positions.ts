@@ -57,6 +57,7 @@ export async function atIssuer(
   status: number,
 ): Promise<boolean> {
   const name = issuerOf(exchange, position)?.name;
+  // `exchange.shards` does the forwarding, and is null if this request must not be forwarded.
   if (name && exchange.shards !== null && !exchange.namesShard)
     return atChosenShard(exchange, name);
   refuseForeign(exchange, position, status);

@@ -129,7 +129,7 @@ export class QueueWatch implements HandOutListener {
 
   /**
    * Registers a queue. This doesn't read the key's value, so it is safe while a command is using
-   * it.
+   * it. Its name must fit the length limit for remembering names that clients have blocked on.
    */
   private remember(db: number, key: string): WatchedQueue | undefined {
     const nowMs = this.parts.clock.monotonicMs();
@@ -228,6 +228,7 @@ export class QueueWatch implements HandOutListener {
     // Only types with consumer groups report their `progress`.
     const progress = found?.type.progress?.(keyspace, found.record);
     queue.backlog.measured(length, nowMs);
+    // `activeMs` is when the queue was last empty or a worker was last active.
     if (length === 0) queue.backlog.activeMs = nowMs;
     queue.oldestMs = progress?.oldestMs ?? null;
     queue.groupCount = progress?.groupCount ?? 0;

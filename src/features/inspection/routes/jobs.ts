@@ -63,6 +63,7 @@ async function countKeys(exchange: Exchange<Parts>): Promise<void> {
     figures.add(keyspace, record);
     if (isLeftOut(keyspace, record)) notExportable++;
   });
+  // Null means that the client has disconnected.
   if (counted === null) return;
   // `soonGone` counts the keys that expire within half an hour, and `usedMost` those with the
   // highest use count.
@@ -154,6 +155,7 @@ async function beginJob(exchange: Exchange<Parts>): Promise<void> {
  * connection.
  */
 function workerFor({ caller, request, server }: Exchange): Worker {
+  // Without a remote address, this only refuses if the node is stopping or is at `maxclients`.
   const refusal = server.connections.refusal(undefined);
   if (refusal !== null) throw busy(refusal);
   const { remoteAddress, remotePort, localAddress, localPort } = request.socket;

@@ -89,6 +89,7 @@ export class TagField extends Field<readonly string[]> {
   }
 }
 
+/** Returns the text of an unquoted tag. `$name` stands for a value from the query's PARAMS. */
 function textOf(scanner: QueryScanner, given: string): string {
   if (given.startsWith('$')) return literalOf(scanner.resolved(given));
   // Some clients put a backslash before every byte except ASCII letters and digits. So remove it

@@ -21,6 +21,7 @@ export class Dictionary {
   private bucketCount = 1;
   private readonly buckets: Integers;
   private readonly facts: Integers;
+  /** A list of integer pairs for each term. Each pair holds 8 bytes of the term's text. */
   private readonly texts: PairLists;
   /** The text from the last read(), packed four bytes per integer and padded with zeros. */
   private packed = new Int32Array(64);
@@ -140,7 +141,10 @@ export class Dictionary {
     return this.texts.page[at + (nth & 1)]!;
   }
 
-  /** Sets `packed`, and returns the hash of the text. */
+  /**
+   * Sets `packed`, and returns the hash of the text. The multiplier is the usual one for
+   * multiplicative hashing, a prime close to 2^32 divided by the golden ratio.
+   */
   private read(begin: string, end: string): number {
     const length = begin.length + end.length;
     const last = length >>> 2;

@@ -27,6 +27,7 @@ import type { Finding, FindingKind } from './findings.js';
 const wholeShard = {
   slots: {
     shard: {
+      // There is one byte per slot, and 0 means that the slot is served.
       uses: new Uint8Array(HASH_SLOTS),
       hasForeignKeys: false,
       isMoving: false,
@@ -70,7 +71,7 @@ export class Traffic implements CommandObserver {
   /** True if the limit of findings or programs was reached, so that the lists are incomplete. */
   isCut = false;
   readonly findings = new Map<string, Finding>();
-  /** The number of commands with keys, by client program. */
+  /** The number of commands with keys, by client program (its host, user and client library). */
   readonly programs = new Map<string, number>();
   /** The slot of the keys that each client is watching with WATCH. */
   private readonly watches = new WeakMap<Client, Used>();

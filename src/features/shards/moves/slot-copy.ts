@@ -42,7 +42,7 @@ export class SlotCopy implements KeyListener, CopyTools {
 
   /**
    * `isMoving` has a 1 for each migrating hash slot. `shiftMs` is added to times, to convert them
-   * from this shard's log clock to the target's.
+   * from this shard's log clock to the target's. `mayEvict` lets the target evict keys for space.
    */
   constructor(
     readonly keyspace: Keyspace,
@@ -181,7 +181,10 @@ export class SlotCopy implements KeyListener, CopyTools {
     this.unfinished.delete(value);
   }
 
-  /** Continues the unfinished large values in round-robin order. */
+  /**
+   * Continues the unfinished large values in round-robin order. update() returns `changed` if a
+   * string was modified while it was being sent, and so needs another pass.
+   */
   private addLarge(): void {
     const { unfinished } = this;
     for (const value of unfinished) {
