@@ -7,6 +7,7 @@ import type { BackupSource } from './backup-source.js';
 import { progress, readCluster } from './read-cluster.js';
 
 export function takeBackup(nodes: NodeFinder, output: Output, operator: Operator): Promise<void> {
+  // The copy can only be retried if the output can start over, as a file can but a pipe can't.
   return readCluster(nodes, operator, output.canRepeat, (source) => copy(source, output, operator));
 }
 

@@ -32,6 +32,7 @@ export function leadershipIn(nodes: readonly NodeStatus[]): Leadership {
   const voters = witnesses.filter(({ role }) => role === 'follower' || role === 'candidate');
   const leaderless = voters.length + nodes.filter(isStopped).length;
   // A leader needs a majority, so there is none if at least half of the voters don't follow one.
+  // That holds here even if every unsure node turns out to be a voter that follows a leader.
   if (leaderless > 0 && leaderless >= unsure.length) {
     return { state: 'none', text: 'there is no leader now' };
   }

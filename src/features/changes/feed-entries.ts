@@ -75,6 +75,7 @@ export function moveReplies(from: ReplyBuffer, reply: ReplySink): void {
     const late = from.nextLate;
     if (late === null) return;
     from.endLate();
+    // `true` marks the reply as large, so that it is sent in pieces where possible.
     sendStreamed(late, true, reply);
   }
 }

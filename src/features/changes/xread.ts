@@ -45,6 +45,10 @@ interface XreadParts {
 const tooOld =
   'TOOOLD the changes after this ID are no longer available: start again with ID 0, which ' +
   'returns the existing keys first';
+/**
+ * The errors for a read that can't start or continue. `denied` means that the user may no longer
+ * follow changes.
+ */
 const refusals: Readonly<Record<Exclude<NoReader, 'not-now'> | Ending, string>> = {
   'too-old': tooOld,
   denied: tooOld,
@@ -95,6 +99,7 @@ function askedIn(args: Args, database: number): Asked | string {
   const delaysFills = args.is(1, 'DELAYFILLS');
   const packsFills = delaysFills && args.is(2, 'PACKED');
   const firstAt = 1 + Number(delaysFills) + Number(packsFills);
+  // `false` selects XREAD's options rather than XREADGROUP's.
   const options = readOptionsIn(args, false, newestLevel(), firstAt);
   if (typeof options === 'string') return options;
   const { keysAt, streams, most: countMax, blockMs } = options;
@@ -133,6 +138,7 @@ async function readFeed(parts: XreadParts, client: Client, asked: Asked): Promis
     if (read !== 'not-now') return client.reply.error(refusals[read]);
     return client.reply.error(`TRYAGAIN ${feedRefusalCause(parts.group.status)}`);
   }
+  // This makes the read finish with the entries that it has, instead of waiting for more.
   const endRead = () => {
     read.endSoon();
     feed.resume(read);

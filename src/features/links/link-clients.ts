@@ -15,6 +15,7 @@ import { type LinkAccess, type LinkClients, NoAnswer } from './link-status.js';
 /** The delay before the other cluster's next node is tried in parallel. */
 const nextServerMs = 500;
 
+/** The status of a link without a running client. `copies` is the number of full copies. */
 const paused: Omit<LinkStatus, 'name'> = {
   state: 'paused',
   error: null,

@@ -97,6 +97,7 @@ function create(host: FeatureHost): ShardParts {
     for (const task of [news, describing, naming, sweeping, mover.task, repairs]) task.check();
   };
   followState(server, parts, messages, check);
+  // These handlers answer the requests that other shards send to this one.
   const answers: ShardHandlers = {
     async news(told) {
       if (told !== null) await log.learn(told);
@@ -104,9 +105,12 @@ function create(host: FeatureHost): ShardParts {
     },
     reserveName: (claim) => reserveName(server, log, claim),
     report: () => ownReport(parts),
+    // Describes this shard as a migration's target, but refuses while it awaits the shared users.
     target: () => sharing.ifCurrent(() => factsAsTarget(server)),
     ...targetAnswers(server, log),
     scripts: () => server.group.state.scripts.store.allScripts,
+    // Returns the settings, users and functions that a joining cluster copies. If users are shared,
+    // it refuses a cluster whose version is too old for that.
     setup: (details) => sharing.ifShareable(details, () => setupOf(parts)),
     ...sharing.answers,
   };

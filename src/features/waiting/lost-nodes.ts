@@ -112,6 +112,7 @@ export class LostNodes {
     };
     // The outcome is `return`, which puts the elements back, or `done` with `lost-pops drop`.
     const words = [lostOutcome(settings), owner];
+    // The 0 is the database number. The call returns false if the write is refused.
     if (!this.writer.writeAsLeader(settleSpec, words, 0, done)) this.givingUp.delete(owner);
   }
 }

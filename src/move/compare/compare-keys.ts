@@ -20,6 +20,7 @@ export async function compareKeys(given: Source, options: ImportOptions): Promis
   const onWarning = warningLog(options.operator);
   const { sources, server } = await findSources(given, options, 'compare', onWarning);
   const destination = await Destination.find(options.nodes);
+  // No keys are written. This connection is only used to ask how many databases the cluster has.
   const writer = await openWriter(destination, onWarning);
   const cluster = await ClusterReader.open(destination, onWarning);
   const readers = sources.map((source) => new SourceReader(source, onWarning));
@@ -35,6 +36,7 @@ export async function compareKeys(given: Source, options: ImportOptions): Promis
     const scope = await scopeOf(writer, readers[0]!, options);
     const common = { cluster, scope, verdict, match: options.match ?? null };
     for (const source of readers) {
+      // `hasExpireTime` is true if the source supports PEXPIRETIME.
       const comparison = new Comparison({ ...common, source, hasExpireTime: server.hasExpireTime });
       await comparison.run();
       keys += comparison.keys;
@@ -47,6 +49,7 @@ export async function compareKeys(given: Source, options: ImportOptions): Promis
     for (const shard of server.isCluster ? [] : cluster.shards) {
       loseDatabases(await databasesOutside(shard, scope, options), 'in the cluster, and has keys');
     }
+    // This throws if a shard was added or a slot migration started during the comparison.
     await destination.checkUnchanged();
   } finally {
     for (const each of [writer, cluster, ...readers]) each.close();
@@ -76,5 +79,6 @@ function differencesIn(verdict: Verdict): string {
     [verdict.count('database'), 'databases'],
   ] as const;
   const found = counts.filter(([count]) => count > 0).map(([count, what]) => `${count} ${what}`);
+  // The caller appends "differ", so without any counts the message is "keys may differ".
   return found.join(' and ') || 'keys may';
 }

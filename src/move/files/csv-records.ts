@@ -129,6 +129,7 @@ export class CsvRecords implements RecordReader {
    * more could be a record, which must not be dropped silently.
    */
   private *recordsAbove(rows: readonly Row[]): Generator<FileRecord> {
+    // An invalid record has an error message in place of its fields.
     const fields = 'it comes before the header row';
     for (const { line, cells } of rows) {
       if (typeof cells === 'string') yield { line, fields: cells };

@@ -71,6 +71,7 @@ export class UserCopier {
     return [];
   }
 
+  /** Applies the sources' users (`wanted`) to the cluster, whose current users are `known`. */
   private async change(wanted: Users, known: Users, lost: Map<string, Loss>): Promise<string[]> {
     const { copied } = this;
     const names: string[] = [];

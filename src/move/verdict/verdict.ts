@@ -54,6 +54,7 @@ export type SavedVerdict = z.infer<typeof savedVerdictSchema>;
 export class Verdict {
   private readonly groups = new Map<string, Group>();
   private readonly parts: Verdict[] = [];
+  /** The total number of entries in the groups' `named` maps. */
   private names = 0;
 
   /** `onLoss` receives the line of each loss when it becomes known. */

@@ -122,6 +122,8 @@ export class RoutedCommands {
 
   private unitOf(shards: OtherShards, command: Args): Unit {
     const named = this.exchange.server.table.find(command);
+    // resolve() returns the command's or subcommand's spec, or an error text. `false` treats the
+    // command as being outside a transaction.
     const found = named === null ? '' : resolve(named, command, false);
     const spec: AnySpec | null = typeof found === 'string' ? null : found;
     return {
@@ -233,6 +235,7 @@ export class RoutedCommands {
   /**
    * Reserves memory for `bytes` more bytes of other shards' replies. It waits while the memory
    * budget that all of this node's clients share has no space for them.
+   * reserveReplies() takes the bytes to reserve, and how many of them have already arrived.
    */
   private async collect(bytes: number): Promise<void> {
     const { caller } = this.exchange;

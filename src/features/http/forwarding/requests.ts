@@ -42,7 +42,10 @@ export async function atOwner(
   throw errorOfReply(new Error(movesTooOften));
 }
 
-/** Passes the request on without its parameter `shard`. Returns false if that names this shard. */
+/**
+ * Forwards the request to `shard`, or returns false if that is this shard. The URL is rebuilt from
+ * `exchange.query`, from which the listener has already removed the `shard` parameter.
+ */
 export async function atChosenShard(exchange: Exchange, shard: string): Promise<boolean> {
   const { shards, request, query } = exchange;
   if (shards === null) {

@@ -90,6 +90,7 @@ function give({ request, response }: Exchange, name: string, headers: Record<str
  */
 async function otherSites(exchange: Exchange): Promise<readonly string[]> {
   try {
+    // Anyone may load the page, but this call tries to log the request in, and throws if it can't.
     await exchange.access.check(exchange.request, exchange.caller, pageRoute);
     return memberOrigins(exchange.server, exchange.request);
   } catch (error) {

@@ -13,6 +13,7 @@ const intervalMs = 10_000;
 
 export class StuckQueues {
   private count = 0;
+  /** The monotonic time of the next count, or null if none is scheduled. */
   private dueMs: number | null = null;
 
   constructor(

@@ -55,6 +55,7 @@ function mergeCaches(
     ways.set(way, (ways.get(way) ?? 0) + clients);
   }
   const { name, address } = caches[0]!;
+  // `lagMs` is the longest time that a client takes to learn of a change, as the clients report it.
   const { reads, lagMs, ...feeds } = caches.map((cache) => cache.feeds).reduce(joinFeeds, noFeeds);
   return {
     name: textOf(name),

@@ -105,6 +105,7 @@ export abstract class Field<Values = unknown> {
     return this.has('SORTABLE') && !this.has('UNF');
   }
 
+  /** Reads the text to sort by from the row's key. `'tags'` accepts JSON strings and booleans. */
   sortValue(index: IndexView, row: number): Value {
     const whole = index.open(row)?.values(this.at, 'tags')[0];
     if (whole === undefined) return null;

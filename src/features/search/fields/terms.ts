@@ -43,6 +43,7 @@ export class Terms implements Condition {
   *estimate(index: IndexView, among: number): Steps<Estimate> {
     yield;
     const postings = countPostings(index, yield* this.find(index));
+    // `work` is measured in postings read. Visiting a candidate row instead counts as 32 of them.
     return { rows: Math.min(among, postings), work: Math.min(32 * among, postings) };
   }
 
@@ -51,6 +52,7 @@ export class Terms implements Condition {
     let bytes = 0;
     for (const text of this.texts) {
       terms.add(rows.postings.dictionary.find(text));
+      // Yield after every `BATCH` bytes of text, counting 64 more for each lookup's overhead.
       bytes += 64 + text.length;
       if (bytes < BATCH) continue;
       bytes = 0;
@@ -84,6 +86,8 @@ class Affix implements Condition {
 
   *estimate({ rows }: IndexView, among: number): Steps<Estimate> {
     yield;
+    // Take the cheaper of visiting each candidate row, which counts as 64 postings here, and
+    // scanning the whole dictionary.
     return { rows: among, work: Math.min(64 * among, among + rows.postings.dictionary.limit) };
   }
 }

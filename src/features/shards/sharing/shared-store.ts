@@ -69,6 +69,10 @@ export class SharedStore {
     return sharesUsers(this.parts.log.state);
   }
 
+  /**
+   * The state of the shared users: their stamp, the ordering shard, the recent changes and the
+   * blocked users. Its epoch is 0 until this shard has founded or received such a state.
+   */
   get sharing(): Sharing {
     const text = this.isShared ? this.parts.sharedSettings.clusterSetting(sharingSetting) : null;
     return text === null ? noSharing : JSON.parse(text);
@@ -93,6 +97,8 @@ export class SharedStore {
   /**
    * Builds a sync message. If the other shard would adopt our stamp, the message also has the
    * settings that it lacks: those changed `since` its stamp, or all of them if `since` is null.
+   * merged() predicts the other shard's state after it has heard from us. It ignores a restored
+   * sender's state unless `isRepair` is true.
    */
   messageFor(other: Standing | null, isRepair: boolean): SharingMessage {
     const { standing } = this;
