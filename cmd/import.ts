@@ -25,6 +25,7 @@ export async function importFromFile(name: string, options: ImportOptions): Prom
   if (isSource(name))
     throw new CommandError("to import from a running server, use 'import follow'", 2);
   checkInputFile(name);
+  // anyShardOf() finds the cluster's nodes. With shards, any one will do, as it knows the others.
   const request = { ...options, nodes: anyShardOf(options), operator: terminal(options) };
   await importKeys(inputOf(name), request);
 }
@@ -50,6 +51,7 @@ export async function checkFile(name: string, options: ImportOptions): Promise<v
   print(`The file is ${verdict.isEmpty ? 'complete and ' : ''}undamaged.`);
   // `isAll` is true without --match and --db. Only then are functions imported.
   printContent(content, choice.isAll);
+  // `isListed` keeps the error from repeating the items, which have already been printed.
   verdict.check('an import would skip the items listed above', { isListed: true });
 }
 

@@ -16,6 +16,7 @@ export interface OfflineOptions {
   readonly id?: string;
   readonly dataDir?: string;
   readonly config?: string;
+  /** The arguments of --set, each of which specifies one setting. */
   readonly set: readonly string[];
   readonly yes?: true;
   readonly acceptShorterLog?: true;
@@ -46,8 +47,8 @@ export class ShorterLog {
 
 /**
  * Returns the configuration that the node would start with. If `expects` isn't null, the directory
- * must already contain a node, whose ID becomes the default. `expects` then describes that
- * directory in the error message.
+ * must already contain a node, whose ID overrides any configured one. `expects` then describes
+ * that directory in the error message.
  *
  * @throws TgError BAD_CONFIG, or CommandError
  */
@@ -62,6 +63,7 @@ export async function offlineConfig(
   const found = dir === '' ? null : await nodeIn(path.resolve(dir));
   if (dir !== '' && found === null) throw new CommandError(`${dir} is not ${expects}`, 2);
   // If no directory was given, use a dummy ID so that the error is about the missing directory.
+  // `from` is the value's origin, for error messages.
   const own: Given[] = [{ name: 'id', value: found ?? 'n1', from: dir }];
   return nodeConfig([...own, ...given], machineAddresses());
 }

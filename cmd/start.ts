@@ -67,7 +67,7 @@ function camelCase(name: string): string {
 
 /**
  * Collects options and settings from flags, the environment and the configuration file, in order of
- * decreasing precedence. If a setting is repeated, the last value wins.
+ * decreasing precedence. If --set repeats a setting, its last value is listed first, and so wins.
  */
 export function gatherOptions(options: Options): Given[] {
   const given: Given[] = [];
@@ -158,6 +158,7 @@ function warnWhenOpen(config: NodeConfig, log: Logger) {
   const isCertified = isTlsOnly && settings.get('tls-auth-clients') === 'yes';
   const isPlain = settings.get('requirepass') === '' && !isCertified;
   // Without a cluster secret or TLS, peers don't have to prove that they belong to the cluster.
+  // clusterSecrets() lists the secrets that this node accepts, where '' stands for no secret.
   const hasNoProof =
     clusterSecrets(settings).includes('') && settings.get('tls-replication') !== 'yes';
   const tell = (address: HostPort, applies: boolean, what: string) => {

@@ -67,6 +67,7 @@ export interface AddedLink extends LinkRow {
 }
 
 export interface LinksReport {
+  /** This cluster's own name among the linked clusters, or null if it doesn't have one. */
   readonly name: string | null;
   readonly links: readonly LinkRow[];
   /** Maps each prefix to the name of its home. */

@@ -216,7 +216,7 @@ export class LocalCluster {
     return child;
   }
 
-  /** Sends SIGTERM, and SIGKILL if the node does not stop in time. */
+  /** Sends SIGTERM, and SIGKILL if the node does not stop in time. Then deletes its PID file. */
   async stopNode(place: NodeLocation): Promise<void> {
     if (signalNode(place, 'SIGTERM')) {
       // A paused node receives the signal only after it is resumed.
@@ -250,6 +250,7 @@ export class LocalCluster {
     await Promise.all(this.places.map((place) => this.killNode(place)));
   }
 
+  /** Deletes a node's data and PID file. If it was marked as removed, it also leaves `places`. */
   deleteData(place: NodeLocation): void {
     rmSync(place.dataDir, { recursive: true, force: true });
     forgetNode(place);

@@ -82,6 +82,7 @@ async function grow(
 /** Adds a node with a fresh ID to cluster.json. */
 async function addPlace(cluster: LocalCluster): Promise<NodeLocation> {
   const { file, dir } = cluster;
+  // `file.nodes` counts all nodes that the cluster has ever had, including removed ones.
   const nodes = file.nodes + 1;
   const highest = file.basePort + nodes - 1 + peerPortOffset;
   if (nodes > nodesMax || highest > 65535) {
@@ -99,11 +100,15 @@ async function addPlace(cluster: LocalCluster): Promise<NodeLocation> {
     (_, at) => file.httpPorts?.[at] ?? file.basePort + at + httpPortOffset,
   );
   httpPorts[nodes - 1] = await freeHttpPort(next, nodes - 1);
+  // `hasGrown` makes new nodes join the existing cluster instead of forming one.
   cluster.update(() => ({ nodes, hasGrown: true, httpPorts }));
   return cluster.places.at(-1)!;
 }
 
-/** Removes nodes that are not running first, then those with the highest numbers. */
+/**
+ * Removes nodes until `wanted` remain. It starts with those that aren't Raft members, followed by
+ * those that aren't running, and then those with the highest numbers.
+ */
 async function shrink(
   cluster: LocalCluster,
   members: readonly string[],

@@ -57,6 +57,7 @@ export function directoryToRestore(
   // directory keeps the format that it has.
   let layout = wantedLayout(config.settings);
   return {
+    // `stateBytes` is the new state's size. beginRebuild() rejects if that won't fit on the disk.
     begin: async (rebuild, stateBytes) => {
       // Check first, so that we don't touch the marker of another restore that is still running.
       await refuseRunning(dataDir);

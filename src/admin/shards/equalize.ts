@@ -122,7 +122,8 @@ function textsIn(reply: Reply): Texts {
 }
 
 function adjustmentOf(shard: string, found: Setup, wanted: Setup): Adjustment {
-  // Releases before 0.8.0 lack some of these settings.
+  // Releases before 0.8.0 lack some of these settings. comparable() sorts the values that are
+  // lists, so that their order doesn't count as a difference.
   const settings = comparedSettings
     .filter((name) => found.settings.has(name) && wanted.settings.has(name))
     .map((name) => ({ name, from: found.settings.get(name)!, to: wanted.settings.get(name)! }))

@@ -10,8 +10,9 @@ export const isShardAlready = ({ message }: Error) => message === 'this cluster 
 export const isLoginRefused = ({ cause }: Error) => cause instanceof Error && isUserRefused(cause);
 
 /**
- * Sends a TGCACHE SHARD command to an outsider. It tries the login in `servers`, which has the
- * format of --connect, then the shards' login, and finally no password.
+ * Sends a TGCACHE SHARD command to an outsider. `nodes` has the outsider's addresses, together with
+ * the shards' login. We first try the login in `servers`, which has the format of --connect, then
+ * the shards' login, and finally no password.
  */
 export async function outsiderOrder(
   nodes: NodeFinder,

@@ -35,5 +35,6 @@ export async function openBackupPlace(
         `delete ${file} if the change is intended`,
     );
   }
+  // `true` syncs the file to disk.
   if (!isKnown || known[1] !== isOnRoot) await writeSealedFile(file, [dir, isOnRoot], true);
 }

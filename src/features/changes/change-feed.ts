@@ -297,6 +297,7 @@ export class ChangeFeed implements KeyListener {
   /** Returns null if the changes after this position are no longer held. */
   private cursorBehind(from: FeedPlace | null, withValues: boolean): Cursor | null {
     const ring = this.ring!;
+    // `fromBegin` is the ID 0. That read gets all current keys, so it needs no earlier changes.
     if (from === null || from === fromBegin) return ring.end();
     return ring.behind(positionOf(from), withValues);
   }
@@ -305,6 +306,7 @@ export class ChangeFeed implements KeyListener {
   resume(reader: Reader): void {
     if (this.readers.has(reader)) this.waiting.add(reader);
     else if (!this.followers?.resume(reader)) return;
+    // An urgent reader must run now, even during the pause between runs.
     if (reader.isUrgent) this.pausedUntilMs = 0;
     this.runSoon();
   }
@@ -320,6 +322,7 @@ export class ChangeFeed implements KeyListener {
    * continue from there.
    */
   positionOf(reader: ChangeReader): string {
+    // A reader's `place` is its cursor in the ring, which points at the next change to read.
     const { place } = reader;
     if (!place.isAtChange) return positionText(this.now);
     const { index, place: nth } = place.position;
@@ -447,6 +450,7 @@ export class ChangeFeed implements KeyListener {
         ? ABSENT
         : this.parts.group.keyspace().find(bytes, start, end, database);
     this.check(name, record, database, database);
+    // amend() updates the newest change, which keeps its event name if the key still exists.
     if (belongs) ring.amend(this.noted, record !== ABSENT);
     else this.note(bytes, start, end);
   }
@@ -474,7 +478,10 @@ export class ChangeFeed implements KeyListener {
     noted.valueStart = isHeld ? keyspace.valueStart(record) : 0;
   }
 
-  /** Adds `noted` to the ring. `bytes` is null for a change to whole databases. */
+  /**
+   * Adds `noted` to the ring, as part of the entry that is being applied (`appliedIndex + 1`).
+   * `bytes` is null for a change to whole databases.
+   */
   private note(bytes: Uint8Array | null, start = 0, end = 0): void {
     this.isNoting = true;
     this.removedBytes = null;

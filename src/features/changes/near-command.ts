@@ -32,6 +32,7 @@ export function nearCommand({ feedReaders }: NearCommandParts): LocalSpec {
       anytime: true,
       // A provisional login may send reports too.
       allowsProvisional: () => true,
+      // `since` is a Redis version. Redis lacks this command, so the value is only nominal.
       since: '7.2.4',
       summary: 'Reports statistics of the near cache or replica that uses this connection.',
       syntax:

@@ -26,7 +26,10 @@ export interface AppliedWrite {
 const newConsumer = 'xgroup-createconsumer';
 /** Events that change neither members nor bytes. Replicas hide expired fields by themselves. */
 const withoutValue: ReadonlySet<string> = new Set(['expire', 'persist', 'hexpired', newConsumer]);
-/** Events whose commands report the members that they change. */
+/**
+ * Hash, stream, sorted set, set and JSON events, whose commands report the members that they
+ * change. `s[ap]` matches `sadd` and `spop`.
+ */
 const afterMembers = /^(h|x|z|s[ap]|srem|json\.)/;
 /** Events that replace the value, or change it without reporting which members. */
 const ofWhole = /store$|^(xgroup-(create|destroy|delconsumer)|xsetid)$/;
@@ -71,8 +74,10 @@ function valueCommands(
   const isNamed = (event: string) => afterMembers.test(event) && !ofWhole.test(event);
   if (changes.length > 0 && (members.length === 0 || !changes.every(isNamed))) return null;
   const consumer = events.has(newConsumer) ? consumerOf(write) : [];
+  // The set collects any further members that the commands cover, which we don't need to know.
   const commands = type.commandsFor(keyspace, record, members, new Set());
   if (consumer === null || commands === null) return null;
+  // These commands lack the key, and a subcommand's name has the form `xgroup|createconsumer`.
   return [...consumer, ...commands].map(([command, ...rest]) => [
     ...String(command).split('|'),
     key,

@@ -33,7 +33,8 @@ export function nullIfDenied(reply: Reply): Reply {
 
 /**
  * Like Caller.ask(), for optional details about a key. Returns null if the user may not run the
- * command. That isn't recorded in ACL LOG, because the user didn't ask for the command.
+ * command. That isn't recorded in ACL LOG, because the user didn't ask for the command. For a
+ * subcommand, `name` has the form `memory|usage`.
  */
 export function askIfAllowed(
   { caller, server }: { readonly caller: Caller; readonly server: Pick<Server, 'table'> },

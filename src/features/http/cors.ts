@@ -1,6 +1,7 @@
 /**
  * Allows pages of other sites to use this API from a browser, as configured in `http-allow-origin`.
- * They must send a password or a token: credentials that a browser adds by itself are not enough.
+ * They must send a password or a token. Only pages that a member of this cluster has served may
+ * rely on the login cookie, which a browser adds by itself.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Server } from '../../server/server.js';

@@ -47,6 +47,7 @@ function needsConfirmation({ server }: Exchange, route: Route): boolean {
 }
 
 function checkQuery(query: Query, parameters: readonly Parameter[]): void {
+  // Each of these calls on `query` throws HttpError 400 for an unknown or invalid parameter.
   query.allow(...parameters.map(({ name }) => name));
   for (const { name, type, least, most, values, fault } of parameters) {
     if (type === 'integer') query.number(name, least, most);
@@ -69,6 +70,7 @@ export async function checkRight(
   // This refusal isn't recorded in ACL LOG, because the web console often requests routes whether
   // or not its user has permission for them.
   const { user } = caller.client;
+  // The empty argument stands in for a key, so only a denial of the command itself counts.
   const denial = user.check(server.table.named(name)!, commandOf(...name.split('|'), ''));
   if (denial?.reason === 'command') throw new HttpError(403, denialText(denial, user.name, name));
   const command = harmless.get(name);

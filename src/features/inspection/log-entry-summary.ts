@@ -68,6 +68,7 @@ export class CommandSearch {
 
   private inspectNext(): void {
     const { reader, args } = this;
+    // `code` combines the command's opcode, which identifies it in the log, with its database.
     const { code, count } = reader.peekCommand(args, inspectionLimits.logArgumentsMax);
     const spec = findSpec(opcodeOf(code));
     if (spec !== undefined && isExec(spec)) {
@@ -175,7 +176,7 @@ export function summaryOfEntry(entry: Entry, search: CommandSearch): LogEntrySum
   return search.summary;
 }
 
-/** Returns true if the entry only advances the log's clock. */
+/** Returns true if the entry is summarized as `time`, which includes consistency checks. */
 export function isTime({ kind, data }: Entry): boolean {
   if (kind !== 'command') return false;
   // A settings entry that has only a header and no names only updates the clock.
@@ -184,8 +185,8 @@ export function isTime({ kind, data }: Entry): boolean {
 }
 
 /**
- * Returns the time of the entry by the clock of the log, as Unix time in ms, or null if it has
- * none.
+ * Returns the entry's timestamp in ms, or null if it has none. It comes from the log's clock, which
+ * counts from the Unix epoch but may differ from the wall clock.
  */
 export function stampOf({ kind, data }: Entry): number | null {
   if (kind !== 'command' || data.length < payloadHeaderBytes) return null;

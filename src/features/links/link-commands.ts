@@ -29,6 +29,7 @@ export interface LinkCommandParts {
   readonly linkReaders: LinkReaders;
 }
 
+/** `since` is a Redis version. Redis lacks these commands, so the value is only nominal. */
 const shared = { group: 'cluster', since: '7.2.4', level: Level.links } as const;
 const syntaxError = 'ERR syntax error. Try TGCACHE HELP.';
 
@@ -91,6 +92,7 @@ async function answer(client: Client, change: Promise<string | null>): Promise<v
   else client.reply.error(error);
 }
 
+/** Runs TGCACHE LINK. Here and below, `ms: 0` makes whileWaiting() wait without a timeout. */
 async function link(parts: LinkCommandParts, client: Client, args: Args): Promise<void> {
   const { links, clock } = parts;
   const what = args.text(2).toLowerCase();
@@ -107,6 +109,7 @@ async function link(parts: LinkCommandParts, client: Client, args: Args): Promis
     return changeLink(parts, client, name, added.prefixes, () => links.add(added));
   }
   if (what === 'home' && args.count === 5 + Number(isForced) + Number(isIncomplete)) {
+    // prefixText() encodes a prefix's bytes as the text that the shared settings store.
     const prefix = prefixText(args.view(3));
     const to = args.text(4);
     const error = denial(parts, client, 'write', [prefix]);
@@ -163,9 +166,11 @@ function denial(
   return denialOf(user, table.named('tgcache|link')!, use, prefixes);
 }
 
+/** Returns the text's UTF-8 bytes with one character per byte, as reply.text() expects. */
 const latin1 = (text: string) => Buffer.from(text).toString('latin1');
 const utf8 = (args: Args, at: number) => Buffer.from(args.view(at)).toString();
 
+/** `text` is either a JSON object or an error message. */
 function replyJson(reply: ReplySink, text: string): void {
   if (text.startsWith('{')) reply.text(latin1(text));
   else reply.error(text);
@@ -230,6 +235,7 @@ function waitForLink(
   const ms = Number(timeout);
   const untilMs = ms === 0 ? Infinity : clock.monotonicMs() + ms;
   return whileWaiting(client, { clock, ms }, async (wait) => {
+    // The outcome is an error message, null on a timeout, or else the caught-up reader's report.
     const outcome = await linkReaders.wait(name, committed, untilMs, () => wait.isOver);
     if (wait.hasFailed(client.reply)) return;
     if (typeof outcome === 'string') client.reply.error(outcome);
@@ -248,6 +254,7 @@ async function read(parts: LinkCommandParts, client: Client, args: Args): Promis
   const isDigest = what === 'digest' && args.count === 4;
   const isClose = what === 'close' && args.count === 4;
   if (!isHome && !isDigest && !isClose) return client.reply.error(syntaxError);
+  // This is the reading cluster's name for CLOSE, and otherwise an encoded prefix.
   const about = args.text(3);
   if (!isClose && !isPrefixText(about)) {
     return client.reply.error(`ERR '${about}' is not an encoded prefix`);
@@ -281,6 +288,7 @@ async function open(parts: LinkCommandParts, client: Client, text: string): Prom
   if (typeof asked === 'string') {
     return client.reply.error(`ERR the request of the link is wrong: ${asked}`);
   }
+  // `linked` lists all of the link's prefixes, including any whose keys it doesn't want right now.
   const error = unreadable(parts, client, asked.linked);
   if (error !== null) return client.reply.error(error);
   const reader = await parts.linkReaders.open(client, asked);

@@ -121,9 +121,11 @@ export class LinkReader {
   /**
    * Creates a reader that resumes at the other cluster's position, or starts a full copy. Returns
    * an error message if this node can't do that. The other cluster must already be registered.
+   * `cluster` is our own cluster's ID, and a position from any other cluster's log is ignored.
    */
   static open(asked: LinkRequest, cluster: string, parts: LinkReaderParts): LinkReader | string {
     const { sharedSettings, keyLog, group } = parts;
+    // The offer says which of the link's prefixes we serve or refuse, and what their homes are.
     const offer = offerOf(sharedSettings, asked);
     const { served, homes, refused } = offer;
     // The links may have changed since the other cluster was registered, so it has to ask again.
@@ -141,6 +143,7 @@ export class LinkReader {
     const others = served.filter((prefix) => !known.includes(prefix));
     const returned = returnedTo(sharedSettings, asked, others, recorded);
     const continues = [...known, ...returned.keys()];
+    // endOf() returns the position after all of a log entry's changes.
     const places = [...returned.values()].map(endOf);
     if (known.length > 0 && at !== null) places.push(at);
     const first = places.reduce((one, other) => (isAfter(one, other) ? other : one), places[0]!);
@@ -350,7 +353,8 @@ export class LinkReader {
   // Rate limiting for large values without named members, such as lists and strings
 
   /**
-   * Returns true if a change is held back, because its value is large and was sent only recently.
+   * Returns true if a change is held back, because its value is large and was sent only recently. A
+   * value counts as large if it exceeds a sixteenth of a full batch, which is 64 KiB.
    */
   private holds(keyspace: StreamedView, record: KeyRecord): boolean {
     const { database, bytes, keyStart, keyEnd } = record;

@@ -82,6 +82,10 @@ async function addString(
   }
 }
 
+/**
+ * Hashes a DUMP payload. `true` makes the buffer accept a late reply, whose next() writes one piece
+ * and returns true after the last.
+ */
 async function addDump(
   { clock }: PrefixScanParts,
   keyspace: StreamedView,

@@ -35,7 +35,10 @@ export interface CensusRequest {
    * (`REJOIN`). They can't answer yet, so the census makes up their news.
    */
   readonly returning: readonly { readonly id: string; readonly hasKeys: boolean }[];
-  /** The epoch of the highest fencing token that the operator knows, or 0. */
+  /**
+   * The epoch in the highest fencing token that the operator knows, or 0. A lock's fencing tokens
+   * contain its slot's epoch and must keep growing, so the repair picks a higher epoch than this.
+   */
   readonly usedEpoch: number;
 }
 
@@ -64,7 +67,8 @@ export class CensusTaker {
       const shard = shards.find((known) => known.id === id);
       if (shard === undefined) throw new ShardError('ERR no shard has this id');
       if (all.some((news) => news.id === id)) throw stillRuns(shard);
-      // `held` lists the slots for which the returning cluster may have keys.
+      // firstState() builds a restored shard's state, in which `held` lists the slots for which it
+      // may have keys. `key` authenticates shards to each other, and made-up news doesn't need it.
       all.push(
         firstState({ id, key: '', shards, owners: all[0]!.owners, held: hasKeys ? allSlots : [] }),
       );
@@ -125,6 +129,7 @@ export class CensusTaker {
     const hasTls = this.parts.facts.present().nodes[0]!.tls !== null;
     for (const address of this.request.via) {
       const nodes = (hasTls ? [address, null] : [null]).map((tls) => ({ ...address, tls }));
+      // The shard's ID and name aren't known yet, so errors call it "the shard that was named".
       const place = { id: null, name: 'that was named', nodes };
       take(await this.ask(place), place);
     }
@@ -137,6 +142,7 @@ export class CensusTaker {
       if (next === undefined) return { all, failures };
       tried.add(placeOf(next));
       const news = await this.ask(next).catch(expected);
+      // `NotReady` means that a node is running there, but is loading or can't reach a leader.
       if (news instanceof NotReady && this.request.lost.includes(next.name)) {
         throw new ShardError(
           `${news.message}, but a node of it runs: wait for it, or stop it for good`,

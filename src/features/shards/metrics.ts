@@ -34,6 +34,7 @@ function unservedSlots({ owners, isRestored, id }: ShardState, news: NewsExchang
   return countSlots((isRestored ? [id] : news.silent).flatMap((each) => slotsOf(owners, each)));
 }
 
+/** Reports unavailable slots. The finding's node is null, as it concerns the whole cluster. */
 export function shardFindings({ asLeader }: ShardLog, news: NewsExchange): Finding[] {
   if (asLeader === null) return [];
   const count = unservedSlots(asLeader, news) + countSlots(asLeader.contested ?? []);

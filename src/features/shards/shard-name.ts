@@ -99,6 +99,7 @@ export class ShardName implements ShardRouter {
     }
     const outcome = await sharedSettings.changeSettings([[disabledIn, report.clusterId!]]);
     if (outcome !== null) throw new ShardError(changeRefusal(outcome, group, new Args()));
+    // `shardEndSpec` is the logged command that removes the shard state.
     return log.state === null ? 'OK' : log.write(shardEndSpec);
   }
 
@@ -106,6 +107,7 @@ export class ShardName implements ShardRouter {
     const usesKeys = (command: { spec: ClientCommand; args: Args }) =>
       slotOfCommand(command.spec, command.args) !== NO_SLOT || runsScript.test(command.spec.name);
     const commands = spec.name === 'exec' ? (client.session.queued ?? []) : [{ spec, args }];
+    // For a keyless command that works with shards, both calls return null, which lets it run.
     if (!commands.some(usesKeys)) return refuse(unsupported(spec, args));
     const { sharedSettings, dispatcher, group } = this.parts;
     if (sharedSettings.settingsKnown === 'current') return refuse(this.mapRefusal);

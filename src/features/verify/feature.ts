@@ -167,6 +167,7 @@ function findings(server: Server): Finding[] {
 function* disputeFindings(server: Server): Iterable<Finding> {
   const { group, report, nodeId } = server;
   const last = group.isLeader ? lastCheck(server) : null;
+  // openDisputeOf() returns the log index of the node's unresolved dispute, or 0 if it has none.
   if (last?.nodes.some((node) => openDisputeOf(last, node) > 0)) {
     const cause =
       "The nodes' data has diverged, and no independent majority agrees on which copy is correct.";
@@ -179,6 +180,7 @@ function* disputeFindings(server: Server): Iterable<Finding> {
     yield { ...finding('disputed-data', null, cause), remedy };
   }
   // `disputedIndexes` has the last log index of each disputed state that this node kept a copy of.
+  // We add 1, because --before takes the first entry to leave out.
   const moments = report.snapshotInfo().disputedIndexes.map((index) => index + 1);
   if (moments.length === 0) return;
   const cause = `${nodeId} has kept a copy of its disputed data from before it was replaced.`;

@@ -10,7 +10,7 @@ export interface BegunWait {
   readonly attempt: readonly [string, string];
   /** The time that the client has waited until now. */
   readonly waitedMs: number;
-  /** The version of the ACL users that the client's permissions were checked against. */
+  /** The fingerprint of the ACL users that the client's permissions were checked against. */
   readonly usersMark: number;
   /**
    * False if a leader has already seen this wait. As in Redis, a key of the wrong type only causes

@@ -40,6 +40,7 @@ export interface ComparisonOptions {
   readonly source: Side & Pick<SourceReader, 'missing'>;
   readonly cluster: Side;
   readonly scope: Scope;
+  /** The pattern of --match, or null to compare all keys. */
   readonly match: string | null;
   /** Whether the source knows PEXPIRETIME. */
   readonly hasExpireTime: boolean;

@@ -19,7 +19,10 @@ import {
 
 const [comma, colon, backslash] = [44, 58, 92];
 const [arrayStart, arrayEnd, objectStart, objectEnd] = [91, 93, 123, 125];
-/** Skipped between objects. The last three are a byte order mark in UTF-8. */
+/**
+ * A lookup table of the bytes to skip between objects. The first four are white space, and the last
+ * three are a byte order mark in UTF-8.
+ */
 const skipped = marked(9, 10, 13, 32, comma, arrayStart, arrayEnd, 0xef, 0xbb, 0xbf);
 const inString = marked(quote, backslash, lineFeed);
 
@@ -66,6 +69,7 @@ export class JsonRecords implements RecordReader {
   /** Whether the object begins a line, as in an export. */
   private beginsLine = false;
 
+  /** `base64` decodes an object's "base64" field as it arrives, so its text isn't buffered. */
   constructor(private readonly base64: Base64Value) {}
 
   *read(piece: Buffer): Generator<FileRecord> {
@@ -159,6 +163,7 @@ export class JsonRecords implements RecordReader {
     this.place = 'string';
     if (!isValue) return;
     this.store(at + 1);
+    // The last 40 bytes are enough for the field's name and some white space around the colon.
     if (!/"base64"\s*:\s*"$/.test(this.text.view.subarray(-40).toString('latin1'))) return;
     this.place = 'base64';
     this.hasBase64 = true;
@@ -187,6 +192,7 @@ export class JsonRecords implements RecordReader {
     }
   }
 
+  /** Returns the record for malformed input, which has the error message in place of its fields. */
   private refuse(why: string): FileRecord {
     this.place = 'between';
     return { line: this.startLine, fields: why };

@@ -30,6 +30,7 @@ export class Choice {
     return this.pattern === null && this.moves.size === 0;
   }
 
+  /** Returns the cluster's database for a source database, or null if it isn't imported. */
   readonly databaseOf = (from: number): number | null =>
     this.moves.size === 0 ? from : (this.moves.get(from) ?? null);
 

@@ -22,7 +22,7 @@ export interface RdbKey {
   readonly type: 'key';
   readonly database: number;
   readonly key: Uint8Array;
-  /** The value's RDB type code, as normalized by `kindOf`. */
+  /** The value's RDB type code. Valkey's own codes are shifted, so as not to clash with Redis's. */
   readonly kind: number;
   /** When the key expires, in unix ms, or 0 if it does not. */
   readonly dueMs: number;
@@ -111,6 +111,7 @@ export class RdbReader {
   /** Contains the part of the file that was not read yet, and the value that is being read. */
   private buffer = new Uint8Array(noBytes);
   private end = 0;
+  /** Decodes lengths and strings from the buffer. The 0 is a type code, which isn't used here. */
   private input = new DumpReader(0, noBytes);
   /** Position of the buffer in the file. */
   private bufferAt = 0;
@@ -198,6 +199,7 @@ export class RdbReader {
     return new RdbError(`${text} (at byte ${this.position}${place})`);
   }
 
+  /** Parses the whole file. All codes from `Code.library` (245) up are opcodes, not value types. */
   private *run(): Generator<RdbRecord | null, void, void> {
     yield* this.header();
     let database = 0;
@@ -279,10 +281,12 @@ export class RdbReader {
     }
     if (code === Code.moduleData) {
       const name = yield* this.moduleType();
+      // Skip the module's ID, two numbers that say when Redis loads the data, and the data itself.
       yield* this.pass(['length', 'length', 'length', 'module']);
       return { type: 'module data', name, content: noBytes };
     }
     if (code === Code.oldFunctions) {
+      // Skip the name, the engine, an optional description and the code.
       yield* this.pass(['string', 'string', ['string'], 'string']);
       return { type: 'old functions', name: '', content: noBytes };
     }

@@ -79,6 +79,7 @@ const copyOf = (args: Args, at: number) => Buffer.from(args.view(at));
 
 /** Returns the number of arguments of this option of XADD or XTRIM, or 0 if it is the ID. */
 function optionLength(args: Args, at: number): number {
+  // The second argument of args.text() limits how many bytes it reads.
   if (args.is(at, 'MAXLEN') || args.is(at, 'MINID'))
     return /^[=~]$/.test(args.text(at + 1, 2)) ? 3 : 2;
   if (args.is(at, 'LIMIT') || args.is(at, 'IDMPAUTO')) return 2;

@@ -53,7 +53,7 @@ function* jsonOf(reply: Reply): Generator<string> {
 
 /**
  * Builds the JSON of a reply. Long replies take several event loop iterations, so that other
- * clients are served in between.
+ * clients are served in between. Each value takes about two pieces, as commas are pieces too.
  */
 async function wholeJson({ server }: Exchange, reply: Reply): Promise<string> {
   const pieces: string[] = [];
@@ -68,8 +68,10 @@ async function wholeJson({ server }: Exchange, reply: Reply): Promise<string> {
 async function runCommand(exchange: Exchange): Promise<void> {
   const { response, server } = exchange;
   const command = commandFrom(await bodyOf(exchange), wordOf);
+  // This switches to the database in the request's `db` parameter.
   await select(exchange);
   const begunMs = server.clock.monotonicMs();
+  // This runs the command here, or forwards it to the shard that owns its keys.
   const routed = new RoutedCommands(exchange);
   const reply = throwIfError(await routed.one(command));
   const ms = Math.round((server.clock.monotonicMs() - begunMs) * 100) / 100;

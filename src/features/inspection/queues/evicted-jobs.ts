@@ -1,8 +1,9 @@
 /**
- * Warns about evictions that may have lost jobs. Job queue libraries store jobs in keys without a
- * TTL, and no client gets an error when such a key is evicted. The keyspace counts those evictions
- * (`evictedWithoutTtl`), but only once a client has blocked on a queue, as with BLPOP. So a cluster
- * that is only used as a cache gets no warning.
+ * Warns about evictions that may have lost jobs. A queue that clients block on is protected, but
+ * job queue libraries store each job's data in a separate key without a TTL, and no client gets an
+ * error when such a key is evicted. The keyspace counts those evictions (`evictedWithoutTtl`), but
+ * only once a client has blocked on a queue, as with BLPOP. So a cluster that is only used as a
+ * cache gets no warning.
  */
 
 import { duration, finding } from '../../../group/findings.js';
@@ -42,6 +43,7 @@ export class EvictedJobs {
     const { msAgo } = this;
     if (msAgo === null || msAgo > foundMs || !this.parts.group.isLeader) return [];
     const cause = `Jobs may be lost: a key without a TTL was evicted ${duration(msAgo)} ago.`;
+    // `null` means that the finding concerns the whole cluster rather than one node.
     return [finding('evicted-jobs', null, cause)];
   }
 

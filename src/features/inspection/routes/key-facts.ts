@@ -66,11 +66,13 @@ async function giveFacts(exchange: Exchange<Parts>): Promise<void> {
   await ask(caller, 'TYPE', key);
   // The version is 0 if the key doesn't exist, and null if the user may not run WATCH.
   const version = await versionOf(caller, askIfAllowed(exchange, 'watch', key), key);
+  // This is the time and log index (`entry`) of the key's last change, or null if they are unknown.
   const changed = version === null ? null : parts.changeTimes.of(version);
   await server.group.untilKeys();
   const keyspace = server.group.keyspace();
   const record = keyspace.find(key, 0, key.length, caller.client.database);
   if (version === 0 || record === ABSENT) throw noSuchKey();
+  // The response includes the same fields as this key's row in the list of keys.
   const rows = new KeyRows(exchange);
   rows.add(keyspace, record);
   const kept = reasons[keyspace.protection(record)] ?? null;
@@ -81,6 +83,7 @@ async function giveFacts(exchange: Exchange<Parts>): Promise<void> {
     countAll(server, 'holders-of-key', name),
     countAll(server, 'waits-for-key', { db: caller.client.database, key: name }),
   ]);
+  // `state` is null unless this cluster is a shard.
   const { state } = server.group.state.shards;
   const facts: KeyFacts = {
     key: encodePart(key),

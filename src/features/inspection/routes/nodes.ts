@@ -40,11 +40,13 @@ async function giveNodes({ response, server }: Exchange): Promise<void> {
     voters: (leads ?? newestSaid)?.voters ?? [],
     nodes: (typeof rows === 'string' ? [] : rows).map((row) => {
       const node = known.get(row.id);
+      // `isHere` means that we could ask the node, so it is silent if it didn't answer.
       const isHere = server.peerRpc.isConnected(row.id) || row.id === server.nodeId;
       const isSilent = isHere ? said.get(row.id) === undefined : node?.connected !== true;
       const silentSince = isSilent ? lastContact(row.id, node, standings, now) : null;
       return { ...rowOf(row, node, said, leads, server.extensions.usedBytes), silentSince };
     }),
+    // These are the lost members whose places spare nodes have taken.
     replaced: parseSpareNodes(server.sharedSettings.clusterSetting(spareNodesSetting)).replaced,
     backupAt: lastBackup(server.sharedSettings)?.takenAtMs ?? null,
   };

@@ -102,12 +102,16 @@ export interface Eviction {
     /** The value of `keep-prefixes`. */
     readonly prefixes: string;
   };
+  // Queues themselves are protected, but libraries store each job's data in a separate key. A key
+  // has no TTL "of its own" if it has none at all, or only one that the settings imposed.
   /**
    * The time since a key without a TTL of its own was last evicted while clients were using queues,
    * in milliseconds. Such a key may have been a job. Null if that hasn't happened since this node
    * started.
    */
   readonly evictedWithoutTtlMsAgo: number | null;
+  // A client that doesn't set a key again after a miss probably can't recreate its value. More
+  // space for probation gives such new keys more time to be read before they are evicted.
   /**
    * Under TLRU, the fraction of `maxmemory` or `maxkeys`, whichever is closer to being reached,
    * that keys on probation may take up, from 0 to 1. It grows when reads miss evicted keys that

@@ -46,6 +46,7 @@ export class Call {
   /** The index name. `words` holds the remaining arguments. */
   readonly name: string;
   readonly words: readonly string[];
+  /** The size of the whole command. */
   readonly bytes: number;
 
   constructor(
@@ -131,6 +132,7 @@ class ReadBarrier implements Origin {
   readonly noTouch = true;
   /** It stays empty unless the read fails. */
   readonly reply = new ReplyBuffer();
+  /** The node calls this once it has answered the read. */
   answered = () => {};
 
   constructor(private readonly client: Client) {
@@ -185,6 +187,7 @@ export function specOf(parts: CommandParts, command: SearchCommand): LocalSpec {
     if (parts.dispatcher.mayWait(client, refusal)) return 'wait';
     return reply.error(call.refusalText(refusal));
   });
+  // This is the barrier's no-op read. A session read is one that needs more than the keyspace.
   const read: SessionReadSpec = {
     ...spec,
     // A write's barrier always needs a ReadIndex round, whatever the settings say.

@@ -32,11 +32,13 @@ export class GeoField extends Field<readonly Position[]> {
   private readonly latitudes = new SortedNumbers(this.place.meter);
   private readonly longitudes = new Doubles(this.place.meter);
 
+  /** `place` holds the settings that every field has, such as its name, path and meter. */
   constructor(place: FieldPlace, args: Arguments) {
     super(place);
     this.readFlags(args, ['SORTABLE', 'UNF', 'NOINDEX', 'INDEXMISSING']);
   }
 
+  /** Parses the field's string values. Returns null if any of them isn't a valid position. */
   read(key: KeyReader): Position[] | null {
     const positions = key.values(this.at, 'texts').map(positionOf);
     return positions.every((each) => each !== null) ? positions : null;
@@ -65,6 +67,7 @@ export class GeoField extends Field<readonly Position[]> {
   }
 
   within(center: Position, radius: number, unitName: string): Condition {
+    // Each unit is a pair of its name and its length in meters.
     const unit = distanceUnits.find(([name]) => name === unitName.toUpperCase());
     if (unit === undefined) throw new SearchError('Invalid GeoFilter unit: use m, km, ft or mi');
     if (!(radius > 0)) throw new SearchError('Invalid GeoFilter radius: it must be above 0');

@@ -17,6 +17,7 @@ export class TextField extends Field<readonly string[]> {
   readonly type = 'TEXT';
   weight = 1;
 
+  /** `place` holds the settings that every field has, such as its name, path and stop words. */
   constructor(place: FieldPlace, args: Arguments) {
     super(place);
     const WEIGHT = () => {
@@ -41,6 +42,7 @@ export class TextField extends Field<readonly string[]> {
     if (this.has('NOINDEX')) return;
     const { postings } = terms;
     const hasStems = !this.has('NOSTEM');
+    // The field's mark without a word is the term for an empty text.
     if (this.has('INDEXEMPTY') && texts.includes('')) postings.add(row, this.mark);
     for (const text of texts) {
       for (const words = new Words(text, this.place.stopWords); words.hasMore; yield) {
@@ -97,12 +99,14 @@ export class TextScope {
       return this.word('', true);
     }
     const words = new Words(text, new Set()).next(text.length);
+    // `named` holds the stop words that appear in the quoted text.
     const named = new Set(words.filter((word) => stopWords.has(word)));
     if (named.size > 0 || words.length === 0) scanner.countTerms(named.size);
     const isExact = phrase !== undefined || scanner.options.isVerbatim;
     const parts = words.flatMap((word) => (named.has(word) ? [] : this.word(word, isExact)));
     if (parts.length === 0) return nothing;
     if (words.length === 1) return parts[0]!;
+    // Any other stop words in a key's text are ignored between the words of the phrase.
     const skipped = { has: (word: string) => stopWords.has(word) && !named.has(word) };
     const places = fields.flatMap((field) => (field.has('NOINDEX') ? [] : field.at));
     const phrases = phrase === undefined ? [...named].map((word) => [word]) : [words];
@@ -120,6 +124,7 @@ export class TextScope {
       const own = [field.mark + word];
       if (!isExact && !field.has('NOSTEM')) {
         own.push(field.secondMark + stem);
+        // A word that is its own stem is only indexed under `mark`, so search there too.
         if (stem !== word) own.push(field.mark + stem);
       }
       texts.push(...own);

@@ -35,6 +35,7 @@ export class Rows {
   constructor(
     private readonly fields: readonly Field[],
     meter: Meter,
+    /** A random seed for hashing terms, so that clients can't choose words that collide. */
     seed: number,
   ) {
     this.tableMeter = new Meter(meter);

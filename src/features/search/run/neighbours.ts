@@ -11,7 +11,10 @@ import { type BoundsReceiver, distance, type Probe, type Vectors } from '../stor
 import type { Nearness } from '../syntax/query.js';
 
 const PAGES_PER_STEP = 32;
-/** The most candidates to recheck against the final radius. Any others are read from their keys. */
+/**
+ * The maximum number of candidates whose lower bounds we keep, to compare with the final radius.
+ * Any others remain candidates, so their exact distances have to be computed from their keys.
+ */
 const DOUBTFUL_MAX = 200_000;
 
 export class Neighbours implements BoundsReceiver {
@@ -58,6 +61,7 @@ export class Neighbours implements BoundsReceiver {
   /** Returns null if the row is outside of the radius, or its key has changed. */
   distanceOf(row: number): number | null {
     const { field, vector } = this.near;
+    // open() returns null if the key has changed, and read() returns 'none' if it has no vector.
     const key = this.index.open(row);
     const stored = key === null ? 'none' : field.read(key);
     if (stored === 'none') return null;

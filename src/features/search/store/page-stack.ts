@@ -5,7 +5,10 @@
  */
 import { hasSurplus, type Meter } from './pages.js';
 
-/** The first pages are allocated normally, because a process can only have so many mappings. */
+/**
+ * This many pages are allocated as ordinary arrays first. Each resizable buffer needs its own
+ * memory mapping, and a process can only have so many, so small stacks shouldn't use any.
+ */
 const ALLOCATED_PAGES = 64;
 const PAGES_PER_BUFFER = 1024;
 

@@ -15,7 +15,9 @@ export class SortedNumbers {
   private readonly numbers: Doubles;
   /** For each page, the positions that have a number, ordered by number and then by position. */
   private readonly orders: Uint16Array[] = [];
+  /** For each page, the number of positions that `orders` lists. */
   private readonly counts: number[] = [];
+  /** The number of rows that `orders` has space for. meter.grow() returns the new capacity. */
   private capacity = 0;
 
   constructor(private readonly meter: Meter) {

@@ -9,6 +9,7 @@ import { literalOf } from './words.js';
 
 /** Null stands for a field that the key does not have. */
 export type Value = string | number | null;
+/** One result in FT.AGGREGATE's pipeline, with a value per property. It isn't an index's row. */
 export type Row = Value[];
 /** As in Redis, the result of a comparison is 1 or 0. */
 export type Expression = (row: Row) => Value;

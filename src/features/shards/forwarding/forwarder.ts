@@ -175,6 +175,7 @@ export class Forwarder implements OtherShards {
         }
         isFirst &&= bytes.length === 0;
         words = ['HTTP', 'READ', ''];
+        // The response is complete and has a popped element, so it needs sendReceipt() below.
         if (reply[0] === Piece.lastBeforeReceipt) {
           this.checkDelivery(shard, request, askedMs);
           delivered = request.delivered();
@@ -226,6 +227,7 @@ export class Forwarder implements OtherShards {
     if (this.idle.length + this.busy.size === 0) return;
     const nowMs = this.clock.monotonicMs();
     this.closeIdle(({ sinceMs }) => nowMs - sinceMs > shardLimits.idleForwardingMsMax);
+    // After stop(), running requests get as long as the timeout for a write to another shard.
     const isLate = nowMs - (this.stoppedAtMs ?? nowMs) > shardLimits.shardWriteMs;
     for (const [connection, request] of this.busy) {
       if (isLate || !request.isWanted()) connection.close();

@@ -73,6 +73,7 @@ export class StepDriver {
     private readonly parts: DriverParts,
     private readonly target: PeerConnection,
     readonly giving: Giving,
+    /** Whether the target may evict keys to make space for the migrating ones (--evict). */
     private readonly mayEvict: boolean,
     private readonly handOvers: { readonly isPaused: boolean },
   ) {
@@ -109,6 +110,7 @@ export class StepDriver {
     const { wallAheadMs, behindMs, batchBytesMax } = facts;
     this.batchBytesMax = batchBytesMax;
     this.checkOpen();
+    // Adding `shiftMs` converts a time from our log's clock to the target's.
     const shiftMs = Math.round(this.wallAheadMs - wallAheadMs);
     const copy = new SlotCopy(
       group.state.shards.keyspace,
@@ -174,6 +176,8 @@ export class StepDriver {
       if (hasAll && hadAll) return;
       if (hasAll) await this.awaitAnswers(0);
       hadAll = hasAll;
+      // Once all keys have been scanned, allow a fixed number of rounds, plus four for each batch
+      // that those keys (`foundBytes`) fill, so that a larger copy gets longer to catch up.
       const roundsMax = catchUpBatchesMax + (4 * copy.foundBytes) / moveBatchBytes;
       if (copy.isScanned && ++rounds > roundsMax) return;
     }

@@ -28,6 +28,7 @@ interface PeerCommandParts
 
 const described = {
   group: 'cluster',
+  // `since` is a Redis version. Redis lacks these commands, so the value is only nominal.
   since: '7.2.4',
   acl: ['admin', 'slow', 'dangerous'],
   flags: ['admin', 'noscript', 'no_multi', 'skip_monitor', 'skip_slowlog'],
@@ -36,6 +37,7 @@ const described = {
 const onlyShards = 'NOPERM only the nodes of other shards can send this command';
 
 export class PeerCommands {
+  /** The login that all other shards' nodes share. It is created when the first one logs in. */
   private login: Login | null = null;
   private readonly proofs = new WeakMap<Client, PeerProof>();
 
@@ -80,6 +82,7 @@ export class PeerCommands {
     if (log.state === null) return reply.error(noShardError);
     const begun = this.proofs.get(client);
     if (begun === undefined) {
+      // `key` is the shards' shared secret, and `false` means that the other side connected to us.
       const proof = peers.proof(log.state.key, false);
       const answer = Buffer.concat(proof.answer(bytes) ?? []);
       if (answer.length === 0) return reply.error(onlyShards);
@@ -91,6 +94,7 @@ export class PeerCommands {
     const { session } = client;
     this.login ??= acl.loginOfShards();
     session.begin(this.login);
+    // A login starts out provisional, but this one has just been proven.
     session.confirmed();
     // Other shards don't follow redirects, so their writes are forwarded to our leader.
     session.goesToLeader = true;

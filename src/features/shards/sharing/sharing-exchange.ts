@@ -60,7 +60,8 @@ export class SharingExchange {
 
   /**
    * Syncs with another shard, and returns its resulting state. The first round trip fetches what we
-   * lack and reveals what it lacks, and a second one sends that if necessary.
+   * lack and reveals what it lacks, and a second one sends that if necessary. With `isRepair`, a
+   * restored shard's users may be adopted, whereas they are normally ignored.
    */
   async sync(other: PeerConnection, isRepair = false): Promise<Standing> {
     const { store } = this.parts;
@@ -83,6 +84,8 @@ export class SharingExchange {
     const untilMs = clock.monotonicMs() + shardLimits.sharingWaitMs;
     const first = store.standing;
     const answers = new Map<string, Standing>();
+    // For each shard that we've asked, this has the reason to report if it ends up unconfirmed. Our
+    // own shard gets an entry up front, so that it is never asked.
     const reasons = new Map<string, string>();
     const ask = async (shard: Shard) => {
       const answer = await peers.using(shard, (other) => this.sync(other)).catch(expected);
@@ -127,6 +130,7 @@ export class SharingExchange {
     const { store, peers, log } = this.parts;
     // This is the ordering shard's ID if it answered and can start the next epoch, or else null.
     const active = activeOrderer(store.sharing, answers);
+    // appointed() returns our state with a new epoch, in which `to` is the ordering shard.
     if (active === null) await store.write((own) => [appointed(own, to, store.unixMs)]);
     else {
       await peers.using(places.get(active) ?? shardOf(log.known(), active)!, async (other) => {
