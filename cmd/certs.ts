@@ -52,6 +52,7 @@ function describe(states: readonly CertificateState[], dir: string): string {
   const table = layTable(columns, states, titles, ({ change }) =>
     change === null ? null : 'green',
   );
+  // The CA's certificate always comes first.
   const [authority, ...others] = states;
   const now = new Date();
   const { until } = authority!.certificate;

@@ -61,6 +61,7 @@ function reportText(report: CheckReport & { readonly seconds: number }): string 
 
 /** `what` is the command, script, user, index or setting that the finding is about. */
 function findingText({ kind, what, client, count, example }: Finding): string {
+  // Only findings from observed commands have a useful count. For the others, it is omitted.
   const isCounted = client !== '' || kind === 'script';
   const head = [isCounted && `${count} x`, what || (kind === 'client' && 'a command on keys')];
   const text = [...head, client && `from ${client}`].filter(Boolean).join(' ');

@@ -19,6 +19,7 @@ const columns: Columns<NodeStatus> = [
   ['clients', (node) => count(node.clients)],
   ['address', (node) => node.address || '-'],
   ['http', (node) => node.http ?? '-'],
+  // `term` is null if the node didn't report its status at all.
   ['version', ({ version, term }) => version ?? (term === null ? '-' : 'unknown')],
 ];
 /** These columns are aligned left, and numbers right. */
@@ -46,6 +47,7 @@ function colourOf({ role, loading }: NodeStatus): Colour | null {
 
 export function statusTable(nodes: readonly NodeStatus[], colours = hasColours()): string {
   // The order of `nodes` depends on which of them was asked first.
+  // The locale `en-u-kn` compares numbers by value, so n2 comes before n10.
   const rows = [...nodes].sort((one, other) => one.node.localeCompare(other.node, 'en-u-kn'));
   const warnings = rows.flatMap(({ memoryWarning: text }) => (text ? [`Warning: ${text}.`] : []));
   return [layTable(columns, rows, leftColumns, colourOf, colours), ...warnings].join('\n');

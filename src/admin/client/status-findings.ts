@@ -40,6 +40,7 @@ function findingsAbout(status: NodeStatus, isBlind: boolean): Finding[] {
     return [{ ...finding('unreachable', node, cause), remedy }];
   }
   const isLost = role === 'down' || role === 'paused' || role === 'no answer';
+  // Null means that we don't know how long the node has been unreachable.
   return isLost ? [unreachable(node, null)] : [];
 }
 

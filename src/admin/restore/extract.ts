@@ -52,6 +52,7 @@ export async function extractBackup(
   // Its value is `outvoted` if a consistency check found that data wrong, and `disputed` if the
   // check couldn't tell which node was right.
   const spans = await history.undo.list();
+  // Replaced data can only be extracted whole, by specifying the index right after its last entry.
   const span =
     spans.find(
       ({ replaced, through }) => replaced && by === 'index' && value === through.index + 1,

@@ -79,6 +79,7 @@ export class ShardLink {
    * needed.
    */
   askProducer(step: 'PREPARE' | 'FIX' | 'KEEP'): Promise<string> {
+    // `answerMs` is the longer timeout that also applies to the requests that download a backup.
     return this.ask(this.producer, step, step === 'KEEP' ? answerMs : stepMs);
   }
 

@@ -42,6 +42,10 @@ export interface FoundShards {
   readonly returning: readonly Returning[];
 }
 
+/**
+ * Searches from `nodes` and from `via`, which holds further addresses that the operator gave.
+ * `lost` holds the names of shards that will never run again, and so need no replacement.
+ */
 export async function findShards(
   nodes: NodeFinder,
   via: readonly string[],

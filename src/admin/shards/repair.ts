@@ -184,6 +184,7 @@ async function rejoin(
   ...options: string[]
 ) {
   // `inviter` is a running shard that knows the missing one, and invites its replacement.
+  // A restored or removed shard refuses to do that unless we add REPAIR.
   const invite =
     inviter.report?.isRestored || inviter.isRemoved ? ['INVITE', 'REPAIR'] : ['INVITE'];
   const invitation = await shardOrder(nodesOfShards(login, inviter), ...invite);

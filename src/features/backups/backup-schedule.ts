@@ -126,6 +126,8 @@ export class BackupSchedule {
   private async writeIfDue(): Promise<number> {
     const { clock } = this.options;
     if (this.settingError !== null) throw new Error(this.settingError);
+    // This creates the directory on first use. Later, it throws if the directory has disappeared or
+    // ended up on the system disk, as happens when its own disk isn't mounted.
     await openBackupPlace(this.dir, this.options.dataDir);
     this.newestMs = (await this.stored()).at(-1)?.takenAtMs ?? Number.NEGATIVE_INFINITY;
     const leftMs = Math.min(this.newestMs, clock.wallMs()) + this.intervalMs - clock.wallMs();

@@ -54,7 +54,7 @@ export class EditLog implements KeyListener {
   /** The monotonic time at which recording stops, unless hold() extends it. */
   private heldUntilMs = 0;
   private askedOthersAtMs = Number.NEGATIVE_INFINITY;
-  /** The large values that the current command has changed, and the index of its entry. */
+  /** The large values that the current command has changed, by record, and its log index. */
   private readonly edits = new Map<number, KeyEdit>();
   private index = 0;
   /** The members reported as changed since the last event, or null if there are too many. */
@@ -83,6 +83,8 @@ export class EditLog implements KeyListener {
     // `changesAskedAgainMs`.
     this.heldUntilMs = clock.monotonicMs() + changeLimits.changesHeldMs;
     if (this.ring !== null) return;
+    // The ring's memory is divided into pieces of this size. If an edit would take more than half a
+    // piece, the key's whole state is sent instead.
     const options = { pieceBytes: exportLimits.editsPieceBytes, from: this.now };
     this.ring = new ChangeRing(options, exportLimits.editsBytesMax);
     listeners.use(this, true);

@@ -99,6 +99,10 @@ export class Caller implements ClientLink {
     this.piece.allowedBytes = server.budget.unreadBytesMax;
   }
 
+  /**
+   * The user named in the client's TLS certificate, or null. `certificateUserPart` is the setting
+   * `tls-auth-clients-user`, which selects the certificate field that holds the name.
+   */
   get certificateUser(): string | null {
     return this.certificateUsers[this.server.live.certificateUserPart];
   }
@@ -225,6 +229,7 @@ export class Caller implements ClientLink {
   /** Returns whether there is memory for the replies. If not, `resume` is called later. */
   private reserve(): boolean {
     const { collectedMax, replyBytes } = this;
+    // The arguments are the bytes that we need, and how many of them are already in use.
     return this.memory.reserveReplies(Math.max(collectedMax, replyBytes), replyBytes, this.resume);
   }
 

@@ -18,6 +18,7 @@ export type MemberRequest =
       readonly learner: boolean;
     }
   | { readonly what: 'promote' | 'remove'; readonly id: string }
+  // If `id` is null, the leader chooses the most up-to-date follower.
   | { readonly what: 'transfer'; readonly id: string | null };
 
 export interface UserMemberRequest {

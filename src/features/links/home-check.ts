@@ -48,8 +48,8 @@ export class HomeCheck implements WriteGate {
   }
 
   /**
-   * Releases the writes, because all linked clusters have answered. It does nothing until the homes
-   * are known, since there may be links that we haven't seen yet.
+   * Releases the writes, because all linked clusters have answered or the time is up. It does
+   * nothing until the homes are known, since there may be links that we haven't seen yet.
    */
   end(): void {
     const { hold } = this;
@@ -61,6 +61,7 @@ export class HomeCheck implements WriteGate {
 
   /** Returns true if this write must wait. */
   holds(spec: SpecBase, args: Args): boolean {
+    // mayWriteCopied() is true if the command may write keys that other clusters copy from us.
     return !this.areHomesKnown || mayWriteCopied(this.group.state.homes, spec, args);
   }
 

@@ -113,6 +113,8 @@ export class LinkReaders {
     }
     const prefixStateOf = prefixStatesIn(sharedSettings, asked.source);
     const line = linkChanges.newLine();
+    // `asked.linked` has all of the link's prefixes, whereas `asked.prefixes` only has those whose
+    // keys the reader wants now.
     const all = new Set([...asked.linked, ...Object.keys(known?.prefixes ?? {})]);
     // Compute each prefix's new state. called() adds this reader to it, unless the reader is
     // refused. settled() recomputes the home of a prefix that the reader no longer links.

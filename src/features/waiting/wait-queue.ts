@@ -178,7 +178,7 @@ export class WaitQueue implements HandOutListener, WriteTrigger {
     this.lostNodes = new LostNodes(parts);
   }
 
-  /** Forgets all waits when the leadership is lost. `term` changes with every leadership. */
+  /** Takes the term in which this node leads, or null, and forgets all waits if that changed. */
   leads(term: number | null): void {
     if (this.term === term) return;
     this.term = term;
@@ -224,11 +224,14 @@ export class WaitQueue implements HandOutListener, WriteTrigger {
    * example because this node is not the leader.
    */
   async change(request: WaitChanges): Promise<WaitAnswer | undefined> {
+    // `ended` lists the waits that have timed out or are `withdrawn`. A withdrawn wait must not
+    // take an element, for example because its client has left.
     const { owner, begun, ended, ...changes } = request;
     const { withdrawn = this.unchecked(owner, ended), appliedIndex = Number.POSITIVE_INFINITY } =
       changes;
     const { group } = this.parts;
     const { lostNodes } = this;
+    // A new leader is only ready once it has applied every acknowledged write.
     if (!group.isLeader || !(lostNodes.isReady || (await lostNodes.ready()))) return undefined;
     // A node is informed once it has applied everything that was handed out to its clients before
     // the leader gave up on it.
@@ -341,6 +344,7 @@ export class WaitQueue implements HandOutListener, WriteTrigger {
     const keyspace = group.keyspace();
     const { reads } = spec.waiting!;
     if (reads !== undefined) {
+      // The command also runs if its consumer was last seen before this time, to reset `idle`.
       const seenMs = isNew ? group.clockMs - seenIntervalMs : 0;
       return reads.actsAtOnce(keyspace, args, keys[0]!.database, seenMs);
     }

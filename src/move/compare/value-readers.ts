@@ -89,6 +89,7 @@ async function readStream(ask: Ask, key: Buffer): Promise<Parts> {
   for (const group of listOf(groups).map(fieldsOf)) {
     const name = group.get('name') as Buffer;
     progress.push([name, group.get('last-delivered-id')!]);
+    // XPENDING needs a limit, and this one is high enough to return all pending entries.
     const count = String(Number(group.get('pending')) + 1);
     for (const entry of listOf(await ask('XPENDING', key, name, '-', '+', count))) {
       const [id, consumer, , deliveries] = listOf(entry);

@@ -108,6 +108,7 @@ export class TargetCommands {
     // `kindMax` is the highest RDB value type code that the target can read.
     const { isValkey, kindMax } = targetNamed(this.target)!;
     if (name === 'hsetex') {
+      // The cluster always sends `hsetex key PXAT time FIELDS 1 field value`.
       const [, key, , time, , , field, value] = words as readonly Buffer[];
       const expire = ['HPEXPIREAT', key!, time!, 'FIELDS', '1', field!];
       return kindMax >= expiringFieldsKind ? [['HSET', key!, field!, value!], expire] : null;
@@ -116,6 +117,7 @@ export class TargetCommands {
     if ((name === 'xidmprecord' || name === 'xnack') && kindMax < releasedEntriesKind) {
       loseParts(this.verdict, database, words[1]!, [newerParts[name]]);
       if (name === 'xidmprecord') return [];
+      // The cluster always sends `xnack key group FAIL IDS 1 id RETRYCOUNT count FORCE`.
       const [, key, group, , , , id, , count] = words as readonly Buffer[];
       const delivery = ['TIME', '1', 'RETRYCOUNT', count!, 'FORCE', 'JUSTID'];
       // Older servers have no ownerless entries, so a placeholder consumer claims the released one.

@@ -92,6 +92,7 @@ export class FollowerServer {
   }
 
   private refusal({ remoteAddress }: Socket): string | null {
+    // withoutMapping() turns an IPv4-mapped address, such as ::ffff:127.0.0.1, into plain IPv4.
     const isLocal = isLoopback(withoutMapping(remoteAddress ?? '127.0.0.1'));
     if (this.options.login.password === '' && !isLocal) return protectedText;
     return this.followers.size < moveLimits.followersMax
@@ -153,6 +154,7 @@ export class FollowerServer {
   private async currentCopy(): Promise<FullCopy> {
     await this.begin();
     const { log, options } = this;
+    // A snapshot is too old once the changes since it was taken exceed half of the backlog.
     if (!this.copy?.isUsable(log, log.end - options.backlogBytes / 2)) {
       this.copy = new FullCopy(log, options.source);
     }
@@ -184,6 +186,7 @@ export class FollowerServer {
     this.takenOverAt = place;
   }
 
+  /** Sends all followers a command that belongs to no database, and so needs no SELECT. */
   private writeAlone(command: Command): void {
     this.log.writeAlone(command);
     this.send();

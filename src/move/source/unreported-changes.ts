@@ -20,6 +20,7 @@ export interface UnreportedOptions {
   readonly reader: Pick<SourceReader, 'ask' | 'names'>;
   readonly keys: Pick<CommandKeys, 'isForeignWrite' | 'isWrite'>;
   readonly scope: Scope;
+  /** The SCAN pattern of the keys to import, or null for all keys. */
   readonly match: string | null;
   /** Whether SCAN knows the option TYPE. */
   readonly canScanTypes: boolean;

@@ -45,6 +45,7 @@ export class ForwardedSocket extends Duplex {
 
   /** Asks the forwarding node to confirm delivery. Must be called before the response ends. */
   askForReceipt(): void {
+    // Release 0.7.0 can't confirm delivery, and omits `sendsReceipt`.
     this.awaitsReceipt = this.sender.sendsReceipt === true;
   }
 

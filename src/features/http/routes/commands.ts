@@ -58,6 +58,7 @@ const ofClient: ReadonlySet<string> = new Set([
 ]);
 
 function refuseConnectionCommands(args: Args): void {
+  // Decode at most 100 bytes, which is more than any name in the lists above.
   const name = args.text(0, 100).toLowerCase();
   const isOther =
     name === 'client' && args.count > 1 && !ofClient.has(args.text(1, 100).toLowerCase());
@@ -143,10 +144,15 @@ function encoderFor({ request }: Exchange): (reply: Reply) => string {
 function sendWithToken(exchange: Exchange, json: string): void {
   const { caller, response, server } = exchange;
   const applied = server.report.raftNumbers().lastApplied;
+  // `seenIndex` is the newest log index whose effects the client has seen on another node.
   const token = String(Math.max(applied, caller.client.seenIndex));
   sendText(response, 200, 'application/json', json, { 'upstash-sync-token': token });
 }
 
+/**
+ * Runs a command and sends its reply. First, syncWith() ensures that the command will see
+ * everything that the request's `upstash-sync-token` header covers.
+ */
 async function runOne(exchange: Exchange, command: Args): Promise<void> {
   await syncWith(exchange);
   const reply = throwIfError(await new RoutedCommands(exchange).one(command));

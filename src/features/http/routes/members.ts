@@ -81,6 +81,7 @@ async function change(exchange: Exchange, order: MemberRequest): Promise<void> {
   const untilMs = clock.monotonicMs() + retryMsMax;
   // This also checks the permissions of the user, whichever node is the leader.
   let error = await here();
+  // A MOVED reply becomes status 421, which here means that this node isn't the leader.
   let isRefused = error?.status === 421 || error?.status === 503;
   while (isRefused && clock.monotonicMs() < untilMs) {
     const leader = group.nodes().find(({ role }) => role === 'leader');

@@ -71,6 +71,8 @@ function merge(all: readonly PastChanges[], count: number): PastChanges {
   for (const change of all.flatMap(({ changes }) => changes)) {
     const position = positionOf(change);
     const known = merged.get(position);
+    // `sender` only identifies the client by its node and number. `client` holds its details, if
+    // the reporting node has them.
     const isMore = change.sender !== null && !known?.client;
     if (known === undefined || isMore) merged.set(position, change);
   }

@@ -38,6 +38,7 @@ export interface JobOrder {
   /** The key pattern, percent-encoded. */
   readonly match: string;
   readonly db?: number;
+  // Limits the job to keys of this Redis type, such as `hash`.
   readonly type?: string;
   /** The new TTL in milliseconds, for `expire`. */
   readonly ttlMs?: number;
@@ -57,6 +58,7 @@ export interface Job {
   /** The key pattern, percent-encoded. */
   readonly match: string;
   readonly db: number;
+  // The Redis type that the job is limited to, or null for all types.
   readonly type: string | null;
   /** The new TTL in milliseconds, for `expire`. */
   readonly ttlMs: number | null;

@@ -58,6 +58,8 @@ export const ftDropIndex: SearchCommand = {
     const args = new Arguments(call.words.filter((word) => word !== ''));
     const deletesKeys = args.takes('DD');
     if (args.hasMore) throw args.unknown('FT.DROPINDEX');
+    // This looks up the index, and throws the given error if there is none. `named.text` is its
+    // stored definition.
     const named = call.open(unknownIndex);
     // Delete the definition last, so that the command can be retried after an error.
     if (deletesKeys) await deleteKeys(call, named);

@@ -13,7 +13,9 @@ export interface Entry {
 }
 
 export interface Results {
+  /** The number of results before LIMIT is applied. */
   readonly total: number;
+  /** The number of entries in this reply. */
   readonly count: number;
   /** Every entry must have the same properties set to null. */
   readonly entryAt: (nth: number) => Entry;

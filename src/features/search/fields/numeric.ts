@@ -17,6 +17,7 @@ export class NumericField extends Field<readonly number[]> {
     this.readFlags(args, ['SORTABLE', 'UNF', 'NOINDEX', 'INDEXMISSING']);
   }
 
+  /** Returns the field's numbers in this key, or null if any value isn't a valid number. */
   read(key: KeyReader): number[] | null {
     const numbers = key.values(this.at, 'numbers').map(parseNumber);
     return numbers.some(Number.isNaN) ? null : numbers;

@@ -54,9 +54,11 @@ export class SearchIndex {
   private readonly prefixes: readonly Uint8Array[];
 
   constructor(
+    /** The index's definition, as it is stored in the log. */
     text: string,
     readonly meter: Meter,
     readonly keyspace: () => StreamedView,
+    /** A random seed for hashing terms, so that clients can't choose words that collide. */
     seed: number,
   ) {
     const definition = definitionOf(text, meter);
@@ -195,6 +197,7 @@ export class SearchIndex {
   private covers(keyspace: StreamedView, record: number): boolean {
     return (
       record < keyspace.recordLimit &&
+      // Indexes only cover database 0.
       keyspace.isLiveIn(record, 0) &&
       keyspace.typeOf(record) === typeCodes[this.definition.keyType] &&
       this.hasPrefixOf(keyspace, record)

@@ -87,6 +87,7 @@ function skip(view: DataView, start: number, end: number, word: string): number 
   let at = start >>> 0;
   for (const last = end - 5; at <= last; at += 4) {
     const four = view.getInt32(at, true);
+    // A byte is zero where both letters match. The mask drops bit 0x20, which is a letter's case.
     const letters = ((four ^ first) | (view.getInt32(at + gap, true) ^ second)) & 0xdfdfdfdf;
     const found = zerosIn(letters) | zerosIn(four ^ 0x5c5c5c5c) | zerosIn(four ^ 0x84848484);
     if (found !== 0) return at + ((31 - Math.clz32(found & -found)) >>> 3);

@@ -87,6 +87,10 @@ export class Checks {
     return this.running.has(id) || this.running.size < shardLimits.checksMax;
   }
 
+  /**
+   * Handles askAll()'s request on each member: starts or renews the check, and returns this node's
+   * findings. Returns null if the request is invalid or too many checks are running.
+   */
   answer(details: unknown): NodeFindings | null {
     const { clock, random, monitors, clusterMap } = this.server;
     const { data } = requestShape.safeParse(details);
@@ -108,6 +112,8 @@ export class Checks {
       commands,
       isCut,
       findings: [...findings.values(), ...findingsOfNode(this.server)],
+      // The number of commands with keys per client program, which is identified by its host, user
+      // and client library.
       programs: [...programs],
       // The client programs that have read the slot map, as cluster clients do.
       mapReaders: [...clusterMap.readers.programs],

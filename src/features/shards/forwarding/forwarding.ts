@@ -24,6 +24,7 @@ export function createForwarding({ server, machine, config, use }: FeatureHost, 
   const receiver = new Receiver(server.clock, log, (socket) => use(http).serveForwarded(socket));
   return {
     receiver,
+    // A shard only forwards requests if it shares its users, and is neither restored nor removed.
     otherShards: () => (forwardsHttp(log.state) ? forwarder.current() : null),
     check() {
       forwarder.check();

@@ -108,6 +108,7 @@ export async function checkTarget(
         'upgrade their nodes, and send TGCACHE RAISE-LEVEL to both',
     );
   }
+  // The target read its clock between our two readings, so the clocks differ by at least this much.
   const apartMs = Math.round(Math.max(beforeMs - facts.unixMs, facts.unixMs - own.unixMs));
   if (apartMs > shardLimits.clockDifferenceMsMax) {
     throw new MoveFailure(

@@ -112,6 +112,10 @@ export class PeerConnections {
     return [['second_secret_shards', [...new Set(names)].sort().join(',')]];
   }
 
+  /**
+   * Starts our side of a handshake. `key` is the shards' secret key, and `isDialer` is true if this
+   * node opened the connection.
+   */
   proof(key: string, isDialer: boolean): PeerProof {
     const { secrets, random } = this.parts;
     return new PeerProof(
@@ -123,6 +127,7 @@ export class PeerConnections {
 
   /** Connects to one of the shard's nodes that knows a leader, preferring the leader itself. */
   async connect(shard: Destination, key = this.parts.log.known().key): Promise<PeerConnection> {
+    // A shard lists its leader first, and the sort below only moves failed addresses to the end.
     const before = this.failed.get(shard.id);
     const rank = (node: HostPort) => Number(before?.has(formatHostPort(node)) ?? false);
     const reasons = new Map<string, string>();
@@ -168,6 +173,7 @@ export class PeerConnections {
       if (own === null) {
         throw new ShardError('ERR it belongs to other shards, or has another cluster-secret');
       }
+      // The node replies to our proof with its shard's ID.
       const found = await send(own).then(String, (cause) => {
         throw new NotReady(expected(cause).message, { cause });
       });

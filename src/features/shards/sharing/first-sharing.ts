@@ -38,6 +38,10 @@ export interface SharingPlan {
   }[];
 }
 
+/**
+ * What a shard reports before sharing starts: its standing, the settings that would be shared, the
+ * nodes that are too old to share users, and a digest of its `requirepass`.
+ */
 type Unshared = ShardMethods['unshared']['result'];
 
 export function unsharedOf({ store, facts, group }: FirstSharingParts): Unshared {
@@ -51,6 +55,7 @@ export function unsharedOf({ store, facts, group }: FirstSharingParts): Unshared
 export async function share(parts: FirstSharingParts, isDryRun: boolean): Promise<SharingPlan> {
   const { log, store, peers, exchange } = parts;
   const shards = otherShards(await log.current());
+  // This throws if this shard is restored or removed.
   checkMember(store.standing);
   const others = await Promise.all(shards.map((shard) => askUnshared(parts, shard)));
   const wasShared = [store, ...others.map(({ standing }) => standing)].some(
@@ -72,6 +77,7 @@ export async function share(parts: FirstSharingParts, isDryRun: boolean): Promis
       );
     });
   }
+  // Sync with every shard until it has the shared users. Epoch 0 means that it doesn't yet.
   const { missing } = await exchange.confirm(({ epoch }) => epoch > 0);
   if (missing.length === 0) return { wasShared, shards: plan };
   throw new ShardError(`UNCERTAIN sharing has begun, but ${missing[0]!.reason}; it will follow`);

@@ -47,6 +47,7 @@ export interface OrderResult {
 /** The addresses at which the other shards answered the census, by shard ID. */
 type Places = ReadonlyMap<string, Destination>;
 
+/** In checkMember() and isMember(), a member is a shard that is neither restored nor removed. */
 export class SharingOrders {
   constructor(private readonly parts: OrderParts) {}
 
@@ -164,6 +165,7 @@ export class SharingOrders {
     // surviving shards do it instead.
     const hasOnlyLosses = lost.length > 0 && all.every(({ isRestored }) => !isRestored);
     if (!all.some(sharesUsers) || !(store.standing.news.isRestored || hasOnlyLosses)) return;
+    // With `true`, sync() may adopt a restored shard's users, which it normally ignores.
     const answers = [];
     for (const place of places.values()) {
       answers.push(await peers.using(place, (other) => exchange.sync(other, true)));
@@ -180,6 +182,7 @@ export class SharingOrders {
     const { exchange, peers, facts } = this.parts;
     await this.current();
     const hasTls = facts.present().nodes[0]!.tls !== null;
+    // We don't know whether the address is a TLS port. If this shard uses TLS, try that first.
     const nodes = (hasTls ? [address, null] : [null]).map((tls) => ({ ...address, tls }));
     const place = { id: null, name: 'that was named', nodes };
     await peers.using(place, (other) => exchange.sync(other, true));
