@@ -38,6 +38,7 @@ export function addLinkCommands(program: Command): void {
     .option(
       '--rate <SIZE>',
       'maximum bytes per second, such as 5mb; 0 for no limit',
+      // Nodes accept a rate of up to 12 digits.
       size(0, 1e12 - 1),
     )
     .option('--replace', "replace or delete this cluster's existing keys under the prefixes")
@@ -122,6 +123,7 @@ async function add(given: string, options: JsonOptions & LinkOptions): Promise<v
   if (options.json) return print(JSON.stringify(row));
   // A link `waits` if it isn't connected or has an error. `server` is null unless it is connected.
   if (row.state === 'waits') {
+    // asTyped() replaces TGCACHE LINK's keywords, such as REPLACE, with the matching flags.
     const why = row.error === null ? '' : `: ${asTyped(row.error)}`;
     print(
       'the link was saved, but ' +

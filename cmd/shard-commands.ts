@@ -141,6 +141,7 @@ async function add(given: string, options: JsonOptions): Promise<void> {
 }
 
 async function rebalance(options: MoveOptions & { dryRun?: true }): Promise<void> {
+  // With null instead of the name of a shard to empty, this plans to balance all shards.
   const moves = await planMoves(anyShardOf(options), null, say, options.evict);
   if (!options.dryRun) await runMoves(anyShardOf(options), moves, say, options.evict);
   const verb = options.dryRun ? 'Would move' : 'Moved';
@@ -155,6 +156,7 @@ async function cancel(options: JsonOptions): Promise<void> {
 }
 
 async function repair(options: JsonOptions & RepairOptions): Promise<void> {
+  // Add the shards in --dir, because a shard that has lost its data can't find the others.
   const via = [...options.via, ...(await localShardAddresses(options, print))];
   const [got, dropped, kept] = options.dryRun
     ? ['would get', 'would drop', 'would keep']
@@ -181,6 +183,8 @@ async function repair(options: JsonOptions & RepairOptions): Promise<void> {
     );
   };
   let unchanged = 'Nothing was changed';
+  // The last callback runs if a restored shard refused our login, and so was sent the current
+  // users. That can happen even in a dry run.
   await repairShards(anyShardOf(options), { ...options, via }, onResult, () => {
     unchanged = 'The restored shards received the current users. Nothing else was changed';
   });

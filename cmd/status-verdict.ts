@@ -33,6 +33,7 @@ export function summaryOf(nodes: readonly NodeStatus[]): Summary {
 export function withProblems(table: string, nodes: readonly NodeStatus[]): string {
   const problems = findingsIn(nodes).map(({ cause, remedy }) => `Problem: ${cause} ${remedy}`);
   const last = leaderOf(nodes)?.verification;
+  // `not checked` means that the check ran, but couldn't compare every node's data.
   const result = last?.result === 'not checked' ? 'incomplete' : last?.result;
   const checked = last ? [`Last consistency check: ${result} (${duration(last.ageMs)} ago)`] : [];
   const notices = noticesIn(nodes).map(({ nodes: ids, cause, remedy }) => {

@@ -12,6 +12,7 @@ export interface Verb<Options> {
   readonly argument: readonly [name: string, about: string];
   /** Each function adds a group of options. */
   readonly options: readonly ((command: Command) => Command)[];
+  /** Text to append to the verb's help. */
   readonly notes?: string;
   run(argument: string, options: Options): Promise<void>;
 }
@@ -59,6 +60,7 @@ export function addVerbs<Options, Choosing>(
     for (const add of options) add(command);
     for (const option of command.options) {
       if (parent.options.some(({ long }) => long === option.long)) continue;
+      // Give the parent its own object, so that the option stays visible in the verb's help.
       parent.addOption((Object.create(option) as Option).hideHelp());
     }
     command.action((word: string | undefined) => {

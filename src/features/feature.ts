@@ -21,7 +21,7 @@ export interface Feature<Parts extends Extension = Extension> {
   create(host: FeatureHost): Parts;
 }
 
-/** What features use of the machine. Simulated nodes have their own. */
+/** The computer's network, files and certificates. Simulated nodes provide their own. */
 export interface Machine {
   readonly network: Network;
   /** The files in which links record the names of changed keys (links/key-log.ts). */

@@ -45,11 +45,13 @@ export interface Conversation {
 /** Like ask(), but also reports how the node treated the connection before the login. */
 export async function converse(options: AskOptions): Promise<Conversation> {
   const { address, timeoutMs, tls = null } = options;
+  // There is one AUTH command per candidate password. The login succeeds if any of them does.
   const auth = authentication(options);
   const { extraTimeMs = auth.length === 0 ? 0 : loginMs } = options;
   const before = extraTimeMs === 0 ? [] : [['PING'], ...auth];
   const commands = [...before, ...options.commands];
   const session = new RespSession(address, tls);
+  // The 1 is the number of commands in the buffer.
   const sent = commands.map((command) => session.send(encodeCommand(command), 1));
   // Avoid unhandled rejections. If the connection closes, the loop throws the first error.
   void Promise.allSettled(sent);
@@ -84,6 +86,7 @@ export async function converse(options: AskOptions): Promise<Conversation> {
  * its users yet.
  */
 function answersIn(replies: readonly unknown[], first: number): unknown[] {
+  // The replies before index `first` answer our own PING and AUTH commands.
   const [, ...logins] = replies.slice(0, first);
   const answers = replies.slice(first);
   const loading = logins.find(hasCode('LOADING'));

@@ -22,6 +22,7 @@ const usualRetryMsMax = 60_000;
 const answerMs = 30_000;
 /** The pause before a retry. */
 const pauseMs = 200;
+/** The limit to assume if we can't read the cluster's `proto-max-bulk-len`. */
 const argumentBytesMax = 512 * 1024 * 1024;
 /** Errors after which the write should be retried on another node. */
 const elsewhere = /^(MOVED|CLUSTERDOWN|LOADING)\b/;

@@ -276,7 +276,7 @@ function httpAddressOf(
   return port === defaultClientPort ? { host, port: port + httpPortOffset } : null;
 }
 
-/** Returns the answer of the leader or, without a leader, of the node with the newest log. */
+/** Returns the answer of the leader, or else of the node with the highest commit index. */
 function newestAnswer(answers: readonly Answer[]): Answer | undefined {
   const leader = leaderOf(answers.map(({ status }) => status));
   const known = answers.filter(({ members }) => members.length > 0);
@@ -353,6 +353,7 @@ export async function unjoinedMembers(
     .map((id) => withoutAnswer({ id, address: null, http: null }, 'unjoined').status);
 }
 
+/** Captures the ID, host, port, flags and master's ID from a line of CLUSTER NODES. */
 const nodeLine = /(\S+) (\S+):(\d+)@\S* ?(\S*) ?(\S*)/g;
 
 /**

@@ -21,7 +21,10 @@ const schema = z.object({
   version: z.literal(1),
   /** Number of nodes that the cluster has ever had. */
   nodes: z.int().min(1).max(nodesMax),
-  /** Whether nodes have joined since the cluster was formed. Absent means false. */
+  /**
+   * Whether nodes must join the cluster instead of forming it, because it has gained nodes or was
+   * restored or recovered. Absent means false.
+   */
   hasGrown: z.boolean().optional(),
   /**
    * The IDs of the nodes that `cluster scale` has removed or is removing. IDs are never reused,

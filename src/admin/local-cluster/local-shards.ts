@@ -140,6 +140,7 @@ export async function formShards(
       names[at + 1],
     );
   }
+  // With null instead of the name of a shard to empty, planMoves() balances all shards.
   await runMoves(nodes, await planMoves(nodes, null, say), say);
   writeShardsFile(dir, { names, isFormed: true });
 }

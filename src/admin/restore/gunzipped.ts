@@ -19,6 +19,7 @@ export async function* gunzipped(
     yield start;
     yield* { [Symbol.asyncIterator]: () => pieces };
   }
+  // Every gzip file starts with these two bytes.
   if (start[0] !== 0x1f || start[1] !== 0x8b) return yield* all();
   try {
     // The callback can be empty, because errors from either stream surface when we read.

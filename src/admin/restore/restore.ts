@@ -50,6 +50,7 @@ export async function readBackup(
     onProgress(head, reader.position);
   }
   const { index: lastIncludedIndex, term: lastIncludedTerm } = head;
+  // The Raft membership is a placeholder, because finishRestore() only checks the index.
   const configuration = { voters: [], outgoing: [], learners: [], members: [] };
   const meta = { lastIncludedIndex, lastIncludedTerm, configuration };
   return { head, digest: reader.digest, machine: finishRestore(restorer, meta) };
@@ -77,6 +78,7 @@ export async function restoreInto(
     throw new TgError('INVARIANT', 'the state of a backup was changed before it was restored');
   }
   const paused = pauseLinks(machine);
+  // `members` is only for `recover`, which records the cluster's former members in the marker.
   await directory.begin({ by: 'restore', members: [] }, machine.keyspace.usedBytes);
   await directory.deleteContents();
   const opened = await directory.open();

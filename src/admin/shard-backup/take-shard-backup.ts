@@ -34,7 +34,8 @@ export async function takeShardBackup(
       const { name: path } = directory.output(file);
       operator.say(`Saved shard ${name} to ${path} (${sizeText(bytes)}, log index ${index})`);
     }
-    // done() tells a shard that its backup is stored, so that it can report the backup's age.
+    // done() tells a shard that its backup is stored, so that it can report the backup's age. A
+    // `FixedShard` has an open snapshot, which `source` downloads.
     const record = ({ name, source }: FixedShard) =>
       source.done().catch(({ message }: Error) => {
         operator.say(`The backup is complete, but ${name} could not record its time: ${message}`);
@@ -78,6 +79,7 @@ function fileOf({ name, id }: FixedShard, all: readonly FixedShard[]): string {
 }
 
 async function* textOf(manifest: Manifest): AsyncGenerator<Uint8Array, void, void> {
+  // Keep each slot range on a single line.
   const text = JSON.stringify(manifest, null, 2).replace(/\[\s+(\d+),\s+(\d+)\s+\]/g, '[$1, $2]');
   yield Buffer.from(`${text}\n`);
 }

@@ -32,6 +32,7 @@ export function checkFit(
     if (maxmemory === 0 || needed <= freeBytes) return [];
     const refusal = `nothing was moved: shard ${name} would receive ${sizeText(needed)}`;
     const excess = sizeText(needed - freeBytes);
+    // Count the shard's existing slots too, by treating them as a move to itself.
     const kept = sizeOf('protectedBytes', [...arriving, { from: name, to: name, slots }]);
     if (kept > maxmemory) {
       throw new CommandError(

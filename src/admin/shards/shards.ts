@@ -74,6 +74,7 @@ export interface ShardsReport {
   readonly shards: readonly ShardRow[];
   readonly unservedSlots: SlotRanges;
   readonly contestedSlots?: SlotRanges;
+  /** The names of the users, function libraries and settings that differ between shards. */
   readonly differentUsers: readonly string[];
   readonly differentLibraries?: readonly string[];
   readonly differentSettings?: readonly string[];
@@ -87,7 +88,7 @@ export const pollMs = 100;
 
 /**
  * Sends a command to one of these nodes. It may be retried, so it must be safe to run twice. Throws
- * CommandError if it fails.
+ * CommandError if it fails. leaderRequest() only supplies the addresses, login and timeout here.
  */
 export async function sendCommand(
   nodes: NodeFinder,

@@ -24,7 +24,7 @@ export type RecordedChange = {
   valueStart: number;
 };
 
-/** Positions of the 8-byte numbers at the start of a record. */
+/** Positions of the 8-byte numbers at the start of a change's header. */
 const At = { index: 0, timeMs: 1, ttlMs: 2, valueBytes: 3 } as const;
 /**
  * Positions of the 4-byte numbers that follow. `place` is the change's number within its log entry,
@@ -89,7 +89,10 @@ class Piece {
   }
 }
 
-/** Returns the size of a record, rounded up so that the next one is aligned. */
+/**
+ * Returns the size of a stored change whose key and value together take `heldBytes`. It is rounded
+ * up so that the next change is aligned.
+ */
 function recordBytes(heldBytes: number): number {
   return headBytes + Math.ceil(heldBytes / 8) * 8;
 }
@@ -126,7 +129,7 @@ export class ChangeRing {
   private pieces = 1;
   /** Offset of the newest change in its piece; -1 if there is none. */
   private newestAt = -1;
-  /** The names of events that occurred so far. A record contains the index of its name. */
+  /** The names of the events so far. A stored change contains the index of its event's name. */
   private readonly events: string[] = [];
 
   constructor(
@@ -143,6 +146,10 @@ export class ChangeRing {
     return this.newest.last;
   }
 
+  /**
+   * Appends a change from log entry `index`. Its key is the range of `key` from `start` to `end`,
+   * or null if the change affects whole databases.
+   */
   add(index: number, noted: RecordedChange, key: Uint8Array | null, start = 0, end = 0): void {
     const keyBytes = end - start;
     const { value, valueStart } = noted;
@@ -337,7 +344,7 @@ export class Cursor {
     return new Cursor(this.events, this.piece, this.at);
   }
 
-  // The position of the current change.
+  // The members below describe the current change.
 
   get position(): Position {
     return this.piece.positionAt(this.at);
@@ -348,6 +355,7 @@ export class Cursor {
     return this.events[this.piece.bytes[this.at + Byte.event]!]!;
   }
 
+  /** The Unix time of the change, according to the log. */
   get timeMs(): number {
     return this.piece.numbers[this.at / 8 + At.timeMs]!;
   }
@@ -357,6 +365,7 @@ export class Cursor {
     return known(this.piece.numbers[this.at / 8 + At.ttlMs]!);
   }
 
+  /** The length of the value after the change, or of the deleted value. Null if it isn't known. */
   get valueBytes(): number | null {
     return known(this.piece.numbers[this.at / 8 + At.valueBytes]!);
   }
@@ -409,6 +418,7 @@ export class Cursor {
     return this.piece.bytes[this.at + Byte.database]!;
   }
 
+  /** The buffer that contains the key at `keyStart`, followed by any stored value. */
   get bytes(): Uint8Array {
     return this.piece.bytes;
   }

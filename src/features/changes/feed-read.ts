@@ -46,6 +46,7 @@ export interface FeedReadParts {
    * cluster can be detected.
    */
   readonly log: number;
+  /** The shard that marks identify. Its ID is null if the cluster isn't a shard. */
   readonly shard: { readonly id: string | null };
   /** Called when the read has ended, with or without an answer. */
   readonly onEnd: () => void;
@@ -110,6 +111,7 @@ export class FeedRead implements Reader {
     // While existing keys remain to be sent, `from.due` is the next record plus 1.
     this.record = isLoading(from) ? from.due - 1 : null;
     this.isDue = this.record !== null;
+    // `fromBegin` is the place of a new reader, which has no keys or log position yet.
     this.begunIndex = from === fromBegin ? group.appliedIndex : from.index;
     this.ended = new Promise((resolve) => {
       this.resolve = resolve;
@@ -174,7 +176,10 @@ export class FeedRead implements Reader {
     return work;
   }
 
-  /** Receives a new change while the read waits. Ends the read if it is full. */
+  /**
+   * Receives a new change while the read waits, and returns the units of work that it took. Ends
+   * the read if it is full.
+   */
   take(change: Cursor): number {
     const work = this.consider(change);
     if (!this.isEnded && this.isFull) this.close(null);
@@ -287,6 +292,7 @@ export class FeedRead implements Reader {
     this.packed ??= new PackedChanges(position);
     this.packed.add(cursor, position);
     this.skipped = 0;
+    // Packing a change counts as two units of work, and long keys cost extra.
     return 2 + Math.floor(cursor.keyBytes / bytesPerWork);
   }
 
@@ -378,11 +384,15 @@ export class FeedRead implements Reader {
   private endComplete(): void {
     this.hasAll = true;
     this.givePacked();
+    // markBehind() returns a place after both our last entry and all changes up to this index.
     this.giveEvent('mark', markBehind(this.last, this.parts.group.appliedIndex));
     this.close(null);
   }
 
-  /** Ends an answer after which more entries follow. */
+  /**
+   * Ends an answer after which more entries follow. A `place` entry gives the client an ID past the
+   * keys and changes that were just skipped, so that its next read doesn't check them again.
+   */
   private endPartial(): void {
     if (this.skipped > 0) this.giveEvent('place', this.currentPlace);
     this.close(null);

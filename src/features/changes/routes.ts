@@ -149,10 +149,12 @@ class EventStream implements ChangeConsumer {
 
 function refusalOf(why: NoReader, status: NodeStatus): HttpError {
   if (why === 'full') return busy('too many others follow changes');
+  // `not-now` means that this node may not have every acknowledged write yet.
   if (why === 'not-now') return busy(feedRefusalCause(status));
   return new HttpError(410, `too old: ${endings['too-old']}`);
 }
 
+/** Returns the error message for an invalid position, or null if it is valid. */
 function positionFault(text: string): string | null {
   const isValid = positionIn(withoutLabel(text)) !== null;
   return isValid ? null : 'after must be the id of an event, or the index of a log entry';
@@ -198,6 +200,7 @@ async function giveChanges(exchange: Exchange<Parts>): Promise<void> {
   });
   const reader = await changes.follow(wanted, caller.client.session.user, after, stream);
   if (typeof reader === 'string') throw refusalOf(reader, server.group.status);
+  // Discard any request body.
   request.resume();
   // From now on, the server treats this client like a subscriber: one that is waiting for events.
   caller.client.session.follows = true;

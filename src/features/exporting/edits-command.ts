@@ -49,6 +49,7 @@ export function editsCommand(parts: EditsParts): LocalSpec {
     },
     (client, args, reply) => {
       if (!client.user.readsAll(parts.table.named('dump')!)) return reply.error(needsAllKeys);
+      // Read at most 64 bytes of the position. `$` means now, for which `after` is undefined.
       const [log, text = ''] = args.text(2, 64).split(':');
       const after = log === '$' ? undefined : positionIn(text);
       const wanted = keysIn(args);
@@ -87,6 +88,7 @@ async function read(
   for (const [database, key] of wanted) batch.addWhole(database, key);
   let last = after ?? now;
   for (; cursor.isAtChange && !batch.isFull; cursor.step()) {
+    // A reply has no form for SWAPDB, so the reader must copy all keys again.
     if (cursor.event === 'swapdb') {
       batch.encoded.clear();
       return client.reply.error(tooOld);
@@ -124,6 +126,10 @@ class EditBatch {
     return this.checked >= limits.editsAtOnceMax || this.bytes >= changeLimits.feedBytesMax;
   }
 
+  /**
+   * Adds a change from the ring. Its event is `whole` if the key's current state must be sent,
+   * `edit` if the ring holds commands for it, and otherwise `flushdb` or `flushall`.
+   */
   add(cursor: Cursor): void {
     const { event, database, bytes, keyStart, keyBytes, heldBytes, position } = cursor;
     this.checked++;

@@ -47,6 +47,7 @@ function inTime<T>(
  * reading waits until memory for the body has been reserved from it.
  */
 export class Bodies {
+  /** For each request passed to keep(), a getter for its body, or null until that is read. */
   private readonly kept = new WeakMap<IncomingMessage, (() => Uint8Array) | null>();
 
   constructor(private readonly clock: Pick<Clock, 'after'>) {}
@@ -125,6 +126,7 @@ export class Bodies {
         const wider = Buffer.allocUnsafeSlow(size);
         bytes.copy(wider, 0, 0, end);
         bytes = wider;
+        // Point the arguments at the new buffer, without shifting their offsets.
         args.rebase(wider, 0);
       }
       piece.copy(bytes, end);

@@ -89,6 +89,7 @@ function listenersOf(host: FeatureHost): readonly HttpListener[] {
   const listener = new HttpListener(server, {
     ...httpListen,
     ...commonOptions(host),
+    // These count as this node's own names when a request's Host header is checked.
     names: advertised.flatMap((address) => (address === null ? [] : [address.host.toLowerCase()])),
     // If the operator has configured the address (`httpIsAsked`), the node must not start without
     // it.
@@ -99,6 +100,7 @@ function listenersOf(host: FeatureHost): readonly HttpListener[] {
   return [listener];
 }
 
+/** Returns the response for a client that the TLS port refuses, such as for using plain text. */
 function refusalText(reason: string): string {
   const body = `${JSON.stringify({ error: reason })}\n`;
   const lines = [

@@ -86,6 +86,10 @@ export class HttpListener implements ClientListener {
     },
     (request, response) => this.take(request, response),
   );
+  /**
+   * Accepts the sockets. It has no read `buffer`, because `http` reads from them itself. Its
+   * `refusal` hook accepts every connection, and makeRoom() closes idle ones if there are too many.
+   */
   private readonly listener: Listener;
   private readonly connections = new Map<Socket, Connection>();
   private readonly router: Router;
@@ -188,6 +192,10 @@ export class HttpListener implements ClientListener {
     this.connected(socket as unknown as Socket);
   }
 
+  /**
+   * Passes a socket to the HTTP server. Returning null tells `listener` that we need no callback
+   * for its bytes.
+   */
   private connected(socket: Socket): null {
     this.connections.set(socket, new Connection(this.server, socket));
     socket.once('close', () => {
@@ -252,8 +260,10 @@ export class HttpListener implements ClientListener {
   ): Promise<void> {
     // A request through a proxy may contain the absolute URL.
     request.url = request.url!.replace(/^https?:\/\/[^/?]*/i, '');
+    // `member` is the calling page's origin if another cluster member served that page, or null.
     const member = memberOriginOf(this.server, request);
     const origin = member ?? allowedOrigin(this.server, request);
+    // Set the CORS headers. Only a member's page is allowed to use the login cookie.
     if (origin !== null) allowReading(response, origin, member !== null);
     if (origin !== null && request.method === 'OPTIONS') return answerPreflight(request, response);
     const [path, query = ''] = splitOnce(request.url, '?');
@@ -268,6 +278,7 @@ export class HttpListener implements ClientListener {
     const own = route.hasOwnClient === true ? connection.newCaller() : null;
     let known = own;
     const exchange: Exchange = {
+      // routes.ts fills this in with the state of the feature that added the route.
       parts: null,
       server,
       request,
@@ -286,6 +297,7 @@ export class HttpListener implements ClientListener {
       },
     };
     try {
+      // On routes without a login, refuseForeignPage() prevents cross-site request forgery.
       if (route.access === 'user') {
         exchange.caller.isOfConsole =
           sender?.isOfConsole ?? (member !== null || isConsoleRequest(request));
@@ -350,6 +362,7 @@ export class HttpListener implements ClientListener {
   /** Answers a request that is malformed, too long or too slow. Nothing after it can be parsed. */
   private refuseUnread(error: UnreadError, socket: Socket): void {
     if (error.rawPacket?.[0] === tlsFirstByte && !isEncrypted(socket)) {
+      // withoutMapping() turns an address such as ::ffff:192.0.2.1 into plain IPv4.
       this.options.refusals?.refused(tlsAtPlainPort, withoutMapping(socket.remoteAddress ?? ''));
     }
     const connection = this.connections.get(socket);

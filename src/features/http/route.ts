@@ -97,7 +97,10 @@ export const shardParameter: Parameter = {
     'the node. Commands with keys always go to their owner.',
 };
 
-/** Returns whether the route covers one shard, which the parameter `shard` can choose. */
+/**
+ * Returns whether the route covers one shard, which the parameter `shard` can choose. Imports and
+ * routes for a single key don't, because each key goes to the shard that owns it.
+ */
 export function takesShard({ path, access }: Route): boolean {
   if (access !== 'user' || path.includes('{key}') || path === '/v1/import') return false;
   return path.startsWith('/v1/') || ['/', '/pipeline', '/multi-exec'].includes(path);

@@ -131,7 +131,10 @@ export class ChangeTimes {
     };
   }
 
-  /** Returns the index of the first note that includes this change. */
+  /**
+   * Returns the index of the first note that includes a change. `changes` is the counter's current
+   * value, and `ago` is the number of changes since that one.
+   */
   private firstSince(changes: number, ago: number): number {
     let [low, high] = [0, this.notes.length];
     while (low < high) {

@@ -180,7 +180,10 @@ export class MetricHistory {
   }
 }
 
-/** Answers the request `last-hour` of another node. */
+/**
+ * Answers another node's `last-hour` request, whose `details` are the number of rows that it wants.
+ * Returns undefined if that number is invalid.
+ */
 export function rowsFor(hour: MetricHistory, details: unknown): MetricRows | undefined {
   const count = Number(details);
   const isCount = Number.isInteger(count) && count > 0 && count <= inspectionLimits.metricRowsMax;

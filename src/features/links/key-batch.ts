@@ -15,6 +15,7 @@ import { linkLimits } from './limits.js';
 
 export class KeyBatch {
   count = 0;
+  /** The keys in RESP. `true` allows late replies, and the empty callback ignores error replies. */
   private readonly encoded = new ReplyBuffer(() => {}, true);
   /**
    * Prevents duplicates. It maps each key in the batch to the members that were added, or to null
@@ -78,6 +79,7 @@ export class KeyBatch {
     // member has changed, for example because only the key's TTL did.
     const { memberCommands } = typeOfValue(keyspace, record);
     const withoutNames = changed.length > 0 ? null : [];
+    // If the commands cover other members too, commandsFor() adds those to `sent`.
     const commands = memberCommands
       ? memberCommands.commandsFor(keyspace, record, changed, sent)
       : withoutNames;

@@ -56,6 +56,7 @@ export type Reason = (typeof reasons)[number];
 export const isPending = (home: Home | null): boolean =>
   home?.epoch === 0 && home.line === undefined;
 
+/** Returns the name of the link that last wrote the prefix's keys, if any. */
 const writerOf = (home: Home | null) => home?.link ?? home?.via.at(-1);
 
 /**
@@ -98,6 +99,7 @@ export function settled(state: PrefixState): PrefixState {
   return { ...state, home: { ...home, home: links[0]!, epoch: 0, via: [] } };
 }
 
+/** Leaves the lineage, and records in `past` its last epoch and whether we were the home. */
 function left(state: PrefixState): PrefixState {
   const { own, home, past } = state;
   if (home === null) return state;
@@ -184,6 +186,7 @@ export function forced(
   return settled(entered(state, { home: state.own, epoch, via: [], line }));
 }
 
+/** Sets the current home, and forgets any earlier home role that `past` has recorded. */
 function entered(state: PrefixState, home: Home): PrefixState {
   return { ...state, home, past: { epochs: state.past.epochs } };
 }

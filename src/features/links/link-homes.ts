@@ -55,6 +55,7 @@ export class LinkHomes {
 
   constructor(
     private readonly link: string,
+    /** All of the link's prefixes, including those whose keys it doesn't currently supply. */
     linked: readonly string[],
     private readonly parts: LinkHomesParts,
   ) {

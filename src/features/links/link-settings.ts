@@ -1,6 +1,6 @@
 /**
- * Parses the shared settings in which links keep their state. Prefixes appear in them in the form
- * that encodePrefix() produces.
+ * Parses the shared settings in which links keep their state. Prefixes are percent-encoded in them,
+ * so `a b:` appears as `a%20b:`.
  *
  * - `link-name` is this cluster's name.
  * - `link:NAME` defines the link from another cluster.
@@ -118,6 +118,7 @@ export function isWhole(settings: Settings, prefix: string): boolean {
   const known = homesIn(settings).get(prefix);
   if (known?.home === ownName(settings) || known?.isLast === true) return true;
   if (known === undefined || known.epoch === 0) return false;
+  // A link's position lists the prefixes that it has copied completely.
   return [...linksIn(settings).keys()].some(
     (link) => positionOf(settings, link)?.prefixes.includes(prefix) ?? false,
   );

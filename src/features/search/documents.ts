@@ -86,6 +86,7 @@ export interface KeyReader {
   readonly workBytes: number;
   /** Returns true if the field exists. As in Redis, a JSON null or an empty array counts. */
   has(at: Locator): boolean;
+  /** Returns a field's values as strings. `type` selects the JSON types that are accepted. */
   values(at: Locator, type: keyof typeof kindsByType, from?: TextStart): string[];
   /** Returns false if there is no vector of this length. */
   readVector(at: Locator, into: VectorBuffer): boolean;
@@ -248,6 +249,7 @@ const kindsByType = {
   numbers: ['integer', 'number'],
 };
 
+/** A `Place` is a value's location in the document. The value starts at `at` in its `bytes`. */
 class JsonReader extends BoundedReader implements KeyReader {
   readonly fieldDueMs = 0;
   // `Work` counts the steps of evaluating paths, and throws a Refusal above its limit.
@@ -284,6 +286,7 @@ class JsonReader extends BoundedReader implements KeyReader {
         const text = this.text(bytes, 0, bytes.length, from);
         if (text !== null) values.push(text);
       }
+      // Count each value as four path steps, so that PATH_STEPS_MAX also limits their number.
       reader.work.add(4);
     });
     return values;

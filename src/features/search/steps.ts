@@ -18,6 +18,7 @@ export function* sorted<Item>(
   order: Comparator<Item>,
   most = items.length,
 ): Steps<Item[]> {
+  // Sorting compares each item several times, so a step sorts less than a full batch.
   if (items.length <= BATCH / 4) return [...items].sort(order).slice(0, most);
   const half = items.length >>> 1;
   const first = yield* sorted(items.slice(0, half), order, most);

@@ -53,6 +53,7 @@ export class LeaderHold {
     try {
       await log.catchUp();
       while (mover.isHandingOver && clock.monotonicMs() < untilMs) {
+        // Wait until the shard's state may have changed, or for `shardRetryMs` at most.
         await log.nextChange(shardLimits.shardRetryMs);
       }
       if (mover.isHandingOver) throw new ShardError('TRYAGAIN a hand-over of slots does not end');

@@ -21,10 +21,12 @@ import {
 const digestOf = (text: string) => createHash('sha256').update(text).digest('hex').slice(0, 32);
 
 export class OwnFacts {
+  /** Caches `usersDigest`. `version` changes whenever the users or their passwords do. */
   private known = { version: '', digest: '' };
 
   constructor(
     private readonly parts: Pick<Server, 'acl' | 'group' | 'live' | 'report' | 'sharedSettings'>,
+    /** Provides the shards that have gone silent. */
     private readonly news: { readonly silent: readonly string[] },
   ) {}
 

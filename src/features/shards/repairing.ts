@@ -120,9 +120,12 @@ export class Repairs {
     let changes: ReturnType<typeof changesOf>;
     try {
       // Log the other shards' news, which includes their addresses. Otherwise, two shards whose
-      // addresses changed at the same time couldn't find each other.
+      // addresses changed at the same time couldn't find each other. The census starts with our own
+      // news, which we skip.
       for (const news of first.all.slice(1)) await log.learn(news);
+      // If necessary, adopt the newest surviving shared users, and start a new epoch for them.
       await orders.repair(first, taker.places);
+      // confirmed() repeats the census, and throws TRYAGAIN if any slots have moved.
       changes = await this.reclaim(await taker.confirmed(await this.endSteps(taker, first)));
     } catch (error) {
       if (expected(error).code !== 'TRYAGAIN') throw error;
@@ -165,6 +168,7 @@ export class Repairs {
     let census = await taker.again(first);
     for (let round = 0; round < 2 && stepEndings(census).length > 0; round++) {
       for (const { at, rule, details } of stepEndings(census)) {
+        // `at` is the shard that must log the rule. It has no entry in `places` if it is this one.
         const place = taker.places.get(at);
         if (place === undefined) await log.apply(rule, details);
         else await peers.using(place, (other) => other.apply(rule, details));
@@ -181,6 +185,7 @@ export class Repairs {
   private async reclaim(census: Census) {
     const { log, group } = this.parts;
     const before = log.known();
+    // Here, `facts` is what rules need to know about the keyspace, such as its time and level.
     const [next, answer] = rules.reclaim(before, census, group.state.shards.facts);
     if (answer !== Answer.ok) throw new ShardError(answer);
     if (before.isRestored || claimsOf(next) !== claimsOf(before))

@@ -100,6 +100,7 @@ export class Settlement implements KeyListener {
       else client.whenSent(settle);
     };
     // Check right after the write, so that losing a later reply isn't mistaken for losing this one.
+    // `clients` is the iteration's last stage, in which replies are written to the sockets.
     clock.endOfIteration(() => clock.nextIteration(check), 'clients');
   }
 
@@ -138,6 +139,7 @@ export class Settlement implements KeyListener {
    */
   private isLost(client: Client, commands: number): boolean {
     if (client.hasLostReplies) return true;
+    // `hasFailed` means that the connection ended with an error, such as a reset.
     return client.hasFailed && this.returnsOnReset && client.commands === commands;
   }
 
@@ -194,6 +196,7 @@ export class Settlement implements KeyListener {
     return isDone;
   }
 
+  /** Puts back all elements that an earlier process of this node has left unsettled. */
   private async takeBack(owner: string): Promise<void> {
     if (this.takenBack.has(owner)) return;
     this.takenBack.add(owner);
@@ -233,6 +236,7 @@ export class Settlement implements KeyListener {
 
   // KeyListener
 
+  /** Called for a flush or a swap, with its database and SWAPDB's second database. */
   databases(...moved: readonly [DatabaseEvent, number, number]): void {
     this.moved.push(moved);
   }

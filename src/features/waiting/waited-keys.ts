@@ -103,8 +103,9 @@ export class WaitedKeys {
       this.count(waiters, group, 1);
     }
     this.waits.set(client, wait);
-    // Log a cluster's very first wait immediately, because it may never end. The leader warns when
-    // it evicts keys without a TTL, which may be jobs, but only once the log shows that the cluster
+    // Log a cluster's very first wait immediately, because it may never end. Blocking only protects
+    // the keys that clients wait on, and a queue may keep its jobs' data in other keys. So the
+    // leader warns when it evicts keys without a TTL, but only once the log shows that the cluster
     // is used for queues.
     if (!this.parts.group.keyspace().names.hasWaitedFor) this.remember(spec, args, words);
     return () => {

@@ -55,6 +55,7 @@ interface Opened {
 
 export class ClusterChanges implements KeysAndChanges {
   private sink: ChangeSink | null = null;
+  /** Turns changes into commands that the followers can run. Null until admit() is called. */
   private commands: TargetCommands | null = null;
   /** Where the last batch ended. Null before the first batch and after changes were lost. */
   private last: Pick<EditBatch, 'position' | 'index'> | null = null;

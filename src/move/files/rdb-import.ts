@@ -72,6 +72,10 @@ export class RdbImport implements FileImport {
     await sender.set(source, ['RESTORE', key, due, payload, 'ABSTTL', ...replace]);
   }
 
+  /**
+   * Handles a record that isn't a key. A `field` is metadata, such as `redis-ver`. Without
+   * `takesFunctions`, the other records are ignored too, including module data.
+   */
   private async takeOther({ type, name, content }: RdbOther): Promise<void> {
     const { line, options, sender } = this;
     if (type === 'field' || !options.takesFunctions) return;

@@ -200,6 +200,7 @@ export class Follower {
 
   private async latest(): Promise<number> {
     if (!(this.link instanceof EventLink)) return this.options.latestOffset();
+    // Wait until all earlier changes are known. The callback keeps finish() from timing out.
     await this.link.latest(() => this.count(0));
     return this.changes!.position.offset;
   }
@@ -283,6 +284,7 @@ export class Follower {
 
   private async connect(): Promise<ReplicaLink | EventLink> {
     const { announce, checkHistory, from, latestOffset, source, unreported } = this.options;
+    // We don't need the offset, but this throws if the source has become a replica.
     await latestOffset();
     if (announce === null) return EventLink.open(source, unreported);
     const known = this.changes?.position ?? from;
@@ -307,7 +309,9 @@ export class Follower {
     this.state = 'waiting for the snapshot';
     const isWanted = (database: number, key: Uint8Array) =>
       scope.databaseOf(database) !== null && scope.isWanted(key);
+    // Pass null as the verdict, because load() records the keys that can't be imported.
     const content = new RdbContent(isWanted, Date.now(), null);
+    // Note which values are large, so that later commands on them are kept for replay.
     content.onKey = ({ database, key, valueBytes }) => large.expect(database, key, valueBytes);
     const spool = await Spool.create(`${progress.file}.copy-${process.pid}`);
     try {
@@ -389,6 +393,7 @@ export class Follower {
     large.forgetOffsets();
     if (this.needsCheck) await this.check(content);
     else progress.write(cluster, null);
+    // Everything is copied again, so clear the lost keys and the miscellaneous (`other`) losses.
     for (const kind of ['key', 'other'] as const) verdict.resolveAll(kind);
     for (const name of content.modules) if (!isAboutIndexes(name)) loseModuleData(verdict, name);
     const sender = new KeySender(this.sendCopy(offset), {
@@ -414,6 +419,8 @@ export class Follower {
     copier.forgetDatabase();
     if (this.hasOthers) {
       this.state = 'deleting keys that the source does not have';
+      // If both the snapshot and the source are empty, deleteMissing() throws instead of deleting
+      // keys, because the source may have restarted without its data files.
       const hadKeys = content.keysIn.size > 0;
       for (const database of scope.databases) await copier.deleteMissing(database, hadKeys);
     }

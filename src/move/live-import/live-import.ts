@@ -203,6 +203,7 @@ class LiveImport {
       );
     }
     await this.checkClients();
+    // This throws if a source has keys in a database that the cluster doesn't have.
     if (!isKnown && options.acceptLoss !== true) await audit.refuseOtherDatabases();
     for (const line of await differentSettings(readers, cluster)) this.say(line);
     for (const part of this.parts) {
@@ -269,6 +270,7 @@ class LiveImport {
       target: this.server.target,
       address: listen === undefined ? null : listenAddress(listen),
       listenPassword,
+      // `prepare` starts the stream of the cluster's changes that the old server will follow.
       takeOver: canSwitch
         ? (id, offset, prepare) =>
             part!.follower!.takeOver(id, offset, () => this.approve().then(prepare))
@@ -307,6 +309,7 @@ class LiveImport {
       );
       if (leftOut > 0) this.say(`${leftOut} keys are left out:`);
     }
+    // This returns warnings if the cluster's settings would affect the imported keys.
     const changes = await changesBySettings(this.cluster!, content);
     if (changes !== null) await this.options.operator.confirm(changes);
   }
@@ -380,6 +383,7 @@ class LiveImport {
       return;
     }
     const steps = await this.switchSteps();
+    // If the import's user lacks permissions for these steps, first explain how to grant them.
     const first = await rightsFor(steps, this.sources[0]!, this.readers[0]!);
     this.say([...first, [`To switch ${how}:`, ...steps].join('\n  ')].join('\n'));
   }

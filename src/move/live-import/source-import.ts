@@ -76,6 +76,8 @@ export class SourceImport {
       saved !== null && (await writer.knows(saved.cluster)) && (await mayContinue(saved));
     this.cluster = isKnown ? saved.cluster : await writer.newSessions();
     this.position = isKnown && this.restore(saved) ? saved.position : null;
+    // `saved.source` is the source's last `run_id`, which reveals a restart that may have lost
+    // data. With --replace, we leave it unset to skip that check.
     if (isKnown && !replaces) this.progress.source = saved.source;
     return isKnown;
   }

@@ -90,6 +90,7 @@ export class Follower {
     private readonly parts: FollowerParts,
   ) {
     this.isLoggedIn = parts.login.password === '';
+    // The parser applies lower size limits until the client has logged in.
     this.parser.authenticated = this.isLoggedIn;
     this.parser.queryBytesMax = moveLimits.followerQueryBytesMax;
     socket.on('drain', () => {
@@ -245,6 +246,7 @@ export class Follower {
     const { log, note, takeOver } = this.parts;
     this.parts.admit();
     const id = args.text(1);
+    // PSYNC numbers the stream's bytes from 1, whereas positions in the log start at 0.
     const next = Number(args.text(2)) - 1;
     if (args.count > 3 && args.is(3, 'FAILOVER')) {
       this.state = 'waiting';

@@ -158,7 +158,8 @@ export class SourceReader {
 
   /**
    * Returns a reply for each command. Error replies are Error objects. Throws CommandError if the
-   * source refuses the login, or was never reached.
+   * source refuses the login, or was never reached. aboutSource() makes TLS errors mention the
+   * source's flags, such as --source-cacert.
    */
   async ask(database: number, commands: readonly (readonly Word[])[]): Promise<Reply[]> {
     for (;;) {
@@ -252,6 +253,7 @@ export function fieldsOf(reply: Reply): ReadonlyMap<string, Reply> {
   return new Map(list.flatMap((name, at) => (at % 2 === 0 ? [[String(name), list[at + 1]!]] : [])));
 }
 
+/** `time` is PTTL's reply as of `nowMs`, or PEXPIRETIME's reply if `nowMs` is null. */
 function stateIn(payload: Reply, time: Reply, nowMs: number | null, offsets: Offsets): FoundState {
   for (const reply of [payload, time]) {
     if (!(reply instanceof Error)) continue;

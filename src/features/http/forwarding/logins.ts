@@ -21,6 +21,7 @@ export function proofOf(
     const text = Buffer.from(given, 'base64').toString('latin1');
     return { kind: 'password', hashes: [hashPassword(text.slice(text.indexOf(':') + 1))] };
   }
+  // A token has the form ID_SECRET, and only its ID is forwarded.
   if (acl.tokenLogin(given)?.user === user) return { kind: 'token', id: given.split('_', 1)[0]! };
   if (cookie === undefined) return { kind: 'certificate' };
   return { kind: 'password', hashes: [...acl.passwordsOf(user).passwords], cookie };
@@ -37,6 +38,8 @@ export function loginOfSender(
   const isShown = () => {
     if (proof.kind === 'token') return acl.tokens.userOf(proof.id) === name;
     if (proof.kind !== 'password') return proof.kind === 'certificate' || acl.defaultIsOpen;
+    // A browser login ends at `untilMs`, or when a logout revokes one of `ids`, which identify its
+    // cookie and the key that signed it.
     const { untilMs = Number.POSITIVE_INFINITY, ids = [] } = proof.cookie ?? {};
     if (untilMs < clock.wallMs() || ids.some((id) => acl.logouts.has(id))) return false;
     const { noPassword, passwords } = acl.passwordsOf(user);

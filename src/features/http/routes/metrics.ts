@@ -170,6 +170,8 @@ const families: readonly Family[] = [
   counter('expired_fields', 'Hash fields that expired.', keyspace('expiredMembers')),
   counter('evicted_keys', 'Keys evicted to stay within the limits.', keyspace('evicted')),
   counter(
+    // A key that clients block on is normally protected from eviction, but a job queue may keep its
+    // data in other keys too.
     'evicted_keys_without_ttl',
     'Keys without a TTL (possibly jobs) evicted since a client first blocked on a queue.',
     keyspace('evictedWithoutTtl'),
@@ -302,6 +304,7 @@ function commandTimes({ usage, table }: Server): readonly Timed[] {
   return [...groups].map(([group, histogram]) => [histogram, { group }]);
 }
 
+/** The histograms. `raftTimes` is null until the node has a log. */
 const timeFamilies: readonly TimeFamily[] = [
   {
     name: 'tgcache_command_duration_seconds',
@@ -333,6 +336,7 @@ function bucketsOf(name: string, [histogram, labels = {}]: Timed) {
     labels: { ...labels, ...more },
   });
   return [
+    // atMost() counts the samples up to a duration in microseconds.
     ...bounds.map((le) => value('bucket', histogram.atMost(le * 1e6), { le })),
     value('bucket', histogram.total, { le: '+Inf' }),
     value('sum', histogram.totalUs / 1e6),

@@ -26,7 +26,10 @@ export interface RecordedEvent {
   command: number;
   /** Whether the key did not exist before. */
   isNew: boolean;
-  /** The client (clients/senders.ts) and the number of its node; 0 if no client is known. */
+  /**
+   * The number that the client's node gave it, or 0 if the client isn't known. `node` is that
+   * node's index in a table of node IDs in key-history.ts.
+   */
   sender: number;
   node: number;
 }
@@ -140,6 +143,7 @@ export class HistoryRing {
   /** Unix time in milliseconds since which the ring holds all changes. */
   get sinceMs(): number {
     if (this.count <= this.capacity) return this.beganMs;
+    // The ring is full, so position `count` wraps around to the oldest change.
     return Math.max(this.beganMs, this.read(this.count).timeMs);
   }
 

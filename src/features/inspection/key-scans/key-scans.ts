@@ -30,6 +30,7 @@ export interface KeyScanFilter {
 /** Called for each selected key. */
 export type KeyVisitor = (keyspace: StreamedView, record: number) => void;
 
+/** The ASCII code of `*`. */
 const star = 42;
 /** This many bytes of a key's name cost as much as visiting one more record. */
 const bytesPerRecord = 1024;
@@ -42,7 +43,7 @@ export class KeyScan {
   isWhole = false;
   private rests = false;
   private readonly match: Uint8Array | null;
-  /** The code of the type; null for all types. */
+  /** The type's code, or null for all types. An unknown type gets -1, which matches no key. */
   private readonly type: number | null;
 
   constructor(
@@ -93,6 +94,7 @@ export class KeyScan {
 interface Waiting {
   readonly scan: KeyScan;
   readonly isOver: () => boolean;
+  /** Receives true if the scan has paused or finished, and false if it is no longer needed. */
   readonly resolve: (isThere: boolean) => void;
   readonly reject: (error: unknown) => void;
 }

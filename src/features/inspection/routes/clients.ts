@@ -41,6 +41,7 @@ function shownWait(wait: ClientWait, rights: QueueRights): ClientWait {
   return {
     ...wait,
     keys: keys.map(encodeName),
+    // `moreKeys` counts the keys that the client is blocked on, but that aren't listed.
     moreKeys: wait.moreKeys + wait.keys.length - keys.length,
     group: showsGroup ? encodeName(wait.group) : null,
   };
@@ -53,6 +54,7 @@ async function giveClients(exchange: Exchange): Promise<void> {
   const { byNode, silent } = await collect(server, 'clients', { count, match }, clientsIn);
   const rights = new QueueRights(exchange);
   const rows: ClientRow[] = [];
+  // This adds up the connections that have the same client name and host.
   const groups = new ClientGroups();
   let [total, found] = [0, 0];
   for (const [node, some] of byNode) {

@@ -111,8 +111,9 @@ export async function runKeyScan(
 }
 
 /**
- * Returns a cursor that names the last row of a page. The next page begins after that row, even if
- * keys have changed in between.
+ * Returns a cursor that identifies the last row of a page. The next page begins after that row,
+ * even if keys have changed in between. `rank` is the size or expiry time to sort by, and `head` is
+ * the key's name. If a long name was truncated, `hash` is the hash of the whole name.
  */
 function cursorOf({ rank, head, hash }: Ranked): string {
   return `${rank}/${encodePart(head)}${hash === null ? '' : `/${hash}`}`;
@@ -146,6 +147,7 @@ async function listInOrder(
   let shown = 0;
   for (; shown < found.length && !rows.isFull; shown++) {
     const { record } = found[shown]!;
+    // Skip keys that have been removed since the scan found them.
     if (isStillAt(keyspace, found[shown]!, caller.client.database)) rows.add(keyspace, record);
   }
   const page: Omit<OrderedKeyPage, 'keys'> = {

@@ -43,6 +43,7 @@ function rowOf(node: string, command: SlowCommand, isSeen: boolean): SlowCommand
     ms: microseconds / 1000,
     command: cause.command,
     words: isSeen ? words.map(encodePart) : null,
+    // This is the number of arguments that the slow log didn't keep.
     moreWords: cause.argumentCount - words.length,
     client: clientName,
     address,

@@ -52,6 +52,10 @@ export class Phrase implements Condition {
     return found;
   }
 
+  /**
+   * Assumes that all `among` candidates match. Each costs KEY_WORK to read its key, plus one unit
+   * of work per word in an average row.
+   */
   *estimate({ rows }: IndexView, among: number): Steps<Estimate> {
     yield;
     return { rows: among, work: among * (KEY_WORK + rows.words / (rows.count || 1)) };
@@ -81,6 +85,7 @@ export class Phrase implements Condition {
     while (text.hasMore && this.matched < this.words.length) {
       if (this.leftBytes <= 0) return false;
       const from = text.at;
+      // skipPast() returns true if it finds the first word within the next STEP_BYTES.
       if (this.matched === 0) this.matched = Number(text.skipPast(this.words[0]!, STEP_BYTES));
       else {
         const word = text.nextWord();

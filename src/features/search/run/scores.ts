@@ -10,6 +10,7 @@ import { NO_TERM } from '../store/dictionary.js';
 import { PAGE_LENGTH, PAGE_MASK, PAGE_SHIFT } from '../store/pages.js';
 import type { RowSet } from '../store/row-set.js';
 
+/** BM25's usual parameters for term frequency saturation and document length normalization. */
 const [K1, B] = [1.2, 0.75];
 /**
  * Partial scores are rounded to multiples of this, so that their sum doesn't depend on the order of
@@ -18,6 +19,7 @@ const [K1, B] = [1.2, 0.75];
 const GRAIN = 2 ** -32;
 
 export class Scores {
+  /** Each term's weight from `scored`, multiplied by its inverse document frequency. */
   private readonly weights = new Map<string, number>();
   /** The average number of words per row. */
   private readonly usualWords: number;

@@ -138,6 +138,7 @@ export class Vectors {
       const pageEnd = first - (first % rowsPerPage) + rowsPerPage;
       // Rows that are near each other are copied together.
       while (to < rows.length && rows[to]! < pageEnd && rows[to]! - rows[to - 1]! <= 2) to++;
+      // `bytes` is the kernel's memory, in which the stored vectors go at offset VECTORS_AT.
       bytes.set(this.view(first, rows[to - 1]! - first + 1), VECTORS_AT);
       this.scanCopied(probe, rows, from, to, receiver);
     }
@@ -167,6 +168,7 @@ export class Vectors {
       const lengths = length * probe.length;
       // By the Cauchy-Schwarz inequality, the true dot product is within this much of `product`.
       const doubt = probe.length * error + probe.error * (length + error) + TOLERANCE * lengths;
+      // Each distance is `base - factor * product`. For example, L2 is |a|^2 + |b|^2 - 2ab.
       const base = isL2 ? length * length + probe.length * probe.length : 1;
       const factor = isL2 ? 2 : isCosine && lengths > 0 ? 1 / lengths : 1;
       const middle = base - factor * product;

@@ -70,6 +70,7 @@ class QueryParser {
     return { condition: filter ?? (nears.length === 0 ? nothing : everything), nears, scored };
   }
 
+  /** Parses alternatives separated by `|`. `scope` has the text fields that plain words search. */
   private union(scope: TextScope): Parsed {
     const nears = this.nears.length;
     const sequences = [this.sequence(scope)];
@@ -118,6 +119,7 @@ class QueryParser {
     const { scanner } = this;
     if (scanner.take(/@/y)) return this.inFields(scope);
     const number = scanner.take(patterns.negativeNumber);
+    // Search for a negative number as a word. `true` asks for an exact match, without stemming.
     if (number !== null) return scope.word(number[0], true);
     const sign = scanner.take(/[-~]/y);
     if (sign !== null) return this.signed(scope, sign[0] === '~');

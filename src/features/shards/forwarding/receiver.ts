@@ -46,6 +46,7 @@ export class Receiver {
       const { state } = this.log;
       if (!sharesUsers(state)) return reply.error('ERR it does not share its users');
       if (state!.isRestored) return reply.error(restoredError);
+      // SEND is followed by the user's login as JSON, and then by the pieces of the HTTP request.
       const { data } = senderShape.safeParse(jsonIn(args.text(4)));
       if (data === undefined) return reply.error('ERR its version does not know this login');
       const request = Array.from({ length: args.count - 5 }, (_, at) =>
@@ -63,6 +64,7 @@ export class Receiver {
     if (socket === undefined) return reply.error('ERR no request is running');
     this.repliedAtMs.delete(client);
     if (!args.is(3, 'DONE')) return this.replyWithPiece(client, socket);
+    // Report the response as delivered. Only the first call counts, so forget() can't undo this.
     socket.settle(true);
     this.forget(client);
     return reply.ok();

@@ -47,6 +47,7 @@ const shared = {
 export function moveCommands(parts: MoveCommandParts): LocalSpec[] {
   const cancel = async () => {
     await parts.log.current();
+    // A null name stops all migrations.
     return parts.log.apply('stop', { name: null, outcome: 'cancelled', message: '' });
   };
   return [
@@ -113,6 +114,7 @@ function rangeOf(...words: readonly [string, string]): SlotRange {
 async function migrate(parts: MoveCommandParts, requests: readonly Request[]): Promise<string> {
   const { log, random } = parts;
   const state = await log.current();
+  // An `Order` describes one migration. Its `bytes` are filled in once the slots are measured.
   const wanted = requests.map(({ node, slots, mayEvict }): Order => {
     const target = state.shards.find((shard) =>
       shard.nodes.some(({ id }) => redisNodeId(nodeOfShard(shard.id, id)) === node),
@@ -121,6 +123,7 @@ async function migrate(parts: MoveCommandParts, requests: readonly Request[]): P
     return { name: random.bytes(20).toString('hex'), to: target.id, slots, bytes: 0, mayEvict };
   });
   // Try the rule without logging it. If it refuses, the state is unchanged and `answer` says why.
+  // Here, `facts` is what rules need to know about the keyspace, such as its time and level.
   const [planned, answer] = rules.plan(state, { orders: wanted }, parts.group.state.shards.facts);
   if (planned === state) throw new ShardError(answer);
   const sizes = await measureSlots(parts);
@@ -195,6 +198,7 @@ async function listMoves({ log, mover }: MoveCommandParts, client: Client): Prom
   if (failure) return client.reply.error(failure.message);
   const { state } = log;
   if (state === null) return client.reply.array(0);
+  // A shard lists its leader first.
   const leaderOf = (id: string) => redisNodeId(nodeOfShard(id, shardOf(state, id)!.nodes[0]!.id));
   const rows = mover.statuses(state).map((move, nth) =>
     fieldsOf({

@@ -46,10 +46,12 @@ export class LogoutExchange {
     );
   }
 
+  /** Stores the logouts that another shard has sent. */
   async take(logouts: SettingPairs): Promise<true> {
     const { acl, clock, group } = this.parts;
     // `share` changes shared settings without a permission check.
     const outcome = await acl.share(() => acl.logouts.addOfShard(logouts, clock.wallMs()));
+    // Null means success. There is no client command to refuse, so the arguments are empty.
     if (outcome !== null) throw new ShardError(changeRefusal(outcome, group, new Args()));
     return true;
   }
