@@ -27,6 +27,7 @@ export async function startCluster(
   const { restore } = options;
   // Load the restore code only if it is needed, because it pulls in much of the server.
   const restoring = restore === undefined ? null : await import('./restore.js');
+  // `shards` has one local cluster per shard, or is null if the cluster isn't sharded.
   const shards = await (restoring?.restoreShards(restore!, options, print) ??
     prepareShards(options, print));
   const clusters = shards ?? [await prepareCluster(options, print)];
@@ -35,12 +36,15 @@ export async function startCluster(
   // --detach, closing the terminal ends this process but must not stop the nodes.
   if (!options.detach) interrupt.stopOnHangup();
   const beganMs = performance.now();
+  // The callback runs once every cluster has a leader. It lets restored shards serve again, or
+  // turns new clusters into shards and divides the slots among them.
   const started = await startNodes(clusters, interrupt, async () => {
     if (restoring !== null) await restoring.resumeShards(shards!, print);
     else if (shards !== null) await formShards(options, shards, print);
   });
   const tookMs = performance.now() - beganMs;
   const { cluster, nodes } = started[0]!;
+  // This tells the shards each other's current addresses, and returns their status.
   const rows = shards && (await connectShards(shards));
   const table = rows ? shardsTable(rows) : statusTable(nodes);
   const { client, http } = cluster.places[0]!;

@@ -14,7 +14,9 @@ import { StopSignals } from './stop-signals.js';
 import { say, terminal } from './terminal.js';
 
 export interface ExportOptions extends NodesOptions {
+  /** The Redis or Valkey version that must be able to read the export, such as `valkey9`. */
   readonly for?: TargetName;
+  /** The password that replicas must send to `export serve`. */
   readonly listenPassword?: string;
   /** The size of the replication backlog in bytes, for `export serve`. */
   readonly backlog?: number;
@@ -25,6 +27,7 @@ export interface ExportOptions extends NodesOptions {
 const marks = ['REDIS', 'VALKEY'].map((text) => Buffer.from(text));
 
 export async function exportFile(file: string, options: ExportOptions): Promise<void> {
+  // `-` means standard output, and checkOutput() throws if that is a terminal.
   if (file === '-') checkOutput();
   else await checkBackupTarget(file, 'an RDB file', marks);
   const target = options.for ?? 'redis7.0';
@@ -62,6 +65,7 @@ export function serveKeys(listen: string, options: ExportOptions): Promise<void>
   const request = {
     nodes: nodesOf(options),
     operator: terminal(),
+    // With null, the format is chosen from what the replicas say they can read.
     target: options.for ?? null,
   };
   return exportLive({ ...options, ...request, listen }, () => new StopSignals().promise);

@@ -64,6 +64,7 @@ export async function localShardAddresses(
   for (const dir of options.connect === undefined ? (shardDirs(options.dir) ?? []) : []) {
     const cluster = LocalCluster.open(dir, { login: options, say });
     const [place] = cluster.running();
+    // The name is null if the cluster isn't a shard, or if none of its nodes responds.
     if (place === undefined || (await shardNameAt(cluster.nodes)) === null) continue;
     addresses.push(formatHostPort(place.client));
   }

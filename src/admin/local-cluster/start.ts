@@ -18,7 +18,9 @@ export interface StartOptions extends Pick<LoginOptions, 'user' | 'password'> {
   /** Undefined if neither --tls nor --no-tls was given. */
   readonly tls: boolean | undefined;
   readonly dir: string;
+  /** The path of the nodes' configuration file. */
   readonly config: string | undefined;
+  /** The NAME=VALUE settings from --set. */
   readonly set: readonly string[];
 }
 

@@ -41,7 +41,10 @@ async function replacedMembers(asked: LeaderRequest): Promise<readonly string[]>
   return replaced === '' ? [] : replaced.split(',');
 }
 
-/** Falls back to any node's view of the members, for when there is no leader. */
+/**
+ * Falls back to any node's view of the members, for when there is no leader.
+ * After READONLY, a node lists the members even if it isn't the leader.
+ */
 async function listAnywhere(
   asked: LeaderRequest,
   error: Error,

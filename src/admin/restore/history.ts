@@ -14,8 +14,10 @@ import type { OpenStores } from './new-cluster.js';
 import type { CheckedDirectory } from './out-warning.js';
 import { readBackup } from './restore.js';
 
+/** A stopped node's stores. `CheckedDirectory` adds its record of consistency checks. */
 export interface History extends Pick<OpenStores, 'log' | 'snapshots'>, CheckedDirectory {
   readonly undo: UndoStore;
+  /** The node's ID. */
   readonly node: string;
   readonly clusterId: string;
 }
@@ -44,6 +46,7 @@ export async function openCurrent({ log, snapshots }: History): Promise<Replay> 
   // inspect() reads and checks the stores without changing them, and `Loading` tracks its progress.
   const { log: found, machine, replacing } = await inspect(log, snapshots, new Loading(Date.now()));
   // `replacing` is set if the snapshot replaces the whole log, so there is nothing to replay.
+  // Otherwise, the log ends with `entries`, which follow the index `beforeIndex`.
   const last = replacing === null ? found.beforeIndex + found.entries.length : 0;
   return {
     machine,

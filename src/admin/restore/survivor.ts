@@ -34,6 +34,7 @@ export async function readSurvivor(
   // `replacing` is the snapshot's metadata if that snapshot supersedes the whole stored log, which
   // a starting node would discard. There are no entries to apply in that case.
   if (replacing !== null) return { machine, term, members: replacing.configuration.members };
+  // The log ends with `entries`, which follow the index `beforeIndex`.
   await applyLog(machine, log, restored.beforeIndex + restored.entries.length, host);
   return { machine, term, members: newestMembers(restored) };
 }

@@ -65,6 +65,7 @@ function accountsOf(shards: readonly MeasuredShard[]): Account[] {
 /** Returns the migrations that bring every shard close to its target load. */
 export function planBalance(shards: readonly MeasuredShard[]): PlannedMove[] {
   const accounts = accountsOf(shards);
+  // A slot can't be split, so a shard's target is at least the weight of its largest slot.
   const largestSlot = ({ slots, weightOf }: Account) => Math.max(0, ...slots.map(weightOf));
   setGoals(accounts, sum(accounts.map(({ load }) => load)), largestSlot);
   if (accounts.every(({ surplus, goal }) => Math.abs(surplus) <= tolerance * goal)) return [];
@@ -112,6 +113,8 @@ function give(giver: Account, taker: Account): number[] {
   for (const slot of giver.slots) {
     const wanted = Math.min(giver.surplus, -taker.surplus);
     const weight = giver.weightOf(slot);
+    // A slot that overshoots `wanted` still helps if it leaves a smaller gap than before. After a
+    // slot that is too large, we stop looking if the gap is already well within the tolerance.
     if (weight < 2 * wanted) {
       given.add(slot);
       giver.load -= weight;

@@ -23,6 +23,7 @@ export const shardName = (nth: number) => `s${nth}`;
 export async function enableShards(
   nodes: NodeFinder,
   wanted?: string,
+  /** Whether the shards will share their users and settings. */
   isShared = false,
 ): Promise<string> {
   const name = wanted ?? ((await nameIn(shardOrder(nodes, 'NAME'))).name || shardName(1));
@@ -52,6 +53,7 @@ export async function addShard(nodes: NodeFinder, servers: string, name?: string
   const before = await shardStatus(nodes);
   const chosen =
     name ?? ((await nameIn(outsiderOrder(added, servers, 'NAME'))).name || freeName(before));
+  // The invitation holds an existing shard's addresses, and the secret key that all shards share.
   const invitation = await shardOrder(nodes, 'INVITE');
   await outsiderOrder(added, servers, 'JOIN', chosen, invitation).catch((error) => {
     if (!isShardAlready(error)) throw error;
@@ -63,6 +65,7 @@ export async function addShard(nodes: NodeFinder, servers: string, name?: string
     const hint = shard.isRemoved ? ": run 'tgcache-node shard disable' there first" : '';
     throw new CommandError(`that cluster is already shard ${shard.name}${hint}`);
   }
+  // This polls until the callback returns null, and throws its last message after a timeout.
   await statusWhen(added, ({ shards }) => {
     const late = shards.find(
       ({ id, report }) => ![id, ...(report?.knows ?? [])].includes(shard.id),

@@ -19,6 +19,7 @@ import {
 export interface SharingPlan {
   /** True if the shards already shared their users. */
   readonly wasShared: boolean;
+  /** The users, access tokens and settings that change on each shard, such as `the user app`. */
   readonly shards: readonly {
     readonly name: string;
     readonly added: readonly string[];

@@ -23,6 +23,7 @@ export interface NearCacheStatsReport {
   readonly kind: 'cache' | 'replica' | null;
   /** Latin1 text. */
   readonly prefix: string | null;
+  /** The client's software version. */
   readonly version: string | null;
   readonly keys: number | null;
   readonly bytes: number | null;

@@ -3,6 +3,7 @@
  */
 import type { IncomingHttpHeaders } from 'node:http';
 
+/** A key's version is a signed 32-bit integer, which its tag shows as unsigned hexadecimal. */
 export const tagOf = (version: number) => `"${(version >>> 0).toString(16)}"`;
 
 /** Returns the version that If-Match names, or null if the headers contain any other condition. */

@@ -10,9 +10,9 @@ export const httpLimits = {
   httpHeadersBytesMax: 32 * KiB,
   httpCommandsMax: 4096,
   /**
-   * Maximum depth of an array or object that is sent as an argument. Node.js 24 runs out of stack
-   * much earlier, at about 6,200, and the request then gets the same error. This limit is for
-   * versions that can go deeper.
+   * Maximum depth of an array or object that is sent as an argument. Deeper ones get status 400.
+   * In Node.js 24, JSON.stringify() already runs out of stack at about 6,200, which results in the
+   * same error. This limit is for versions that can go deeper.
    */
   httpNestingMax: 16_384,
   /** Maximum size of the replies that one request collects before they are sent as JSON. */

@@ -40,6 +40,7 @@ export const inspection: HttpFeature<Inspection> = {
   metrics: queueMetrics,
 };
 
+/** Queue libraries may store a job's data in ordinary keys without a TTL, which can be evicted. */
 const jobsEvicted =
   'evicted keys without a TTL while queues are in use, so jobs may be lost: set ' +
   'maxmemory-policy to volatile-tlru, and leave default-ttl and max-ttl unset';

@@ -143,7 +143,10 @@ class Tally {
     this.ways.set(way, (this.ways.get(way) ?? 0) + 1);
   }
 
-  /** Adds a client that reads a feed or reports about itself. */
+  /**
+   * Adds a client that reads a feed or reports about itself. `isTracked` means that it also uses
+   * CLIENT TRACKING for single keys.
+   */
   read(reader: FeedReader, mayRead: (key: string) => boolean, isTracked: boolean): void {
     // `says` is the client's latest TGCACHE NEAR report, and `fills` means that it is still loading
     // the existing keys.
@@ -171,6 +174,7 @@ class Tally {
   addInvalidations(sent: number, last: readonly Invalidation[]): void {
     this.sent += sent;
     this.lastSent.push(...last);
+    // Trimming needs a sort, so let many invalidations pile up first.
     if (this.lastSent.length > lastInvalidationsMax * 20) this.lastSent = newestOf(this.lastSent);
   }
 
@@ -226,6 +230,7 @@ export async function nearCachesFor(parts: Parts, userName: string): Promise<rea
     .slice(0, inspectionLimits.nearCachesMax);
 }
 
+/** Returns a test for whether the user may see a key's name, using the permissions for TYPE. */
 function readingOf({ table }: Parts, user: User): (key: string) => boolean {
   if (user.unrestricted) return () => true;
   const reading = table.named('type')!;
@@ -265,6 +270,7 @@ async function talliesOf(
           tally.prefixes.add(prefix);
       }
     }
+    // A null key means that all keys were invalidated.
     const seen = lastSent.filter(({ key }) => key === null || mayRead(key));
     tally.addInvalidations(sent, seen);
     await pass();

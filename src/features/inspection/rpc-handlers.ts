@@ -28,9 +28,10 @@ import { nodeFacts } from './node-facts.js';
 declare module '../../group/peer-rpc.js' {
   interface RpcMethods {
     node: { params: null; result: NodeFacts };
-    /** Takes the number of rows to return. */
+    /** Returns the node's metric history. It takes the number of samples (rows) to return. */
     'last-hour': { params: number; result: MetricRows };
     'slow-commands': { params: { count: number; order: SlowOrder }; result: SlowCommands };
+    /** Lists the busiest clients whose name, address, user or library contains `match`. */
     clients: { params: { count: number; match: string }; result: BusiestClients };
     /** Closes the client with this ID. Returns false if there is none. */
     'end-client': { params: number; result: boolean };

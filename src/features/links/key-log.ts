@@ -293,6 +293,7 @@ const endPlace = (index: number): Position => ({ index, place: 2 ** 32 - 1 });
  * Iterates over the changes. Call `load` before the first one, and whenever `needsLoad` is true.
  */
 export class KeyLogCursor {
+  /** The current change. In this file, a record is an item in the key log, not in the keyspace. */
   readonly record = new KeyRecord();
   /**
    * The current segment's contents, which stay readable here even if the log discards the segment.

@@ -16,7 +16,7 @@ import { linkLimits } from './limits.js';
 import { type Origin, type Reason, reasons } from './lines.js';
 import type { PrefixDigest } from './prefix-digest.js';
 
-/** What a reader sends with OPEN. */
+/** What a reader sends with `TGCACHE LINK-READ OPEN`, before it requests batches with NEXT. */
 export interface LinkRequest {
   /** The reader's name. */
   readonly reader: string;
@@ -36,6 +36,7 @@ export interface LinkRequest {
   readonly copies: readonly string[];
   /** If true, the source sends all keys when it no longer has the changes after the position. */
   readonly copiesAgain: boolean;
+  /** The rate limit for the source's batches, or 0 for no limit. */
   readonly bytesPerSecond: number;
   /** The homes according to the reader. */
   readonly homes: Readonly<Record<string, Home>>;
@@ -120,6 +121,9 @@ const optional =
   (check: Check): Check =>
   (found) =>
     found === undefined || check(found);
+/**
+ * Checks an object whose keys are prefixes. Null is replaced with an object that fails the check.
+ */
 const byPrefix =
   (check: Check): Check =>
   (found) =>
@@ -127,6 +131,7 @@ const byPrefix =
     Object.entries(found ?? { '': null }).every(([key, each]) => isPrefixText(key) && check(each));
 const areHomes = byPrefix((home) => isHome(home) && optional(isName)(home.line));
 const areReasons = byPrefix((reason) => reasons.includes(reason as Reason));
+/** An origin says that the keys starting with `keys` are written in `home`, as part of `prefix`. */
 const areOrigins = byPrefix(
   (all) =>
     Array.isArray(all) &&

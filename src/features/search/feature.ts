@@ -38,6 +38,7 @@ function create({ server, logger }: FeatureHost): Search {
     ] as const;
   let hasWarned = false;
   const warnOfSlowVectors = () => {
+    // This is why the WebAssembly code for vector distances failed to load, or null.
     const cause = kernelFailure();
     if (hasWarned || cause === null) return;
     hasWarned = true;
@@ -57,6 +58,7 @@ function create({ server, logger }: FeatureHost): Search {
     // Slot migrations use these sizes to check that a slot fits into its target.
     slotBytes: () =>
       indexes.all.map(({ name, index }) => ({
+        // An index belongs to the hash slot of its name.
         slot: slotOfIndex(name),
         bytes: index.meter.bytes,
         // An index is "walking" while it scans all keys to build itself.

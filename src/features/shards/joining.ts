@@ -56,6 +56,10 @@ const invitationShape = z.object({
   nodes: z.array(address.extend({ tls: address.nullable() })),
 });
 
+/**
+ * Makes this cluster the first shard. With `isShared`, the shards will share their users, so the
+ * cluster is first raised to the level that supports this.
+ */
 export async function enable(
   parts: JoiningParts,
   name: string,
@@ -92,6 +96,7 @@ export async function invite({ log, facts }: JoiningParts, isForRepair = false):
   return Buffer.from(jsonText(invitation)).toString('base64url');
 }
 
+/** Adds this cluster to existing shards. `text` is an invitation from invite(). */
 export async function join(parts: JoiningParts, name: string, text: string): Promise<string> {
   const shard = await newShard(parts, name, false);
   const { key, news, setup, scripts, inviter } = await askInviter(parts, text);
@@ -152,6 +157,7 @@ async function askInviter({ peers, facts }: JoiningParts, invitation: string) {
     async (other) =>
       [
         await other.ask('news', null),
+        // `canShare` says that this release supports shared users.
         await other.ask('setup', { canShare: true }),
         await scriptsAt(other),
       ] as const,
@@ -163,6 +169,10 @@ async function askInviter({ peers, facts }: JoiningParts, invitation: string) {
   return { key, news, setup, scripts, inviter: data };
 }
 
+/**
+ * Returns what a joining shard copies from this one, including the per-command memory and work
+ * limits (`ownLimits`). `requirepass` is a digest of that password, or null if it isn't in use.
+ */
 export function setupOf({
   sharedSettings,
   report,
@@ -214,6 +224,10 @@ async function newShard(parts: JoiningParts, name: string, isFirst: boolean): Pr
   return { id, name, repairs: 0, version: 1, isRemoved: false, ...facts.present() };
 }
 
+/**
+ * Throws if this cluster can't become a shard. `homes` has the prefixes that are linked with other
+ * clusters, which shards don't support.
+ */
 async function checkBeginning({ log, group, live }: JoiningParts, mayHaveKeys: boolean) {
   await log.catchUp();
   const error =

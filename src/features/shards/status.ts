@@ -49,6 +49,7 @@ export async function ownReport(parts: StatusParts): Promise<ShardMethods['repor
   const { group, clusterRpc, log, facts, mover } = parts;
   const leader = group.leader();
   const ofLeader = leader && (await clusterRpc.call(leader.id, 'slot-moves', null));
+  // Use a short timeout, so that a hung node can't make the shard that asked us time out.
   const names = await clusterRpc.callAll('shard-name', null, shardLimits.shardAnswerMs / 5);
   const state = await log.current();
   const {
@@ -143,6 +144,7 @@ async function askAll(parts: StatusParts) {
     const slots = report?.slots ?? slotsOf(state.owners, id);
     return { id, name, slots, nodes: nodesOf(shard), isRemoved, report, error };
   });
+  // A setup lists a shard's function libraries, settings and per-command `limits`.
   const setups = answers.flatMap(({ answer }) => ('setup' in answer ? (answer.setup ?? []) : []));
   const down = shards.filter(({ report }) => report === null || report.isRestored);
   return {

@@ -66,6 +66,7 @@ export class KeyWaits implements KeyListener {
       stream.readers.set(check, lowest);
       stream.lowestId = lower(lowest, stream.lowestId);
     }
+    // Register for changes to keys. Passing `false` unregisters.
     parts.listeners.use(this, true);
     return () => {
       for (const name of names) {
@@ -106,6 +107,7 @@ export class KeyWaits implements KeyListener {
     this.checkSoon(this.streams.values());
   }
 
+  /** Called when this shard starts or stops serving some hash slots. */
   servedSlotsChanged(): void {
     this.checkSoon(this.streams.values());
   }
@@ -120,6 +122,7 @@ export class KeyWaits implements KeyListener {
     const wasEmpty = written.size === 0;
     for (const stream of streams) written.add(stream);
     if (!wasEmpty || written.size === 0) return;
+    // `clients` is the iteration's last stage, which runs after committed entries are applied.
     this.parts.clock.endOfIteration(() => {
       const served = new Set([...written].flatMap((stream) => this.servedBy(stream)));
       written.clear();

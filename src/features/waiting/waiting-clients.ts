@@ -224,6 +224,7 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
 
   private wait(client: Client, spec: WriteSpec, args: Args): Promise<void> {
     const { timeoutAt, reads } = spec.waiting!;
+    // `timeoutAt` is the timeout's position in the arguments, counted from the end if negative.
     const at = timeoutAt < 0 ? args.count + timeoutAt : timeoutAt;
     const ms = reads?.timeoutMs(args) ?? (timeoutIn(args, at) as number);
     const kept = args.clone();
@@ -296,6 +297,7 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
     };
     this.waits.set(wait, waiting);
     this.byClient.set(client, waiting);
+    // Register for hand-outs and key changes. Passing `false` would unregister.
     listeners.use(this, true);
     listeners.use(this.settlement, true);
     if (attempt !== null) {
@@ -418,6 +420,7 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
   private leaderMayHaveChanged(): void {
     const { group, report } = this.parts;
     const { term } = report.raftNumbers();
+    // Tell the queue in which term this node is the leader, or null if it isn't.
     this.queue.leads(group.isLeader ? term : null);
     const era = `${group.leader()?.id} ${term}`;
     if (era !== this.era) {
@@ -555,12 +558,18 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
     this.serving = waiting;
   }
 
+  /** Called after a blocked client's command has run. `answer` is null if it found nothing. */
   handedOut(owner: string, wait: number, answer: string | null, attempt?: string): void {
     this.takeAnswer(owner, wait, answer, attempt);
+    // No reply follows for now, so release the push messages that handingOut() held back.
     if (this.serving?.isAnswered === false) this.serving.client.replies.end();
     this.serving = null;
   }
 
+  /**
+   * Passes a hand-out's answer to its client. `group.isCurrent` means that this node was up to date
+   * so recently that the leader can't have given up on it and put the element back.
+   */
   private takeAnswer(owner: string, wait: number, answer: string | null, attempt?: string): void {
     const served = owner === this.owner ? this.waits.get(wait) : undefined;
     if (served !== undefined && this.servingSinceMs !== null) {

@@ -33,6 +33,7 @@ export class AnyRecords implements RecordReader {
    */
   private readonly above: FileRecord[] = [];
 
+  /** `base64` decodes values as they arrive, since they may be too long for a string. */
   constructor(base64: Base64Value) {
     this.json = new JsonRecords(base64);
   }
@@ -82,6 +83,7 @@ export class AnyRecords implements RecordReader {
   /** Holds back errors until the first valid object, and then yields them and all later records. */
   private *objects(records: Iterable<FileRecord>): Generator<FileRecord> {
     for (const record of records) {
+      // For an invalid record, `fields` is the error message.
       if (this.reader === null && typeof record.fields === 'string') this.above.push(record);
       else {
         if (this.reader === null) yield* this.above;

@@ -71,6 +71,7 @@ function payloadIn(type: string, { value, base64 }: Fields): Uint8Array {
  * with the record. With `keepsKnown`, the command doesn't overwrite an existing key.
  */
 export function commandIn(given: Fields, keepsKnown: boolean): readonly Word[] {
+  // This gives the fields their canonical names, and drops unknown ones.
   const fields = withKnownNames(given);
   const [key, type, ttlMs] = [keyIn(fields), typeIn(fields), ttlMsIn(fields)];
   if (type !== 'string') {

@@ -31,7 +31,10 @@ const evictionAdvice =
 /** Throws CommandError unless everything that was selected from the file reached the cluster. */
 export async function importKeys(file: Input, options: ImportOptions): Promise<void> {
   const { confirm, print, say } = options.operator;
+  // The choice says which keys and databases to import. `isAll` means that nothing is filtered or
+  // remapped.
   const choice = new Choice(options);
+  // A pipe has no size.
   const content = file.size() === null ? null : await contentOf(file, choice, say, null);
   if (content !== null && content.leftOut > 0) {
     say(`${content.leftOut} keys will be left out, because their types are not supported:`);
@@ -44,6 +47,7 @@ export async function importKeys(file: Input, options: ImportOptions): Promise<v
       const reply = await writer.select(String(database));
       if (reply instanceof Error) throw new CommandError(`database ${database}: ${reply.message}`);
     }
+    // This returns warnings if the cluster's settings would affect the imported keys.
     const changes = await changesBySettings(writer, content);
     if (changes !== null) await confirm(changes);
     const verdict = new Verdict(print);
@@ -89,6 +93,7 @@ export async function contentOf(
   file: Input,
   choice: Choice,
   say: Operator['say'],
+  /** Records the keys that can't be imported. Null if the import itself will report them. */
   verdict: Verdict | null,
 ): Promise<RdbContent | null> {
   const isWanted = (database: number, key: Uint8Array) =>
@@ -124,6 +129,7 @@ async function send(
   file: Input,
   writer: ClusterWriter,
   choice: Choice,
+  /** Whether errors should include line numbers. */
   hasLines: boolean,
   verdict: Verdict,
   options: ImportOptions,
@@ -172,6 +178,7 @@ async function send(
 /** Yields the parts of the file, at most `rate` bytes per second, and prints the progress. */
 async function* partsOf(
   file: Input,
+  /** The verb for progress messages, such as `imported`. */
   done: string,
   say: Operator['say'],
   rate = Number.POSITIVE_INFINITY,

@@ -80,6 +80,8 @@ export class ForeignChanges {
         const found = newestOf(others).find(isForeign);
         if (found !== undefined) return found;
         id = entries.at(-1)!.id;
+        // A `mark` event means that we have everything that was acknowledged before the request. It
+        // is unrelated to `repeatMark`.
         isComplete = entries.at(-1)!.event === 'mark';
       }
       // The IDs are the same in all databases.

@@ -62,7 +62,10 @@ export class FullCopy {
     return buffer.subarray(0, bytesRead);
   }
 
-  /** Writes the file. The source calls `place` when the log has exactly the snapshot's changes. */
+  /**
+   * Writes the file. The source calls `place` when the log has exactly the snapshot's changes.
+   * Before that, it may call the first callback again to start the file over.
+   */
   private async write(source: Pick<KeysAndChanges, 'copy'>, place: () => void): Promise<void> {
     const file = await openUnnamed(tmpdir());
     this.file = file;

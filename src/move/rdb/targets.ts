@@ -7,6 +7,7 @@ import type { ValueType } from '../../statemachine/api/values.js';
 type Module = NonNullable<ValueType['module']>;
 
 export interface Target {
+  /** The text that an RDB file starts with, which includes its format version. */
   readonly header: string;
   /** The highest RDB value type code (kind) that this version can read. */
   readonly kindMax: number;

@@ -8,6 +8,7 @@ import type { OnceWriter } from '../../admin/client/once-writer.js';
 import type { Verdict } from './verdict.js';
 
 export class Evictions {
+  /** Each shard's eviction count when it was last read. */
   private last: readonly number[] = [];
   private evicted = 0;
 

@@ -10,6 +10,7 @@ import type { AnySpec } from '../../../server/command-table.js';
 export const senderShape = z.object({
   user: z.string(),
   proof: z.discriminatedUnion('kind', [
+    /** `open` means that the client didn't log in, because the default user needs no password. */
     z.object({ kind: z.enum(['open', 'certificate']) }),
     z.object({ kind: z.literal('token'), id: z.string() }),
     /**

@@ -26,6 +26,7 @@ async function cutShort(error: HttpError | FileError, sender: KeySender): Promis
   return new HttpError(status, text, headers);
 }
 
+/** Imports the file in the request's body. The key filter, `isWanted`, accepts every key. */
 async function importKeys(exchange: Exchange): Promise<void> {
   const { bodies, caller, query, response, server } = exchange;
   await select(exchange);

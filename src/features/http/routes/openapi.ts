@@ -104,6 +104,7 @@ function operationOf(route: Route) {
     parameters: [
       ...namesInPath(route).map((name) => ({ name, in: 'path', required: true, schema: text })),
       ...(queryParametersOf(route) ?? []).map(described('query')),
+      // Routes that cover one shard accept the parameter `shard`, which chooses it.
       ...(takesShard(route) ? [described('query')(shardParameter)] : []),
       ...headers.map(described('header')),
     ],

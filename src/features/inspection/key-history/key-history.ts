@@ -83,6 +83,7 @@ export interface KeyHistoryParts {
 }
 
 interface DatabaseChange extends PastChange {
+  /** The affected databases. It is empty for FLUSHALL, which affects all of them. */
   readonly databases: readonly number[];
 }
 
@@ -90,8 +91,8 @@ interface DatabaseChange extends PastChange {
 const isEnding = (name: string) => name === 'del' || name === 'rename_from' || name === 'move_from';
 
 /**
- * Combines a key's last bytes and its length into one number. The rings don't store key names, so
- * they identify a key by this number together with its hash.
+ * Combines a key's last four bytes, or a shorter key's length and bytes, into one number. The rings
+ * don't store key names, so they identify a key by this number together with its hash.
  */
 function tailOf(bytes: Uint8Array, start: number, end: number): number {
   let tail = end - start;
@@ -99,6 +100,7 @@ function tailOf(bytes: Uint8Array, start: number, end: number): number {
   return tail | 0;
 }
 
+/** A `HandOutListener` is a `KeyListener` that also learns when blocked clients are served. */
 export class KeyHistory implements HandOutListener {
   private readonly rings: Readonly<Record<ChangeKind, HistoryRing>> = {
     deleted: new HistoryRing(inspectionLimits.keyHistoryChangesMax),
@@ -114,6 +116,7 @@ export class KeyHistory implements HandOutListener {
     readonly changed: number;
     readonly databaseChanges: readonly DatabaseChange[];
   }[] = [];
+  // The rings only store numbers, which these tables map to event names, commands and node IDs.
   private readonly events = new Numbered<string>();
   private readonly commands = new Numbered<SpecBase | null>([null]);
   private readonly nodes = new Numbered<string>();
@@ -278,6 +281,7 @@ export class KeyHistory implements HandOutListener {
    */
   private countOffset(): void {
     const index = this.parts.group.appliedIndex + 1;
+    // `index` is the entry that is being applied, which `appliedIndex` doesn't include yet.
     if (index !== this.countedIndex) {
       this.countedIndex = index;
       this.place = 0;
@@ -326,6 +330,7 @@ export class KeyHistory implements HandOutListener {
     const dropped = all[inspectionLimits.keyHistoryFlushesMax];
     this.databaseChanges = all.slice(0, inspectionLimits.keyHistoryFlushesMax);
     if (dropped === undefined) return;
+    // We have forgotten a flush or swap, so the history of deletions is incomplete up to its time.
     this.rings.deleted.missedUntil(dropped.timeMs);
   }
 

@@ -31,6 +31,7 @@ export class KeyStats {
     if (uses === null) this.usedMost = null;
     else if (uses >= usedMost && this.usedMost !== null) this.usedMost++;
     if (keyspace.keyLength(record) > sampleBytesMax) return;
+    // This is reservoir sampling, which gives each key the same chance of being in the sample.
     const place = this.random.below(++this.sampled);
     if (this.samples.length < samplesMax) this.samples.push(keyOf(keyspace, record));
     else if (place < samplesMax) this.samples[place] = keyOf(keyspace, record);

@@ -90,6 +90,7 @@ const worstFirst = (one: Judged, other: Judged) =>
   rankOf(other) - rankOf(one) || other.backlog.jobs - one.backlog.jobs;
 
 class Judge {
+  /** The current time by this node's monotonic clock, which backlog measurements use too. */
   private readonly nowMs: number;
   private readonly clockMs: number;
   private readonly stuckAfterMs: number;

@@ -43,6 +43,7 @@ const fromOf: Readonly<Partial<Record<EvictionRow['why'], Eviction['nextFrom']>>
   'ends-first': 'heap',
   // No key has a TTL, and this one is the least recently used.
   'idle-longest': 'main',
+  // The policy is plain LRU, and this key is the least recently used.
   'least-recent': 'main',
 };
 
@@ -151,6 +152,8 @@ async function giveEviction(exchange: Exchange<Parts>): Promise<void> {
       bytes: protectedBytes,
       prefixes: server.sharedSettings.clusterSetting('keep-prefixes') ?? '',
     },
+    // Queue libraries may store a job's data in keys without a TTL, so `evictedJobs` watches for
+    // evictions of such keys.
     evictedWithoutTtlMsAgo: parts.evictedJobs.msAgo,
     // The fraction of the memory or key limit that keys on probation may take up.
     probationShare: evictionPreview.probationShare,

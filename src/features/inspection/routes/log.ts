@@ -136,6 +136,8 @@ function newest(log: LogReport, range: Range, filter: KeyFilter): Look {
       if (alike > 1) index -= alike;
     } else {
       const known = milestones.find((each) => each.entry.index === index);
+      // If the node no longer remembers this milestone, its time, its term's leader and the
+      // previous membership (`before`) are unknown.
       entries.push(seenMilestone(log, known ?? { entry, atMs: null, leader: null, before: null }));
     }
   }
@@ -160,7 +162,7 @@ const commandsPerClockCheck = 100;
 
 /**
  * Searches from the newest entry back, for at most logSearchMs. Other clients are served in
- * between.
+ * between. `searchNext()` returns true once it has found a match or reached the entry's end.
  */
 async function find(
   log: LogReport,
@@ -231,6 +233,7 @@ function latelyOf(log: LogReport, last: LogIndex, nowMs: number, leaders: Leader
   const ms = isWhole
     ? limits.logLatelyMs
     : Math.min(limits.logLatelyMs, Math.max(1, nowMs - stampAt(before + 1)));
+  // `ms` is the period that these entries cover, and `slowestMs` the longest recent commit time.
   return { entries: last - before, ms, slowestMs: leaders?.slowestMs ?? null };
 }
 

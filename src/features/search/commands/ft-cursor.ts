@@ -49,6 +49,8 @@ export const ftCursor: SearchCommand = {
     const id = args.count('the cursor');
     const count = isRead && args.takes('COUNT') ? args.count('COUNT') : 0;
     if (args.hasMore) throw args.unknown('FT.CURSOR');
+    // open() looks up the index and checks permissions. Its argument is the error for a missing
+    // index.
     const cursor = cursors.use(id, call.open(noSuchIndex(call.name)).index, call.client.user);
     if (cursor === null)
       throw new SearchError(isRead ? 'Cursor not found' : 'Cursor does not exist');

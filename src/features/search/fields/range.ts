@@ -48,6 +48,7 @@ export class Range implements Condition {
     }
     for (const batch of (yield* this.withSeveral.match(index, among)).batches()) {
       for (const row of batch) {
+        // This is null if the key has changed, in which case a later round reevaluates the row.
         const key = index.open(row);
         if (key !== null && test.fitsAny(key)) found.add(row);
         yield;
@@ -65,6 +66,7 @@ export class Range implements Condition {
     const { rows: several } = yield* this.withSeveral.estimate(index, among);
     return {
       rows: Math.min(among, first + several),
+      // Each candidate adds a rough overhead of 1/64 unit, and each matching first value one unit.
       work: among / 64 + first + KEY_WORK * several,
     };
   }

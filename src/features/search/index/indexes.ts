@@ -69,8 +69,11 @@ export class Indexes implements KeyListener {
 
   constructor(private readonly parts: IndexesParts) {
     this.reserved = new ReservedMemory(parts.group, parts.sharedSettings, parts.report.memory);
+    // Cursors may use up to half of the memory for data that searches copy from keys.
     this.cursors = new Cursors(parts.clock, parts.random, () => this.bytesMax.copied / 2);
     parts.sharedSettings.onSettings((changed) => {
+      // `changed` lists the names of the changed settings, or is null if any of them may have
+      // changed.
       if (changed === null) return this.followDefinitions();
       // `isNew` means that a client has just run FT.CREATE. A node that is still catching up after
       // its start only replays definitions that were created earlier.
@@ -135,6 +138,7 @@ export class Indexes implements KeyListener {
     });
   }
 
+  /** Creates, replaces and drops indexes to match the definitions in the log. */
   followDefinitions(): void {
     const stored = this.parts.sharedSettings.clusterSettings(indexPrefix);
     const wanted = new Map(stored.map(([setting, text]) => [indexNameOf(setting), text]));
@@ -172,6 +176,7 @@ export class Indexes implements KeyListener {
    * finds the keys if a script's flush is rolled back.
    */
   flushed(database = 0): void {
+    // Indexes only cover database 0.
     if (database !== 0) return;
     for (const named of this.byName.values()) {
       named.index.beginWalk();
@@ -211,12 +216,14 @@ export class Indexes implements KeyListener {
     if ((known?.text ?? null) === text) return;
     if (known !== null) this.drop(known, noSuchIndex(name));
     if (text !== null) this.wake(this.create(name, text, isNew));
+    // Listen for key changes only while there is an index.
     this.parts.listeners.use(this, this.count > 0);
   }
 
   private create(name: string, text: string, isNew = false): NamedIndex {
     const { group, random, clock } = this.parts;
     const keyspace = () => group.keyspace();
+    // The random number seeds the hash of terms, so that clients can't choose words that collide.
     const index = new SearchIndex(text, new Meter(this.meter), keyspace, random.below(2 ** 30));
     index.isFirstBuild = isNew;
     const named = { name, text, index, queue: new TaskQueue(index, clock) };
@@ -271,6 +278,7 @@ export class Indexes implements KeyListener {
     const isHurried = this.isAnyBusy(({ index }) => index.records.markedCount > 0);
     const turnMs = isHurried ? searchLimits.searchHurriedTurnMs : searchLimits.searchTurnMs;
     const beganMs = clock.monotonicMs();
+    // The number of steps is limited too, so that the slice ends even if the clock doesn't advance.
     let steps = turnMs * searchLimits.searchStepsPerMs;
     const hasTime = () => steps > 0 && clock.monotonicMs() - beganMs < turnMs;
     for (const lane of this.lanes.reverse()) {

@@ -50,6 +50,10 @@ export class TaskQueue {
   private choosingMs: number | null = null;
 
   constructor(
+    /**
+     * Its `copiedBytes` counts what the running search has copied from keys, so we reset it when
+     * that search ends.
+     */
     readonly index: SearchIndex,
     private readonly clock: Pick<Clock, 'monotonicMs'>,
   ) {}
@@ -143,6 +147,7 @@ export class TaskQueue {
     this.running = null;
   }
 
+  /** The error message for a search that times out now. */
   private get whyLate(): string {
     if (this.index.lacksMemory) return 'OOM the index does not fit into maxmemory';
     if (this.index.isWalking) return 'LOADING the index is being built';

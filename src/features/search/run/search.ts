@@ -59,6 +59,7 @@ export interface Result<Loaded> {
 
 export function* search<Loaded>(index: SearchIndex, plan: Plan<Loaded>): Steps<Result<Loaded>> {
   const { searchSpareHits, searchHitsMax } = searchLimits;
+  // An attempt keeps `spare` extra matches in case its best ones change, and each retry keeps more.
   for (let spare: number = searchSpareHits; ; spare = Math.min(8 * spare, searchHitsMax)) {
     yield* index.catchUp();
     const result = yield* new Attempt(index, plan, spare).run();
@@ -72,6 +73,8 @@ export function* estimateWork(index: SearchIndex, plan: Plan<unknown>): Steps<nu
   yield* index.catchUp();
   const { rows, work } = yield* query.condition.estimate(index, index.rows.count);
   // `width` is the number of bytes in a quantized vector, and KEY_WORK the cost of reading a key.
+  // The factors are rough weights. Each match costs 4 units, plus one per 16 bytes of its vectors.
+  // Sorting by text reads each ranked key once, and loading a hit counts as four key reads.
   const perRow = query.nears.reduce((sum, { field }) => sum + field.vectors.width / 16, 4);
   const ranked = Math.min(rows, query.nears[0]?.count ?? rows);
   const keys = (sortsByKeys(plan) ? ranked : 0) + 4 * Math.min(ranked, limit);
@@ -110,6 +113,7 @@ class Attempt<Loaded> {
     this.nearest = nears[0]?.count ?? null;
     this.needed = this.nearest ?? (limit === 0 ? 0 : offset + limit);
     const most = Math.min(this.needed, searchLimits.searchHitsMax);
+    // Add a sixteenth, so that larger results get more extra matches.
     const capacity = most + (most >>> 4) + spare;
     this.order = (a, b) =>
       compareValues(a.sortValue, b.sortValue, isDescending) || a.record - b.record;
@@ -165,6 +169,7 @@ class Attempt<Loaded> {
   private *takeChanges(): Steps<RowSet> {
     const { index } = this;
     const changed = new RowSet(index.rows.count);
+    // While this is set, the index adds every row that it changes to it.
     index.changed = changed;
     try {
       yield* index.catchUp();
@@ -189,6 +194,7 @@ class Attempt<Loaded> {
     for (const each of neighbours) rows = yield* each.candidates(rows);
     if (scores !== null) yield* scores.compute(rows);
     const readsKeys = neighbours.length > 0 || sortsByKeys(this.plan);
+    // Reading a key is slow, so in that case yield after every row.
     for (const batch of readsKeys ? rows.batches(1) : rows.batches()) {
       for (let nth = 0; nth < batch.length; nth++) this.offer(batch[nth]!);
       // Once enough offered matches have piled up, `settle` merges them into the ranking.

@@ -7,6 +7,7 @@ import { Doubles, PAGE_LENGTH, PAGE_SHIFT } from './pages.js';
 
 export const NEVER = Number.POSITIVE_INFINITY;
 
+/** `Doubles` is an array of numbers, stored in pages of PAGE_LENGTH elements. */
 export class Deadlines extends Doubles {
   /** No row is due before this time. */
   earliestMs = NEVER;
@@ -19,7 +20,10 @@ export class Deadlines extends Doubles {
     this.earliestMs = Math.min(this.earliestMs, dueMs);
   }
 
-  /** Visits the rows that are due. The caller must remove them, or set their times again. */
+  /**
+   * Visits the rows that are due. The caller must remove them, or set their times again. `rows` is
+   * the total number of rows.
+   */
   *takeDue(rows: number, nowMs: number, visit: (row: number) => void): Steps {
     let ofAll = NEVER;
     for (let page = 0; page * PAGE_LENGTH < rows; page++) {

@@ -15,6 +15,7 @@ const TIMES_BITS = 10;
 const TIMES_MAX = (1 << TIMES_BITS) - 1;
 
 export class Postings {
+  /** The number of postings. */
   size = 0;
   readonly dictionary: Dictionary;
   /** Per term, pairs of (row, position in that row's list << TIMES_BITS | occurrences). */
@@ -24,6 +25,7 @@ export class Postings {
 
   constructor(
     readonly meter: Meter,
+    /** A random seed for hashing terms, so that clients can't choose words that collide. */
     seed: number,
   ) {
     this.dictionary = new Dictionary(meter, seed);
@@ -45,6 +47,7 @@ export class Postings {
     }
     const rows = byTerm.length(term);
     if (rows > 0) {
+      // locate() returns a pair's offset, and sets `page` to the array that holds it.
       const at = byTerm.locate(term, rows - 1);
       if (byTerm.page[at] === row) {
         if ((byTerm.page[at + 1]! & TIMES_MAX) < TIMES_MAX) byTerm.page[at + 1]!++;
@@ -68,6 +71,8 @@ export class Postings {
       if (endsBatch(nth)) yield;
     }
     byRow.resize(row, 0);
+    // There are `size` terms, with numbers below `limit`. Removed terms leave gaps, which we close
+    // once they exceed half the number of terms by more than a page.
     const { size, limit } = this.dictionary;
     if (limit > 1.5 * size + PAGE_LENGTH) yield* this.closeGaps();
   }
@@ -136,6 +141,7 @@ export class Postings {
       const row = byTerm.page[at]!;
       const link = byTerm.page[at + 1]!;
       byTerm.set(term, position, row, link);
+      // Store the moved posting's new position in the second half (1) of its row's pair.
       this.byRow.setHalf(row, link >>> TIMES_BITS, 1, position);
     }
     byTerm.resize(term, last);

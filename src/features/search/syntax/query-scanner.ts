@@ -63,6 +63,7 @@ export class QueryScanner extends Scanner {
   resolved(text: string): string {
     if (!text.startsWith('$')) return unescaped(text);
     const value = this.parameter(text.slice(1).trimEnd());
+    // Each use of a parameter counts toward the limit on the query's size.
     this.countBytes(value.length);
     return value;
   }

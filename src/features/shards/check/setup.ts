@@ -21,6 +21,7 @@ export function findingsOfCluster({
   extensions,
   group,
 }: Pick<Server, 'acl' | 'table' | 'extensions' | 'group'>): readonly Finding[] {
+  // describe() returns a selector's key patterns, and is empty if it allows no keys.
   const usesKeys = (user: User) =>
     user.enabled && user.selectors.some(({ keys }) => keys.describe() !== '');
   const readsMap = (user: User) => mapCommands.some((name) => user.mayRun(table.named(name)!));

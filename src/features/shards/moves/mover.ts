@@ -65,6 +65,8 @@ export class Mover {
         to: shardOf(state, move.to)!.name,
         slots,
         left,
+        // `outcome` is set once no more steps will begin. The move only `isOver` when its last step
+        // is closed too, and the migrated keys have been deleted here.
         state: move.isOver ? move.outcome! : 'running',
         ...(driver === null ? {} : { phase: driver.phase }),
         message: move.message || (name === active ? driver?.waitsFor || problem : ''),

@@ -48,6 +48,10 @@ export function changesToOrder(present: SettingPairs, pairs: SettingPairs): Sett
   return [...changes];
 }
 
+/**
+ * The server stores changes to users and settings through this `ChangeRoute`. A change's `basis` is
+ * the stamp of the state that it was computed from.
+ */
 export class OrderedChanges implements ChangeRoute {
   constructor(private readonly parts: ChangeParts) {}
 
@@ -97,6 +101,7 @@ export class OrderedChanges implements ChangeRoute {
         // `basis`.
         const next = ordered(own, basis, names);
         isOutdated = next === null;
+        // Return the state to store, followed by any settings to change along with it.
         return next === null ? [own.sharing] : [next, changes];
       });
       return { stamp: isOutdated ? null : stampOf(stamp) };
@@ -112,6 +117,7 @@ export class OrderedChanges implements ChangeRoute {
   private async submit(order: OrderMethod['params']): Promise<Stamp | null> {
     const { store, exchange } = this.parts;
     const { news, sharing } = store.standing;
+    // This throws if the shard is restored or removed.
     checkMember({ news, sharing });
     if (sharing.epoch === 0) {
       throw new ShardError(
