@@ -354,7 +354,7 @@ export class LinkReader {
 
   /**
    * Returns true if a change is held back, because its value is large and was sent only recently. A
-   * value counts as large if it exceeds a sixteenth of a full batch, which is 64 KiB.
+   * value counts as large if it exceeds 64 KiB, which is a sixteenth of a full batch.
    */
   private holds(keyspace: StreamedView, record: KeyRecord): boolean {
     const { database, bytes, keyStart, keyEnd } = record;

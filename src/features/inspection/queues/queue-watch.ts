@@ -129,7 +129,8 @@ export class QueueWatch implements HandOutListener {
 
   /**
    * Registers a queue. This doesn't read the key's value, so it is safe while a command is using
-   * it. Its name must fit the length limit for remembering names that clients have blocked on.
+   * it. Returns undefined if there are too many queues or the name is too long. The length limit is
+   * borrowed from the keyspace, which remembers the names of keys that clients have blocked on.
    */
   private remember(db: number, key: string): WatchedQueue | undefined {
     const nowMs = this.parts.clock.monotonicMs();

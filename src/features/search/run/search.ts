@@ -169,7 +169,7 @@ class Attempt<Loaded> {
   private *takeChanges(): Steps<RowSet> {
     const { index } = this;
     const changed = new RowSet(index.rows.count);
-    // While this is set, the index adds every row that it changes to it.
+    // While it catches up, the index records each changed row in this set.
     index.changed = changed;
     try {
       yield* index.catchUp();

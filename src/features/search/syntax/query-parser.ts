@@ -158,7 +158,8 @@ class QueryParser {
     const field = this.field();
     this.scanner.expect(/\)/y);
     this.scanner.countTerms(1);
-    // Rows without a value for the field are indexed under its `secondMark`.
+    // Rows without a value for the field are indexed under its `secondMark` alone, whereas stems
+    // use that mark as a prefix. A stem is never empty, so the two kinds of term can't collide.
     if (field.has('INDEXMISSING')) return new Terms([field.secondMark]);
     throw new SearchError(
       `'ismissing' requires field '${shown(field.name)}' to be defined with 'INDEXMISSING'`,
