@@ -105,6 +105,7 @@ export class Client {
   /** Sends one write in eight as a script, which must have the same effect. */
   private asScript(words: readonly string[]): readonly string[] {
     const [name, ...given] = words;
+    // EVAL may write, but it is listed with the reads because it is already a script.
     const isRead = /^(GET|EVAL|LRANGE|ZSCORE|HGET)$/.test(name!);
     if (isRead || this.options.random.next() % 8 !== 0) return words;
     return ['EVAL', `return redis.call('${name}', KEYS[1], unpack(ARGV))`, '1', ...given];

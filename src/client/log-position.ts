@@ -69,7 +69,7 @@ export function isOfOtherLog(later: LogPosition, earlier: LogPosition): boolean 
 /**
  * Returns true if the feed's `change` of a key just reports the guarded fill that we cached at
  * `start`. We only know a fill's log entry, so it is cached with `nth` 0. The fill is always the
- * key's first change in that entry.
+ * key's first change in that entry, because the cluster would have refused it after another change.
  */
 export function isFillAt(start: LogPosition, change: LogPosition): boolean {
   return start.nth === 0 && start.index === change.index && start.shard === change.shard;

@@ -6,6 +6,7 @@
  * them. When the cluster evicts that key, the values with the tag become invalid too, and are never
  * kept by mistake.
  *
+ * For example, this value has the tag `users`. The literal word `tags` marks the format:
  *
  *     {"name":"Ada"} NUL {"users":"Jx0cM2kPq1aB"} NUL tags NUL
  */

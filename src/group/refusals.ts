@@ -52,6 +52,8 @@ const transientRefusals: ReadonlySet<string> = new Set<string>([
 
 /** Explains why this node can't start a change feed now. Readers retry whatever the cause. */
 export function feedRefusalCause({ feeds }: Pick<NodeStatus, 'feeds'>): string {
+  // `feeds` is the node's own reason to refuse new feeds. If it has none, the cause is that the
+  // node couldn't confirm with a leader that it is up to date.
   if (feeds === null) return 'no leader confirmed in time that this node has all changes';
   if (feeds === 'loading') return 'this node is loading, and does not know all changes yet';
   return feeds === 'wrong-data'

@@ -49,6 +49,7 @@ export interface NodePartsOptions {
   readonly settings: Settings;
   /** The memory that the container or the machine has for this node. */
   readonly detectedMemory: DetectedMemory;
+  /** Which nodes exist, where they are, and whether they are connected. */
   readonly view: ClusterView;
   readonly level: ClusterLevel;
   /** Returns false if the message was certainly not sent. */

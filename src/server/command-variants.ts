@@ -35,6 +35,8 @@ export function withVariants(
       // Variants run on this node and aren't logged, so they work at any cluster level.
       level: firstLevel,
       keys: { ...keys, isFree },
+      // `no_multi` only affects the variants. If none applies, the dispatcher uses the original
+      // spec from `keyspaceSpec` instead. `isQueued` is true inside a transaction.
       flags: [...flags, 'no_multi'],
       keyspaceSpec: (args, isQueued) => (variantFor(args, isQueued) === undefined ? spec : null),
     },

@@ -353,7 +353,8 @@ export class Dispatcher {
   /**
    * Parks the client if the refusal is likely to clear up soon, so that a short election looks like
    * a delay instead of an error. The command is dispatched again when the node's status changes.
-   * Returns false if it must be refused now. With `hasNoTimeout`, it may wait indefinitely.
+   * Returns false if it must be refused now. With `hasNoTimeout`, or while the refusal is
+   * `hung-disk`, the wait has no time limit.
    */
   mayWait(client: Client, refusal: Refusal, hasNoTimeout = false): boolean {
     if (!isTransient(refusal) || redirectsClient(refusal) || client.hasLeft) return false;

@@ -54,7 +54,7 @@ function markOf(user: User): string {
 
 /** Returns a random secret that only this user can use. */
 export function newSecret(user: User, random: Random, level: number): string {
-  // From this cluster level on, all members understand `number:oldest`, so add the dot.
+  // `heldAnswers` is the first cluster level that supports `number:oldest`, and so gets the dot.
   const secret = random.bytes(secretBytes).toString('base64url');
   return `${secret}${level < Level.heldAnswers ? '' : '.'}${markOf(user)}`;
 }

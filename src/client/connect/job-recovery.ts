@@ -29,6 +29,7 @@ export interface Pop {
   readonly database: number;
   /** How the caller wants the reply to be decoded. */
   readonly reading: DecodeOptions;
+  /** Tracks a blocking pop's timeout. Its `command` is the pop with only the remaining timeout. */
   readonly blockTime: BlockTime | null;
 }
 

@@ -31,6 +31,7 @@ export async function start(router: Router, exactlyOnce: boolean): Promise<Comma
       throw new TgcacheError('UNSUPPORTED', notExactlyOnce);
     // Wait until the cluster has reported whether it has shards.
     await shardsKnown;
+    // Update the list of nodes in the background, and move to a better node if there is one.
     void pipeline.route.refresh();
     return kinds;
   } catch (error) {

@@ -40,7 +40,7 @@ const kinds: readonly [members: readonly string[], make: Make][] = [
   [['sendCommand', 'nodeClient', 'masters'], nodeRedisCluster],
   [['sendCommand', 'getMasterNode', '_execute'], nodeRedisSentinel],
   [['sendCommand', 'execute', 'totalClients'], nodeRedisPool],
-  // Clients of version 4 have no `destroy`.
+  // Requiring `destroy` rules out node-redis 4, which is not supported.
   [['sendCommand', 'duplicate', 'isOpen', 'destroy'], nodeRedisClient],
 ];
 
@@ -57,8 +57,8 @@ export function driverOf(client: RedisClient, options?: KeyPrefixOptions): Drive
 }
 
 /**
- * Applies the client's key prefix if asked to. Versions up to 0.9.0 ignore it, so using it by
- * default would make old and new processes use different keys.
+ * Applies the client's key prefix if asked to. This library ignores it up to version 0.9.0, so
+ * using it by default would make old and new processes use different keys.
  */
 function withKeyPrefix(driver: Driver, isUsed: boolean | undefined): Driver {
   const { ignoredKeyPrefix: prefix } = driver;

@@ -46,6 +46,7 @@ export class CheckQueue {
       await connection.close();
       // If the server refused the check, try again through the pool. The pool may have used up the
       // connection limit, or its connections may have switched to a role with more permissions.
+      // Only errors that PostgreSQL itself has sent have a `severity`.
       const isRefusal = 'severity' in Object((error as Error).cause);
       if (!isRefusal || pool.totalCount === 0) throw error;
       const finding = await bounded(check(pool).catch(explain), { ms: poolWaitMsMax });

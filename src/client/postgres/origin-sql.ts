@@ -15,7 +15,10 @@ export const databaseColumn = `concat(
   (date_part('epoch', pg_postmaster_start_time()) * 1000000)::bigint, '/',
   (SELECT oid FROM pg_database WHERE datname = current_database())) AS database`;
 
-/** Returns the columns of an `Origin`. */
+/**
+ * Returns an origin's two columns: `database`, and `watches`, which is a hash that changes whenever
+ * a watch with an overlapping prefix does.
+ */
 export function originColumns(prefix: string): string {
   return `${databaseColumn}, (
     SELECT coalesce(${hashOfRows('hashtext(name)')}, 0)::text FROM tgcache.watches
@@ -24,7 +27,9 @@ export function originColumns(prefix: string): string {
 
 /**
  * Schema version 1 doesn't store a watch's templates, so this searches the trigger function for the
- * code that each template would generate.
+ * code that each template would generate. `code` is the function's text in `tgcache.watches`, and
+ * `asked` is the requested watch (see missingColumn()). `tgcache.names_code` generates the code as
+ * `ARRAY[...]::text[]`, and only the part inside the brackets is searched for.
  */
 const hasTemplatesInVersion1 = `NOT EXISTS (
   SELECT FROM jsonb_each(asked.templates), jsonb_array_elements_text(value) template

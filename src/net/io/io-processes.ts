@@ -70,6 +70,7 @@ class IoProcess {
       if (channel.writableLength > netLimits.ioWaitingBytesMax) channel.pause();
     };
     const pipe = child.stdio[4] as Socket;
+    // Make the pipe to the process read into one reused buffer. `false` is for `allowHalfOpen`.
     const channel = intoBuffer(pipe, new ReadBuffer(netLimits.ioFramesBytes), receive, false);
     channel.on('drain', () => channel.resume());
     channel.on('error', () => channel.destroy());

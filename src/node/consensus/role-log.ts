@@ -31,7 +31,8 @@ function plannedReason(previous: RoleChange, change: RoleChange, { core }: Drive
   if (previous.role === 'leader' && change.role !== 'leader') {
     return voters.includes(core.id) ? 'handed over leadership' : 'no longer a voter';
   }
-  // Any other election among several voters begins with a pre-vote.
+  // With several voters, a follower normally becomes a pre-candidate first, for the pre-vote. It
+  // only becomes a candidate directly if the leader has asked it to take over.
   const isAsked = previous.role === 'follower' && change.role === 'candidate' && voters.length > 1;
   return isAsked ? 'the leader asked this node to take over' : null;
 }

@@ -62,6 +62,7 @@ export class Governor {
           keyspace().stats.untouchedBytes +
           (heap.countsResizableBuffers ? keyspace().stats.cowBytesInUse : 0),
       });
+    // `garbage.free` frees a large buffer without waiting for a garbage collection.
     this.surplus = new SurplusMemory(clock, keyspace, allocatedBytesMax, this.garbage?.free);
     state.onKeysReleased = (bytes) => this.garbage?.keysReleased(bytes);
     const watchCommands = () => {

@@ -89,6 +89,7 @@ export interface UsersVersion {
 }
 
 interface SentBatch {
+  /** The operation queue's record of the batch, which has the origins that await its replies. */
   readonly segment: Batch;
   /** The encoded entry. Its timestamp is only filled in if this node ends up logging it itself. */
   payload: Uint8Array;
@@ -122,7 +123,7 @@ export class SentBatches {
   /** True if no batch is in flight or waits to be sent. */
   isEmpty = true;
   private readonly batches: SentBatch[] = [];
-  /** Identifies this process in the log. */
+  /** Identifies this process in the log. It has 53 random bits, the most in a safe integer. */
   private readonly sender: number;
   private nextMessage = 1;
   /** The leader to which the sent batches went, and its term. */
@@ -147,7 +148,7 @@ export class SentBatches {
     this.sender = (randomU32() % 2 ** 21) * 2 ** 32 + randomU32();
   }
 
-  /** True if no more batches may wait. */
+  /** True if no more batches may wait. They have the same size limit as waiting reads. */
   get isFull(): boolean {
     return (
       this.batches.length >= nodeLimits.sentBatchesMax ||

@@ -184,8 +184,8 @@ export class Snapshotter {
 
   /**
    * How many bytes may be logged during the snapshot in progress before it `isOvertaken`, which
-   * makes very large commands wait. The limit grows with each written chunk, so that they only wait
-   * briefly.
+   * makes very large commands wait. Each byte written to the snapshot or to an undo copy raises the
+   * limit by a fraction of a byte (`snapshotLeadShare`), so that they only wait briefly.
    */
   private get leadBytesMax(): number {
     const { maxmemory } = this.options.keyspace();
@@ -426,6 +426,8 @@ export class Snapshotter {
     const keyspaceBytes = this.options.keyspace().stats.snapshotBytes;
     try {
       const { stateBytes, level } = this.options;
+      // This stages the snapshot in the store, but its commit first waits for any undo copy of the
+      // data that it replaces.
       const writer = await undo.stage(meta, stateBytes(), level());
       try {
         for await (const chunk of view.chunks()) {

@@ -169,7 +169,11 @@ export class ClockStarter {
     return this.waitedMs >= waitTimeouts * electionTimeoutMs;
   }
 
-  /** True if the clocks that are still missing could change the time only slightly. */
+  /**
+   * True if the clocks that are still missing could change the time only slightly. Readings are
+   * sorted latest first, so the one at `needed - 1` is the time that a majority has reached. If all
+   * missing clocks turned out to be ahead, that would be the one at `needed - 1 - missing`.
+   */
   private get isTimeKnown(): boolean {
     const { voters, wallClocks } = this.options;
     const { needed } = wallClocks;

@@ -52,6 +52,10 @@ export class OwnDigest {
 
   constructor(private readonly options: OwnDigestOptions) {}
 
+  /**
+   * True if no snapshot is being written, or if there is enough memory for both its view and the
+   * digest's view to copy the whole state.
+   */
   private get hasMemory(): boolean {
     const { state, memory, snapshotter } = this.options;
     return (

@@ -119,6 +119,7 @@ export class Verifier {
     this.trust = options.trust;
     this.startedMs = clock.monotonicMs();
     sharedSettings.onSettings((changed) => {
+      // `changed` has the names of the changed settings, or is null if they came with a snapshot.
       if (changed?.has(verificationSetting) !== false) this.takeResult(changed !== null);
     });
     state.onReplaced(() => {
@@ -234,6 +235,7 @@ export class Verifier {
    */
   private prepare(): boolean {
     const { health, electionTimeoutMs } = this.options;
+    // Postpone snapshots for as long as a check waits for a node that is silent or behind.
     const isReady = this.digest.prepare(graceTimeouts * electionTimeoutMs);
     return isReady || health.ailment === 'hung-disk';
   }

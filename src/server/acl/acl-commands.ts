@@ -75,8 +75,8 @@ export class AclCommands {
       if (other === undefined) this.add(each);
       else this.ruledBy.set(each, other);
     }
-    // Rules may also name Redis commands that tgcache only added after its first release
-    // (`laterCommands`), or that it doesn't have at all (`lackingCommands`).
+    // Rules may also name Redis commands that tgcache doesn't have. Both lists contain such
+    // commands, and any that tgcache has since implemented are skipped here.
     for (const [full, acl] of [...laterCommands, ...lackingCommands]) {
       if (this.byName.has(full)) continue;
       const [first, second] = full.split('|') as [string, string?];

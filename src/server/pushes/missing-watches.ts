@@ -38,6 +38,7 @@ export class MissingWatches implements KeyListener {
     if (missing.sessions.has(session)) return;
     missing.sessions.add(session);
     this.keys.set(name, missing);
+    // The second argument adds or removes this listener, which is only needed while it has keys.
     this.listeners.use(this, true);
     session.missingWatches.push(() => {
       missing.sessions.delete(session);

@@ -90,7 +90,10 @@ export class TrackingTable {
     return this.table.entries();
   }
 
-  /** Returns the key that was added first, or null if the table is empty. */
+  /**
+   * Returns the key that was added first, or null if the table is empty. The caller must remove
+   * that key, because the next call may continue after it.
+   */
   first(): string | null {
     if (this.table.size === 0) return null;
     this.oldestMoved = true;
@@ -146,6 +149,7 @@ export class TrackingTable {
 
   private drop(key: string, held: Holders): void {
     this.table.delete(key);
+    // `setBytes` includes the first two holders, with which add() creates the set.
     const others = typeof held === 'number' ? 0 : setBytes + (held.size - 2) * holderBytes;
     this.count(typeof held === 'number' ? -1 : -held.size, -(keyBytes + key.length + others));
   }

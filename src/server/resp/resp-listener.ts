@@ -143,6 +143,7 @@ export class RespListener implements ClientListener {
     const connection = new RespConnection(socket, this.server);
     this.connections.add(connection);
     socket.on('close', () => this.connections.delete(connection));
+    // If the node now has too many connections, this closes idle HTTP connections to make room.
     this.server.connections.accepted();
     return (bytes) => connection.receive(bytes);
   }

@@ -51,7 +51,10 @@ export interface LoadParts<T> {
   readonly hasJustFailed: (key: string) => boolean;
 }
 
-/** One caller's request for a key. Several calls can share a load. */
+/**
+ * One caller's request for a key. Several calls can share a load. The `source` field runs the
+ * application's loader, and is unrelated to the cache's source database.
+ */
 export interface Call<T> {
   readonly key: string;
   readonly source: LoaderSource<T>;
@@ -62,8 +65,8 @@ export interface Call<T> {
   readonly sinceMs: number;
   /**
    * Replaces `sinceMs` for a load that calls its loader without having read from the cluster, as in
-   * an outage. It may be earlier: while a source's proof has lapsed, the call can share any loader
-   * that began within `maxLag`.
+   * an outage. It may be earlier: while the source database's proof is older than `maxLag`, the
+   * call can share any loader that began within `maxLag`.
    */
   readonly directSinceMs: number;
   /** True for a background refresh, which continues after the call has returned a stale value. */
@@ -328,6 +331,7 @@ export class Load<T> {
     if (queued !== null) {
       // The near cache still has the miss, or the stale value.
       store.forget(this.key);
+      // Other processes may be waiting for the lease holder's value, so send it immediately.
       if (ticket.hasLease) queue.flush();
     }
     return this.untilStopped(queued ?? fill(ticket, ttlMs));
