@@ -104,6 +104,7 @@ export function traceStrings(states: StateTable, prefix: Prefix, traces: Traces)
   if (parts === null) return;
   const assembly = new Assembly(parts);
   const idOf = (text: string) => (text === '' ? parts.empty : states.ofString(text));
+  // States are numbers. Those above `absent` are actual values, which also rules out `none`.
   const needed = new Set(prefix.known.map(({ need }) => need).filter((need) => need > absent));
   // The texts are sorted, so that each shares as much as possible with the previous one.
   const texts = [...needed].map((id) => states.stringOf(id)).filter((text) => text !== null);

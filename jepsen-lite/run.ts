@@ -121,7 +121,10 @@ export class Run {
     return { phases, skipped, notReached, controls, deafControls, isControlInconclusive, broken };
   }
 
-  /** Starts one cluster of this kind, runs its phases, and stops it. */
+  /**
+   * Starts one cluster of this kind, runs its phases, and stops it. Here `round` numbers the
+   * clusters, whereas the `rounds` option counts phases.
+   */
   private async round(round: number, kind: Kind, nodes: number): Promise<void> {
     const dir = path.join(this.dir, `round-${round}`);
     // Half of the clusters take snapshots continuously.

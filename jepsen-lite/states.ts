@@ -23,6 +23,7 @@ const stateBytes = 150;
 export class StateTable {
   private readonly values: (string | ListNode | null)[] = [null];
   private readonly strings = new Map<string, StateId>();
+  /** The trie's edges: maps a list and an element to the list with that element appended. */
   private readonly longer = new Map<StateId, Map<string, StateId>>();
   /** Approximate memory in bytes. */
   bytes = 0;

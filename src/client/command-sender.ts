@@ -33,6 +33,7 @@ export class CommandSender {
   readonly identity: ClusterIdentity;
   private readonly router: Router | null;
 
+  /** `nodes.given` has the application's own addresses, which define which cluster is ours. */
   constructor(
     private readonly driver: Driver,
     nodes: KnownNodes,

@@ -103,7 +103,8 @@ export interface NodeAdapters<Server extends ClientServer = ClientServer> {
     /** The number of connected peers without TLS. Absent if the network is simulated. */
     readonly plainTextPeers?: number;
     /**
-     * The IDs of the peers that use `second-cluster-secret`. Absent if the network is simulated.
+     * The IDs of the peers that use `second-cluster-secret`, the additional secret that this node
+     * accepts during a rotation. Absent if the network is simulated.
      */
     readonly secondSecretPeers?: readonly string[];
     /** Connects to an address and returns the hello of the node there. */

@@ -68,7 +68,7 @@ export interface ServerOptions {
   readonly settings: SettingsAccess;
   readonly clock: Clock;
   readonly random: Random;
-  /** Returns the space on the disk with the data of the node. */
+  /** Measures the space on the disk that holds the node's data. Null means that it is unknown. */
   readonly readDisk: () => Promise<DiskSpace | null>;
   /** Called when a client has sent SHUTDOWN. */
   readonly onShutdown: () => void;
@@ -83,6 +83,7 @@ export interface ServerOptions {
   readonly rewriteConfig: () => string | null;
   readonly broadcast: MessageBroadcast;
   readonly peerRpc: PeerRpc;
+  /** Counts the pub/sub subscribers on the other nodes. */
   readonly clusterListeners: ClusterSubscribers;
   readonly certificates: () => readonly CertificateFacts[];
   /** Called with an exception that aborted the work `what` but not the node (faults.ts). */
@@ -124,6 +125,7 @@ export function createServer(options: ServerOptions): Server {
   group.hooks.meter = server.usage;
   group.hooks.hostScripts(new ServerScriptHost(server, options.onScriptLog));
   group.onChange(() => clientScheduler.wakeSoon());
+  // Publishes Sentinel's +switch-master message when the leader changes.
   announceLeaders(group, pubsub, server.live);
   server.clusterRpc.register({
     // These return the writes that got UNCERTAIN, the number of replicas that have a log index (for
@@ -211,6 +213,7 @@ function createParts(options: ServerOptions) {
   const { pubsub, publishers, monitors, tracking } = pushes;
   const pause = new ClientPause(clock, clientScheduler, report);
   const largeWrites = new LargeWrites(clock);
+  // Tells clients to move to another node (CLIENT MAINT_NOTIFICATIONS).
   const maintenance = new Maintenance({ group, clock, clients, tracking, live });
   const describe = (client: Client) => describeClient(client, tracking, clock.wallMs());
   const acl = new Acl({
@@ -292,6 +295,7 @@ function createBasics(options: ServerOptions) {
   return {
     /** The clients of this node, by id. */
     clients,
+    /** The clients that can contribute to INFO's statistics, so that INFO can skip idle ones. */
     activeClients: new ActiveClients(),
     live,
     table: new CommandTable(),
@@ -301,6 +305,7 @@ function createBasics(options: ServerOptions) {
     faults: new Faults({ clock, onFault }),
     clientScheduler: new ClientScheduler(clock),
     deliveries: new Deliveries(clock),
+    /** Remembers which clients made the changes that operators see in a key's history. */
     senders: new Senders(nodeId, random),
     /**
      * Shared by the clients of all listeners, so that together they stay within the time budget of

@@ -97,6 +97,7 @@ export class ResponseTimes {
     try {
       for (let count = 0; count < reads; count++) {
         const sentMs = monotonicMs();
+        // This sends DBSIZE, a read that needs no key.
         await connection.read();
         bestMs = Math.min(bestMs, monotonicMs() - sentMs);
       }

@@ -56,6 +56,7 @@ export class OwnWrites {
       sentAtMs: elapsedMs(),
       doneAtMs: Number.POSITIVE_INFINITY,
       changes: 0,
+      // If the feed has reported no change since our previous write, it has yet to report that one.
       ownChanges: before?.changes === 0 ? before.ownChanges + 1 : 1,
       seen: before?.changes === 0 ? before.seen : seen,
       position: null,

@@ -92,6 +92,7 @@ export class Updates<T> {
     // If the key was absent, DELEX compares it with random bytes, so it deletes nothing. The
     // command still makes the cluster refuse the fills of loads that began earlier.
     const [, count] = await Promise.all([
+      // Deletes the key's lease and miss note.
       this.writes.forgetLoads([key]),
       keyspace.write(['DELEX', keyspace.fullKey(key), 'IFEQ', raw ?? randomBytes(16)]),
     ]);
@@ -110,6 +111,7 @@ export class Updates<T> {
     const { keyspace } = this.store;
     const expiry = { ttl: ttl ?? (isThere ? null : defaults.ttl), jitter };
     const newTtlMs = storedMsFor(expiry, defaults.staleMs, value);
+    // A TTL of 0 means that the value must not be stored.
     if (newTtlMs === 0) return this.deleteFound(key, found);
     const keepsTtl = isThere && newTtlMs === null;
     const leftMs = Number.isFinite(dueMs) ? Math.max(1, Math.ceil(dueMs - elapsedMs())) : null;

@@ -52,6 +52,10 @@ const committedRows = `SELECT kind, name, tag FROM (
     ) committed WHERE tgcache.concerns(kind, name, own) LIMIT scan_limit + 1`;
 
 const unprefixed = 'substr(name, length(own) + 1)';
+/**
+ * Aggregates rows into a JSON list of `[kind, key or tag]` pairs, without the prefix. An overlong
+ * one becomes a `clear` of all keys that start with the first 200 characters of the row's name.
+ */
 const invalidationList = `json_agg(CASE
       WHEN length(coalesce(tag, ${unprefixed})) <= ${nameCharactersMax}
       THEN ARRAY[kind, coalesce(tag, ${unprefixed})]

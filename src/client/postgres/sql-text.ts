@@ -6,8 +6,12 @@
 /** The version of the tables and functions that `install` creates. */
 export const schemaVersion = 2;
 
+/** The ASCII bytes of 'tgca', which set our advisory locks apart from the application's. */
 const lockKey = 1_952_932_705;
-/** The arguments of our advisory locks. Writers never wait for them. */
+/**
+ * The arguments of our advisory locks: for the first installation, for relays, and for updating or
+ * repairing an existing installation. The application's writes never wait for them.
+ */
 export const locks = { install: `${lockKey}, 0`, relay: `${lockKey}, 1`, repair: `${lockKey}, 2` };
 /** The first argument of the lock that makes concurrent `unwatch` calls for a table take turns. */
 export const unwatchLockKey = lockKey + 1;

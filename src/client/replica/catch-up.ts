@@ -45,6 +45,7 @@ export class CatchUp {
       await state.whole();
       const { generation, id } = state;
       const sentAtMs = elapsedMs();
+      // The null leaves out the BLOCK option, so the node replies without waiting for a change.
       const reply = await keyspace
         .read(FeedReader.command(stream, id, null))
         .catch((error: unknown) => {

@@ -91,6 +91,7 @@ export class ShardFeeds {
     };
     const inShard = (entry: FeedEntry) => ({ ...entry, position: { ...entry.position, shard } });
     return new FeedReader(shard === undefined ? options : { ...options, nodes, shard }, {
+      // A mark identifies the shard that sent it. Throwing discards a reply from the wrong one.
       checkMark: (mark) => {
         if ((mark.shard ?? undefined) === shard) return;
         void directory.refresh();

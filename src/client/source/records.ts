@@ -171,7 +171,10 @@ export class Records {
     await Promise.all(places.map((place) => this.run(adoptScript, place, pass, database)));
   }
 
-  /** Returns the id of the last finished pass, and the one before unless it cleared the prefix. */
+  /**
+   * Returns the receipts in the record that holds the lease. They are the IDs of the last finished
+   * pass and, unless that pass cleared the prefix, of the one before it.
+   */
   async readReceipts(): Promise<string[]> {
     const { key } = this.leasePlace;
     const record = (await this.reads.read([key])).value(key);

@@ -13,6 +13,7 @@ import {
 import type { TlsFacts } from './messages.js';
 
 export class IoTls {
+  /** Whether clients must present a certificate: 'yes', 'optional' or 'no'. */
   private clientCertificates: ClientCertificates = 'yes';
   private server: SecureContextOptions = {};
   private version = 0;

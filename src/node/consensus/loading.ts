@@ -33,6 +33,9 @@ export class Loading {
 
   info(): LoadingInfo {
     const { startedAtMs, tableBytes } = this;
+    // The first term is for verifying the tables, and the second for loading the data. The
+    // content's size only becomes known as the log is read, so the tables' size serves as a lower
+    // bound.
     const totalBytes = tableBytes + Math.max(tableBytes, this.contentBytes);
     return { startedAtMs, totalBytes, loadedBytes: Math.min(this.loadedBytes, totalBytes) };
   }

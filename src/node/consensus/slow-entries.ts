@@ -73,6 +73,7 @@ export class SlowEntries {
     const leftMs = this.spareMs + this.entryBytes / nodeLimits.usualEntryBytesPerMs - tookMs;
     const slowMs = Math.max(0, -leftMs);
     this.totalMs += slowMs + (tookMs - slowMs) * nodeLimits.usualTimeWeight;
+    // The spare time is capped at `slowLogMsMin`, the least time that can trigger a snapshot.
     this.spareMs = Math.min(Math.max(0, leftMs), nodeLimits.slowLogMsMin);
     this.begunMs = null;
     this.record(0);

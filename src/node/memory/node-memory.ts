@@ -90,6 +90,7 @@ export class NodeMemory implements MemoryReport {
     return this.shared(hardLimitsSetting) === null ? limit : withHardLimit(limit);
   }
 
+  /** Each voter's memory limit, or null for a voter that hasn't reported one. */
   get voters(): Voters {
     const { self, consensus, view } = this.options;
     const { voters = [], outgoing = [] } = consensus.core?.configuration ?? {};
@@ -107,7 +108,11 @@ export class NodeMemory implements MemoryReport {
     return isAuto(this.shared);
   }
 
-  /** Returns the shared settings to log for a value of `maxmemory`. */
+  /**
+   * Returns the shared settings to log for a value of `maxmemory`. Choosing `auto` also switches
+   * the cluster to hard limits, if it has reached the level that introduced them
+   * (`commandBudgets`).
+   */
   settingsFor(maxmemory: string, level = this.options.state.machine.level): SettingPairs {
     const known = this.voters.filter((each) => each !== null);
     const limits = known.length > 0 ? known : [this.limit];
@@ -157,6 +162,7 @@ export class NodeMemory implements MemoryReport {
   get usedBytesMax(): number {
     const { maxmemory } = this;
     if (this.options.state.machine.level < Level.memoryCapacity) return maxmemory;
+    // Convert the logged capacity from real memory to the size that counts toward `maxmemory`.
     const fitting = countedBytes(Number(this.shared(memoryCapacitySetting)));
     return Math.min(maxmemory, fitting) || Math.max(maxmemory, fitting);
   }

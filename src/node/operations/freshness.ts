@@ -87,6 +87,8 @@ export class Freshness {
       quick.restart();
     }
     const lastApplied = options.lastApplied();
+    // `acknowledged` is our newest response that the leader has confirmed. `confirmed` is the
+    // newest one after which a majority is also known to have followed that leader.
     full.advance(contact.confirmed, contact.committed, lastApplied);
     quick.advance(contact.acknowledged, contact.committed, lastApplied);
     const nowMs = options.clock.elapsedMs();

@@ -47,6 +47,10 @@ const sparesMax = 4;
 
 export interface ReadSegment {
   readonly kind: 'reads';
+  /**
+   * The waiting reads and ready-made replies. A reply has a null spec, and its bytes are its only
+   * argument. Each is pushed with the number of the batch that must settle first, or 0 for none.
+   */
   readonly ops: DeferredOps;
   /** Identifies the ReadIndex round for these reads. It is 0 until their iteration ends. */
   token: number;
@@ -180,6 +184,7 @@ export class OperationQueue {
   constructor(
     private readonly writer: BatchWriter,
     execute: Execute,
+    /** Loads the keys of upcoming reads into the CPU cache. */
     private readonly prefetch?: Prefetch,
     /** Runs a callback after other work has been served. */
     private readonly later: (run: () => void) => void = (run) => run(),
@@ -298,7 +303,11 @@ export class OperationQueue {
     origin.pending++;
   }
 
-  /** Adds commands of another node's clients, which a BatchWriter encoded, to the forming batch. */
+  /**
+   * Adds commands of another node's clients, which a BatchWriter encoded, to the forming batch.
+   * `memory` is the buffer pool, if any. With it, a large `bytes` may become the entry without a
+   * copy.
+   */
   pushReceived(
     commands: ReceivedCommands,
     bytes: Uint8Array,
@@ -378,7 +387,11 @@ export class OperationQueue {
     return gathered.some((reads) => reads.needsRound);
   }
 
-  /** Returns the encoded entry of the forming batch. Call batchLogged() afterwards. */
+  /**
+   * Returns the encoded entry of the forming batch. Call batchLogged() afterwards. `seed` makes
+   * random commands give the same result on all nodes. `memory` is a pool that may provide the
+   * entry's buffer, which the writer otherwise allocates itself.
+   */
   finishBatch(stampMs: number, seed: number, memory: PayloadMemory | null = null): Uint8Array {
     return this.writer.finish(stampMs, seed, memory);
   }

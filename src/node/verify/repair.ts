@@ -46,6 +46,7 @@ export class Repair {
   check(isNeeded: boolean): void {
     const { consensus, state, clock } = this.options;
     if (!isNeeded || consensus.isLeader || consensus.leader === null) return this.end();
+    // `receivedBytes` is null unless a snapshot from the leader is arriving.
     const isWaiting = this.isAsking || state.receivedBytes !== null;
     if (!isWaiting && clock.monotonicMs() >= this.askAtMs) void this.ask();
   }

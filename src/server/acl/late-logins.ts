@@ -46,6 +46,8 @@ export class LateLogins {
       if (before === null && user !== 'default') {
         return [[name, JSON.stringify({ ...noHistory, createdMs: clock.wallMs() })]];
       }
+      // Only shards need the times of changes, and only for the rules that decide whether a login
+      // is accepted: passwords, `nopass`, `on` and `off`.
       if (!isShared || loginRulesIn(before ?? '') === loginRulesIn(rules)) return [];
       const history = historyIn(sharedSettings.clusterSetting(name));
       return [[name, JSON.stringify(withChange(history, clock.wallMs()))]];

@@ -40,6 +40,7 @@ export function fateOf(
   nowMs: number,
 ): LoginFate {
   const isNew = after.createdMs !== 0 && after.createdMs !== before.createdMs;
+  // The login belongs to an earlier user of this name, which was deleted and then created again.
   if (isNew && (before.createdMs !== 0 || loginMs < after.createdMs)) return 'end';
   const missed = after.changesMs.filter((ms) => !before.changesMs.includes(ms));
   // If the shard that orders user changes is replaced, changes that only it had are lost.

@@ -44,7 +44,7 @@ export class ReplyQueue {
   skips: 'next' | 'this' | null = null;
   private isClosed = false;
 
-  /** `noteError` is called for each error. */
+  /** `noteError` is called with the text of each error reply. */
   constructor(
     noteError: (text: string) => void,
     private readonly link: ReplyTaker,
@@ -88,12 +88,14 @@ export class ReplyQueue {
   /** Ends the reply and appends the push messages that arrived while it was written. */
   end(): void {
     this.isReplying = false;
+    // The buffer counts each reply's size separately, so restart that count.
     this.output.replyBytes = 0;
     const held = this.heldPushes;
     if (held === null) return;
     const isCopied = this.mayCopy(held.bytes);
     this.heldPushes = null;
     if (!isCopied) return this.output.late(held);
+    // Each call copies one piece of the messages, and returns true after the last.
     while (!held.next(this.output));
     held.close();
   }

@@ -157,6 +157,7 @@ function exec(
     return reply.error('ERR EXEC without MULTI');
   }
   // `dirty` means that a command couldn't be queued, and `isRedirected` that one got MOVED.
+  // With TGCACHE ONCE, MOVED doesn't abort here, as this shard may have an earlier attempt's reply.
   if (session.dirty || (session.isRedirected && args.attempt === null)) {
     // Wait for a pending WATCH, which would otherwise take effect after the abort has cleared the
     // watches.

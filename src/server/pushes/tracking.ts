@@ -214,6 +214,8 @@ export class Tracking implements KeyListener {
       // A BCAST client normally has no tracker. Give it one, so that if it is about to leave this
       // node, remember() can immediately invalidate any keys that it still reads.
       client.tracker ??= new ClientTracker(this, client);
+      // The table has no keys for a BCAST client. With NOLOOP, it drops the keys that a client
+      // writes without telling that client, which may still cache them.
       const hasUnknownKeys = mode.broadcast || mode.noLoop;
       if (hasUnknownKeys || isTooLong) this.notify(client, null, 'forgotten');
       else ids.push(client.id);
@@ -444,7 +446,8 @@ class ClientTracker implements ReadTracker {
 
 /**
  * Sends an invalidation (Redis: sendTrackingMessage). RESP2 clients receive it as a channel
- * message, and only if they are subscribed.
+ * message, and only if they are subscribed. encodePush() takes the protocol version and the number
+ * of elements.
  */
 function send(client: Client, keys: readonly string[] | null): void {
   if (client.protocol === 3) {

@@ -50,6 +50,7 @@ export class GuardedFill<T> implements Fill<T> {
     const reply = await store.keyspace.write(['SET', store.keyspace.fullKey(key), raw, ...options]);
     if (reply === null) return false;
     const { answer } = found;
+    // `index` identifies the log entry, and `nth` orders the changes within it.
     const { index, nth } = parseReadPosition(String(reply)).position;
     const position = { index, nth, shard: answer.positionOf(key).shard };
     store.filled(key, { value, raw, versions, dueMs, isMissing: false, answer, position }, watch);

@@ -211,6 +211,8 @@ export class ClientMemory {
   /** Called when a command outside of a transaction has run, or is pending. */
   releaseCommand(): void {
     if (this.input.reserved === 0 && this.input.wanted === 0) return;
+    // With `true`, an account that has overdrawn the pool remains the overdrawn one, because its
+    // memory is still in use and is now charged instead.
     this.pools.input.release(this.input, true);
     this.charge();
   }
