@@ -52,10 +52,12 @@ export async function staleReadControl({ cluster, links }: FaultTargets): Promis
   reader.close();
   await cluster.ready();
   const done = (f: string) => history.operations.filter((operation) => operation.f === f).length;
+  // One write came before the cut, so it doesn't count.
   return done('write') > 1 && done('read') > 0 ? history : null;
 }
 
 const writesBeforePowerLoss = 500;
+/** How long to wait for a leader after the power loss. */
 const comeBackMsMax = 8000;
 
 /**

@@ -39,6 +39,7 @@ class Queues implements Workload {
   private readonly beganMs = performance.now();
   /** When each node was first lost, paused or cut off. */
   private readonly disturbedMs = new Map<string, number>();
+  /** The Raft term at the start of the phase. */
   private term = 0;
   private pushes = 0;
 
@@ -120,7 +121,8 @@ class Queues implements Workload {
 
   /**
    * Returns this phase's faults. If the term has changed, the leader is assumed to have been
-   * affected for the whole phase.
+   * affected for the whole phase. That disturbance applies to every node's deliveries, so its
+   * `node` is empty.
    */
   private async disturbances(): Promise<Disturbance[]> {
     const untilMs = performance.now();

@@ -26,7 +26,10 @@ import { type Interval, type Windows, windowsOf } from './windows.js';
 
 export type Answer = 'yes' | 'no' | 'unknown';
 
-/** An operation, as the search sees it. */
+/**
+ * An operation, as the search sees it. Its inherited `step(state)` returns the next state, or
+ * `none` if the operation isn't possible in that state.
+ */
 export interface SearchStep extends Transition {
   readonly operation: Interval;
   /**
@@ -196,6 +199,7 @@ export class Search<Step extends SearchStep> {
       const step = this.steps[place]!;
       if (kinds.has(step.kind) || this.isTaken(place) || !this.isPossible(step)) continue;
       if (isUseless && step.blind) continue;
+      // A closed group can wait, unless it includes the step that returns next.
       if (this.closedGroup(place)?.includes(this.at) === false) continue;
       kinds.add(step.kind).add(step.effect);
       moves.push(place);

@@ -11,6 +11,7 @@ export interface PhaseSummary extends Omit<PhaseResult, 'history'> {
   readonly unknown: number;
   readonly kind: string;
   readonly nodes: number;
+  /** How network faults were injected: `relays` or `namespaces`. */
   readonly network: string;
   readonly undecided: boolean;
   readonly isFine: boolean;
@@ -22,6 +23,7 @@ export interface RunReport {
   readonly skipped: ReadonlyMap<string, string>;
   /** The nemeses that didn't get a turn before the run ended. */
   readonly notReached: readonly string[];
+  /** The number of controls (deliberate violations) that were run to a conclusion. */
   readonly controls: number;
   /** The number of controls that went undetected. If there are any, the run proves nothing. */
   readonly deafControls: number;

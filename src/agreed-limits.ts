@@ -125,8 +125,9 @@ export const agreedLimits = {
   unpackedBytesMax: 1024 * MiB,
   /**
    * To detect retries of XADD with IDMP, a stream remembers each producer's recent messages. A
-   * payload lists a producer's name once, but RESTORE stores a copy of the name with each message.
-   * The copies may total this many times the payload's size, which allows for names of 3 KB.
+   * payload lists a producer's name once, but RESTORE stores a copy of the name with each message,
+   * so a small payload could take a lot of memory. RESTORE fails if the copies total more than this
+   * many times the payload's size.
    */
   producerRepeatsMax: 100,
   /** Maximum number of vertices of a polygon in GEOSEARCH. Each member is compared with all. */
@@ -190,7 +191,10 @@ export const agreedLimits = {
    * for a client that has disappeared.
    */
   reservedPages: 512,
-  /** The number of further pages that only commands that remove members may use. */
+  /**
+   * Removing a member can itself need a new page. This many pages, in addition to `reservedPages`,
+   * are only available to commands that remove members.
+   */
   removalPages: 512,
   /**
    * Maximum total size of all blocks in use. Above it, keys are evicted or writes are refused. It
@@ -312,9 +316,9 @@ export const agreedLimits = {
   touchMissesMax: 8192,
   /**
    * Probation gets an adaptive share of the cache. In a cache of N keys, the share is adjusted
-   * `probationPeriods` times for every N new keys. Together, these adjustments subtract
-   * `probationShrinking` millionths of the cache, or one percentage point, and add the growth that
-   * is described below.
+   * `probationPeriods` times for every N new keys. Over those N keys, it shrinks by
+   * `probationShrinking` millionths of the cache (one percentage point), and grows according to
+   * `probationKeysPerLoss`.
    */
   probationPeriods: 16,
   probationShrinking: 10_000,

@@ -306,7 +306,10 @@ export interface TransportHandler {
   /** The memory in which messages with entries should arrive, if the handler has a log. */
   readonly entryMemory?: MessageMemory;
   onMessages(from: NodeId, messages: readonly Message[]): void;
-  /** Receives a message of the layer above Raft, such as forwarded commands. */
+  /**
+   * Receives a message of the layer above Raft, such as forwarded commands. Here and below, `group`
+   * identifies the Raft log that the message belongs to.
+   */
   onApplication(from: NodeId, group: GroupId, payload: Uint8Array): void;
   /** Receives a snapshot, one at a time. Resolves when it is durable and rejects to refuse it. */
   onSnapshot(
@@ -371,8 +374,8 @@ export interface Clock {
    */
   elapsedMs(): number;
   /**
-   * Calls `run` about every `periodMs`, and only once after a pause. Returns a function after which
-   * `run` is never called.
+   * Calls `run` about every `periodMs`. If the process was paused for several periods, the missed
+   * calls become a single one. Returns a function after which `run` is never called.
    */
   every(periodMs: number, run: () => void): () => void;
   /** Calls `run` once after `delayMs`. Returns a function after which `run` is never called. */

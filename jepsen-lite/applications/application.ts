@@ -31,6 +31,7 @@ export interface Orders {
 export interface Report {
   /** Every value that a read returned. */
   readonly given: readonly Given[];
+  /** The near cache's hits since this process reported ready. `misses` counts from its start. */
   readonly hits: number;
   readonly misses: number;
   /** The distinct errors of failed reads and writes. They aren't violations in themselves. */
@@ -81,7 +82,7 @@ async function connected(): Promise<RedisClient> {
 
 /**
  * Records a read's result. `by` is the kind of read, and `ageMs` is how stale the value was allowed
- * to be at `askedAt`.
+ * to be at `askedAt`. `version` is the number that the key held, or undefined if it didn't exist.
  */
 function note(by: string, key: string, askedAt: number, ageMs: number, version?: number): void {
   given.push({ by, key, version: version ?? null, askedAt, givenAt: now(), ageMs });

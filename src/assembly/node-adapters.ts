@@ -68,6 +68,7 @@ export async function realAdapters(
       tls: () => tls,
       // Links to other clusters record the names of changed keys in these files.
       changeFiles: new ChangeDirectory(dataDir),
+      // Measures the free and total space on the disk that holds the data directory.
       readDisk: () => diskSpace(dataDir),
     });
   return {
@@ -80,6 +81,7 @@ export async function realAdapters(
     directory,
     transport,
     server,
+    // Loads the backup that the `restore-from` setting specifies.
     loadBackup: async (onProgress) => {
       const { loadBackup } = await import('./restore-from.js');
       return loadBackup(config.settings, onProgress);

@@ -96,7 +96,11 @@ export class TlsPorts {
     });
   }
 
-  /** `connections.surplus` is the number of connections above `maxclients`. */
+  /**
+   * Sets up TLS for a client port. `connections.surplus` is the number of open connections minus
+   * `maxclients`, so it is usually negative. `clientsSetting` names the setting that determines
+   * whether clients need a certificate, and `refusalText` formats the error for a refused client.
+   */
   forPort(
     connections: { readonly surplus: number },
     { name, clientsSetting, refusalText }: TlsPort,

@@ -31,6 +31,7 @@ const knownOptions: ReadonlySet<string> = new Set([
 
 const marker = Buffer.from('\xc1tgz', 'latin1');
 const headerBytes = marker.length + 4;
+/** The highest valid value of `minBytes` and `maxBytes`. */
 const lengthMax = 2 ** 30;
 /** No zlib stream inflates to more than this multiple of its length. */
 const ratioMax = 1032;
@@ -120,8 +121,8 @@ function deflate(plain: Uint8Array, level: number): Buffer {
 /** Inflates a value. It never produces more than the header's length, whatever the stream holds. */
 function inflate(bytes: Uint8Array): Buffer {
   const length = inflatedLength(bytes);
-  // The result is a view into zlib's chunk, so a larger chunk would retain memory that isn't
-  // counted toward `maxBytes`.
+  // The result is a view into zlib's chunk, so a larger chunk would retain memory that the cache
+  // doesn't count. The extra byte keeps zlib from filling the chunk and allocating another.
   const chunkSize = Math.max(length + 1, constants.Z_MIN_CHUNK);
   try {
     const plain = inflateSync(bytes.subarray(headerBytes), { chunkSize, maxOutputLength: length });

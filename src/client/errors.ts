@@ -61,7 +61,10 @@ export class TgcacheError extends Error {
   }
 }
 
-/** Errors with a class of node-redis, such as `TimeoutError`, are also a `TgcacheError`. */
+/**
+ * Makes `instanceof TgcacheError` true for any error with the `isOurs` mark, including node-redis
+ * errors that withCode() has marked.
+ */
 Object.defineProperty(TgcacheError, Symbol.hasInstance, {
   value(this: unknown, value: unknown): boolean {
     if (this === TgcacheError) return value instanceof Error && isOurs in value;

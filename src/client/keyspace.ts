@@ -55,7 +55,10 @@ export class Keyspace {
     return own.includes('{') ? prefix + tag + own : prefix + own + tag;
   }
 
-  /** Returns the key that guards the fills of `key`. Each shard has one. */
+  /**
+   * Returns the key that guards the fills of `key`, without the prefix. Its name is the constant
+   * `guardKeys`, followed by a hash tag if there are shards, so that each shard has its own.
+   */
   guardKeyOf(key: string): string {
     const { prefix, directory } = this;
     if (!directory.isSharded) return guardKeys;
@@ -73,7 +76,10 @@ export class Keyspace {
     return this.bareKey(fullKey.toString('utf8', this.prefixBytes));
   }
 
-  /** Like keyOf(), for a key whose prefix has already been removed. */
+  /**
+   * Like keyOf(), for a key whose prefix has already been removed. It removes the hash tag that
+   * beside() may have added.
+   */
   bareKey(key: string): string {
     if (!this.directory.isSharded || !isLibraryKey(key)) return key;
     const bare = key.replace(/^\0\{\d+\}|\0\{\d+\}$/, '');
@@ -88,6 +94,7 @@ export class Keyspace {
     } catch (error) {
       if (codeOf(error) !== 'CROSSSLOT') throw error;
       if (wasSharded) throw this.prefixFault(error) ?? error;
+      // Waits until the shards have been listed, and throws if they can't be.
       await this.directory.expectShards();
       return this.adapting(run);
     }

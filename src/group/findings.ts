@@ -101,7 +101,10 @@ export function mergeFindings(
   return [...merged.values()].sort((a, b) => rank(a) - rank(b));
 }
 
-/** Merges identical notices from several nodes. */
+/**
+ * Merges identical notices from several nodes. A notice points out a setting that may not do what
+ * an operator expects.
+ */
 export function mergeNotices(all: readonly Notice[]): Notice[] {
   const merged = new Map<string, Notice>();
   for (const each of all) {

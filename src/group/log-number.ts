@@ -6,6 +6,7 @@
 /** Log numbers range from 0 up to, but not including, this value. */
 export const logs = 1000;
 
+/** `clusterId` is hexadecimal, or null if the node doesn't belong to a cluster yet. */
 export function logNumber(clusterId: string | null): number {
   return clusterId === null ? 0 : Number.parseInt(clusterId.slice(0, 8), 16) % logs;
 }

@@ -43,6 +43,7 @@ export function canReach(
   { host, port, tls = null }: NodeAddress,
 ): boolean {
   if (isEncrypted) return tls !== null;
+  // A node without a plaintext port reports its TLS address as its main address too.
   return tls === null || tls.host !== host || tls.port !== port;
 }
 

@@ -86,6 +86,7 @@ export class LogOpener {
       // This is a restored cluster's first snapshot. Store its term, and derive the ID from it.
       await logStore.write(firstTerm(snapshot));
       await directory.setClusterId(restoredIdOf(snapshot));
+      // Reload the log to pick up that term. The argument limits how much of it stays in memory.
       recovered = { ...recovered, log: await logStore.load(nodeLimits.logWindowBytesMax) };
     }
     await this.moveSnapshot(recovered.machine.level);
@@ -148,6 +149,7 @@ export class LogOpener {
     chunks: AsyncIterable<Uint8Array>,
   ): Promise<void> {
     const { config, directory, logger } = this.options;
+    // The snapshot must belong to the sender's cluster, and list this node's data directory.
     const isOwn =
       restoredIdOf(meta) === this.formation.clusterOf(from) &&
       memberOf(meta.configuration, config.id)?.incarnation === directory.identity.incarnation;

@@ -50,6 +50,7 @@ export class ClusterMap {
 
   constructor(
     private readonly group: Group,
+    /** `spreadsMasters` is true with `cluster-masters all`. */
     private readonly live: Pick<LiveSettings, 'spreadsMasters'>,
     private readonly extensions: { readonly router: { readonly mapRefusal: string | null } | null },
   ) {
@@ -103,7 +104,10 @@ export class ClusterMap {
 
 const allSlots: SlotRanges = [[0, HASH_SLOTS - 1]];
 
-/** Returns this shard's current state, followed by the other shards' last known state. */
+/**
+ * Returns this shard's current state, followed by the other shards' last known state. `state` lists
+ * each shard's nodes with the leader first.
+ */
 function allShards(
   state: ShardState,
   { isEncrypted }: GroupView,
@@ -135,6 +139,7 @@ function allShards(
         location: null,
         lostAt: null,
         level: null,
+        // Their log index is unknown too, so this is a placeholder.
         offset: 1,
         connected: node.connected && !silent.includes(id),
       }),

@@ -3,7 +3,8 @@ import type { Group } from '../group/group.js';
 
 /**
  * Returns the remaining TTL of a keyspace record, or null if it has none. The result is at least 1
- * ms, because programs may write it back, and 0 would then mean no TTL.
+ * ms, because programs may write it back, and 0 would then mean no TTL. `record` is the key's index
+ * in the keyspace's tables.
  */
 export function remainingTtlMs(
   group: Pick<Group, 'keyspace' | 'clockMs'>,

@@ -17,7 +17,10 @@ const namesInRedis: ReadonlyMap<string, string> = new Map([
   ['masterauth', 'cluster-secret'],
 ]);
 
-/** Throws TgError BAD_CONFIG, with a suggestion if there is a similar name. */
+/**
+ * Throws TgError BAD_CONFIG for an unknown name, with a suggestion if there is a similar one.
+ * `from` says where the name came from, and begins the error message.
+ */
 export function checkName(name: string, from: string): void {
   checkAmong(allNames, name, from);
 }

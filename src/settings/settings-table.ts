@@ -197,7 +197,10 @@ const yesOrNo = oneOfAliases(
   ]),
 );
 
-/** The Redis policies that we don't implement, and the most similar policy for the same keys. */
+/**
+ * The Redis policies that we don't implement, and the most similar policy for the same keys. TLRU
+ * is tgcache's own policy (docs/operate/eviction.md).
+ */
 const policyAliases: ReadonlyMap<string, string> = new Map([
   ['allkeys-lfu', 'allkeys-tlru'],
   ['allkeys-random', 'allkeys-tlru'],
@@ -278,9 +281,10 @@ function notYet(...empty: readonly string[]): Schema {
 }
 
 /**
- * Formats the letters like Redis (keyspaceEventsFlagsToString). "A" does not include "n", "o" and
- * "c", so they are kept. "a" selects events for Redis's array data type, which tgcache doesn't
- * have.
+ * Normalizes `notify-keyspace-events` like Redis (keyspaceEventsFlagsToString). "A" doesn't include
+ * "n" (new key), "o" (overwritten) or "c" (type changed), so they are kept. "S", "T", "I" and "V"
+ * select the channels for hash field events. "a" selects events for Redis's array data type, which
+ * tgcache doesn't have.
  */
 const eventClasses: Schema = z
   .string()

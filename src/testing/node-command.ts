@@ -44,8 +44,9 @@ function findOnPath(): string {
  * options are meant for the test process only.
  */
 function loaderEnvironment(): NodeJS.ProcessEnv {
-  // If this package is a git checkout that the application links to, it has its own node_modules.
-  // Its nodes then don't need Yarn's loader, which would only slow them down.
+  // If this package is a git checkout that the application links to, it has its own node_modules,
+  // which we detect by one dependency, classic-level. Its nodes then don't need Yarn's loader,
+  // which would only slow them down.
   if (existsSync(path.join(__dirname, '../../../node_modules/classic-level'))) return {};
   const loaders = process.env.NODE_OPTIONS?.match(yarnLoader);
   return loaders ? { NODE_OPTIONS: loaders.join(' ') } : {};

@@ -105,6 +105,10 @@ export class PieceList {
     this.#used = 0;
   }
 
+  /**
+   * Returns the payload as one buffer. Borrowed memory and large blocks from expect() are returned
+   * as views, even if the payload is shorter, to avoid copying it.
+   */
   #join(): Uint8Array {
     if (this.#full.length === 0) {
       if (this.#used === this.#block.length) return this.#block;

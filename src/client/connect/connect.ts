@@ -177,6 +177,7 @@ function clientFor(makers: Makers, options: ConnectOptions): AnyClient {
         newMap: () => new ClusterMap(() => servers.addresses, preference, usesTls(settings.socket)),
         numbersWrites: exactlyOnce,
         queueMax: settings.commandsQueueMaxLength || null,
+        // Connecting and the library's own commands have a time limit even if `timeout` is 0.
         timeoutMs: timeout || timeoutMs,
         isErrorReply: (error) => error instanceof nodeRedis.ErrorReply,
         timeoutError,
@@ -201,6 +202,10 @@ function clientFor(makers: Makers, options: ConnectOptions): AnyClient {
   });
 }
 
+/**
+ * Builds the node-redis options from the application's (`own`) and from the `servers` URLs. If
+ * `own` has a `url`, its credentials and database take precedence over those in `servers`.
+ */
 function settingsOf(own: redis.RedisClientOptions, servers: Servers): redis.RedisClientOptions {
   const ofUrl = own.url === undefined ? null : parseServers([own.url]);
   const { username, password } = ofUrl?.password === undefined ? servers : ofUrl;

@@ -88,7 +88,10 @@ export function refusesLogin(reason: unknown): boolean {
 
 const outageCodes: ReadonlySet<string> = new Set(['TIMEOUT', 'UNCERTAIN', 'UNREACHABLE']);
 
-/** Returns true if the cluster could not be reached or could not answer. */
+/**
+ * Returns true if the cluster could not be reached or could not answer. That includes socket
+ * errors, for which codeOf() finds no server error code.
+ */
 export function isOutage(error: Error): boolean {
   if (error instanceof TgcacheError) return outageCodes.has(error.code);
   return codeOf(error) === null || outcomeOf(error) !== 'answered';

@@ -88,7 +88,7 @@ export class Route {
 
   /**
    * Connects to the best node. Resolves with true when there is a connection, or with false after
-   * `msMax`.
+   * `msMax`. If `msMax` is finite, it also gives up as soon as the login is rejected.
    */
   async connect(msMax = Number.POSITIVE_INFINITY): Promise<boolean> {
     const deadlineMs = monotonicMs() + msMax;
@@ -150,6 +150,7 @@ export class Route {
     const { traffic } = this.parts;
     if (connection === null || traffic.mustStay) return;
     try {
+      // timed() sends the command and records the node's response time.
       map.learn(await connection.timed(['CLUSTER', 'SHARDS']));
     } catch (error) {
       this.problem = error;
@@ -161,6 +162,10 @@ export class Route {
     if (!isBest && this.connection === connection) await this.move(false);
   }
 
+  /**
+   * Returns the best node, which may be the current one. An equally preferred node only wins if it
+   * is clearly faster.
+   */
   private bestInsteadOf({ address }: Connection): Address {
     return this.map.inOrder(address)[0]!;
   }

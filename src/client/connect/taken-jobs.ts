@@ -28,7 +28,11 @@ export interface GroupRead {
  */
 export const exactReading = { typeMapping: { 36: Buffer, 44: String } };
 
-/** Moves a job back, unless someone else has already removed it from the destination. */
+/**
+ * Moves a job back, unless someone else has already removed it from the destination. The keys are
+ * the source and the destination. The arguments are the job, the push command that puts it back,
+ * and LREM's count, whose sign selects the end to search from.
+ */
 const moveBack = `if redis.call('LPOS', KEYS[2], ARGV[1]) then
   redis.call(ARGV[2], KEYS[1], ARGV[1])
   redis.call('LREM', KEYS[2], ARGV[3], ARGV[1])
@@ -43,6 +47,7 @@ const pushTo = (side: unknown) => (isWord(side, 'left') ? 'LPUSH' : 'RPUSH');
 
 /** Returns null if the command isn't one with which a worker waits for new jobs. */
 export function parseJobCommand(name: string, args: CommandArguments): JobCommand | null {
+  // BLMPOP and BZMPOP take a timeout and a key count before their keys.
   const key = args[name.endsWith('mpop') ? 3 : 1]!;
   const noOp = [name.startsWith('bz') ? 'ZPOPMIN' : 'LPOP', key, '0'];
   switch (name) {

@@ -40,6 +40,7 @@ export function ioredisClient(redis: Redis): Driver {
     get isOpen() {
       return redis.status !== 'end';
     },
+    // Only a cluster client knows the nodes' addresses.
     addresses: () => [],
     open: (address, connectTimeoutMs) =>
       new ClientConnection(async () => singleConnection(redis, address, connectTimeoutMs)),

@@ -122,6 +122,7 @@ export class LockChanges {
         take: (received, _, shard) => this.take(received, shard),
         restart: interrupted,
         onError: (_, shard) => interrupted(shard),
+        // A feed can report its reader's statistics to the cluster, but locks have none.
         stats: () => null,
       },
     );

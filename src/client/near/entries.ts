@@ -140,6 +140,7 @@ export class Entries {
     }
   }
 
+  /** Returns true if probation holds more than a tenth of whichever limit is exceeded. */
   private probationIsFull(): boolean {
     const { entriesMax, bytesMax } = this.bounds;
     if (this.bytes > bytesMax) return this.probation.bytes * 10 > bytesMax;
@@ -156,7 +157,10 @@ export class Entries {
     return true;
   }
 
-  /** Spends an entry's uses on another round in the main queue. Returns false if it has too few. */
+  /**
+   * Spends an entry's uses on another round in the main queue. Returns false if it has too few. A
+   * round costs one use, or two if the entry is more than four times the average size.
+   */
   private requeue(entry: Entry): boolean {
     const cost = entry.charge > 4 * this.meanCharge ? 2 : 1;
     if (entry.uses < cost) return false;
@@ -237,7 +241,12 @@ class LoopDetector {
   private counted = 0;
   private inserts = 0;
 
-  /** Counts an insert. Returns true if the key is to be inserted as the next to evict. */
+  /**
+   * Counts an insert. Returns true if the key is to be inserted as the next to evict. Keys outside
+   * the samples only are if `usual` exceeds 1.5 times `looping` by more than 32, so that noise
+   * doesn't switch the policy. Both counts are halved after every 1,024 sampled inserts, so that
+   * old behavior fades.
+   */
   countInsert(hash: number): boolean {
     // Of 64 groups, group 0 is the sample that is inserted as the newest, and group 1 the sample
     // that is inserted as the next to evict. `usual` and `looping` count their inserts.

@@ -23,6 +23,10 @@ export type Ghost = 'cold' | 'hot' | null;
 
 export class Ghosts {
   private readonly fingerprints: Uint32Array;
+  /**
+   * The value of `evictions` when each ghost was added. A ghost's lifetime of 1.35 evictions per
+   * cached key is the same as on the server.
+   */
   private readonly evictedAt: Float64Array;
   private readonly sets: number;
   private evictions = 0;

@@ -52,6 +52,10 @@ export class PendingInvalidations {
     );
   }
 
+  /**
+   * Queues failed invalidations. An empty string in `starts` clears the whole prefix, so it
+   * replaces all others.
+   */
   add(kind: InvalidationKind, names: readonly string[]): void {
     if (this.waiting.starts.has('')) return;
     for (const name of names) this.waiting[kind].add(name);

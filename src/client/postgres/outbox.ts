@@ -32,6 +32,10 @@ export class PostgresOutbox implements Outbox {
     readonly check: DatabaseCheck,
   ) {}
 
+  /**
+   * Reads the invalidations that follow `after`. Returns null if the outbox may be missing some
+   * changes. With `isForProof`, it also checks for a restore and for broken triggers.
+   */
   async read({ after, rowsMax, isForProof }: ReadRequest): Promise<Batch | null> {
     const args = [after?.receipt, after?.cursor, rowsMax, isForProof];
     const { lost, text } = await this.connection.run('read', async (client) => {
@@ -42,6 +46,11 @@ export class PostgresOutbox implements Outbox {
     return text === null ? null : JSON.parse(text);
   }
 
+  /**
+   * Claims the prefix, and returns a cursor that skips all committed rows. It fails if another
+   * cluster has recently stored a receipt, meaning one that isn't in `ownReceipts`. `holder`
+   * describes this cluster in the error that other clusters get when their claims fail.
+   */
   async claim({ receipt, ownReceipts, holder }: Claim): Promise<string> {
     this.mayHaveLostWatches = true;
     const { cursor, lost } = await this.connection.run('claim', async (client) => ({

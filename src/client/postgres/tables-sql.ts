@@ -5,8 +5,9 @@ import { literal, ourSchema, safeSearchPath } from './sql-text.js';
  * The expression for an outbox row's ID, which only has to be unique within its transaction. A
  * sequence would change the application's `lastval()`, `random()` would advance its seed, and a
  * random UUID is too slow. So the ID combines the connection's count of inserted rows with the time
- * in microseconds. The count keeps IDs unique whatever the clock does. If PostgreSQL's
- * `track_counts` setting is off, the count doesn't advance, and only the time keeps them unique.
+ * in microseconds. Each row adds 2^30, so IDs keep growing even if the clock is set back by up to
+ * 17 minutes. If PostgreSQL's `track_counts` setting is off, the count doesn't advance, and only
+ * the time keeps them unique.
  */
 export const newRowId = `(pg_stat_get_xact_tuples_inserted('tgcache.outbox'::regclass) * ${2 ** 30}
     + (date_part('epoch', clock_timestamp()) * 1000000)::bigint)`;
@@ -49,6 +50,10 @@ END IF;`,
  * or repaired. It raises an error while primary keys are missing, which usually means that a dump
  * is still being restored. A row of ours could duplicate one from the dump, and the restore would
  * then fail to add the primary key.
+ *
+ * An outbox row's `kind` is `key`, `tag` or `clear`. Its `name` is the key, the prefix that the tag
+ * belongs to, or the prefix to clear. In `prefixes`, `holder` describes the cluster that has
+ * claimed the prefix, and `applied` is the cursor. A watch's `code` is its trigger function's body.
  */
 export const createTables = `
 CREATE TABLE IF NOT EXISTS tgcache.outbox (

@@ -11,6 +11,7 @@ import { parseStored } from '../tagged.js';
 /** Approximate memory in bytes that an entry takes in addition to its key and value. */
 const entryBytes = 100;
 
+/** An entry that has been read, and so has its decoded value as well as its bytes. */
 interface Read {
   readonly raw: string;
   readonly value: unknown;
@@ -67,6 +68,7 @@ export class Copy<T> {
     return this.byKey.keys();
   }
 
+  /** Decodes stored bytes. parseStored() separates the value from any tags at its end. */
   decode(key: string, raw: string): T {
     try {
       return frozen(this.codec.decode(parseStored(Buffer.from(raw, 'latin1')).value));

@@ -22,6 +22,7 @@ const combiners: ReadonlyMap<string, Combine> = new Map<string, Combine>([
   ].map((name) => [name, first] as const),
 ]);
 
+/** Combines SCRIPT EXISTS replies. A script only counts as existing if every shard has it. */
 function inAll(replies: readonly unknown[]): number[] {
   const lists = replies as readonly (readonly number[])[];
   return lists[0]!.map((_, at) => Math.min(...lists.map((list) => list[at]!)));

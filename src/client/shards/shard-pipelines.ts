@@ -23,6 +23,7 @@ export class ShardPipelines {
   home: CommandPipeline;
   /** The route for subscriptions. Published messages reach every shard, so any shard will do. */
   subscriber: Route | null = null;
+  /** The pipelines by shard ID. A null ID stands for a cluster without shards. */
   private readonly byShard = new Map<string | null, CommandPipeline>();
   private isProcessKept = true;
   private stays = false;
@@ -157,6 +158,9 @@ export class ShardPipelines {
     return [];
   }
 
+  /**
+   * Asks these shards' nodes, and then the configured addresses, which are all that a new map has.
+   */
   private async askOnNewConnections(asked: readonly KnownShard[]) {
     const { newMap } = this.parts;
     const known = asked.flatMap(({ nodes }) => nodes.map(({ address }) => address));

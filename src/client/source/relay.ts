@@ -40,6 +40,7 @@ const keysPerDeletion = 2000;
  */
 const clearsMax = 4;
 
+/** Returns the receipt that a pass stores in the database when it claims the prefix. */
 const claimOf = (pass: string) => `claim:${pass}`;
 
 export class Relay {
@@ -55,6 +56,7 @@ export class Relay {
   /** What this relay has stored in the database last. */
   private settled: Progress | null = null;
   private hasRowsToDelete = false;
+  /** The version of the cached list of shards when the last pass began. */
   private directoryVersion = -1;
   private passedAtMs = Number.NEGATIVE_INFINITY;
   private leasedAtMs = elapsedMs();
@@ -102,7 +104,10 @@ export class Relay {
     if (this.hasRowsToDelete) await this.settle(after.receipt, this.settled!);
   }
 
-  /** Applies all rows and proves it. If it returns early, the next step is another pass. */
+  /**
+   * Applies all rows and proves it. If it returns early, the next step is another pass. It first
+   * waits until the feeds have reported a mark, which makes `proofs.followedAtMs` finite.
+   */
   private async pass(): Promise<void> {
     const { keyspace, records, proofs, outbox } = this.parts;
     const after = proofs.breaks === this.breaks ? this.applied : null;
@@ -132,7 +137,10 @@ export class Relay {
     await this.settle(reached.receipt, this.applied);
   }
 
-  /** Returns true if neither the cluster nor the database has gone back. */
+  /**
+   * Returns true if neither the cluster nor the database has gone back. `found` is what the records
+   * held when the pass began, and `receipt` is the one that the database has.
+   */
   private continuesFrom(found: readonly Found[], receipt: string): boolean {
     const newest = found[0]!.receipts[0];
     // The database has gone back if it lacks a receipt that this relay has stored there, although

@@ -12,7 +12,7 @@ export const alive = 'alive';
 /** The node sends this together with a client's socket, to hand that connection to the process. */
 export interface NewConnection {
   readonly id: number;
-  /** Absent if the connection does not use TLS. */
+  /** Whether the client must present a certificate. Absent if the connection doesn't use TLS. */
   readonly clientCertificates?: ClientCertificates;
 }
 

@@ -28,11 +28,14 @@ export class AppliedState {
   readonly loadingProgress: Loading;
   /** Bytes received of a snapshot from the leader, or null if none is being received. */
   receivedBytes: number | null = null;
-  /** Called with the record number of each key that a read on this node used, for eviction. */
+  /**
+   * Called for each key that a read on this node used, so that eviction can take that into account.
+   * `record` is the key's index in the keyspace's tables.
+   */
   onTouch: ((record: number) => void) | null = null;
   /** Called for each key that a read on this node didn't find. */
   onMiss: StateMachine['onMiss'] = null;
-  /** Called with the size of keys that have become garbage. */
+  /** Called by releaseKeys() with the amount of memory that can now be garbage collected. */
   onKeysReleased: ((bytes: number) => void) | null = null;
   /** The callbacks of whenApplied(), in the order of the calls. */
   readonly waits = new Set<IndexWait>();

@@ -153,6 +153,10 @@ export class LogWatch implements LogReport {
     );
   }
 
+  /**
+   * Records a milestone. The driver doesn't count the entry as applied yet, so its snapshotMeta()
+   * still has the previous configuration.
+   */
   private remember(entry: Entry, isReplay: boolean): void {
     const atMs = isReplay ? this.stampMs : this.options.clock.wallMs();
     const before = this.options.consensus.driver!.snapshotMeta().configuration;

@@ -29,8 +29,9 @@ export interface WallCorrectionOptions {
 const stableOffsetMs = 20_000;
 
 /**
- * Returns the largest difference that LogClock corrects by slewing. It is unlimited while the
- * cluster's level is too low for logged corrections.
+ * LogClock is the clock from which the leader stamps entries. This returns the largest difference
+ * that it corrects by slewing, that is, by running slightly fast or slow. There is no limit while
+ * the cluster's level is too low for logged corrections.
  */
 export function clockSlewMaxMs(level: number): number {
   return level < Level.wallClockDeadlines ? Number.POSITIVE_INFINITY : clockToleranceMs;
@@ -63,7 +64,10 @@ export class WallCorrection {
     consensus.log((stamp, seed) => encodeWallClock(stamp, seed, aheadMs), consensus.laterStamp());
   }
 
-  /** Returns how far the wall clock is ahead of the log's time, or null if no correction is due. */
+  /**
+   * Returns how far the wall clock is ahead of the log's time, or null if no correction is due. An
+   * offset within `clockToleranceMs` of zero becomes 0, because slewing removes the rest.
+   */
   private wantedMs(): number | null {
     const { state, consensus, wallMs } = this.options;
     const { keyspace } = state.machine;

@@ -85,6 +85,7 @@ export function keepsQuorum({ voters }: Configuration, answering: ReadonlySet<No
   return voters.filter((voter) => answering.has(voter)).length > voters.length / 2;
 }
 
+/** Returns the member without its `staysLearner` flag. */
 function voterOf({ id, peerAddress, incarnation }: Member): Member {
   return { id, peerAddress, incarnation };
 }

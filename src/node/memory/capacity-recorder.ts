@@ -12,6 +12,11 @@ import { detectsSetting, dueSettings, hardLimitsSetting, withHardLimit } from '.
 import type { NodeMemory } from './node-memory.js';
 
 export interface CapacityRecorderOptions {
+  /**
+   * `voters` has each voter's memory limit, or null if it hasn't reported one. `shared` reads a
+   * logged setting, `settingsFor` returns the settings to log for a value of `maxmemory`, and
+   * `isAuto` is true with `maxmemory auto`.
+   */
   readonly memory: NodeMemory;
   readonly consensus: Pick<Consensus, 'isLeader' | 'raiseLevel'>;
   /**

@@ -56,7 +56,8 @@ export function leastBytes(ioProcesses: number, dataBytes: number): number {
 
 /**
  * Returns the most memory that a node with this `maxmemory` uses, however high its limit is. A
- * limit of at least this size is called ample.
+ * limit of at least this size is called ample. It follows the README's sizing rule of twice
+ * `maxmemory` plus 200 MiB, which covers up to two I/O processes.
  */
 function ampleBytes({ ioProcesses }: Size, maxmemory: number): number {
   if (maxmemory === 0) return Number.POSITIVE_INFINITY;
@@ -68,8 +69,9 @@ export function isAmple(size: Size, maxmemory: number): boolean {
 }
 
 /**
- * Returns the largest share that the data can have. The second formula applies to small nodes,
- * which leave less for all the other shares.
+ * Returns the largest share that the data can have. A large node keeps an eighth of its memory plus
+ * 340 MiB for the other shares. That would leave a small node little or nothing, so below about 590
+ * MiB, the data gets 45% of whatever exceeds 200 MiB instead.
  */
 function dataBytesMax(size: Size): number {
   const bytes = ownBytes(size);
@@ -90,7 +92,7 @@ export function autoMaxmemory(size: Size): number {
 
 /**
  * Returns the most memory that the data may take. If the limit is ample, this is high enough that
- * `maxmemory` is always reached first.
+ * `maxmemory` is always reached first. That doesn't apply with `maxmemory auto` (`isAuto`).
  */
 export function capacityBytes(size: Size, maxmemory: number, isAuto: boolean): number {
   const promised = !isAuto && isAmple(size, maxmemory) ? maxmemory * memberRounding : 0;
@@ -122,15 +124,19 @@ export function planMemory(size: Size, { maxmemory, clientsBytes }: Demands): Me
   const wanted = Math.ceil(maxmemory * stringRounding) || Number.POSITIVE_INFINITY;
   const data = isAmple(size, maxmemory) ? wanted : min(wanted, dataBytesMax(size));
   const rest = total - program - data;
-  // What clients send is copied several times on its way to the disk.
+  // What clients send is copied several times on its way to the disk, so their budget may only be a
+  // fraction of the remaining memory.
   const clientsMax = isAmple(size, maxmemory)
     ? max(rest / 3, maxmemory / 4)
     : (rest - 128 * MiB) / 5;
   const clients = min(clientsBytes, max(clientsBytesMin, floor(clientsMax)));
   const searches = min(searchesBytesMax, floor((rest - clients) / 8));
+  // Gaps, garbage and snapshots divide `working`. They get no more than they need under an ample
+  // limit, and anything beyond that stays unused.
   const needed = max(workingBytesMin, ampleBytes(size, maxmemory) - program - data - clients);
   const working = min(rest - clients - searches, needed);
   const gaps = floor(min(data / 9, working / 4));
+  // Garbage gets half of what the gaps leave, or 160 MiB if that is more, but at most 80% of it.
   const garbage = floor(min((working - gaps) * 0.8, max(160 * MiB, (working - gaps) / 2)));
   const snapshots = working - gaps - garbage;
   const unused = rest - clients - searches - working;
@@ -146,13 +152,18 @@ export function usefulBytes({ data, gaps, clients, snapshots }: MemoryShares): n
   return programBytes + data + gaps + clients + snapshots;
 }
 
-/** Returns what the view of a snapshot may copy: its share, and a part of the unused data share. */
+/**
+ * Returns what the view of a snapshot may copy: its share, and a part of the unused data share.
+ * `dataBytes` is how much of the data share is in use.
+ */
 export function cowBytesMax({ snapshots, data }: MemoryShares, dataBytes: number): number {
   return snapshots + Math.max(0, data - dataBytes - suddenDataBytes) / 2;
 }
 
 /**
- * Returns the limit on the total size of commands in flight. Each leaves several garbage copies.
+ * Returns the limit on the total size of commands in flight. Each leaves several garbage copies, so
+ * they get a quarter of the garbage share after a 32 MiB margin, but always enough for two full
+ * batches of writes.
  */
 export function inputBytesMax({ garbage }: MemoryShares): number {
   return Math.max(2 * limits.batchBytesMax, Math.floor((garbage - 32 * MiB) / 4));

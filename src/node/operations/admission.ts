@@ -51,7 +51,8 @@ export class Admission {
 
   /**
    * Checks memory before the command is logged. Once logged, it is only refused for lack of memory
-   * if it can't be stored at all.
+   * if it can't be stored at all. `capacity.isTooLarge()` is true for a command that is too large
+   * for some voter's remaining memory.
    */
   memory(spec: SpecBase, args: Args, database: number): Refusal | null {
     const { keyspace, sessions } = this.options.state.machine;
@@ -87,6 +88,7 @@ export class Admission {
     // Only decode a transaction if a command in it can create a value larger than its arguments.
     if (!hasQueued(args, (opcode) => mayExceedArguments(specByOpcode(opcode)))) return true;
     let fits = true;
+    // `of` is the database in which the queued command runs.
     forEachQueued(args, (opcode, queued, of) => {
       fits &&= resultFits(machine.presentContext(of), specByOpcode(opcode), queued);
     });

@@ -48,7 +48,10 @@ export class PauseGuard {
     return this.ticks !== null;
   }
 
-  /** Call it right after the tick of the core. */
+  /**
+   * Call it right after the tick of the core. It lets operations continue once the newest answered
+   * round is more recent than the pause.
+   */
   tick(): void {
     this.tickedMs = this.check();
     if (this.ticks === null) return;

@@ -36,6 +36,7 @@ export class UnappliedKeys {
   private term = -1;
   /** The last entry that was looked at, and the applied index at that time. */
   private scanned = 0;
+  /** This is -1 unless the last check() succeeded. */
   private applied = -1;
   private readonly reader = new PayloadReader();
   private readonly args = new Args();
@@ -114,6 +115,10 @@ export class UnappliedKeys {
     return filter[hash & cellMask]! > applied && filter[(hash >>> 16) & cellMask]! > applied;
   }
 
+  /**
+   * Records which keys an entry may change. A `touches` entry changes none, because it only reports
+   * reads for eviction. An entry that is too large to scan counts as changing every key.
+   */
   private note({ index, data }: Entry): void {
     const { reader, args, filter } = this;
     reader.open(data);

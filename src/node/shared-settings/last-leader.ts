@@ -16,7 +16,10 @@ export class LastLeader {
   private savedMs = 0;
   private save = () => {};
 
-  /** `seenMs` is the time that the previous process saved, or null if it didn't save one. */
+  /**
+   * `seenMs` is the time that the previous process saved, or null if it didn't save one. `save`
+   * records in the data directory that this node has a leader now.
+   */
   restore(seenMs: number | null, save: () => void): void {
     this.seenMs = seenMs;
     this.save = save;

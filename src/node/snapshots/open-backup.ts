@@ -27,7 +27,8 @@ export async function openBackup(
 
 /**
  * Postpones automatic snapshots until `end` is called. `fix` captures the state for the backup, so
- * that later writes aren't included.
+ * that later writes aren't included. It resolves to null if another snapshot is in progress.
+ * Otherwise, its result's `opened` resolves once the backup can be read.
  */
 export function reserveBackup(snapshotter: Snapshotter, node: BackedUpNode): BackupReservation {
   snapshotter.reservations++;

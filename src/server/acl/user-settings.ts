@@ -68,6 +68,10 @@ function eachWord(rule: string, change: (word: string) => string): string {
   return `(${rule.slice(1, -1).split(' ').map(change).join(' ')})`;
 }
 
+/**
+ * Disguises a rule if older releases may not know its command or subcommand. The disguise already
+ * has a "|", so a subcommand's becomes ":", as in "+unwatch|-script:load".
+ */
 function escaped(word: string): string {
   const names = /^[+-](([^|]*).*)$/.exec(word)?.slice(1) ?? [];
   const mark = names.some((name) => newerNames.has(name)) ? newerMark : '';

@@ -62,7 +62,10 @@ export class ClientPause {
     return session.queued.some((queued) => this.mayReplicate(queued.spec, queued.args));
   }
 
-  /** As in Redis, returns whether the command writes or has an effect on other nodes. */
+  /**
+   * As in Redis, returns whether the command writes or has an effect on other nodes. A script
+   * counts unless it has the `no-writes` flag.
+   */
   private mayReplicate({ flags, name }: SpecBase, args: Args): boolean {
     if (flags.includes('write') || publishing.includes(name)) return true;
     return scripts.includes(name) && !this.report.scriptOnlyReads(name, args.text(1));

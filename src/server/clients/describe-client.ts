@@ -49,7 +49,8 @@ export function describeClient(client: Client, tracking: TrackingModes, nowMs: n
     ['ssub', subscriptions.shards.size],
     ['multi', session.queued === null ? -1 : session.queued.length],
     ['watch', session.transaction.watchCount],
-    // Like in Redis, the command of a blocked client is no longer in its buffer.
+    // `queryBufferBytes` includes the running command, and `queryBytes` doesn't. As in Redis, a
+    // blocked client's command no longer counts as part of its buffer.
     ['qbuf', session.blocked === null ? client.queryBufferBytes : client.queryBytes],
     ['qbuf-free', 0],
     ['argv-mem', 0],

@@ -114,8 +114,9 @@ function close(
 }
 
 /**
- * Replies once the leader has also stopped these clients' waits, so that they can't take an element
- * that is added after the reply. Inside a transaction, it can't wait and replies now.
+ * Replies once the leader has also ended these clients' blocking commands, such as BLPOP, so that
+ * they can't take an element that is added after the reply. Inside a transaction, it can't wait and
+ * replies now.
  */
 function answerAfterWaits(
   { extensions }: ClientControlParts,
@@ -152,6 +153,7 @@ function setReplies(client: Client, args: Args, reply: ReplySink): void {
   if (args.is(2, 'ON')) {
     // turn() switches the client's replies on or off.
     client.replies.turn(true);
+    // `reply` discards its output if replies were off, so use the client's new sink.
     client.reply.ok();
   } else if (args.is(2, 'OFF')) client.replies.turn(false);
   else if (args.is(2, 'SKIP')) client.replies.skipNext();

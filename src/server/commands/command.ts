@@ -142,11 +142,15 @@ function statuses(words: readonly string[], prefix = ''): FieldValue {
   return setOf(words.map((word) => (reply) => reply.simple(prefix + word)));
 }
 
+/** Returns the positions of shard channels, as in SPUBLISH, which COMMAND reports like keys. */
 function shardChannelsOf(spec: AnySpec): KeySpec | undefined {
   return spec.kind === 'local' ? spec.shardChannels : undefined;
 }
 
-/** Returns the key specifications. Keys that are used in the same way share one. */
+/**
+ * Returns the key specifications. Keys that are used in the same way share one. A "use" is a string
+ * of Redis key flags, such as `RO access`, and `storedUse` is the use of a destination key.
+ */
 function keySpecs(spec: AnySpec): readonly FieldValue[] {
   const keySpec = (use: string, places: Fields) =>
     fieldsOf({ flags: statuses(use.split(' ')), ...places });
@@ -191,9 +195,13 @@ const unknownPlaces: Fields = {
   find_keys: searchSpec('unknown', {}),
 };
 
-/** Returns where the keys of one specification begin and how to find the others. */
+/**
+ * Returns where the keys of one specification begin and how to find the others. It describes the
+ * command's key number `at`, counting from 0, and with `isLast` all later keys too.
+ */
 function keyPlaces(keys: KeySpec, at: number, isLast: boolean): Fields {
   const { first, last, step: keystep, countAt, behind } = keys;
+  // A limit of 2 means that the first half of the remaining arguments are keys, as in XREAD.
   if (behind !== undefined) return placesAfter(behind, first, -1, 2);
   const begin = first + at * keystep;
   const end = isLast ? last : begin;

@@ -139,6 +139,7 @@ function sampled({ group, live }: InfoCommandParts, { title, fields }: Section):
   });
 }
 
+/** Adds the features' fields to their sections, following the field named `after` or at the end. */
 function withAdditions(additions: readonly InfoAddition[]): readonly Section[] {
   const sections = new Map(ownSections.map((each) => [each.title, each]));
   for (const { section: title, after, fields } of additions) {
@@ -220,7 +221,10 @@ function server(parts: InfoCommandParts): Fields {
   ];
 }
 
-/** Reports on read leases, with which a node serves linearizable reads without a round trip. */
+/**
+ * Reports on read leases, with which a node serves linearizable reads without a round trip.
+ * `waitedMs` is how long writes have waited for each lease holder while this node was the leader.
+ */
 function leaseFields({ isHeld, reads, holders, waitedMs }: LeaseReport): Fields {
   return [
     ['lease_held', isHeld ? 1 : 0],
@@ -294,6 +298,8 @@ function scripting({ report }: InfoCommandParts): Fields {
  * Redis, it also includes deleted data that hasn't been freed yet.
  */
 function memory(parts: InfoCommandParts): Fields {
+  // `measured.used` is the memory in use by V8's heap and external buffers, and `measured.reserved`
+  // also includes the heap's free space.
   const measured = memoryStats(parts);
   // `protectedBytes` is the size of the keys that are never evicted.
   const { usedBytes, unfreedBytes, allocatedBytes, protectedBytes, keys } =
@@ -471,6 +477,7 @@ function persistence(parts: InfoCommandParts): Fields {
     ['module_fork_in_progress', 0],
     ['module_fork_last_cow_size', 0],
     ['storage', parts.settings.redisValue('storage') ?? ''],
+    // The oldest recoverable state is the one just after `earliest`, which is why we add 1.
     ['extract_earliest_index', earliest === null ? -1 : earliest.index + 1],
     ['extract_earliest_time', earliest === null ? -1 : Math.floor(earliest.unixMs / 1000) + 1],
     // 0 means that the file system does not report it.
@@ -554,6 +561,7 @@ function stats(parts: InfoCommandParts): Fields {
     ['tracking_total_bytes', tracking.tableBytes],
     ['tracking_total_prefixes', tracking.prefixCount],
     ['unexpected_error_replies', 0],
+    // `caughtErrors` are errors that a script caught, so that no client received them.
     ['total_error_replies', counted.errors + counted.caughtErrors],
     ['dump_payload_sanitizations', 0],
     ['total_reads_processed', counted.reads],

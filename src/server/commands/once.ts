@@ -35,6 +35,7 @@ export function onceCommands(parts: OnceCommandParts): readonly LocalSpec[] {
         // Append a random secret that only this user can use, which becomes part of the session's
         // name.
         const args = given.with(newSecret(client.user, parts.random, parts.group.level));
+        // execute() returns the kind of stall if the command has to wait, and otherwise null.
         return parts.dispatcher.execute(client, openSessionSpec, args) ?? undefined;
       },
     ),

@@ -58,6 +58,7 @@ export function getKeysInSlot(parts: SlotKeysParts): LocalSpec {
   return local(spec.name, 4, described, (client, args, reply): Outcome => {
     const valid = !Number.isNaN(slotArgument(args)) && /^\d{1,9}$/.test(args.text(3));
     if (!valid) return reply.error('ERR Invalid slot or number of keys');
+    // execute() returns the kind of stall if the command has to wait, and otherwise null.
     return parts.dispatcher.execute(client, spec, args) ?? undefined;
   });
 }

@@ -106,7 +106,8 @@ function answerWhenStored(
       // calls.
       isKnown = await writes.refresh(nth, untilMs);
     }
-    // A node that is no longer the leader does not know what the others have stored.
+    // A node that is no longer the leader does not know what the others have stored. If CLIENT
+    // UNBLOCK has ended the wait with an error, hasFailed() writes that reply.
     if (!isKnown) client.reply.error(deposedText);
     else if (!wait.hasFailed(client.reply)) answer(client.reply, writes.replicas);
   });

@@ -14,6 +14,7 @@ export interface Broadcast {
 export class BroadcastTracking {
   /** The clients of each prefix. */
   private readonly clients = new PrefixIndex<Set<number>>();
+  /** Maps each prefix's set of client IDs to the keys that have changed since the last take(). */
   private readonly changed = new Map<Set<number>, Set<string>>();
 
   /** True if there are clients. */

@@ -28,6 +28,7 @@ export class KeyRead<T> {
   constructor(
     readonly target: Target<T>,
     readonly watch: Watch,
+    /** The read's result. Its `versions` are the tag versions that the value was stored with. */
     readonly found: ReadValue<T>,
     readonly guardKey: string,
   ) {
@@ -97,7 +98,10 @@ export class KeyRead<T> {
     return keys.every((key) => areEqual(answer.value(key), this.found.answer.value(key)));
   }
 
-  /** Returns a version's TTL during the load. Tags get the value's final TTL when it is stored. */
+  /**
+   * Returns a version's TTL during the load. Tags get the value's final TTL when it is stored. Null
+   * means no expiry.
+   */
   private ttlMsOf(versionKey: string): number | null {
     const { store, settings } = this.target;
     const { shield } = store;

@@ -17,6 +17,7 @@ import type { LoaderSource } from './loader-calls.js';
 import { LoaderNode } from './wait-graph.js';
 
 export interface LoadsParts<T> extends Pick<LoadParts<T>, 'store' | 'encode'> {
+  /** Called whenever a caller gets a stale value. */
   readonly onStale: () => void;
   /** Called with the error of a loader whose callers got an old value. */
   readonly onLoaderError: (error: Error) => void;
@@ -54,7 +55,8 @@ export class Loads<T> {
 
   /**
    * Loads a key or joins a running load. `near` is the key's entry in memory, if it has one within
-   * `maxStaleness`.
+   * `maxStaleness`. The caller has already handled hits, so if `near` has an unexpired value, that
+   * value is in its `staleFor` period.
    */
   get(
     key: string,
@@ -85,6 +87,7 @@ export class Loads<T> {
       sinceMs,
       directSinceMs,
       isRefresh: false,
+      // The deadline for `hardTimeout`, which is set once the call waits for a loader.
       dueMs: null,
     };
     const isStale = near?.value !== undefined && nowMs < near.dueMs;
@@ -172,6 +175,10 @@ export class Loads<T> {
     return old;
   }
 
+  /**
+   * Waits for the new value. Returns `timedOut` after an error too, so that the caller serves the
+   * stale value. `source.isReported` keeps a loader's error from being emitted twice.
+   */
   private async refresh(call: Call<T>, load: Load<T>): Promise<T | undefined | typeof timedOut> {
     try {
       return await this.follow({ ...call, isRefresh: true }, load);

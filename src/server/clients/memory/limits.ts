@@ -8,7 +8,10 @@ import { KiB } from '../../../limits.js';
 export const budgetLimits = {
   /** How much each client may hold in each pool, even if the pool is exhausted. */
   allowanceBytes: 64 * KiB,
-  /** Unread output up to this size never makes a client wait. */
+  /**
+   * Unread output up to this size never makes a client wait. It must be at least a socket's
+   * high-water mark, or the `drain` event that ends the wait might never fire.
+   */
   unreadBytesMin: 64 * KiB,
   /**
    * A client with at most this much unread output gets a copy of a push message, not a reference.
@@ -22,8 +25,8 @@ export const budgetLimits = {
   /** The cap on the predicted reply size. Larger replies are streamed. */
   expectedReplyBytesMax: 256 * KiB,
   /**
-   * The length of a turn: one second for a large command, and less for commands that are queued
-   * behind unread replies.
+   * How long one client may overdraw a pool while others wait: one second for a large command, and
+   * less for commands that are queued behind unread replies.
    */
   commandTurnChecksMax: 10,
   backlogTurnChecksMax: 3,
