@@ -1,4 +1,8 @@
-/** Nemeses that cut or slow down links between nodes, make them lossy, or shift wall clocks. */
+/**
+ * Nemeses that cut or slow down links between nodes, make them lossy, or shift wall clocks. `hits`
+ * selects how long writes may be unavailable. Clock faults share the bound of `network`, and faults
+ * that may disconnect any number of nodes use `majority`, which has no bound.
+ */
 import { pause } from './client.js';
 import { type FaultTargets, hold, minority, type Nemesis, shuffled } from './nemesis.js';
 

@@ -82,6 +82,7 @@ class SlotMoves {
     if (typeof id !== 'string') return false;
     const words = ['SLOTSRANGE', String(slot), String(slot), 'NODE', id];
     if ((await this.ask(from, 'CLUSTER', 'MIGRATESLOTS', ...words)) !== 'OK') return false;
+    // If the owner has changed since the last request, that request's migration has completed.
     if (this.owners[slot] !== from) this.moves++;
     this.owners[slot] = from;
     return true;
@@ -109,6 +110,8 @@ class SlotMoves {
       if (!(await this.rests(cluster)) || !(await this.rests(other))) return null;
       let areHome = true;
       for (const slot of this.owners.keys()) {
+        // The bare hash tag is an unused key in the slot, for which only the slot's owner replies
+        // 0.
         if ((await this.ask(cluster, 'EXISTS', tagOfSlot(slot))) === 0) continue;
         areHome = false;
         await this.order(slot, other, cluster);

@@ -21,8 +21,8 @@ function readIfShown(file: string): string | null {
 }
 
 /**
- * Returns the directories from a mount point down to a cgroup. In a container, only the first is
- * visible.
+ * Returns the directories from a mount point down to a cgroup. A container may have its own cgroup
+ * mounted there, in which case only the first of these directories exists.
  */
 function foldersTo(mount: string, group: string): string[] {
   const names = group.split('/').filter((name) => name !== '');

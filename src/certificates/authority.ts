@@ -58,6 +58,8 @@ export async function createAuthority(now: Date): Promise<Credentials> {
     signingAlgorithm: algorithm,
     keys,
     extensions: [
+      // This is a CA that allows no intermediate CAs. A final `true` marks an extension as
+      // critical.
       new x509.BasicConstraintsExtension(true, 0, true),
       new x509.KeyUsagesExtension(keyCertSign | cRLSign, true),
       await x509.SubjectKeyIdentifierExtension.create(keys.publicKey),

@@ -24,6 +24,7 @@ export interface FeedEntry {
   readonly value: Buffer | null;
   /** The key's type, if it isn't a string. */
   readonly type: string | null;
+  /** The key's remaining TTL. Null if it has none, or if the feed omits values. */
   readonly ttlMs: number | null;
   /**
    * A Unix time in ms, or null if the server sent none. For a change, it is the time recorded in

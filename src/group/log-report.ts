@@ -40,7 +40,10 @@ export interface LogReport {
   readonly firstIndex: LogIndex;
   /** All entries up to this index are on the disk of this node. */
   readonly stableIndex: LogIndex;
-  /** Returns the Unix time in milliseconds of an entry with this timestamp. */
+  /**
+   * Converts an entry's timestamp from the log's time to Unix ms. The offset between those clocks
+   * can change, so `index` selects the one that applied to the entry.
+   */
   unixMsOf(index: LogIndex, stampMs: number): number;
   /** Returns null if the entry is not in memory. */
   entryAt(index: LogIndex): Entry | null;

@@ -68,6 +68,7 @@ export class RespClient {
     this.ended = new Promise((resolve) => {
       this.onEnd = resolve;
     });
+    // With null instead of a shared read buffer, the socket emits ordinary `data` events.
     this.socket = dial(dialed, null, options.connect);
     this.socket.on('data', (chunk: Buffer) => this.receive(chunk));
     this.socket.on('error', (error) => this.close(error));
@@ -141,6 +142,7 @@ export class RespClient {
     }
   }
 
+  /** A broken reply is invalid RESP, after which replies can't be matched to their commands. */
   private take(reply: Reply): void {
     if (isBroken(reply)) return this.close(reply);
     if (this.options.intercept?.(reply)) return;

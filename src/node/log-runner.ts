@@ -53,11 +53,13 @@ export interface LogRunnerOptions
   readonly snapshotStore: SnapshotStore;
   readonly transport: Transport & { refreshHello(): void };
   readonly logClock: LogClock;
+  /** Finds the log's time after this process starts, and starts `logClock` from it. */
   readonly clockStarter: ClockStarter;
   /**
    * Returns the Unix time in ms according to the cluster's wall clocks, or null if it is unknown.
    */
   readonly wallMs: () => number | null;
+  /** Decides on automatic membership changes, such as promoting a learner that has caught up. */
   readonly reconciler: MemberReconciler;
   readonly spares: Pick<Spares, 'reconcile'>;
   readonly level: ClusterLevel;
@@ -93,17 +95,22 @@ export class LogRunner {
   readonly installer: SnapshotInstaller;
   readonly verifier: Verifier;
   private readonly snapshotter: Snapshotter;
+  /** Reads the snapshot and the log in the background, to find damaged files. */
   private readonly scrubber: Scrubber;
   private readonly undo: UndoKeeper;
   private readonly slowEntries: SlowEntries;
   private readonly pulse: Pulse;
+  /** Logs a new offset between the wall clock and the log's time when the old one is wrong. */
   private readonly correction: WallCorrection;
   private readonly touches: Touches;
   private readonly recorder: LeadershipRecorder;
+  /** Transfers leadership away from this node if it is unhealthy. */
   private readonly stepAside: StepAside;
+  /** Logs how much data the voters' memory can hold. */
   private readonly capacity: CapacityRecorder;
   /** Null unless the log begins with the first snapshot of a restored cluster. */
   private readonly firstSnapshot: FirstSnapshotSender | null;
+  /** Records when each entry arrived at this node, which shows how old its stamp is. */
   private readonly arrivals = new Arrivals();
   private ticks = 0;
   /** True once this node has proposed a new cluster's first settings. */
@@ -204,6 +211,7 @@ export class LogRunner {
       logStore,
       snapshotStore: options.snapshotStore,
       undo: this.undo,
+      // This is the time spent on entries that were slow for their size, such as scripts.
       slowMs: () => this.slowEntries.totalMs,
       transport,
       clock,
@@ -213,6 +221,7 @@ export class LogRunner {
       // The most memory that a snapshot's copy-on-write view may use.
       cowBytesMax: () => memory.cowBytesMax,
       level: () => state.machine.level,
+      // This counts the writes that have changed a key since the process started.
       changes: () => state.changingWrites,
       thresholdBytes: options.snapshotThresholdBytes,
       loadedBytes: recovered.snapshotBytes,
@@ -288,8 +297,10 @@ export class LogRunner {
         onMostLost: (index, keys) => this.undo.mostKeysLost(index, keys),
       }),
       onApplied: (index, bytes, hasLongValues) => {
+        // Record a short summary of the entry's effects, which the nodes compare with each other.
         this.verifier.summaries.applied();
         this.snapshotter.applied(index, bytes, hasLongValues);
+        // A running digest has to catch up if this entry has made its copy-on-write view too large.
         this.verifier.digest.view?.check();
         this.releaseEntries();
       },
@@ -313,6 +324,7 @@ export class LogRunner {
     if (group.status.closes !== 'none') parts.sent.giveUp();
     // While other nodes may be busy with a long entry, their silence does not count.
     if (!this.driver.core.peersMayBeBusy) sharedSettings.changes.tick();
+    // Retry the followers' batches that had to wait.
     received.resume();
     // `lags` means that the applied state may be more than an election timeout old.
     proposer.tick(parts.lags || this.driver.core.peersMayBeBusy);
@@ -322,6 +334,7 @@ export class LogRunner {
       this.firstSnapshot?.check();
       this.stepAside.check();
       this.changeMembers();
+      // Note when this node last had a leader, so that the length of an outage can be reported.
       parts.lastLeader.check(this.driver.core, this.options.clock.wallMs());
       this.recorder.check(this.driver.core);
       this.raiseLevel();
@@ -363,6 +376,10 @@ export class LogRunner {
     return Math.min(ticksMax, this.driver.core.nextWork, this.pulse.nextWork());
   }
 
+  /**
+   * Passes a peer's Raft messages to the core. Its votes and acknowledgements are filtered out if
+   * its incarnation differs from the one in the configuration.
+   */
   step(from: NodeId, messages: readonly Message[]): void {
     this.driver.step(
       this.options.reconciler.filterMessages(this.driver.core.configuration, from, messages),
@@ -402,6 +419,9 @@ export class LogRunner {
     this.driver.act((core) => core.peerConnectionLost(peer));
   }
 
+  /**
+   * Called when a peer shows signs of life while a large message may be delaying its other ones.
+   */
   peerAlive(peer: NodeId): void {
     this.driver.act((core) => core.peerAlive(peer));
   }
@@ -452,6 +472,7 @@ export class LogRunner {
       // time ahead of it, so that they don't see expired keys.
       parts.readTime.floor();
     }
+    // Wake waiting commands if the users have just become current, or the clock has just started.
     if (users.appliedThrough(state.machine.appliedIndex) || startsClock) signal.changed();
   }
 
@@ -521,6 +542,7 @@ function firstSnapshotSender(
 ): FirstSnapshotSender | null {
   const { recovered, transport, groupId } = options;
   const meta = recovered.log.snapshot;
+  // A restored cluster's ID is derived from its first snapshot, so no later snapshot matches it.
   if (meta === null || restoredIdOf(meta) !== options.clusterId()) return null;
   return new FirstSnapshotSender({
     ...options,

@@ -51,6 +51,7 @@ export async function shutDown(parts: ShutdownParts, drainMs: number): Promise<v
   const { clients, connections, maintenance } = parts;
   const { blockingWrites } = parts.extensions;
   const grace = beginGrace(parts);
+  // With `listen-when-ready`, the ports may still be waiting to open.
   await parts.deferredListeners.cancel();
   // Each leave() tells a part that this node is about to stop, so that it can warn its clients.
   await connections.leave();
@@ -64,6 +65,7 @@ export async function shutDown(parts: ShutdownParts, drainMs: number): Promise<v
     // If this node is still the leader, there is no other leader for a client to move to.
     if (parts.group.isLeader || !maintenance.canLeave(client)) client.finish();
   };
+  // Unblock the workers, which are clients that wait in a command such as BLPOP.
   await blockingWrites?.dismissAll(dismiss, drainMs);
   // The recent connections that get the grace period. All others are dismissed first.
   const spared = new Set([...clients.values()].filter(grace.covers));
@@ -76,6 +78,7 @@ export async function shutDown(parts: ShutdownParts, drainMs: number): Promise<v
   await dismissAtPauses(parts, [...spared], dismiss);
   parts.peerMessages.drain();
   for (const client of clients.values()) dismiss(client);
+  // Wait for the clients that can move to do so. `waitedMs` counts toward their time limit.
   await maintenance.drain(waitedMs);
   // While subscribers were given time to move, other nodes may have sent more published messages
   // for them. Deliver those too.
@@ -151,6 +154,8 @@ async function dismissAtPauses(
   // Subscribers stay as long as others may publish.
   let busy = clients.filter((client) => !client.listens && !client.isEnding);
   while (busy.length > 0 && clock.monotonicMs() < untilMs) {
+    // `commands` counts what a client has sent. Null never matches it, so a client with pending
+    // commands doesn't count as idle.
     const before = busy.map((client) => (client.pending > 0 ? null : client.commands));
     await new Promise<void>((resolve) => clock.after(pauseMs, resolve));
     // A worker may have received another job meanwhile.

@@ -174,7 +174,10 @@ export class Settings {
     this.note = run;
   }
 
-  /** Passes on a remark about a valid value, if there is one. */
+  /**
+   * Emits a warning if the settings table has one for this value, which is valid but may not do
+   * what the operator expects. `from` is a prefix that identifies the value's source.
+   */
   remark(name: string, value: string, from = ''): void {
     const text = byName.get(name)?.remark?.(value) ?? null;
     if (text !== null) this.note({ level: 'warn', text: `${from}${name} ${text}` });

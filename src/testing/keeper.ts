@@ -9,7 +9,8 @@ import { createInterface } from 'node:readline';
 /** A killed process may still write for a moment, so the deletion is retried. */
 const retries = { maxRetries: 20, retryDelay: 50 };
 
-// Otherwise, SIGUSR1 would open the Node.js debugger, and SIGUSR2 would leave the nodes running.
+// Otherwise, SIGUSR1 would open the Node.js debugger, and SIGUSR2 would kill the keeper and leave
+// the nodes running.
 for (const signal of ['SIGUSR1', 'SIGUSR2'] as const) process.on(signal, () => {});
 
 const [, , dir] = process.argv;

@@ -79,6 +79,7 @@ function ownerOf(port: number): number {
 }
 
 function isAlive(pid: number): boolean {
+  // An unknown owner may be writing its claim right now, so treat the port as taken.
   if (Number.isNaN(pid)) return true;
   try {
     return process.kill(pid, 0);

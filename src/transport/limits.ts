@@ -3,7 +3,10 @@ import { assert } from '../errors.js';
 import { KiB, MiB } from '../limits.js';
 
 export const transportLimits = {
-  /** Maximum size of a frame between nodes. Larger messages are split into several frames. */
+  /**
+   * Maximum size of a frame between nodes. Large messages stay below it, because they are split
+   * into frames of `bulkFrameBytes`.
+   */
   peerFrameBytesMax: 4 * MiB,
   /**
    * Maximum size of a message between nodes: enough for a command with two arguments of 512 MiB,

@@ -10,6 +10,7 @@ export class BlockTime {
     private readonly args: CommandArguments,
     /** The index of the timeout argument. */
     private readonly at: number,
+    /** The unit of that argument: 1 for milliseconds, or 1000 for seconds. */
     private readonly unitMs: number,
     /** How long after the timeout the command fails if there is still no reply. */
     private readonly graceMs: number,

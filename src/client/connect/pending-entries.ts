@@ -31,6 +31,7 @@ export async function dropHandledEntries(
       const range = [String(id), String(id), '1', read.consumer];
       const found = await connection.send(['XPENDING', key, read.group, ...range]).catch(orNone);
       const [pending] = found as readonly Pending[];
+      // Our read counts as one delivery. A higher count means that the entry was delivered again.
       return pending !== undefined && (!isNew || Number(pending[3]) === Number(earlier) + 1);
     };
     const waiting = await Promise.all(entries.map(isWaiting));

@@ -10,10 +10,14 @@ export interface TransactionParts {
   readonly commands: readonly CommandArguments[];
   /** How the caller wants the replies to be decoded. */
   readonly reading: DecodeOptions;
-  /** False if the transaction has commands that nodes cannot number, such as PUBLISH. */
+  /**
+   * False if a command, such as PUBLISH, can't be deduplicated with `TGCACHE ONCE`. The transaction
+   * is then not resent once it may have been executed.
+   */
   readonly mayRepeat: boolean;
   /** The connection on which keys are watched for it, or null if there are none. */
   readonly watchedOn: Connection | null;
+  /** Creates node-redis's `WatchError`, which tells the caller that the transaction was aborted. */
   readonly watchError: (text?: string) => Error;
 }
 
@@ -69,7 +73,9 @@ async function earlierAnswer(
   { commands, reading }: TransactionParts,
 ): Promise<unknown> {
   if (attempt.length === 0) return null;
-  // The no-op is a GETEX on one of the transaction's keys, which the user may write.
+  // The no-op is a GETEX on one of the transaction's keys, which the user may write. If the number
+  // was already used, the node returns EXEC's stored array instead. A string or WRONGTYPE comes
+  // from GETEX itself.
   const key = firstKeyIn(commands) ?? '';
   try {
     const answer = await connection.send([...attempt, 'GETEX', key], reading);
@@ -119,6 +125,7 @@ async function sendAll(
   const first = errors.findIndex(errors.some(isCause) ? isCause : (error) => error !== null);
   const { reason } = settled[first] as PromiseRejectedResult;
   if (connection.isLost) throw reason;
+  // If MULTI itself failed, the commands may have run one by one.
   if (first === 0) throw new UncertainError('MULTI', reason.message, reason);
   // This attempt wasn't executed if a queued command failed, if the node rejected EXEC before
   // looking up its number (as with NOPERM), or if EXEC was redirected.

@@ -73,7 +73,11 @@ export class PlainAccess implements Access {
     return this.unlessDown(() => this.cache.get(key), 'UNREACHABLE');
   }
 
-  /** Returns the result of `call`, or rejects with `code` as soon as an outage is known. */
+  /**
+   * Returns the result of `call`, or rejects with `code` as soon as an outage is known. ask() turns
+   * every error into null, which we take for an outage. So the promise is wrapped in an object,
+   * which lets all other errors reach the caller.
+   */
   private async unlessDown<Result>(
     call: () => Promise<Result>,
     code: 'UNREACHABLE' | 'UNCERTAIN',

@@ -77,6 +77,8 @@ export class KeyvStore extends EventEmitter {
   private readonly cache: NearCache<string>;
   /** Null until Keyv has set the namespace. */
   private name: string | null = null;
+  // `names` maps Keyv's keys to the cache's keys for the current namespace. `namesFor` creates that
+  // mapping, whose format depends on the Keyv version.
   private namesFor = namesForKeyv5;
   private names = namesForKeyv5('');
   /** True once the store has been used, after which its namespace can't change. */
@@ -181,7 +183,9 @@ export class KeyvStore extends EventEmitter {
     this.isShared ||= isFurther;
     const isTaken = this.isShared || (this.name !== null && listeners > this.listenersAtNaming);
     if ((this.isUsed || isTaken) && (this.name ?? '') !== name) throw this.namespaceError(name);
+    // When Keyv 6 calls a store directly, it expects other results from `set` and `deleteMany`.
     if (isFurther && name !== '') acceptDirectCalls(this);
+    // A listener shows that Keyv has attached the store, so the hider can stop watching for that.
     if (listeners > 0) this.hider?.stopWatching();
     if (this.listenersBeforeKeyv6 === null && listeners > 0) this.hider?.hide();
     this.names = this.namesFor(name);
@@ -221,6 +225,7 @@ export class KeyvStore extends EventEmitter {
       this.reportError(error);
       if (this.throwsInHas) throw error;
     });
+    // Keyv writes its own expiry time into the stored text.
     return typeof text === 'string' && !isExpired(text);
   }
 

@@ -1,8 +1,8 @@
 /**
  * The scripts behind a lock and its wait queue (the *line*). Releasing a lock hands it directly to
  * the first waiter, so a later arrival can't jump the queue. Each step is one script, so it is
- * atomic. Version 0.3.0 of the library doesn't queue, so to it, a lock with waiters always looks
- * taken.
+ * atomic. Version 0.3.0 of the library doesn't use the line. It can't get in during a handover
+ * either, because the lock's key is overwritten rather than deleted.
  */
 import { elapsedMs } from '../clock.js';
 import { isPermissionDenied } from '../connect/outcome.js';

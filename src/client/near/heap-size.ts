@@ -53,6 +53,7 @@ export class HeapSizes {
   }
 
   private ofPrimitive(value: unknown): number {
+    // V8 stores a 32-bit integer in place of the pointer, which the parent's size already includes.
     if (typeof value === 'number') return value === (value | 0) ? 0 : bytesOf.number;
     if (typeof value === 'bigint') return bytesOf.object;
     if (typeof value !== 'string') return 0;
@@ -77,6 +78,7 @@ export class HeapSizes {
     return names.length === 0 ? bytesOf.emptyObject : bytesOf.object + this.ofMembers(names);
   }
 
+  /** Sizes an object's properties. Comparing with 0x39, the digit 9, quickly rules out indexes. */
   private ofMembers(names: readonly string[]): number {
     let bytes = 0;
     let shape = names.length;
@@ -84,6 +86,8 @@ export class HeapSizes {
     for (const name of names) {
       if (name.charCodeAt(0) <= 0x39 && /^\d{1,9}$/.test(name)) {
         // Indexes are stored as in an array if they are dense, and otherwise in a hash table.
+        // Object.keys() lists them first, so `bytes` is 0 at the first index, which pays the fixed
+        // cost of that storage. The factor 1.5 allows for an array's unused slots.
         if (bytes === 0) bytes += bytesOf.emptyObject;
         bytes += Number(name) < 2 * names.length ? 1.5 * bytesOf.pointer : bytesOf.member;
         continue;

@@ -13,15 +13,18 @@ export const publicFunctions = [
 const publicNames = publicFunctions.map(([name]) => name);
 export const isPublicFunction = `proname = ANY (${literal(publicNames)}::name[])`;
 
+/** Follows FROM to select those functions, without unrelated ones that have the same names. */
 export const ourPublicFunctions = `pg_proc
     WHERE ${isPublicFunction} AND prosrc LIKE '%tgcache.outbox%'`;
 const canShareFunction = `has_schema_privilege(pronamespace, 'USAGE')
     AND has_function_privilege(oid, 'EXECUTE WITH GRANT OPTION')`;
 
 /**
- * Creates `tgcache.allow`, which grants a role everything that it needs. The `publicFunctions` are
- * outside the `tgcache` schema, and every role can normally call them. So privileges on them and
- * their schema are only granted if the role lacks them, because they were revoked from PUBLIC.
+ * Creates `tgcache.allow`, which grants a role everything that it needs. That includes writing to
+ * `tgcache.prefixes`, which has each prefix's cursor and receipt, and `tgcache.incarnation`, whose
+ * random ID changes if the database may have lost transactions. The `publicFunctions` are outside
+ * the `tgcache` schema, and every role can normally call them. So privileges on them and their
+ * schema are only granted if the role lacks them, because they were revoked from PUBLIC.
  */
 export const allowFunction = `
 -- Lets a role run the relay, invalidate, watch its own tables and dump ours.
@@ -62,7 +65,10 @@ export const shouldReplaceAllow = `EXISTS (SELECT FROM ${oldAllow}
     AND has_schema_privilege(pronamespace, 'CREATE') AND has_schema_privilege(pronamespace, 'USAGE')
     AND NOT current_setting('transaction_read_only')::boolean)`;
 
-/** True if the function owner's default privileges don't let PUBLIC execute new functions. */
+/**
+ * True if the function owner's default privileges don't let PUBLIC execute new functions. In the
+ * catalogs, namespace 0 means all schemas, and grantee 0 means PUBLIC.
+ */
 const isWithheldByDefault = `EXISTS (SELECT FROM pg_default_acl
     WHERE defaclrole = proowner AND defaclnamespace IN (0, pronamespace) AND defaclobjtype = 'f'
     HAVING bool_or(defaclnamespace = 0)

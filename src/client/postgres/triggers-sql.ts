@@ -17,8 +17,9 @@ import { newRowId } from './tables-sql.js';
  * temporary table, unless the watched table is temporary too. That keeps a read-only role from
  * writing to the outbox by attaching the function to a table of its own.
  *
- * `templates_of` reads the templates from the first line of that code. If the line is missing, it
- * falls back to `tgcache.recover_templates`, which is defined in another file.
+ * `templates_of` reads the templates from the first line of that code. Triggers from schema version
+ * 1 lack that line, so `tgcache.recover_templates` reconstructs their templates from the code
+ * itself.
  */
 export const triggerFunctions = `
 -- Returns the type of a column, if its text is the same in JavaScript and on every connection.

@@ -200,6 +200,7 @@ export class Replica<T>
     await this.writes.set(
       key,
       this.writes.encode(value),
+      // This is the TTL in the cluster. The 0 adds no extra time for serving the value stale.
       storedMsFor(expiry, 0, value),
       expiry.tags,
     );
@@ -251,6 +252,7 @@ export class Replica<T>
       },
       restart: () => this.state.restart(),
       onError: (error) => this.feedFailed(error),
+      // The reader sends these to its node as the arguments of TGCACHE NEAR, for operators to see.
       stats: () => {
         const { state, reads } = this;
         const held = { KEYS: state.size, BYTES: state.bytes };
@@ -261,6 +263,7 @@ export class Replica<T>
   }
 
   private take(received: readonly FeedEntry[]): void {
+    // If the cluster has shards, the mark at the end of a reply carries a shard's ID.
     if (received.at(-1)?.shard == null) return this.state.take(received);
     const text =
       'replicas do not support shards, because a replica follows a single log: use nearCache()';

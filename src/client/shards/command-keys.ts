@@ -16,6 +16,7 @@ const keyIsSecond = names(
   'bitop ft.cursor json.debug lmpop memory msetex object sintercard tgcache xgroup xinfo zdiff ' +
     'zinter zintercard zmpop zunion',
 );
+/** Their second argument is the number of keys, and the keys follow it. */
 const countIsSecond = names('blmpop bzmpop eval eval_ro evalsha evalsha_ro fcall fcall_ro');
 
 export function firstKeyOf(command: Command): Argument | null {

@@ -52,7 +52,11 @@ export class SlotLanes {
     operation.lane = lane;
   }
 
-  /** Takes back an operation that its pipeline has certainly not executed. */
+  /**
+   * Takes back an operation that its pipeline has certainly not executed. It joins the lane of
+   * `slot`, which differs from its previous lane if MOVED reported another slot than we had
+   * assumed.
+   */
   takeBack(operation: Operation, slot: number): void {
     const [from, to] = [operation.lane && this.laneOf(operation.lane.slot), this.laneOf(slot)];
     operation.lane = null;

@@ -45,6 +45,7 @@ export class RemoteSocket extends EventEmitter {
   private certificate: TlsFacts['certificate'] = {};
 
   constructor(
+    /** Identifies this connection on the channel to the I/O process, which `frames` writes to. */
     private readonly id: number,
     /** The node's own socket for the same connection. */
     private readonly own: Socket & { readonly _handle?: object | null },
@@ -107,6 +108,9 @@ export class RemoteSocket extends EventEmitter {
     return this.needsDrain || this.own.writableNeedDrain;
   }
 
+  /**
+   * `onSent` is only called if the node writes the bytes itself. See whenSent() for other bytes.
+   */
   write(data: Buffer | string, onSent?: () => void): void {
     const { own } = this;
     const bytes = typeof data === 'string' ? Buffer.from(data) : data;
@@ -132,6 +136,7 @@ export class RemoteSocket extends EventEmitter {
       return;
     }
     this.awaited.push({ bytes: this.reported + this.unreported, done });
+    // Ask the process to report what it has sent as soon as possible.
     this.frames.signal(this.id, signals.sent);
   }
 
@@ -176,6 +181,7 @@ export class RemoteSocket extends EventEmitter {
     this.creditMax = Math.max(limits.clientReadBytes, Math.min(bytes, netLimits.ioWaitingBytesMax));
   }
 
+  /** Tops up the credit once half of it is used, which saves sending a signal for every read. */
   private giveCredit(): void {
     if (this.isPaused || 2 * this.credit > this.creditMax) return;
     this.frames.signal(this.id, signals.read, this.creditMax - this.credit);

@@ -23,6 +23,7 @@ interface Sample {
 export class DiskWatch {
   /** How long writes have been in flight without any of them completing. */
   waitedMs = 0;
+  /** The time for measuring latency, which advances by exactly `tickMs` per tick. */
   private nowMs = 0;
   private inFlight = 0;
   private inFlightBytes = 0;
@@ -34,8 +35,8 @@ export class DiskWatch {
 
   /**
    * A write that is slow because the disk is completing other work, such as snapshot chunks,
-   * doesn't count as hung. `busyMsMax` limits how much of a wait is excused in this way, because
-   * unsynced writes may keep succeeding on a hung disk.
+   * doesn't count as hung. `busyMsMax` limits how much of a wait is excused by that work and the
+   * writes' size together, because unsynced writes may keep succeeding on a hung disk.
    */
   constructor(private readonly busyMsMax: number) {}
 

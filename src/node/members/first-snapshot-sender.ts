@@ -37,10 +37,12 @@ export class FirstSnapshotSender {
    */
   awaited(): NodeId[] {
     const { id: self, meta, term } = this.options;
+    // A later term means that the first election has already begun.
     if (term() > meta.lastIncludedTerm) return [];
     const lacking = meta.configuration.members.filter(({ id, incarnation }) => {
       const peer = this.connected(id);
       if (peer === undefined) return id !== self;
+      // An empty member has no configuration and no cluster ID until it gets the snapshot.
       return peer.incarnation === incarnation && peer.configuration === null;
     });
     return lacking.map(({ id }) => id);

@@ -97,6 +97,7 @@ export class MemberChanges implements Membership {
 
   async add(id: string, address: string, kind: NewMemberKind): Promise<MemberOutcome> {
     const { spares } = this.options;
+    // A member that a spare has replaced would return as a spare, but the operator wants otherwise.
     if (kind !== 'spare' && this.refusal() === null) await spares.forget(id);
     const outcome = await this.addLearner(id, address, kind !== 'voter');
     if (kind !== 'spare' || outcome.kind !== 'done') return outcome;
@@ -196,6 +197,7 @@ export class MemberChanges implements Membership {
         `ERR can't transfer leadership to ${target}: its ${why}, so choose another node`,
       );
     }
+    // New operations wait during the transfer, and accepted ones first get this long to finish.
     const idleWithinMs = this.options.group.status.isStalled ? 0 : transferMs / 2;
     return whileHeld({ operations, clock, idleWithinMs }, () => this.transferTo(core, target));
   }

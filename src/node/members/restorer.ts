@@ -18,7 +18,8 @@ import { restoredIdOf } from './formation.js';
 
 /**
  * Reads and checks the backup that `restore-from` specifies. Rejects with BAD_CONFIG if it is
- * unusable. `onProgress` can abort the load by throwing.
+ * unusable. `onProgress` can abort the load by throwing. `head` describes the backup: its cluster,
+ * log position, size and time.
  */
 export type BackupLoader = (
   onProgress: (head: BackupHead, readBytes: number) => void,
@@ -79,6 +80,7 @@ export class Restorer {
    * own. So this tries the next index until the two numbers differ.
    */
   private firstMeta(head: BackupHead, configuration: Configuration): SnapshotMeta {
+    // The first candidate grows with the time, so it is also beyond the logs of earlier restores.
     for (let index = newLogStartIndex(head.index, this.options.clock.wallMs()); ; index++) {
       const meta = { lastIncludedIndex: index, lastIncludedTerm: head.term + 1, configuration };
       if (logNumber(restoredIdOf(meta)) !== logNumber(head.clusterId)) return meta;

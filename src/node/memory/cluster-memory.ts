@@ -50,7 +50,10 @@ export function isBinding({ isSet }: MemoryLimit, shared: Shared): boolean {
   return isSet || shared(detectsSetting) !== null || isAuto(shared);
 }
 
-/** Returns the shared settings for a value of `maxmemory`. */
+/**
+ * Returns the shared settings for a value of `maxmemory`. `known` has the limits that voters have
+ * reported. Here and below, an empty value deletes a setting.
+ */
 export function maxmemorySettings(
   value: string,
   known: readonly MemoryLimit[],

@@ -44,6 +44,7 @@ export interface ApplierOptions {
   readonly reads: Pick<WaitingReads, 'ready' | 'appliedThrough'>;
   readonly sent: Pick<SentBatches, 'search'>;
   readonly proposer: Pick<Proposer, 'scheduleIterationEnd'>;
+  /** `check` notifies the watchers of any shared settings that the last entry has changed. */
   readonly sharedSettings: Pick<ReplicatedSettings, 'check' | 'settingsKnown'>;
   readonly logClock: LogClock;
   readonly clockStarter: Pick<ClockStarter, 'isLeaderOlder'>;
@@ -110,7 +111,8 @@ export class Applier implements EntryApplier {
     this.observeTime(entry);
     // Large values count for less toward the next snapshot, because they are quick to replay. So
     // the entry must have been quick to apply, too. That rules out JSON documents and RESTORE
-    // payloads, which are large but take far longer than a plain copy.
+    // payloads, which are large but take far longer than a plain copy. `work` is roughly the number
+    // of commands, so the first test checks their average size.
     const hasLongValues =
       bytes >= longValueBytesMin * Math.max(1, work) &&
       bytes >= longValueBytesPerMsMin * (clock.monotonicMs() - begunMs);
@@ -144,7 +146,8 @@ export class Applier implements EntryApplier {
     const commands = machine.beginEntry(index, data);
     let at = 0;
     // One entry may contain several batches that this node forwarded, with other nodes' commands
-    // before, between and after them.
+    // before, between and after them. `batch.first` is the position of a batch's first command in
+    // the entry, and walk() calls applyNext() with each of its commands' origins.
     for (; batch !== null; batch = queue.takeBatch(index, term)) {
       assert(at <= batch.first, 'two batches overlap in their entry');
       assert(batch.first + batch.commands <= commands, 'a batch has more commands than its entry');
@@ -184,11 +187,12 @@ export class Applier implements EntryApplier {
     const cameMs = arrivals.take(entry.index);
     logWatch.applied(entry, cameMs, isReplay);
     if (entry.kind !== 'command') return;
-    // The stamp is fresh if this node has caught up and the entry is from the current term. But a
-    // process that doesn't know the log's time yet (`!isRunning`) asks the leader for it, because a
-    // stamp may have been delayed. It only relies on stamps if the leader's release is too old to
-    // answer. replayed() takes a stamp as a lower bound for the current time, while led() and
-    // observed() take it as the current time.
+    // The stamp is fresh if this node has caught up with a leader since it started
+    // (`settingsKnown`), and the entry is from the current term. But a process that doesn't know
+    // the log's time yet (`!isRunning`) asks the leader for it, because a stamp may have been
+    // delayed. It only relies on stamps if the leader's release is too old to answer. replayed()
+    // takes a stamp as a lower bound for the current time, while led() and observed() take it as
+    // the current time.
     const isCurrent =
       !isReplay &&
       entry.term === consensus.core!.term &&

@@ -61,7 +61,10 @@ export class Hooks implements GroupHooks {
     this.electionWatchers.push(run);
   }
 
-  /** Called when this node leads and no other node has led since it started. */
+  /**
+   * Called when this node leads and no other node has led since it started. `lastIndex` is the end
+   * of its log at the election.
+   */
   electedFirst(lastIndex: LogIndex): void {
     for (const run of this.electionWatchers) run(lastIndex);
   }
@@ -70,6 +73,7 @@ export class Hooks implements GroupHooks {
     return this.state.whenApplied(index, run);
   }
 
+  /** Sets the listener for changes to keys, or removes it with null. */
   listen(listener: KeyListener | null): void {
     this.state.listen(listener);
   }

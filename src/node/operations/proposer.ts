@@ -57,7 +57,8 @@ export class Proposer {
   private unsentUsers: UsersVersion = { mark: 0, index: 0 };
   /**
    * A forwarded batch may wait for a leader, so it gets its own buffer rather than part of a
-   * reusable page that holds entries.
+   * reusable page that holds entries. For a small batch, `take` returns null, which makes the
+   * caller allocate the buffer.
    */
   private readonly sentMemory: PayloadMemory = {
     take: (bytes) =>
@@ -94,7 +95,7 @@ export class Proposer {
     this.reads.readBatch.run();
     this.queue.pushReceived(commands, bytes, this.options.entryMemory);
     const { triggers } = this.options.hooks;
-    // As in write(), triggers don't fire for a full batch, because nothing more can join it.
+    // Triggers add commands to the same entry, so they don't fire for a full batch.
     if (this.queue.batchIsFull) this.proposeBatch();
     else if (triggers.length > 0) {
       const take = (opcode: number, args: Args, database: number) => {
@@ -114,6 +115,7 @@ export class Proposer {
   sendWrite(origin: Origin, spec: KeyspaceSpec, args: Args, raisesLevel: boolean): void {
     if ((raisesLevel || isLarge(args)) && this.queue.hasUnsent) this.sendBatch();
     if (!this.queue.hasUnsent) this.unsentUsers = this.sent.users;
+    // The flags are `mayTakeLong`, which the leader determines for itself, and `isForwarded`.
     this.queue.pushWrite(origin, spec, args, false, true);
     if (raisesLevel || this.queue.batchIsFull) this.sendBatch(raisesLevel);
     this.scheduleIterationEnd();
@@ -177,6 +179,7 @@ export class Proposer {
     const proposal = consensus.propose(data, stamp, batchRoomBytes);
     // Hand the entry's memory to the log, or with index 0, back to the pool.
     entryMemory.place(data, proposal.ok ? proposal.index : 0);
+    // If the log has refused the batch, its writes get the error reply `lostReplies.unlogged`.
     this.queue.batchLogged(proposal.ok ? proposal : null, lostReplies.unlogged);
   }
 

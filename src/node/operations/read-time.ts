@@ -7,8 +7,9 @@
  *
  * This keeps reads linearizable, because a key still expires at one log position, which is the same
  * on all nodes. A client that found the key expired read from a node that had applied that
- * position. So the position was committed, and the index of each later read is at or after it. No
- * node ever compares a deadline with its own clock.
+ * position. So the position was committed, and the index of each later read is at or after it. The
+ * leader's clock only decides when to log the time, and a read never judges expiry by a node's own
+ * clock.
  */
 import type { Clock } from '../../ports.js';
 import type { LogIndex } from '../../raft/types.js';
@@ -46,6 +47,7 @@ export class ReadTime {
     // Until an entry from this term is applied, earlier terms' entries may still add deadlines.
     const knowsAll = consensus.driver!.hasAppliedCurrentTerm;
     if (!knowsAll || dueMs !== 0) {
+      // This is the earliest time at which a key may have expired without the state showing it.
       const sinceMs = knowsAll ? Math.max(dueMs, keyspace.nowMs) : keyspace.nowMs;
       if (logClock.now() - sinceMs > lateMsMax) return false;
     }

@@ -122,6 +122,7 @@ export class WaitingReads {
       database: 0,
       answered: () => answered(!this.givesUp),
     };
+    // With `true`, the empty reply waits for a ReadIndex round.
     this.options.queue.pushReply(origin, nothing, true);
     this.options.scheduleIterationEnd();
   }
@@ -134,7 +135,10 @@ export class WaitingReads {
     this.neededIndex = Math.max(this.neededIndex, origin.seenIndex);
   }
 
-  /** Requests one round for all new reads, and for those whose earlier round was lost. */
+  /**
+   * Requests one round for all new reads, and for those whose earlier round was lost. assignToken()
+   * returns false if the new reads need no round, because they are all local.
+   */
   endIteration(): void {
     const { queue, consensus } = this.options;
     const asksAgain = this.mustAskAgain && consensus.leader !== null;
@@ -201,7 +205,10 @@ export class WaitingReads {
     this.mustAskAgain = false;
   }
 
-  /** On a leader the core repeats lost rounds, so this only checks followers. */
+  /**
+   * Retries tokens that weren't confirmed. Only a follower also watches for silence and timeouts,
+   * because on a leader, the core repeats lost rounds.
+   */
   tick(): void {
     this.ticks++;
     const { queue, consensus, scheduleIterationEnd, silenceTicks, timeoutTicks } = this.options;

@@ -102,6 +102,7 @@ export class LeadershipRecorder {
     if (outcome === null) this.written = text;
   }
 
+  /** Builds this term's record. `before` is the newest earlier record, if there is one. */
   private termOf(core: RaftCore, before: LeaderTerm | undefined): LeaderTerm {
     const { election, configuration } = core.status();
     const { term } = core;
@@ -160,8 +161,8 @@ export class LeadershipRecorder {
   ): LeaderReason {
     if (before === undefined && this.options.isFirst()) return { kind: 'first' };
     if (election === null) return { kind: 'unknown' };
-    // `before` is the previous leader, and `silentTicks` is how long it had been silent when the
-    // election began. `isHandOver` means that it asked for the election.
+    // `election.before` is the previous leader, and `silentTicks` is how long it had been silent
+    // when the election began. `isHandOver` means that it asked for the election.
     const { before: node, silentTicks, isHandOver } = election;
     if (node === null || silentTicks === null) return { kind: 'restarted' };
     if (isHandOver) {
@@ -169,6 +170,7 @@ export class LeadershipRecorder {
       const { ailment } = this.previous;
       return { kind: 'handed-over', node, ...(ailment && { ailment }) };
     }
+    // This node was also the previous leader, so it had stepped down and was then elected again.
     if (node === self) return { kind: 'cut-off', node };
     return { kind: 'silent', node, ms: silentTicks * tickMs };
   }

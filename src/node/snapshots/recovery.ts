@@ -53,9 +53,11 @@ export async function inspect(
 ): Promise<Inspected> {
   const latest = await snapshots.latest();
   const snapshotBytes = latest === null ? 0 : await snapshots.byteLength(latest);
+  // `loading` tracks progress. expect() adds to the total, and addLoaded() to the finished part.
   loading.expect(snapshotBytes);
   const read = (logStore.inspect ?? logStore.load).bind(logStore);
   let logBytes = 0;
+  // Only the newest `logWindowBytesMax` bytes of entries stay in memory.
   let log = await read(nodeLimits.logWindowBytesMax, (index, bytes) => {
     const isApplied = index > (latest?.lastIncludedIndex ?? 0);
     if (isApplied) logBytes += bytes;

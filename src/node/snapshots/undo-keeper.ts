@@ -44,7 +44,10 @@ export interface UndoKeeperOptions {
   readonly undoWindowMs: () => number;
 }
 
-/** A loss at the entry `through`. `replaced` is set if the cause is another node's snapshot. */
+/**
+ * A loss at the entry `through`. `replaced` is set if the cause is another node's snapshot. It then
+ * says whether this node's state was `outvoted` or `disputed`.
+ */
 type Loss = Omit<UndoSpan, 'from'>;
 
 /** An error that an immediate retry of the copy wouldn't fix. */
@@ -116,6 +119,7 @@ export class UndoKeeper {
       if (this.isStopped) throw new Error('the node has stopped');
       await writer.commit();
       this.uncopied = null;
+      // This covers our own snapshots. For one from the leader, snapshotLoaded() sets `base` later.
       if (present.index === index && index > this.base.index) this.base = present;
     };
     const write = async (chunk: Uint8Array) => {
@@ -314,13 +318,14 @@ export class UndoKeeper {
   }
 
   private get reservedBytes(): number {
-    // `undoSpareBytes` is a fixed margin of free disk space.
+    // The next snapshot and its spool may each be as large as the data. `undoSpareBytes` is a fixed
+    // margin of free disk space.
     return 2 * this.options.state.machine.keyspace.usedBytes + nodeLimits.undoSpareBytes;
   }
 
   /**
    * The free disk space needed to keep all copies, even while a snapshot and a new copy are
-   * written.
+   * written. Each of those two adds about the size of the data to `reservedBytes`.
    */
   get neededBytes(): number {
     return this.reservedBytes + 2 * this.options.state.machine.keyspace.usedBytes;

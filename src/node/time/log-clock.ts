@@ -21,6 +21,7 @@ const slowest = 1 - 2 * slewMax;
 const lateMsMax = 20_000;
 
 export class LogClock {
+  /** This clock showed `value` when Clock.elapsedMs() was `atMs`. */
   private value = 0;
   private atMs = 0;
   private live = false;
@@ -117,6 +118,7 @@ export class LogClock {
     const before = lowerBound === null ? 0 : lowerBound.value + (atMs - lowerBound.atMs) * slowest;
     if (stampMs >= before) this.behindSinceMs = Number.NaN;
     else if (Number.isNaN(this.behindSinceMs)) this.behindSinceMs = atMs;
+    // This is false if `behindSinceMs` is NaN.
     this.isLate = atMs - this.behindSinceMs <= lateMsMax;
     const value = this.isLate ? before : stampMs;
     this.lowerBound = { value, atMs };

@@ -165,7 +165,7 @@ export class Acl {
     return this.sharesDefaultPassword || this.reachesOtherShards;
   }
 
-  /** Whether changes to users and common settings must apply to all shards. */
+  /** Whether changes to users, and to settings that shards keep equal, must reach all shards. */
   get reachesOtherShards(): boolean {
     return this.route?.reachesOtherShards === true;
   }
@@ -230,6 +230,8 @@ export class Acl {
     session.begin(login);
     session.loginMs = this.parts.clock.wallMs();
     if (isConfirmed) session.confirmed();
+    // With `endsWithLogin`, as for HTTP requests, the client is closed whenever its login becomes
+    // invalid, so it needs no later confirmation.
     else if (!session.endsWithLogin && login.holds()) this.confirmations.confirmLater(client);
   }
 
@@ -426,8 +428,9 @@ export class Acl {
   }
 
   /**
-   * Changes shared settings without a permission check, for example during a login. See
-   * AclChanges.run for when `make` is called.
+   * Changes shared settings without a permission check, for example during a login. `make` computes
+   * the change once this node has applied everything that was logged, and may be called several
+   * times.
    */
   share(make: () => SettingPairs): Promise<AclOutcome> {
     return this.changes.run(make);
@@ -447,6 +450,7 @@ export class Acl {
       const error = client.denied(spec, args);
       const made = error === null ? make() : { error };
       if ('error' in made) return made;
+      // Also update the affected users' histories, for nodes that will miss this change.
       return [...made, ...this.lateLogins.historiesFor(made, this.reachesOtherShards)];
     }, this.route);
   }
@@ -617,17 +621,17 @@ export class Acl {
   }
 
   /**
-   * Closes clients whose login is no longer valid: HTTP requests, event streams and jobs, and
-   * clients whose login was not confirmed yet. Commands in progress are still answered. Call this
-   * when users, tokens or `requirepass` have changed.
+   * Closes clients whose login is no longer valid: HTTP requests, event streams and the web
+   * console's bulk jobs, and clients whose login was not confirmed yet. Commands in progress are
+   * still answered. Call this when users, tokens or `requirepass` have changed.
    */
   endLoggedOut(): void {
     for (const client of [...this.parts.clients.values()]) {
       // `listens` means that the client waits for events. Its `stall` is `busy` during a local
       // command, and `wait` while the group can't accept its command yet, as without a leader.
       const { session, listens, stall } = client;
-      // A client without a login may still log in. A command that waits is refused when it is
-      // dispatched again.
+      // `isLeft` means that the client is left connected. A client without a login may still log
+      // in. A command that waits is refused when it is dispatched again.
       const isLeft = session.login.isOpen ? !listens && stall !== 'busy' : stall === 'wait';
       if (!client.isAuthenticated && !isLeft) client.finish();
     }

@@ -13,7 +13,11 @@ export function lastRulesSetting(userName: string): string {
   return lastRulesPrefix + settingOf(userName).slice(userPrefix.length);
 }
 
-/** Returns a digest of the rules and the resulting user, or '' if the rules are safe to repeat. */
+/**
+ * Returns a digest of the rules and the resulting user, or '' if the rules are safe to repeat.
+ * `stored` is that user in its stored form. The unsafe rules are those that remove a password (`<`
+ * or `!`) or add a selector (`(`). hashPassword() only serves as a hash function here.
+ */
 export function digestOfRules(rules: readonly string[], stored: string): string {
   const removesOrAppends = rules.some((rule) => /^[<!(]/.test(rule));
   return removesOrAppends ? hashPassword(JSON.stringify([rules, stored])) : '';

@@ -5,6 +5,7 @@ import type { AclFault } from './acl-fault.js';
 import { hashPassword, isOneOf, isPasswordHash } from './passwords.js';
 import { type CheckedSpec, type Denial, Selector } from './selector.js';
 
+/** If all selectors deny a command, the reason with the highest number is reported. */
 const severity = { command: 0, key: 1, channel: 2 } as const;
 
 /** The passwords with which a user can log in. */
@@ -178,7 +179,10 @@ export class User implements Passwords {
     return worst;
   }
 
-  /** Returns whether the user may run the command at all, possibly on some keys only. */
+  /**
+   * Returns whether the user may run the command at all, possibly on some keys only. Here and
+   * below, `() => null` supplies no first argument, so a rule such as `+select|0` doesn't count.
+   */
   mayRun(spec: CheckedSpec): boolean {
     return (
       !this.deleted && this.selectors.some(({ commands }) => commands.allows(spec, () => null))

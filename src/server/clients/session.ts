@@ -44,7 +44,7 @@ export interface MaintenanceMode {
    * unchanged.
    */
   setUp: string;
-  /** Monotonic time in milliseconds. */
+  /** Monotonic time in milliseconds at which the client turned the notifications on. */
   readonly onSinceMs: number;
   /** True if the client has sent commands that are not part of a handshake or a health check. */
   used: boolean;
@@ -137,7 +137,8 @@ export class Session {
   constructor(
     login: Login,
     /**
-     * True for HTTP requests and jobs, which end with their login. Redis clients stay connected.
+     * True for HTTP requests and the web console's bulk jobs, which end with their login. Redis
+     * clients stay connected.
      */
     readonly endsWithLogin: boolean,
   ) {
@@ -154,6 +155,7 @@ export class Session {
     return this.login.user;
   }
 
+  /** As in Redis, a Redis client with a confirmed login stays logged in after a password change. */
   get isAuthenticated(): boolean {
     return (this.isConfirmed && !this.endsWithLogin) || this.login.holds();
   }

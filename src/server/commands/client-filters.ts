@@ -72,13 +72,14 @@ const properties = new Map<string, Filter>(
       return ({ session }) => session.database === Number(value);
     },
     FLAGS(value, { tracking }) {
+      // These are the letters for client flags, as in the `flags` field of CLIENT LIST.
       if (!/^[OSMPxbtRBdcuAUreTIiEN]*$/.test(value)) {
         return `ERR Unknown flags found in the provided filter: ${shown(value)}`;
       }
       const wanted = [...new Set(value)];
       return (client) => wanted.every((flag) => flagsOf(client, tracking).includes(flag));
     },
-    // No client has a capability, because there is no CLIENT CAPA.
+    // No client has a capability, because there is no CLIENT CAPA. `r` is Valkey's `redirect`.
     CAPA: (value) =>
       /^r*$/.test(value)
         ? () => value === ''

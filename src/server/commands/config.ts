@@ -84,6 +84,7 @@ function factsOf({ listensAt }: ConfigCommandParts): ReadonlyMap<string, string>
 }
 
 export function configCommands(parts: ConfigCommandParts): LocalSpec[] {
+  // Keep this node's `notify-keyspace-events` in line with the value in the log.
   followKeyEvents(parts);
   return [
     container('config', { ...shared, summary: 'Reads and changes settings.' }, [
@@ -167,6 +168,7 @@ function get(parts: ConfigCommandParts, client: Client, args: Args, reply: Reply
       if (matchesGlob(pattern, name)) found.set(name, inForce(parts, name) ?? '');
     }
   }
+  // Replies take one character per byte, so bytesOfSetting() encodes each value as UTF-8.
   const values = [...found].map(([name, value]) => [name, bytesOfSetting(value)] as const);
   writeValue(reply, mapOf(values));
 }
@@ -326,7 +328,11 @@ function highestLevelOf(values: ReadonlyMap<string, string>): { name: string; le
   return { name: keyEventsSetting, level: levelOfKeyEvents(values.get(keyEventsSetting) ?? '') };
 }
 
-/** Returns an error if a member would ignore one of these values, or null. */
+/**
+ * Returns an error if a member would ignore one of these values, or null. It raises the cluster's
+ * level if a value needs that. olderNodes() and refusalText() expect a command's spec, so each
+ * setting is passed to them as a command without keys.
+ */
 async function olderMemberError(
   { group, clock }: ConfigCommandParts,
   client: Client,
@@ -346,7 +352,8 @@ async function olderMemberError(
     if (raised.reply instanceof Error) return raised.reply.message;
   }
   if ((values.get(keepPrefixes) ?? '') === '') return null;
-  // Protect an empty list of keys, which is refused if a member doesn't support protected keys.
+  // `keep-prefixes` protects keys from eviction. To test whether all members support that, log the
+  // command that protects keys (`keepSpec`) without any keys.
   const kept = await new LogWriter(group, clock).write(keepSpec, []);
   const spec = { keys: noKeys, name: keepPrefixes, level: keepSpec.level! };
   if ('refusal' in kept) return refusalText(kept.refusal, seen, spec, args);

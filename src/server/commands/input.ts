@@ -38,6 +38,8 @@ export function inputCommand({ clients, senders, clock }: InputCommandParts): Lo
       const other = clients.get(Number(id));
       const isForeign = other !== undefined && other.user.name !== client.user.name;
       if (base !== String(senders.base) || isForeign) return reply.nil();
+      // The reply has the connection's state, its idle time in ms, and with WITHBYTES, the size of
+      // its buffered input.
       reply.array(hasBytes ? 3 : 2);
       reply.text(other === undefined ? 'closed' : stateOf(other));
       reply.integer(
@@ -57,5 +59,6 @@ function stateOf(client: Client): 'busy' | 'partial' | 'idle' {
   // The client is waiting for memory, or has used up its share of the clients' budget.
   const isHeldBack = memory.isWaiting || !memory.hasSpace;
   if (pending > 0 || !isReady || isHeldBack || unreadBytes > 0) return 'busy';
+  // `isLastInPipeline` means that the connection has no further input buffered.
   return isLastInPipeline ? 'idle' : 'partial';
 }

@@ -111,6 +111,7 @@ function fieldsOfRow(row: MemberRow): FieldValue {
     'peer-address': row.peerAddress,
     'client-address': row.clientAddress ?? '',
     connected: row.connected ? 'yes' : 'no',
+    // This is the number of log entries by which the member is behind, if that is known.
     lag: row.lag === null ? '' : String(row.lag),
   });
 }

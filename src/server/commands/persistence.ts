@@ -79,7 +79,10 @@ export function lastSaveSeconds({ report, stats }: PersistenceCommandParts): num
   return Math.floor((report.snapshotInfo().lastAtMs ?? stats.startedAtMs) / 1000);
 }
 
-/** Returns the reason why no snapshot can be started. */
+/**
+ * Returns the reason why no snapshot can be started. takeSnapshot() returns null if one is already
+ * being written, or if the node has no state yet.
+ */
 function refusal(
   { group, report, sharedSettings }: PersistenceCommandParts,
   args: Args,

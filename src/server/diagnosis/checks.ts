@@ -1,6 +1,7 @@
 /**
  * The built-in health checks that a node runs on itself, and a leader on its cluster. Each returns
- * a finding for every problem that it detects. Features add their own checks.
+ * a finding for every problem that it detects. Features add their own checks. A finding's node is
+ * null if it concerns the whole cluster.
  */
 
 import { duration, finding, unreachable } from '../../group/findings.js';
@@ -29,7 +30,11 @@ const clockMsMax = 2000;
 /** A follower that is silent for this long counts as unreachable, even if it's still connected. */
 const silentMsMax = 3000;
 
-/** Reports the first condition that keeps clients waiting, unless another check describes it. */
+/**
+ * Reports the first condition that keeps clients waiting, unless another check describes it. A node
+ * is `stuck` after its disk has hung for a while, `lagging` if its state hasn't been current for
+ * seconds, and `stalled` if entries have waited that long without any being applied.
+ */
 function service({ nodeId, group }: CheckedParts): Finding[] {
   for (const condition of group.status.conditions) {
     switch (condition) {
@@ -59,6 +64,8 @@ function service({ nodeId, group }: CheckedParts): Finding[] {
 }
 
 function leadership({ nodeId, group, report }: CheckedParts): Finding[] {
+  // These are the failed checks of `/readyz`. `loaded` comes first, so a node that is still loading
+  // doesn't report a missing leader.
   if (group.status.failedChecks[0] !== 'leader-known') return [];
   const noLeader = finding('no-leader', nodeId, `${nodeId} can't reach a leader.`);
   // The voters that restarted with an empty data directory, if the rest can't form a majority.

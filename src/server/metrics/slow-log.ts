@@ -74,6 +74,7 @@ export function maySeeWords(
   const { argumentCount, longestArgumentBytes, command: name } = command.cause;
   const words = wordsOf(command);
   const spec = table.named(name);
+  // The slow log truncates each argument to `logBytesMax`.
   if (spec === null || words.length < argumentCount || longestArgumentBytes > logBytesMax) {
     return false;
   }
@@ -108,7 +109,8 @@ interface SlowCommandsParts {
 
 /**
  * Answers another node's `slow-commands` request. It leaves out the commands that the web console
- * sends, because those only occur while someone is viewing the console.
+ * sends, because those only occur while someone is viewing the console. `details` has the requested
+ * `count` and `order`, and the result is undefined if the count is invalid.
  */
 export function slowCommandsFor(
   { slowLog, live, clock }: SlowCommandsParts,

@@ -50,6 +50,7 @@ export class HeldPublishers {
     const { broadcast, budget, pubsub, clock } = this.parts;
     if (broadcast.mustWait(message)) return true;
     if (budget.eviction.holdsPublishers && pubsub.hasSlowSubscriber(message)) return true;
+    // A publisher waits at most `deliveryWaitMsMax` for this node's writes to its subscribers.
     const sinceMs = this.waiting.get(client) ?? Number.POSITIVE_INFINITY;
     const isOverdue = clock.monotonicMs() - sinceMs >= serverLimits.deliveryWaitMsMax;
     // isBackedUp() is true if a subscriber's earlier messages should be written first.

@@ -23,9 +23,13 @@ export class PubSub {
   private readonly tables = {
     channels: new Map<string, Set<Subscriber>>(),
     patterns: new PatternIndex<Set<Subscriber>>(),
+    // These are Redis's shard channels (SSUBSCRIBE), whose messages have the kind `shard`.
     shards: new Map<string, Set<Subscriber>>(),
   } as const;
-  /** Passes messages of channels to the other shards. Null unless the cluster is a shard. */
+  /**
+   * Passes ordinary channels' messages to the other shards, which are Raft clusters that serve
+   * other hash slots. Null unless this cluster is a shard.
+   */
   toOtherShards: ((message: PublishedMessage) => void) | null = null;
 
   constructor(

@@ -204,6 +204,7 @@ export class Pool {
 
   /**
    * A reservation must leave space for smaller ones, so that they needn't wait for a slow sender.
+   * It leaves as much as its own size, but at most a quarter of the pool.
    */
   private fits(account: Account, bytes: number): boolean {
     const growth = bytes - account.reserved;
