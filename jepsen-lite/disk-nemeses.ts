@@ -67,6 +67,10 @@ const powerLoss: Nemesis = {
   run: losePowerEverywhere,
 };
 
+/**
+ * Creates a nemesis that makes the victims' disk writes hang. `slowDisks` delays those writes. On a
+ * machine that can't do that, it is a string with the reason.
+ */
 function hung(
   name: string,
   hits: Nemesis['hits'],

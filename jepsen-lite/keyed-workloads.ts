@@ -176,6 +176,7 @@ export const setIfAbsent = keyed('set-if-absent', 80, () => async (client, key, 
   const { name } = key;
   if (dice < 25) return read(client, key);
   if (dice < 60) {
+    // This converts the reply to the result that the history records.
     const isSet = (reply: unknown) => reply === 'OK';
     return client.command(name, 'setnx', unique, ['SET', name, unique, 'NX'], isSet);
   }

@@ -52,7 +52,11 @@ export interface PhaseResult {
   readonly problems: readonly string[];
 }
 
-/** Returns the maximum time in ms without an acknowledged write (requirements 16, 17 and 56). */
+/**
+ * Returns the maximum time in ms without an acknowledged write (requirements 16, 17 and 56).
+ * Election timeouts are randomized up to twice `electionTimeoutMs`, and a fault in a minority may
+ * cost two of those, plus a second.
+ */
 function gapBound({ hits }: Nemesis, electionTimeoutMs: number): number | null {
   if (hits === 'minority') return 2 * 2 * electionTimeoutMs + 1000;
   return hits === 'network' ? 10 * electionTimeoutMs : null;

@@ -58,7 +58,8 @@ function nemesisRow({
 
 /**
  * Formats the final report. Controls that were "judged fine" are deliberate violations that went
- * undetected.
+ * undetected. `notReached` lists the nemeses that didn't get a turn, and a cluster "broke" if it
+ * didn't start, or didn't recover for the next phase.
  */
 export function summary(report: RunReport): string[] {
   const { phases, skipped, notReached } = report;

@@ -105,6 +105,7 @@ class NearCaches implements Workload {
     return reports.flatMap(({ given, hits, misses, errors, unseen }, at) => {
       this.reads += given.length;
       const own = given.map((each) => asOf(each, toOwnClock, this.prefix));
+      // tooOld() describes reads that returned a value that was staler than promised.
       const problems = tooOld(this.written.operations, own, this.options.evicts === true);
       if (hits === 0) problems.push(`nothing was near: ${misses} misses, ${errors.join('; ')}`);
       problems.push(...unseen.slice(0, 1));
@@ -147,7 +148,9 @@ class NearCaches implements Workload {
     const keys = this.keysOf(at);
     const nth = random.next() % keys.length;
     const key = this.prefix + keys[nth]!;
-    // A read by the writer shows when a key has expired or been evicted.
+    // A read by the writer shows when a key has expired or been evicted. It is recorded as `look`,
+    // and a write with a TTL as `expiring`. These two aren't in the README's history format,
+    // because tooOld() checks this workload instead of the linearizability checker.
     if (random.next() % 4 === 0) {
       await writer.command(key, 'look', undefined, ['GET', key]);
       return;

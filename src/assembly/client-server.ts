@@ -27,7 +27,7 @@ import type { TlsPorts } from './tls-ports.js';
 /** The server for clients, with the parts that tests inspect. */
 export interface AssembledServer extends ClientServer {
   readonly parts: Server;
-  /** Returns the parts of a feature. */
+  /** Returns the objects that a feature has created on this node. */
   readonly use: FeatureHost['use'];
 }
 
@@ -35,6 +35,7 @@ export interface AssembledServer extends ClientServer {
 export interface ServerEnvironment extends Omit<Machine, 'tlsFor'> {
   readonly clock: Clock;
   readonly random: Random;
+  /** Measures the space on the disk that holds the node's data. */
   readonly readDisk: ServerOptions['readDisk'];
   /** Returns null while neither a port nor a feature uses TLS. */
   readonly tls: () => TlsPorts | null;
@@ -81,6 +82,7 @@ export function createClientServer(
     configFile: hooks.configFile,
     rewriteConfig: () => rewriteConfig(hooks.configFile, settings),
     broadcast,
+    // This counts the Pub/Sub subscribers on the other nodes.
     clusterListeners: broadcast.exchange.listeners,
     peerRpc,
     // facts() describes the certificates in use, such as their names and expiry times.
@@ -120,9 +122,11 @@ export function createClientServer(
       await served.stop(drainMs);
       environment.ioProcesses?.stop();
     },
+    // Features open their files here, because the data directory isn't locked yet in start().
     async openFiles() {
       for (const extension of served.extensions.all) await extension.openFiles?.();
     },
+    // Delivers a Pub/Sub message that was published on another node.
     deliver: (from, message) => served.peerMessages.receive(from, message),
     handleRpc: (method, params) =>
       served.clusterRpc.handle(method, params).catch((error: unknown) => {
@@ -171,7 +175,10 @@ function respListeners(
   return [...plain, new RespListener(server, secure)];
 }
 
-/** Warns once, because a configuration file may contain an old password forever. */
+/**
+ * Warns if a cluster-wide password overrides this node's `requirepass`. It only warns once, because
+ * the old password may stay in the configuration file forever.
+ */
 function warnOfRequirepass({ acl, sharedSettings }: Server, logger: NodeHooks['logger']): void {
   let hasWarned = false;
   sharedSettings.onSettings(() => {

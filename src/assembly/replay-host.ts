@@ -32,7 +32,8 @@ export async function replayHost(directory: DataDirectory): Promise<ScriptHost> 
   return {
     ...noHost,
     // Returns the permissions of the user who sent a script, from the rules `stored` in the log.
-    // `level` is the cluster's log format version.
+    // `level` is the cluster's log format version. The last argument is called for each denied
+    // command, which a replay doesn't need to report.
     rightsOf: (stored, _isApplied, level) =>
       rightsOf(senderIn(stored), level, acl.commands, table, () => {}),
   };

@@ -33,6 +33,10 @@ export function isDue({ from, until }: Pick<IssuedCertificate, 'from' | 'until'>
   return left < leastPart * (until.getTime() - from.getTime());
 }
 
+/**
+ * Returns whether a node's certificate lists exactly the wanted hosts and the loopback hosts, which
+ * every node's certificate includes. A client's certificate always passes.
+ */
 function hasHosts(certificate: IssuedCertificate, { kind, hosts }: Subject): boolean {
   const sorted = (names: readonly string[]) => names.map(normalHost).sort().join();
   return kind === 'client' || sorted(certificate.hosts) === sorted(withLoopback(hosts));

@@ -60,6 +60,7 @@ export interface FeedOptions {
   readonly identity: ClusterIdentity;
   /** The id of the shard whose changes are read. It is undefined without shards. */
   readonly shard?: string;
+  /** The addresses to try. `learn` updates them by asking a connected node for the other nodes. */
   readonly nodes: Pick<KnownNodes, 'addresses' | 'learn'>;
   /** The stream that XREAD reads, including the prefix. */
   readonly stream: Buffer;
@@ -96,6 +97,7 @@ const entriesMax = 10_000;
 const statsEveryMs = 5000;
 const pauseMsMin = 20;
 const pauseMsMax = 1000;
+/** How long `hurry` pauses if it can't use the second connection, before it can try again. */
 const secondRetryMs = 250;
 /**
  * Maximum number of times that the time limit for an answer is doubled. A large answer may need
@@ -249,6 +251,10 @@ export class FeedReader {
     }
   }
 
+  /**
+   * Requests the next entries on the second connection, without blocking. After a failure, it
+   * pauses with a timer that doesn't keep the process alive.
+   */
   private async readAtOnce(): Promise<void> {
     const { address } = this;
     try {
@@ -344,7 +350,9 @@ export class FeedReader {
   }
 
   /**
-   * Advances past a reply's entries and returns them, or returns null if the reply is discarded.
+   * Advances past a reply's entries and returns them, or returns null if the reply is discarded. A
+   * mark that can't follow the previous one in the same log (`isOfOtherLog`), such as one with a
+   * lower index, shows that the log was replaced.
    */
   private accept(
     { id, sentAtMs }: Request,

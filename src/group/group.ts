@@ -49,8 +49,8 @@ export interface Origin {
   /** The database chosen with SELECT. It changes only while no operation is pending. */
   readonly database: number;
   /**
-   * The number that identifies this client in a key's history (server/clients/senders.ts). Absent
-   * if the node hasn't assigned one.
+   * The number by which the console shows that this client changed a key
+   * (server/clients/senders.ts). Absent if the node hasn't assigned one.
    */
   readonly sender?: number | undefined;
   /**
@@ -472,6 +472,7 @@ export interface GroupHooks {
   listen(listener: KeyListener | null): void;
   /** Sets the host that gives scripts access to data outside the state machine. */
   hostScripts(host: ScriptHost): void;
+  /** Measures the clients' commands for statistics. Null if nothing measures them. */
   meter: ExecutionMeter | null;
   /**
    * The origin of the command that is being applied; null if it belongs to another node's client,
@@ -575,6 +576,7 @@ export interface GroupReport {
    * rest can't form a majority. Otherwise, the result is empty.
    */
   emptiedMajority(): readonly string[];
+  /** Counts the writes whose outcome this node couldn't tell its clients after losing a leader. */
   uncertainWrites(): UncertainWrites;
   /** Null until the node has a log. */
   readonly raftTimes: RaftTimes | null;
@@ -625,9 +627,11 @@ export interface GroupReport {
 
 /** The parts of the node's memory plan (node/memory) that the server needs. */
 export interface MemoryReport {
+  /** Returns the node's memory limit, and how the node plans to use it. */
   facts(): MemoryFacts;
   /** The value of `maxmemory` in bytes, even if it is set to `auto`. */
   readonly maxmemory: number;
+  /** True if `maxmemory` is set to `auto`. */
   readonly isAuto: boolean;
   /**
    * The limit on the counted size of keys and indexes: `maxmemory`, or less if the voters don't

@@ -115,6 +115,7 @@ export class Listener {
     this.server = network.createServer(serverOptions, (raw) => {
       options.onArrival?.();
       if (tls === null) return this.batch === undefined ? accept(raw) : this.batch.add(raw);
+      // An I/O process performs the TLS handshake if one is available, and otherwise we do.
       if (ioProcesses?.secure(raw, tls, onReady) !== true) tls.take(raw, onReady);
     });
   }
@@ -179,6 +180,7 @@ export class Listener {
    */
   private async allClosed(): Promise<void> {
     this.closePort();
+    // Close the connections that haven't completed their TLS handshake.
     this.options.tls?.closeStarting();
     this.options.ioProcesses?.closeStarting();
     const gone = [...this.open].map(
@@ -223,6 +225,7 @@ export class Listener {
    */
   private noteTls(socket: Socket): void {
     if (isEncrypted(socket)) return;
+    // withoutMapping() turns an address such as ::ffff:192.0.2.1 into plain IPv4.
     this.options.refusals?.refused(tlsAtPlainPort, withoutMapping(socket.remoteAddress ?? ''));
   }
 }

@@ -5,7 +5,10 @@ import type { NodeId, PeerStatus, RaftStatus } from '../raft/types.js';
 import { votesOf } from './shared-settings/leadership-recorder.js';
 import { tickMs } from './time/ticker.js';
 
-/** `behindMs` is the maximum age of the applied state, or Infinity if it is not known. */
+/**
+ * `behindMs` is the maximum age of the applied state, or Infinity if it is not known. In the
+ * result, `heard` says which leader this node last heard from, and how long ago.
+ */
 export function memberStatusOf(
   status: RaftStatus,
   behindMs: number,

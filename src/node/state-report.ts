@@ -49,13 +49,18 @@ export interface StateReportOptions {
   readonly freshness: Pick<Freshness, 'freshAtMs'>;
   /** `heldMs` is how long the current or last leadership transfer paused clients. */
   readonly holds: Pick<Holds, 'heldMs'>;
-  /** Counts the writes whose outcome became unknown when a leader was lost. */
+  /**
+   * Counts the writes whose outcome became unknown when a leader was lost. It only covers the terms
+   * after `afterTerm`, in which this process started.
+   */
   readonly lost: UncertainCounts;
+  /** `lostAtMs` is the Unix time at which this node last had a leader before the current one. */
   readonly lastLeader: Pick<LastLeader, 'lostAtMs'>;
   readonly state: AppliedState;
   readonly consensus: Consensus;
   readonly level: ClusterLevel;
   readonly view: Pick<ClusterView, 'emptiedMajority' | 'ownHttpAddress' | 'peerHttpAddresses'>;
+  /** Keeps facts about entries that the log itself doesn't record. */
   readonly logWatch: LogWatch;
   readonly memory: MemoryReport;
   readonly leases: () => LeaseReport;
@@ -120,6 +125,7 @@ export class StateReport implements GroupReport {
     };
   }
 
+  /** Lists the spares, and the lost members that a spare has replaced. */
   private spareFields(): Fields {
     const { spares, replaced } = this.spareNodes;
     return [

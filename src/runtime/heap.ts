@@ -1,10 +1,13 @@
 /** Measures and controls V8's heap and the system's allocator. Tests substitute a fake. */
 export interface Heap {
   residentBytes(): number;
+  /** The used size of V8's heap. */
   objectBytes(): number;
+  /** The memory that V8 tracks outside its heap, such as the contents of buffers. */
   bufferBytes(): number;
   /** Whether bufferBytes() includes resizable buffers, as it does since Node.js 24. */
   readonly countsResizableBuffers: boolean;
+  /** The size of the young generation, including its unused part. */
   youngSpaceBytes(): number;
   /** The number of minor page faults since the process started. */
   pageFaults(): number;

@@ -37,8 +37,9 @@ export const serverLimits = {
   /** Maximum time that a message waits for the turns of this node's subscribers. */
   deliveryWaitMsMax: 1000,
   /**
-   * Maximum size of other nodes' messages that wait for delivery. It leaves space for several
-   * nodes, each of which holds back its publishers at `messageBacklogBytesMax`.
+   * Maximum size of other nodes' Pub/Sub messages that wait for delivery. It leaves space for
+   * several nodes, each of which makes its publishers wait once 4 MiB of its messages are
+   * undelivered here.
    */
   queuedMessageBytesMax: 32 * MiB,
   /** Maximum size of other nodes' messages that are passed to subscribers in one turn. */

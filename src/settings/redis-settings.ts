@@ -69,7 +69,7 @@ const metSettings = new Map<string, MetSetting>([
   ['appendfsync', { default: 'always', refusal: syncRefusal }],
   ['appendonly', yes],
   ['busy-reply-threshold', whole(5000, 0, wholeMax)],
-  // OBJECT ENCODING uses the defaults of Redis for these.
+  // OBJECT ENCODING goes by Redis's defaults for these limits, whatever they are set to.
   ['hash-max-listpack-entries', whole(512, 0, wholeMax)],
   ['hash-max-listpack-value', size(64, 0)],
   // The length up to which each node stores HyperLogLogs in the sparse encoding.
@@ -116,6 +116,7 @@ export const namesWithoutEffect: readonly string[] = [...metSettings.keys(), ...
 
 const currentName = (name: string) => olderNames.get(name) ?? name;
 
+/** Adds these Redis settings to tgcache's `own` settings. */
 export class RedisSettings implements SettingsAccess {
   private readonly values = new Map([...metSettings].map(([name, met]) => [name, met.default]));
 
@@ -139,22 +140,27 @@ export class RedisSettings implements SettingsAccess {
     return refusal;
   }
 
+  /** The values from flags, the environment and the configuration file. */
   get configured(): ReadonlyMap<string, string> {
     return this.own.configured;
   }
 
+  /** Returns the text that was last given for a setting, before it was normalized. */
   requested(name: string): string | null {
     return this.own.requested(name);
   }
 
+  /** Returns an error text if the current values are incompatible, and otherwise null. */
   conflict(): string | null {
     return this.own.conflict();
   }
 
+  /** Returns whether the value is a path, in which case setting it again reloads the file. */
   isFile(name: string): boolean {
     return this.own.isFile(name);
   }
 
+  /** Logs a warning for the operator, if the settings table has one for this valid value. */
   remark(name: string, value: string): void {
     if (!metSettings.has(currentName(name))) this.own.remark(name, value);
   }

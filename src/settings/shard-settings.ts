@@ -1,6 +1,9 @@
 /** The settings that all shards should have in common. */
 
-/** Limits such as `maxmemory` are not among them, because shards may differ in size. */
+/**
+ * A shard is one of several clusters that divide the hash slots. Limits such as `maxmemory` aren't
+ * listed, because shards may differ in size.
+ */
 export const commonSettings: readonly string[] = [
   'databases',
   'default-ttl',

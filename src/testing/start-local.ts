@@ -58,6 +58,7 @@ const countMax = 16;
  * node uses it.
  */
 const startsMax = 5;
+/** Each node has a client port, a peer port and an HTTP port, in that order. */
 const portsPerNode = 3;
 
 /**
@@ -96,6 +97,7 @@ async function launch(nodes: number, shards: number, options: LocalOptions) {
   const ports = await freePorts(count * portsPerNode);
   const dir = mkdtempSync(path.join(tmpdir(), 'tgcache-local-'));
   const keeper = spawnKeeper(nodeJs, dir);
+  // Tells the keeper which processes to stop. A negative ID means that the process has exited.
   const reportProcess = (pid: number): void => void keeper.stdin!.write(`${pid}\n`);
   const names = Array.from({ length: count }, (_, at) => `n${at + 1}`);
   const portOf = (at: number, kind: number): number => ports[at * portsPerNode + kind]!;

@@ -51,6 +51,7 @@ export interface PeerConnectionOptions {
   readonly dialed: {
     readonly address: string;
     readonly purpose: HelloPurpose;
+    /** The ID that the peer must have, or null to accept any. */
     readonly expected: NodeId | null;
   } | null;
   readonly clock: Clock;
@@ -63,7 +64,10 @@ export interface PeerConnectionOptions {
    * string admits peers without a proof.
    */
   readonly secrets: readonly string[];
-  /** Checks the certificates of peers. Null if all connections are plain text. */
+  /**
+   * Checks the certificates of peers. Null if all connections are plain text. `shouldRetry` decides
+   * whether to redial with TLS after reaching a peer in plain text.
+   */
   readonly tls: Pick<PeerTls, 'refusalOf' | 'shouldRetry'> | null;
   readonly events: PeerConnectionEvents;
 }

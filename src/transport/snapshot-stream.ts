@@ -123,7 +123,10 @@ export class SnapshotSender {
 export interface SnapshotReceiverOptions {
   readonly from: NodeId;
   readonly handler: TransportHandler;
-  /** Allows only one snapshot per group to be installed at a time. */
+  /**
+   * Allows only one snapshot per group to be installed at a time. A snapshot from a later term
+   * aborts the running installation, and any other is refused.
+   */
   readonly gate: SnapshotGate;
   readonly clock: Clock;
   readonly idleMs: number;

@@ -38,6 +38,7 @@ interface CommandOptions extends DecodeOptions {
   /** The time limit in ms. Without it, or with 0, the command is retried without limit. */
   readonly timeout?: number | undefined;
   readonly abortSignal?: AbortSignal | undefined;
+  /** Asks node-redis to send the command ahead of queued ones. Here it only causes a warning. */
   readonly asap?: boolean;
 }
 
@@ -110,6 +111,7 @@ export async function checkNodeRedisHooks(newClient: NewClient): Promise<void> {
   );
 }
 
+/** Implements the replaced methods. `facade` is the node-redis client that the application gets. */
 class SafeClient {
   readonly facade: AnyClient;
   private pipelines: CommandPipelines | null = null;

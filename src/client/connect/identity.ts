@@ -35,7 +35,10 @@ const stragglerMsMax = 2000;
 
 export const identityCommand = ['TGCACHE', 'IDENTITY'];
 
-/** Reads the answer to `identityCommand`. */
+/**
+ * Reads the answer to `identityCommand`. It rejects if the login was refused, or if the error isn't
+ * a server's reply, in which case `codeOf` returns null.
+ */
 export async function identityIn(answer: Promise<unknown>): Promise<NodeIdentity> {
   const unnamed = { cluster: null, startedAtMs: Number.NEGATIVE_INFINITY };
   try {
@@ -57,7 +60,7 @@ export async function identityIn(answer: Promise<unknown>): Promise<NodeIdentity
 export class ClusterIdentity {
   readonly listeners = new Set<IdentityListener>();
   private readonly clusters = new Set<string>();
-  /** Our shards with the ids of their clusters, or with null before the first connection. */
+  /** Maps each of our shards to its cluster ID, or to null until one of its nodes reports that. */
   private readonly shards = new Map<string, string | null>();
   private hasSeenTgcache = false;
   private asking: Promise<void> | null = null;

@@ -25,6 +25,7 @@ const sendOptions = { typeMapping: { 36: Buffer, 61: Buffer, 37: Array } };
 /** The options that node-redis sends commands with, which are not public. */
 interface HasCommandOptions {
   readonly _commandOptions?: { readonly timeout?: number };
+  /** The client's `keyPrefix` option, which the library only applies with `useClientPrefix`. */
   readonly _keyPrefix?: Driver['ignoredKeyPrefix'];
   /** On a `connect()` client, the object that decides which nodes belong to its cluster. */
   readonly [identityOfClient]?: Driver['identity'];
@@ -123,7 +124,8 @@ export function nodeRedisSentinel(sentinel: Sentinel): Driver {
 
 /**
  * Creates a driver. `find` returns any client with a single connection, from which others are
- * duplicated.
+ * duplicated. `addresses` returns the nodes that the client knows, and `database` returns its
+ * selected database, or `undefined` for the one in its options.
  */
 function driver(
   client: HasCommandOptions & { readonly isOpen: boolean; readonly [isSafe]?: true },
@@ -161,7 +163,7 @@ function driver(
 
 /**
  * Creates a client like `pattern`, but one that does not reconnect and sends no commands of its
- * own.
+ * own. If `address` is the placeholder `ownNode`, it connects to the same address as `pattern`.
  */
 function singleConnection(
   pattern: Client,

@@ -1,6 +1,7 @@
 /** Inspects the strings that Keyv stores by default: `{"value":...,"expires":UNIX_MS}`. */
 
 const expiryFormat = /"expires":([\d.]+)\}$/;
+/** The expiry time comes last, so only this many characters at the end are searched for it. */
 const expiryCharsMax = 40;
 /**
  * Keyv checks the expiry time up to about this long after the store does, so a value that expires

@@ -122,6 +122,7 @@ export interface CacheInternals<T> {
   readonly store: NearStore<T>;
   readonly settings: CacheSettings<T>;
   readonly counts: { hits: number; misses: number };
+  /** `mayClear` limits which keys `clear` deletes, because Keyv stores can share a prefix. */
   readonly writes: Pick<Writes<T>, 'encode' | 'mayClear'>;
   /** Returns a stale entry if there is an outage and `whenDisconnected` allows it, or null. */
   readonly staleWhileDisconnected: (key: string) => Entry | null;
@@ -348,6 +349,8 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     const ttlMs = storedMsFor(expiry, this.settings.loads.staleMs, value);
     checkName(key, 'key');
     const write = () => this.orRetry('keys', [key], this.writes.set(key, bytes, ttlMs, tags));
+    // writeOwn() also caches the value, without reading it back. A `ttlMs` of 0 means that the
+    // value must not be stored.
     if (tags.length === 0 && ttlMs !== 0) return this.store.writeOwn(key, bytes, ttlMs, write);
     try {
       await write();
@@ -404,6 +407,7 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
   async clear(start = ''): Promise<void> {
     this.checkOpen();
     checkName(start, 'key');
+    // `ignoredKeyPrefix` is set if the client has a `keyPrefix` that this cache doesn't apply.
     if (this.driver.ignoredKeyPrefix !== undefined && this.store.keyspace.prefix === '') {
       throw new TypeError(
         'clear() would delete keys outside the keyPrefix of the client: give the cache a prefix, ' +
@@ -472,6 +476,8 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
   /**
    * Returns the write's result. If the write fails, it also queues an invalidation for
    * `retryInvalidations`, unless the user lacks permission, in which case a retry wouldn't help.
+   * Depending on `kind`, the names are `keys` to delete, `tags` to invalidate, or key prefixes to
+   * clear (`starts`).
    */
   private orRetry<Result>(
     kind: InvalidationKind,
@@ -552,6 +558,7 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     const { whenDisconnected } = this.settings;
     if (typeof whenDisconnected !== 'number') return null;
     if (!this.store.reachability.isLost && !this.store.agreement?.hasLapsed) return null;
+    // any() returns the entry in memory, however stale it is.
     const old = this.store.any(key);
     if (old === null || old.ageMs > whenDisconnected) return null;
     this.counts.stale++;

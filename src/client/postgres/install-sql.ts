@@ -40,6 +40,7 @@ const functionNames = Array.from(
   ([, name]) => name!,
 );
 const allTables = tableNames.map((name) => `tgcache.${name}`).join(', ');
+/** The tables, and the `backlog` view, which counts the outbox's rows per prefix. */
 const relationNames = [...tableNames, 'backlog'];
 
 const ourFunctions = (names: readonly string[]) =>
@@ -52,6 +53,10 @@ const hasRelations = (names: readonly string[]) =>
   `(SELECT count(*) = ${names.length} FROM ${ourRelations(names)})`;
 
 const hasLabel = `starts_with(obj_description(${ourSchema}, 'pg_namespace'), '${label}') IS TRUE`;
+/**
+ * True if we created the schema. Its comment may have been lost, so we also recognize it by the
+ * names of two of our functions, or of two of our tables.
+ */
 const isOurs = `(${hasLabel} OR ${hasFunctions(['identity_of', 'settle'])}
     OR ${hasRelations(['outbox', 'incarnation'])})`;
 const ownsSchema = `(SELECT pg_has_role(nspowner, 'USAGE')
@@ -135,7 +140,13 @@ const saveSettings = `saved_timeout text := current_setting('lock_timeout');
 const restoreSettings = `PERFORM set_config('lock_timeout', saved_timeout, true),
   set_config('jit', saved_jit, true), set_config('client_min_messages', saved_messages, true);`;
 
-/** Builds the install statement. `warnings` runs first, and `handler` is its EXCEPTION clause. */
+/**
+ * Builds the install statement. `warnings` runs first, and `handler` is its EXCEPTION clause.
+ * Besides creating missing objects, it makes two repairs. It rebuilds *lost* watches, which still
+ * have their triggers but no row in `tgcache.watches`, as after loading a schema-only dump. It also
+ * replaces the `tgcache.allow` of 0.11.0 and earlier, which didn't grant EXECUTE on the functions
+ * that applications call. `completeOldAllows` adds those missing grants.
+ */
 const installWith = (warnings: string, handler: string) => `DO $install$
 DECLARE
   ${saveSettings}
@@ -220,7 +231,10 @@ END $install$;
 /** Fails if anything is left undone, so that the caller can report why. */
 export const strictInstallSql = installWith('', '');
 
-/** Only warns if it can't upgrade or repair an installation that still works. */
+/**
+ * Only warns if it can't upgrade or repair an installation that still works. It also warns about
+ * `FOR ALL TABLES` publications, whose subscribers need the outbox too.
+ */
 export const installSql = installWith(
   warnAboutPublications,
   `EXCEPTION WHEN OTHERS THEN

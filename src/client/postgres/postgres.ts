@@ -49,7 +49,9 @@ const watchOptions = new Set(['prefix', 'keys', 'tags'] satisfies (keyof WatchOp
 
 interface PoolState {
   readonly newClient: () => PostgresClient;
+  /** The watches that this process has asked for with `watch()`. */
   readonly requested: RequestedWatches;
+  /** Runs the queries that check a relay's proofs against this pool's database, one at a time. */
   readonly checks: CheckQueue;
   /** Each topic gets one process warning. */
   readonly warned: Set<'schema' | 'publications'>;
@@ -60,6 +62,7 @@ const stateByPool = new WeakMap<PostgresPool, PoolState>();
 
 function createState(pool: PoolInternals): PoolState {
   const newClient = () => new pool.Client(pool.options);
+  // The string identifies the connection's user in error messages.
   const checks = new CheckQueue(pool, new Connection(newClient, 'this process'));
   return { newClient, requested: new RequestedWatches(), checks, warned: new Set() };
 }

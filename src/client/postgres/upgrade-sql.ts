@@ -43,8 +43,10 @@ BEGIN
 END $$;`;
 
 /**
- * Regenerates the trigger functions of version 1. A function that belongs to another role is
- * skipped. It keeps working, and is replaced the next time that role calls `watch`.
+ * Regenerates the trigger functions of version 1, which we recognize because their code doesn't
+ * begin with a comment that lists the templates. A function that this role can't change
+ * (`can_store`) is skipped. It keeps working, and is replaced the next time its owner calls
+ * `watch`.
  */
 export const upgradeTriggers = `
 PERFORM tgcache.store_watch(ROW(name, schema_name, table_name, prefix, columns,

@@ -60,6 +60,7 @@ interface Waiting {
 }
 
 export class ReplicaState<T> {
+  /** The keys and values in memory. Each value's bytes are stored as a latin1 string. */
   private readonly copy: Copy<T>;
   /**
    * True if the state is complete: it has all keys of one point in time and all changes after it.
@@ -137,6 +138,10 @@ export class ReplicaState<T> {
     for (const key of this.copy.keys()) this.unseen.add(key);
   }
 
+  /**
+   * Applies feed entries. An entry without a key means that all keys were deleted, unless it is a
+   * mark or a `place` entry.
+   */
   take(received: readonly FeedEntry[]): void {
     for (const each of received) {
       // The feed and a catch-up may both have requested this entry.

@@ -47,12 +47,14 @@ const graceMs = 1000;
 const ticksAfterError = 3;
 /** The most causes that are remembered, to avoid reporting the same one twice. */
 const causesMax = 100;
+/** The minimum time between two calls to `onError`. */
 const errorEveryMs = 60_000;
 
 export class Agreement {
   private readonly proofs: Proofs;
   private readonly records: Records;
   private readonly outbox: Outbox;
+  /** Undefined for a source from 0.10.0, which can't check proofs, so all of them are accepted. */
   private readonly verifier: Verifier | undefined;
   private readonly renewMs: number;
   private readonly tickMs: number;
@@ -64,6 +66,7 @@ export class Agreement {
   /** A caller of `caughtUp` is waiting for a proof that is at least this recent. */
   private neededAtMs = Number.NEGATIVE_INFINITY;
   private lastMessage = { kind: '', atMs: elapsedMs() };
+  /** When a feed last reported that a pass had begun, which shows that there is a relay. */
   private begunAtMs = elapsedMs();
   /** After an error, this process doesn't try to become the relay until this time. */
   private restUntilMs = 0;
@@ -138,7 +141,11 @@ export class Agreement {
     return { proven, lagMs, cause: proven ? null : this.cause, relaying: this.relay !== null };
   }
 
-  /** Returns `proof`, after a short wait if the first one of a feed is still to come. */
+  /**
+   * Returns `proof`. If a feed has just started, it first waits for a proof until `graceMs` is
+   * over, unless less than 5 ms of that is left. `proofs.until` checks its condition at each
+   * `proofs.wake()`, and its last argument keeps the process alive during the wait.
+   */
   async expectedProof(): Promise<Proof | null> {
     const leftMs = this.startedAtMs + graceMs - elapsedMs();
     const isKnown = () => this.proof !== null || this.obstacle !== null || this.isClosed;
@@ -238,6 +245,7 @@ export class Agreement {
     this.report();
   }
 
+  /** Requests a pass if one is needed, and becomes the relay if that request wins the lease. */
   private async ask(): Promise<void> {
     while (this.mustAsk && !this.isAsking && !this.isClosed && this.isFollowing) {
       this.mustAsk = false;

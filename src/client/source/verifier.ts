@@ -90,7 +90,9 @@ export class Verifier {
 
   /**
    * Accepts the proof, or rejects with the reason for refusing it. If the check doesn't cover this
-   * proof, it does neither, and a later proof has to decide.
+   * proof, it does neither, and a later proof has to decide. `canDelay` is false once the random
+   * delay has been taken. The candidate's `pass` is the ID of its pass, which queried the database
+   * after `atMs`. Its `origin` is null if the relay runs 0.10.0.
    */
   private async judge(candidate: Candidate, canDelay: boolean): Promise<void> {
     const { pass, atMs, origin, accept } = candidate;
@@ -141,6 +143,7 @@ export class Verifier {
     return waiting;
   }
 
+  /** Waits for a random time, without keeping the process alive. */
   private delay(): Promise<void> {
     return pause(Math.random() * Math.min(delayMax.share * this.maxLagMs, delayMax.ms), false);
   }

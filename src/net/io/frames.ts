@@ -29,7 +29,10 @@ export const signals = {
 
 const headerBytes = 12;
 
-/** Collects frames, and writes them with one system call. */
+/**
+ * Collects frames, and writes them with one system call. Here and in FrameReceiver, the parameter
+ * `sent` is the header's `count` field, so it holds the credit in frames from the node.
+ */
 export class FrameWriter {
   private readonly buffer = Buffer.allocUnsafeSlow(netLimits.ioFramesBytes);
   private used = 0;

@@ -174,6 +174,7 @@ export class Credentials {
     const expires = this.loaded.own?.certificate.validTo;
     logger.info({ expires }, 'reloaded the TLS files for new connections');
     for (const run of this.watchers) run();
+    // Close the open connections whose certificates the new CAs don't cover.
     void this.certified.trust(this.trusted);
     return null;
   }
@@ -231,7 +232,7 @@ function trustedIn(files: TlsFiles, settings: TlsSettings): readonly X509Certifi
 
 /**
  * Returns the CA certificates in a directory, ignoring other files such as keys and server
- * certificates.
+ * certificates. `name` is the directory's path, and `directory` lists its files.
  */
 function authoritiesIn({ texts, directory }: TlsFiles, name: string): readonly X509Certificate[] {
   if (directory instanceof Error) throw unreadable('tls-ca-cert-dir', name, directory);

@@ -7,6 +7,7 @@ import { netLimits } from '../limits.js';
 interface Reason {
   readonly sinceMs: number;
   readonly addresses: Set<string>;
+  /** The refusals that weren't logged. The first message of a later minute reports their number. */
   omitted: number;
 }
 

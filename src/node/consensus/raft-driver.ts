@@ -58,6 +58,7 @@ export interface RaftDriverOptions {
   readonly logStore: LogStore;
   readonly transport: Pick<Transport, 'send'>;
   readonly clock: Clock;
+  /** Times disk writes, to detect a slow or hung disk. */
   readonly disk: DiskWatch;
   readonly applier: EntryApplier;
   /** Records when entries arrive at this node. */
@@ -95,6 +96,10 @@ const stallMsMin = 2;
 
 export class RaftDriver {
   readonly core: RaftCore;
+  /**
+   * Measures latencies, and counts leader changes (`follows`). It times one entry's commit at a
+   * time: `commitWaitMs` is how long that entry has waited, and `forgetEntry` stops timing it.
+   */
   readonly times: RaftStopwatch;
   private readonly options: RaftDriverOptions;
   private readonly writes: LogWrites;

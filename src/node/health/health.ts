@@ -127,7 +127,10 @@ export class Health implements OwnHealth {
   /** How long this follower has been in contact without confirming that it is up to date. */
   private staleMs = 0;
   private leaderlessMs = 0;
-  /** For how many more periods the disk samples may still be affected by the last snapshot. */
+  /**
+   * For how many more periods the disk samples may still be affected by the last snapshot. It
+   * counts down from 4 once the snapshot has finished.
+   */
   private snapshotPeriods = 0;
 
   constructor(private readonly options: HealthOptions) {
@@ -229,7 +232,11 @@ export class Health implements OwnHealth {
     seen.freshAtMs = freshAtMs;
   }
 
-  /** Returns the bits of the conditions that limit this node's service, such as `hungDisk`. */
+  /**
+   * Returns the bits of the conditions that limit this node's service, such as `hungDisk`. A peer
+   * only counts as faster if its longest recent write took at most half as long as this disk has
+   * been waiting. In that comparison, `hangTimeouts` is just the factor of two.
+   */
   private judgeService(core: RaftCore): number {
     const { hangMs, timeoutMs, behindMs } = this;
     // `waitedMs` is how long writes have been in flight without any completing. `hungMs` is the

@@ -162,6 +162,10 @@ export class MemberReconciler {
     return readdressed(configuration, member.id, said);
   }
 
+  /**
+   * Promotes a learner that has caught up, provided that it and a majority of the resulting voters
+   * can store entries. Returns null if there is no such learner.
+   */
   private promotion(core: RaftCore, configuration: Configuration): Configuration | null {
     for (const id of configuration.learners) {
       if (!this.caughtUp.has(id) || memberOf(configuration, id)?.staysLearner) continue;

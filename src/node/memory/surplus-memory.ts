@@ -27,6 +27,7 @@ export class SurplusMemory {
   private cancel: () => void;
   private isWaiting = true;
   private isStopped = false;
+  /** True while an immediate step is scheduled, because the keyspace exceeds `allowedBytes`. */
   private isHurried = false;
   /**
    * Above this size, pages are returned without pauses. After `maxmemory` is lowered, it follows
@@ -67,6 +68,10 @@ export class SurplusMemory {
     this.cancel = this.clock.after(this.isHurried ? 0 : pauseMs, () => this.step());
   }
 
+  /**
+   * Waits for `sparePagesMs`, and returns a function that cancels the wait. Pages are only returned
+   * afterward if some were already unused when the wait began (`hadSurplus`).
+   */
   private wait(hadSurplus: boolean): () => void {
     this.isWaiting = true;
     return this.clock.after(nodeLimits.sparePagesMs, () => {

@@ -41,6 +41,10 @@ const askedAgainShare = 1 / 10;
 const fastestLogClock = 1.03;
 
 export class LeaseReads {
+  /**
+   * Tracks which keys the unapplied entries affect. Its check() scans the new entries, and returns
+   * false if their effects can't be determined.
+   */
   private readonly unapplied = new UnappliedKeys();
   private askedMs = Number.NEGATIVE_INFINITY;
   /** How far the wall clock was ahead of the elapsed time after its last jump. */
@@ -121,7 +125,10 @@ export class LeaseReads {
     return this.options.state.machine.appliedIndex >= Math.max(index, core.announcedCommit);
   }
 
-  /** Returns an upper bound on the log's time now, so that no key is read after it has expired. */
+  /**
+   * Returns an upper bound on the log's time now, so that no key is read after it has expired.
+   * `logMs` was the log's time when the leader granted the lease.
+   */
   private logMsAt({ logMs }: Lease, ageMs: number): number {
     return logMs + ageMs * fastestLogClock;
   }

@@ -113,7 +113,8 @@ export class ReceivedBatches {
     const { state, group } = this.options;
     const isUpgrading = !group.isNewestLevel;
     const examined = { count: 0, mayTakeLong: false, error: null as string | null };
-    // Returns whether to decode a command, or null if its opcode is unknown.
+    // Returns whether to decode a command, or null if its opcode is unknown. `count` excludes the
+    // command's name, which isAlwaysQuick() counts as an argument.
     const wants = (opcode: number, count: number) => {
       const spec = findSpec(opcode);
       return spec === undefined ? null : isUpgrading || !isAlwaysQuick(spec, count + 1);

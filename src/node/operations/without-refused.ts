@@ -19,7 +19,8 @@ export type WriteCheck = (origin: Origin, spec: SpecBase, args: Args) => string 
 
 /**
  * Returns the entry without the writes that fail the check. `refuse` is called for each of them,
- * with its position in the batch and the error.
+ * with its position in the batch and the error. The entry keeps its stamp and its `seed`, the
+ * number that makes random commands give the same result on all nodes.
  */
 export function withoutRefused(
   { marks, origins }: Batch,

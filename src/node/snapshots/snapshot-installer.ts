@@ -22,6 +22,10 @@ export interface SnapshotInstallerOptions {
   readonly disk: Pick<DiskWatch, 'during'>;
   readonly state: AppliedState;
   readonly driver: RaftDriver;
+  /**
+   * Writes this node's own snapshots. `received` abandons one that is in progress, and resolves
+   * when it has stopped.
+   */
   readonly snapshotter: Snapshotter;
   readonly snapshotStore: SnapshotStore;
   /** The arrival times of unapplied entries, which a snapshot makes obsolete. */
@@ -96,7 +100,10 @@ export class SnapshotInstaller {
     }
   }
 
-  /** Resolves with a function that replaces the state by the loaded one. */
+  /**
+   * Resolves with a function that replaces the state by the loaded one. `from` is the node that
+   * sent this snapshot, or null if that isn't known.
+   */
   private async load(meta: SnapshotMeta, from: NodeId | null): Promise<() => void> {
     const { state, driver, snapshotter, snapshotStore, clock, servesLocalReads } = this.options;
     await snapshotter.received(meta.lastIncludedIndex);

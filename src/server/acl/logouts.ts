@@ -65,7 +65,8 @@ export class Logouts {
 
   /**
    * Returns the settings changes that record a logout. If there are too many logouts to store, it
-   * removes the key that signs all cookies instead, which ends every browser login.
+   * removes the key that signs all cookies instead, which ends every browser login. `keySetting` is
+   * the name of the shared setting that holds that key, and `untilMs` is when the cookie expires.
    */
   add(seal: string, untilMs: number, nowMs: number, keySetting: string): SettingPairs {
     const known = this.settings.clusterSettings(prefix);

@@ -111,6 +111,7 @@ export function hasOldRights(user: User, spec: SpecBase, args: Args): boolean {
   }
   const twin = spec.group === 'scripting' ? scriptAsUser(spec) : null;
   if (twin === null) return false;
+  // The script carries no rules, so its user was unrestricted when it was submitted.
   if (twin !== spec) return !user.unrestricted;
   const { userName, rules } = senderIn(args.text(args.count - 1));
   // AUTH inside the transaction may have changed the user since.

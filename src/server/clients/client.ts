@@ -115,9 +115,11 @@ export interface ClientParts {
   readonly dispatcher: { dispatch(client: Client, args: Args): Stall | null };
   readonly clientScheduler: { flushSoon(client: Client): void };
   readonly deliveries: Pick<Deliveries, 'add'>;
+  /** The clients whose PUBLISH is waiting for earlier messages to be delivered. */
   readonly publishers: { has(client: Client): boolean };
   readonly largeWrites: Pick<LargeWrites, 'has' | 'answered'>;
   readonly usage: { usualMs(spec: SpecBase): number };
+  /** Measures how long clients wait for replies. `forget` drops a client's current measurement. */
   readonly answerTimes: { forget(client: Client): void };
   readonly budget: Pick<ClientsBudget, 'input' | 'output' | 'pushes' | 'unreadBytesMax'>;
   readonly live: Pick<
@@ -126,6 +128,7 @@ export interface ClientParts {
   >;
   readonly stats: { commands: number; outputDisconnections: number; noteError(text: string): void };
   readonly acl: {
+    /** The login of a client that hasn't sent any credentials. */
     readonly openLogin: Login;
     refusal(client: Client, spec: SpecBase, args: Args): string | null;
     queuedRefusal(client: Client, args: Args): string | null;
@@ -224,6 +227,7 @@ export class Client implements Origin, Subscriber, Recipient {
   ) {
     this.openedAtMs = parts.clock.wallMs();
     this.lastActiveMs = this.openedAtMs;
+    // withoutMapping() turns an address such as ::ffff:192.0.2.1 into plain IPv4.
     this.host = withoutMapping(ends.remoteAddress ?? '');
     this.address = shown(ends.remoteAddress, ends.remotePort);
     this.localAddress = shown(ends.localAddress, ends.localPort);
@@ -233,7 +237,7 @@ export class Client implements Origin, Subscriber, Recipient {
       parts.stats.noteError(text);
     };
     this.replies = new ReplyQueue(noteError, link, parts.budget);
-    // Only for links that accept streamed replies.
+    // `takesLate` is true if the link accepts streamed replies.
     if (link.takesLate) {
       this.replies.output.replyBytesMax = () => this.replyBytesMax;
     }
@@ -417,7 +421,10 @@ export class Client implements Origin, Subscriber, Recipient {
     return refusal;
   }
 
-  /** Intercepts the reply to EXEC if its local commands must be completed or undone afterward. */
+  /**
+   * Intercepts the reply to EXEC if its local commands must be completed or undone afterward.
+   * `publish` sends the transaction's Pub/Sub messages, and is null if it has none.
+   */
   private awaitOutcome(execution: Execution): void {
     const { publish, restoreSubscriptions, databaseBefore, protocolBefore } = execution;
     // The group writes the reply, perhaps at once.
@@ -461,7 +468,8 @@ export class Client implements Origin, Subscriber, Recipient {
   /**
    * Returns whether to forward a command to the leader instead of replying with MOVED. By default,
    * only connections that have sent READONLY receive MOVED, because only cluster-mode clients send
-   * it. With `follower-writes redirect`, other connections receive MOVED too.
+   * it. With `follower-writes redirect`, other connections receive MOVED too. Commands are always
+   * forwarded with `cluster-enabled no` (`isStandalone`).
    */
   forwardsToLeader(): boolean {
     const { group, live, maintenance } = this.parts;
@@ -705,7 +713,10 @@ export class Client implements Origin, Subscriber, Recipient {
     this.memory.measure(this.pending, Math.max(bytes, allocated));
   }
 
-  /** Called periodically. Also measures the streamed replies, which takes longer. */
+  /**
+   * Called periodically. Also measures the streamed replies, which takes longer. `unreadChecks`
+   * counts the consecutive calls that have found unread output.
+   */
   checkMemory(): void {
     const { output, memory } = this;
     memory.unreadChecks = this.unreadBytes > 0 ? memory.unreadChecks + 1 : 0;

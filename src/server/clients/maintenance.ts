@@ -37,6 +37,7 @@ export interface MaintenanceParts {
   readonly clock: Clock;
   readonly clients: ReadonlyMap<number, Client>;
   readonly tracking: {
+    /** Returns the client's CLIENT TRACKING options, or null if tracking is off. */
     modeOf(client: Client): object | null;
     invalidateAll(clients: Iterable<Client>): void;
   };
@@ -84,6 +85,7 @@ export class Maintenance {
 
   /**
    * Called before each command. Returns an error if moving would lose the effect of the command.
+   * That only applies once the client has been sent MOVING (`isMoving`).
    */
   before(client: Client, mode: MaintenanceMode, { kind, name }: ClientCommand): string | null {
     const { isMoving } = client.session;
@@ -249,6 +251,10 @@ export class Maintenance {
     this.leaving.delete(client);
   }
 
+  /**
+   * Sends MOVING as a RESP3 push with four elements. `movingSeconds` is the time that the client is
+   * given to move.
+   */
   private pushMoving(client: Client, mode: MaintenanceMode, to: NodeAddress): void {
     client.push(
       encodePush(3, 4, (message) => {

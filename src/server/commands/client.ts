@@ -65,6 +65,7 @@ export function clientCommands(parts: ClientCommandParts): LocalSpec[] {
         'list',
         -2,
         {
+          // `admin` has the ACL categories and flags of an administrative subcommand.
           ...admin,
           summary: 'Describes each client connected to this node.',
           syntax: filterSyntax,

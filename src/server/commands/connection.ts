@@ -33,6 +33,7 @@ export interface ConnectionCommandParts {
   readonly sharedSettings: SharedSettings;
   readonly dispatcher: Dispatcher;
   readonly acl: Acl;
+  /** Decides whether this node calls itself a master or a replica to a client. */
   readonly shownRole: ShownRole;
   readonly live: Pick<LiveSettings, 'isStandalone'>;
   readonly monitors: Monitors;
@@ -202,7 +203,8 @@ function auth(
 
 /**
  * Logs the client in. A node that has just started lacks recent users and passwords until a leader
- * has sent them, so it may not recognize a valid login yet. The command then waits.
+ * has sent them, so it may not recognize a valid login yet. The command then waits. Returns null on
+ * success.
  */
 function logIn(
   parts: ConnectionCommandParts,

@@ -21,7 +21,10 @@ interface Parts {
   readonly live: Pick<LiveSettings, 'refresh'>;
 }
 
-/** Returns the cluster level at which all members understand every letter of this value. */
+/**
+ * Returns the cluster level at which all members understand every letter of this value. Each letter
+ * selects a kind of event or channel, and the ones below come from Redis 8.
+ */
 export function levelOfKeyEvents(value: string): number {
   return /[aocSTIV]/.test(value) ? Level.redis8KeyEvents : firstLevel;
 }

@@ -81,6 +81,7 @@ function stats(parts: MemoryCommandParts, reply: ReplySink): void {
 /** Returns the report of MEMORY DOCTOR. */
 function diagnosis(parts: MemoryCommandParts): string {
   const { used, peak, resident, dataset } = memoryStats(parts);
+  // This is the node's warning about its memory limit, if it has one.
   const { warning } = parts.report.memory.facts();
   const found = warning ? [`Warning: ${warning}.`] : [];
   const isMeasurable = dataset >= smallBytes;

@@ -29,6 +29,7 @@ interface Family {
   readonly subscribe: string;
   readonly kind: SubscriptionKind;
   readonly since: string;
+  /** The argument's name in the command's syntax. */
   readonly what: string;
 }
 
@@ -69,6 +70,10 @@ export function pubsubCommands(parts: PubSubCommandParts): LocalSpec[] {
   ];
 }
 
+/**
+ * In these specs, `channels` gives the argument positions that ACL rules check as channels, where
+ * -1 is the last argument. `shardChannels` gives the positions that COMMAND reports as keys.
+ */
 function subscribeSpec(pubsub: PubSub, { subscribe, kind, since, what }: Family): LocalSpec {
   const described = {
     ...shared,
@@ -192,6 +197,7 @@ function countsSpec(parts: PubSubCommandParts, name: string, kind: SubscriptionK
     syntax: '[channel [channel ...]]',
   };
   return local(name, -2, described, (_client, args, reply) => {
+    // listeners() counts this node's subscribers, and clusterCount() adds the other nodes'.
     const count = countsOwnOnly(parts) ? 'listeners' : 'clusterCount';
     const counts = args.texts(2).map((name) => [name, parts.pubsub[count](kind, name)]);
     writeValue(reply, counts.flat());

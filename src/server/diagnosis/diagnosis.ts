@@ -20,7 +20,10 @@ const intervalMs = 1000;
 const lastingMs = 10_000;
 /** These checks have their own delay built in, so their findings are logged immediately. */
 const loggedAtOnce: readonly string[] = ['hung-disk', 'slow-disk', 'pauses', 'stalled'];
-/** How long a refusal stays reported. This is longer than a typical metrics scrape interval. */
+/**
+ * How long rejected writes or connections stay reported. This is longer than a typical metrics
+ * scrape interval.
+ */
 const refusalMs = 60_000;
 
 /** Remembers when a counter has last risen. */
@@ -62,7 +65,10 @@ export class Diagnosis {
     return [...findNotices(this.parts), ...added];
   }
 
-  /** Warns once after startup. A later CONFIG SET is deliberate, and is logged separately. */
+  /**
+   * Warns about configured settings that the cluster's shared values override. It only does so once
+   * after startup, because a later CONFIG SET is deliberate, and is logged separately.
+   */
   private logIgnoredSettings(): void {
     const { sharedSettings, onWarning } = this.parts;
     if (this.hasCheckedSettings || sharedSettings.settingsKnown !== 'current') return;

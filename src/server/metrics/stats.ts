@@ -86,6 +86,7 @@ export class ServerStats {
    */
   sample(nowMs: number, datasetBytes: number, untouchedBytes: number): void {
     const { commands, inputBytes, outputBytes } = this;
+    // Only measure the event loop's delay while commands are arriving.
     this.loopDelay.watch(commands !== this.samples.at(-1)?.commands);
     this.samples.push({ atMs: nowMs, commands, inputBytes, outputBytes });
     if (this.samples.length > samplesMax) this.samples.shift();
@@ -98,7 +99,7 @@ export class ServerStats {
     this.peakBytes = Math.max(this.peakBytes, bytes);
   }
 
-  /** Returns the rate per second over the last one and a half seconds. */
+  /** Returns the rate per second over the last `samplesMax` samples, or 1.5 s under load. */
   rate(counter: 'commands' | 'inputBytes' | 'outputBytes'): number {
     const first = this.samples[0];
     const last = this.samples.at(-1);

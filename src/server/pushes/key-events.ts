@@ -13,6 +13,7 @@ import type { PeerMessages } from './peer-messages.js';
 import type { PubSub } from './pubsub.js';
 
 export interface KeyEventsParts {
+  /** Delivers a message to this node's subscribers, behind any queued messages from other nodes. */
   readonly peerMessages: Pick<PeerMessages, 'deliverAfterQueued'>;
   readonly pubsub: PubSub;
   readonly clock: Pick<Clock, 'endOfIteration'>;
@@ -86,7 +87,8 @@ export class KeyEvents implements KeyListener {
 
   /**
    * Installs or removes the listeners. Notifications need both an event class and a channel type in
-   * `notify-keyspace-events`.
+   * `notify-keyspace-events`. The channel types are K and E for keys, and S, T, I and V for hash
+   * fields. All other letters are event classes.
    */
   follow(): void {
     const { live, listeners } = this.parts;

@@ -28,6 +28,7 @@ interface Outside {
   readonly clock: Clock;
   readonly group: Group;
   readonly monitors: Monitors;
+  /** Delivers a message to this node's subscribers, behind any queued messages from other nodes. */
   readonly peerMessages: PeerMessages;
   readonly pubsub: PubSub;
   readonly stats: ServerStats;
@@ -64,7 +65,7 @@ export class ServerScriptHost implements ScriptHost {
   /**
    * Reports a command that a script runs to MONITOR's clients, and to `monitors.observer`, with
    * which a feature can watch commands. Only the node that has the script's client tells its
-   * observer.
+   * observer. `by` identifies the running script and its keys.
    */
   called(name: string, args: Args, database: number, isApplied: boolean, by: ScriptCall): void {
     const { group, monitors, table } = this.server;
@@ -75,7 +76,11 @@ export class ServerScriptHost implements ScriptHost {
     if (!isApplied || group.isLeader) monitors.notifyOfScript(database, spec, args);
   }
 
-  /** Reports a script's read to CLIENT TRACKING, as its client may cache what the script read. */
+  /**
+   * Reports a script's read to CLIENT TRACKING, as its client may cache what the script read.
+   * `readTracker` is that client's tracker if the script runs as a read, and null if the script
+   * comes from the log.
+   */
   read(spec: SpecBase, args: Args): void {
     const { readTracker, applyingOrigin } = this.server.group.hooks;
     (readTracker ?? applyingOrigin?.tracker)?.read(spec, args);

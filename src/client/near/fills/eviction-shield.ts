@@ -18,6 +18,7 @@ const decay = 0.99;
  * keys filled a cluster, all writes would fail.
  */
 const protectedShareMax = 0.05;
+/** How often a full cluster's keys are counted, to update the limit on protected leases. */
 const countEveryMs = 10_000;
 
 export class EvictionShield {
