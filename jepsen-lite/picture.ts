@@ -59,6 +59,7 @@ function drawBar(drawing: Drawing, operation: Operation): string {
   const end = failure.offending.ret;
   const isOpen = operation.ret > end;
   const x = moment.left + ranks.get(operation.call)! * moment.width;
+  // A bar extends 0.7 steps past its return, so it's visible even if its call has the same time.
   const right = isOpen ? width : moment.left + (ranks.get(operation.ret)! + 0.7) * moment.width;
   const y = row.top + rows.get(operation.process)! * row.height;
   const kind = operation === failure.offending ? 'offending' : isOpen ? 'unknown' : 'known';

@@ -83,6 +83,7 @@ async function wires(ids: readonly string[], { network, random }: RigOptions): P
   const links = new Links(random, (from, to, state) => made.apply(from, to, state));
   const options = {
     host: (id: string) => made.host(id),
+    // Returns the command prefix that runs a program in the node's namespace.
     launcher: (id: string) => made.launcher(id),
   };
   // The clients connect from outside of the namespaces of the nodes.

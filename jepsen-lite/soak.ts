@@ -113,5 +113,6 @@ async function soak(options: Options): Promise<0 | 1 | 2> {
   return haveTestsFailed || others.some(({ hasFailures }) => hasFailures) ? 1 : exitCodeOf(report);
 }
 
+// Turn SIGINT and SIGTERM into a normal exit, so that the cleanup handlers run.
 endOnSignals();
 process.exitCode = await soak(program.opts<Options>());

@@ -26,6 +26,7 @@ export class Visited {
   private heads: Int32Array;
   private count = 0;
 
+  /** The arguments are the lengths of the two bit sets, in 32-bit words. */
   constructor(
     private readonly knownWords: number,
     unknownWords: number,

@@ -211,6 +211,7 @@ export class Writes<T> {
     const literal = (text: string) => text.replace(/[\\*?[\]]/g, '\\$&');
     const leases = literal(loadKey(start));
     const own = [
+      // Without a fence, stop running loads by deleting their guards, which start with `guardKeys`.
       ...(isFenced ? [] : [guardKeys]),
       leases,
       ...(directory.isSharded ? [`\0{*}${leases}`] : []),
@@ -230,6 +231,7 @@ export class Writes<T> {
       do {
         const reply = await keyspace.read(['SCAN', cursor, 'MATCH', pattern, 'COUNT', scanCount]);
         const [next, found] = reply as readonly [Reply, readonly Buffer[]];
+        // Keys that contain `sourceKeys` hold a relay's proofs, which `clear` leaves alone.
         const keys = found.filter((key) => !key.includes(sourceKeys) && isOwn(keyspace.keyOf(key)));
         cursor = String(next);
         if (keys.length > 0) await keyspace.delete(keys);

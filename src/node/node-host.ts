@@ -73,6 +73,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
   private readonly clock: Clock;
   private readonly wallClocks: WallClocks;
   private readonly logClock: LogClock;
+  /** Finds the log's time after a start, by asking the peers for their clocks. */
   private readonly clockStarter: ClockStarter;
   private readonly directory: NodeAdapters['directory'];
   private readonly transport: NodeAdapters['transport'];
@@ -124,8 +125,10 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     const clusterId = () => directory.identity.clusterId;
     this.reconciler = new MemberReconciler({
       self: id,
+      // `known` is this node's address in the member list. Returning null leaves it unchanged.
       ownAddress: (known) =>
         isConfiguredAddress(config, known) ? null : formatHostPort(peerAdvertise),
+      // introduce() exchanges hellos with an address, to find out which node is listening there.
       moved: new MovedMembers({ introduce: (address) => this.transport.introduce(address), clock }),
       wasReplaced: (peer) => this.spares.wasReplaced(peer),
       storing: this.storing,
@@ -189,6 +192,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       level: this.level,
       sendApplication,
       plainTextPeers: () => this.transport.plainTextPeers ?? 0,
+      // The peers that were only accepted because of `second-cluster-secret`.
       secondSecretPeers: () => this.transport.secondSecretPeers ?? [],
       clockAheadMs: () => this.wallClocks.aheadMs,
     });
@@ -266,7 +270,9 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     return new Ticker({
       clock: this.clock,
       tick: () => this.tick(),
+      // Returns the number of ticks until one has work to do.
       nextWork: () => this.runner?.nextWork() ?? 1,
+      // Reports the ticks that were missed because the process was paused or busy.
       paused: (ticks) => this.driver?.act((core) => core.paused(ticks)),
     });
   }

@@ -30,8 +30,10 @@ export interface PeerEventsOptions {
   readonly broadcast: Broadcast;
   readonly peerRpc: RpcEndpoint;
   readonly wallClocks: WallClocks;
+  /** Finds the log's time after a start, by asking the peers for their clocks. */
   readonly clockStarter: ClockStarter;
   readonly health: Health;
+  /** Tells waiting components to check their conditions again. */
   readonly signal: ChangeSignal;
   readonly server: Pick<ClientServer, 'deliver' | 'isPortClosed'>;
   /** Returns null until the node has a log. */

@@ -46,6 +46,7 @@ export class CommandTable {
     const start = args.start(0);
     const end = args.end(0);
     let hash = 0;
+    // `| 32` turns an ASCII letter into lower case. add() must compute the same hash.
     for (let at = start; at < end; at++) hash = (Math.imul(hash, 33) + (bytes[at]! | 32)) | 0;
     const mask = slots.length - 1;
     for (let slot = hash & mask; ; slot = (slot + 1) & mask) {

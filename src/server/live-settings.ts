@@ -58,6 +58,7 @@ export class LiveSettings {
   /** Maximum size of unread output, by client class (Redis: client-output-buffer-limit). */
   normalOutput!: OutputLimit;
   pubsubOutput!: OutputLimit;
+  /** This and the next limit the table of keys that clients have cached with CLIENT TRACKING. */
   trackedKeysMax!: number;
   trackedBytesMax!: number;
   /** The value of max-staleness-ms. */
@@ -76,6 +77,9 @@ export class LiveSettings {
   latencyTracking!: boolean;
   /** The value of notify-keyspace-events. */
   keyEvents!: string;
+  /**
+   * Whether a follower answers writes with MOVED, forwards them, or decides per client (`auto`).
+   */
   followerWrites!: 'auto' | 'redirect' | 'forward';
   /**
    * True for `cluster-masters all`: each node presents itself as the master of a share of the
@@ -106,6 +110,7 @@ export class LiveSettings {
     >,
   ) {
     shared.onSettings((changed) => {
+      // `changed` has the names of the changed settings, or is null if any may have changed.
       if (changed === null || changed.has(clusterEnabled) || changed.has('maxmemory'))
         this.refresh();
     });

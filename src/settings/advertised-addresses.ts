@@ -61,7 +61,10 @@ function findHost(own: OwnAddresses, host: string): string {
   return said.find(isUseful) ?? reachedAt(own, host)[0] ?? '127.0.0.1';
 }
 
-/** Prefers IPv4, because some clients do not follow a leader to an IPv6 address. */
+/**
+ * Returns the machine's addresses that could be advertised for the wildcard host `listen`. It
+ * prefers IPv4, because some clients don't follow a redirect to an IPv6 address.
+ */
 function reachedAt({ machine }: OwnAddresses, listen: string): readonly string[] {
   const plain = machine.filter((address) => net.isIPv4(address));
   return plain.length > 0 || net.isIPv4(listen) ? plain : machine;

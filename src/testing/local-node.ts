@@ -98,8 +98,8 @@ export class LocalNode {
   }
 
   /**
-   * Sends an HTTP request. Resolves with its status and body, or with null if the node does not
-   * answer.
+   * Sends an HTTP GET, or a POST with `command` as its JSON body. Resolves with the response's
+   * status and body, or with null if the node doesn't answer.
    */
   ask(path: string, password = '', command?: readonly string[]): Promise<Answer | null> {
     // Some routes require a token even without a password, and then accept any token.

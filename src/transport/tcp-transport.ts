@@ -104,12 +104,17 @@ export class TcpTransport implements Transport {
   readonly #established = new WeakSet<PeerConnection>();
   readonly #refusals: RefusalLog;
   readonly #receivers = new Map<PeerConnection, SnapshotReceiver>();
+  /** Allows only one snapshot per group to be installed at a time. */
   readonly #gate = new SnapshotGate();
-  /** The buffer into which the data of all peers is read. Frames copy what they keep. */
+  /**
+   * The buffer into which all peers' data is read. Frames copy what they keep. `pass` delivers one
+   * read, and promptly() runs the resulting work immediately unless other work is waiting.
+   */
   readonly #buffer = new ReadBuffer(peerReadBytes, (pass) => this.#settings.clock.promptly(pass));
   readonly #peerEvents: PeerConnectionEvents;
   #handler: TransportHandler | null = null;
   #flushScheduled = false;
+  /** Numbers this node's hellos, so that a peer can ignore an older one that arrives late. */
   #helloSequence = 0;
   #stopped = false;
   readonly #flush = () => this.#flushAll();

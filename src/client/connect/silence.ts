@@ -27,7 +27,10 @@ const slowMemoryMs = 30_000;
 /** The slowest upload rate that is tolerated, unless the node reports a stalled upload. */
 const uploadBytesPerMs = 20;
 
-/** Returns true if a blocking command isn't expected to have a reply yet. */
+/**
+ * Returns true if a blocking command isn't expected to have a reply yet. `blockTime` is its
+ * timeout, or null if it has none.
+ */
 function isWaiting({ kind, blockTime }: Operation): boolean {
   return kind.mayBlock && (blockTime === null || blockTime.leftMs > 0);
 }
@@ -98,6 +101,7 @@ export class SilenceDetector {
       return route.abandon(connection, new Error('the connection does not answer'));
     }
     if (silentMs < probeAfterMs) return;
+    // WATCH is tied to this connection, so the transaction after it can't run on another one.
     const isNeeded = connection.isWatching || open.some(({ kind }) => kind.needsConnection);
     const suspicion = canRepeat && !isNeeded ? this.judge(inFlight.oldest!, silentMs) : 'none';
     // A stalled upload may still resume within `lastChanceMs`, so keep asking the node until then.

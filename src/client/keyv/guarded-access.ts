@@ -41,6 +41,8 @@ export class GuardedAccess implements Access {
     const { store, counts, staleWhileDisconnected } = this.plain.inner;
     const fresh = store.fresh(key);
     const text = (fresh ?? staleWhileDisconnected(key))?.value as string | undefined;
+    // Keyv stores a value and its expiry time as JSON. hasValue() is false if Keyv would treat that
+    // text as a miss, for example because it has expired.
     if (hasValue(text)) {
       if (fresh !== undefined) counts.hits++;
       return text;
@@ -135,6 +137,7 @@ export class GuardedAccess implements Access {
     return false;
   }
 
+  /** Deletes the key. During a known outage, it sends the deletion without waiting for it. */
   private delete(key: string): Promise<void> {
     return this.plain.awaitUnlessDown(this.plain.cache.delete(key));
   }

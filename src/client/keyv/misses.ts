@@ -47,9 +47,9 @@ export class Misses {
 
   /**
    * Gives up on old misses. Call it before another miss if the ticket is no longer valid. If a
-   * `set` has already failed to store its value (`wasRefused`), it may wait for the running loads
-   * to finish. Otherwise, a busy key would always have a load running, so `count` would never reach
-   * 0 and the key would never get a new ticket.
+   * `set` has already failed to store its value (`wasRefused`), this may wait for the running loads
+   * to finish. Without that wait, a busy key would always have a load running, so `count` would
+   * never reach 0 and the key would never get a new ticket.
    */
   async expireOrDrain(): Promise<void> {
     if (this.areOld) this.count = 0;

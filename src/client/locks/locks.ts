@@ -95,6 +95,7 @@ export class Locks implements AsyncDisposable {
     this.sender = new CommandSender(driver, nodes);
     this.keyspace = new Keyspace(this.sender, driver.keyPrefix + prefix);
     this.changes = new LockChanges(driver, nodes, this.keyspace);
+    // Fetch the other nodes' addresses in the background.
     void nodes.learn({ send: this.keyspace.read });
   }
 
@@ -288,6 +289,7 @@ export class Locks implements AsyncDisposable {
     const filtered: IdentityListener = {
       ...listener,
       replaced: (shard) => {
+        // `takenAt` is the shard on which the lock was acquired, if the cluster had shards then.
         const own = takenAt ?? directory.ownerOf(slotOf(fullKey(name))) ?? shard;
         if (shard === undefined || shard === own) listener.replaced(shard);
       },

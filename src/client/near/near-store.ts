@@ -92,6 +92,7 @@ export interface NearStoreParts<T> {
   readonly entriesMax: number;
   readonly bytesMax: number;
   readonly maxStalenessMs: number;
+  /** The invalidations that have failed and are waiting for a retry. */
   readonly pending: Pick<PendingInvalidations, 'covers' | 'acknowledged'>;
   readonly source: InvalidationSource | null;
   readonly maxLagMs: number;
@@ -424,6 +425,7 @@ export class NearStore<T> implements FeedsUser {
   /** Called after this process has invalidated tags. Removes all entries with these tags. */
   tagsWritten(tags: readonly string[]): void {
     for (const tag of tags) {
+      // Sets `isWritten` on every watch that includes this tag's key.
       this.watches.writtenForAll(tagKey(tag));
       this.tags.forget(tag);
       for (const entry of this.tagged.with(tag)) this.entries.delete(entry);
@@ -594,6 +596,7 @@ export class NearStore<T> implements FeedsUser {
     this.takeChange(this.keyspace.bareKey(key), event, position);
 
   private takeChange(key: string, event: string, position: LogPosition): void {
+    // An eviction tells the shield that the cluster is full.
     if (event === 'evicted') this.shield.evicted();
     if (isLibraryKey(key)) return this.takeLibraryChange(key, event, position);
     this.watches.changed(key, position);
@@ -608,6 +611,7 @@ export class NearStore<T> implements FeedsUser {
     // Changing a version key's TTL doesn't change the version.
     if (isVersionKey(key) && (event === 'expire' || event === 'persist')) return;
     this.watches.changed(key, position);
+    // If this is a lease or a miss note, `loaded` is the application's key that it belongs to.
     const loaded = loadedKeyOf(key);
     const noted = loaded === null ? undefined : this.entries.get(loaded);
     if (noted?.isMissing) this.removeIfOlder(noted, position);

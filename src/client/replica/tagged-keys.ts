@@ -2,8 +2,11 @@
 import { parseStored, type Versions } from '../tagged.js';
 
 export class TaggedKeys {
+  /** Each tag's current version. */
   private readonly versions = new Map<string, string>();
+  /** Each key's tags, with the versions that its value was stored with. */
   private readonly tags = new Map<string, Versions>();
+  /** The keys that have each tag. */
   private readonly keys = new Map<string, Set<string>>();
 
   /** Registers the tags of the new value of a key. */

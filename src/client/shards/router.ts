@@ -64,6 +64,7 @@ export class Router {
   /** Calls `run` once, or for each shard if the command concerns all of them. */
   spread(command: Command, run: Run): Promise<unknown> {
     const { directory, pipelines } = this;
+    // forAllShards() returns null unless the command concerns all shards.
     const runAtAll = directory.isSharded || !directory.wasAnswered ? forAllShards(command) : null;
     if (runAtAll === null) return run(command, null);
     if (!directory.isSharded) return this.spreadLater(command, run);
@@ -73,6 +74,7 @@ export class Router {
           (each: Command) =>
             run(each, pipelines.of(id)),
       );
+    // A SCAN only refreshes the shard list for its first page.
     if (/^scan$/i.test(String(command[0])) && String(command[1]) !== '0') {
       return runAtAll(senders());
     }
@@ -191,7 +193,8 @@ export class Router {
       return 'again';
     }
     this.moved.set(slot, owner.id);
-    // hold() pauses the pipeline, and returns the function that resumes it.
+    // Repeated redirects suggest that two shards point at each other, so delay the retry. hold()
+    // pauses the pipeline, and returns the function that resumes it.
     if (++operation.redirects > 2) setTimeout(this.pipelines.of(owner.id).hold(), retryMs);
     this.lanes!.takeBack(operation, slot);
     void this.directory.refresh();

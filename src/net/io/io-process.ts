@@ -113,6 +113,10 @@ class Connection {
     if (this.unsent === 0) this.isAsked = false;
   }
 
+  /**
+   * Handles a control signal from the node. `sent` asks how much output has been sent. The last
+   * case is `signals.read`, which allows us to read `credit` more bytes from the client.
+   */
   signal(signal: number, credit: number): void {
     const { socket } = this;
     if (signal === signals.end) socket.end();
@@ -136,6 +140,7 @@ class Connection {
 /** Connections that the node has closed before they arrived here. */
 const closedEarly = new Set<number>();
 let newestId = 0;
+/** The connection that the frame being read is meant for, if it is open. */
 let current: Connection | undefined;
 
 const reader = new FrameReader({

@@ -90,6 +90,7 @@ export class ServerTls {
       raw.destroy();
       return;
     }
+    // Turn an IPv4-mapped address, such as ::ffff:192.0.2.1, into plain IPv4.
     const address = withoutMapping(raw.remoteAddress!);
     const start: Starting = { raw, address, onReady, speaksTls: false };
     this.starting.set(key, start);
@@ -169,6 +170,7 @@ export class ServerTls {
       rejectUnauthorized: false,
       handshakeTimeout: netLimits.tlsHandshakeMsMax,
     });
+    // `version` increases with each renewal, so it identifies the credentials of this server.
     const { version } = this.options.credentials;
     this.server.on('secureConnection', (socket) => this.secured(socket, mode, version));
     this.server.on('tlsClientError', (error, socket) => this.failed(error, socket));

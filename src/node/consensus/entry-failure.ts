@@ -7,7 +7,10 @@ import type { LogIndex } from '../../raft/types.js';
 import { shownName } from '../../statemachine/api/entries.js';
 import type { StateMachine } from '../../statemachine/state-machine.js';
 
-/** Returns the error to throw. Disk and format errors are returned unchanged. */
+/**
+ * Returns the error to throw. Disk and format errors are returned unchanged, while a failed
+ * assertion (`INVARIANT`) is wrapped. `command` is the entry's most recently started command.
+ */
 export function entryFailure(index: LogIndex, { command }: StateMachine, cause: unknown): TgError {
   if (cause instanceof TgError && cause.code !== 'INVARIANT') return cause;
   const entry = command === null ? `entry ${index}` : `entry ${index} (${shownName(command)})`;

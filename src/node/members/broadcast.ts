@@ -35,6 +35,7 @@ const confirmEveryMs = 100;
 const warnEveryMs = 10_000;
 
 export class Broadcast implements MessageBroadcast {
+  /** Exchanges subscriptions with the peers. Its `listeners` holds what they have reported. */
   readonly exchange: SubscriberExchange;
   isCongested = false;
   dropped = 0;
@@ -83,6 +84,7 @@ export class Broadcast implements MessageBroadcast {
     if (this.unlogged.size > 0 && nowMs - this.warnedMs >= warnEveryMs) this.warn(nowMs);
   }
 
+  /** Sends a message to the peers, and returns the number of their subscribers that it reaches. */
   publish(message: PublishedMessage): number {
     const peers = this.peers ?? this.findPeers();
     if (peers.length === 0) return 0;

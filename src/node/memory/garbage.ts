@@ -57,10 +57,15 @@ const youngSpacePart = 1 / 5;
 const youngSpaceBytesMax = 32 * MiB;
 
 export class Garbage {
+  /** Collects when memory use has grown too far above its lowest recent level. */
   private readonly growth: GrowthLimit;
+  /** Collects when the keyspace has released enough memory to return some to the system. */
   private readonly shrinking: ShrinkLimit;
+  /** Collects flushed keys once the snapshot that was reading them has ended. */
   private readonly flushed: FlushedKeys;
+  /** Has glibc release its free pages once enough large buffers have been freed. */
   private readonly gaps: GapLimit;
+  /** Detects heavy load from the rate of page faults. Its `isFound` then stays true. */
   private readonly load: HeavyLoad;
   private readonly youngBuffers = new BufferLimit();
   private readonly oldBuffers = new BufferLimit();

@@ -71,6 +71,7 @@ export class ReplicatedGroup implements Group {
   private readonly currentStatus: CurrentStatus;
   private readonly admission: Admission;
   private readonly facts: CurrentReadFacts;
+  /** After this leader's process was paused, it `isUnsure` until a majority has answered again. */
   private readonly afterPause: PauseGuard;
   private readonly memoryRefusals: MemoryRefusals;
   /** After this long without contact, another node may have become the leader. */
@@ -90,6 +91,7 @@ export class ReplicatedGroup implements Group {
     this.afterPause = new PauseGuard({
       clock,
       pauseMs: this.pauseMsMax,
+      // The age, in ticks, of the newest heartbeat round that a majority has answered.
       answeredTicks: () => consensus.core!.answeredAgeTicks,
       onSure: () => signal.changed(),
     });
@@ -229,6 +231,7 @@ export class ReplicatedGroup implements Group {
     // Check the level here, or the leader would refuse the whole batch, including others' commands.
     const held = raisesLevel ? level.writeRefusal(spec, args) : null;
     const lack = held ?? this.admission.memory(spec, args, origin.database);
+    // This follower's state may be stale, so the client waits for it to catch up before a refusal.
     const refusal = this.memoryRefusals.confirmRefusal(origin, lack);
     if (refusal !== null) return refusal;
     if (!proposer.maySend) return 'overloaded';
@@ -316,6 +319,7 @@ export class ReplicatedGroup implements Group {
     return this.options.commandMemory;
   }
 
+  /** The size of the followers' writes that this leader has received but not applied yet. */
   get forwardedBytes(): number {
     return this.options.queue.receivedBytes;
   }
@@ -361,6 +365,7 @@ export class ReplicatedGroup implements Group {
     return this.options.state.machine.appliedIndex;
   }
 
+  /** An estimate of the log's time right now, which keeps advancing between entries. */
   get clockMs(): number {
     return this.options.executor.clockMs;
   }
@@ -374,6 +379,7 @@ export class ReplicatedGroup implements Group {
     return !keyspace.isReleased && !keyspace.canMakeRoom();
   }
 
+  /** Resolves once the keyspace isn't released, so that its keys can be read. */
   untilKeys(): Promise<void> {
     return this.options.state.untilKeys();
   }
@@ -386,6 +392,10 @@ export class ReplicatedGroup implements Group {
     return this.options.users.mark;
   }
 
+  /**
+   * True if the applied state was up to date within half an election timeout. On a leader, it is
+   * only false after a pause that was long enough for another leader to be elected.
+   */
   get isCurrent(): boolean {
     if (this.isLeader) return !this.afterPause.isUnsure;
     return this.isFreshWithin(this.pauseMsMax);

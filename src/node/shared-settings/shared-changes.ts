@@ -128,6 +128,8 @@ export class SharedChanges {
     usersMark: number | null = null,
   ): Promise<SettingOutcome> {
     const { options } = this;
+    // Comparisons need the current settings. So log an empty change as a barrier, and repeat that
+    // until no other change is waiting to be applied.
     if (pairs.length === 0 || basis !== null || usersMark !== null) {
       do {
         const known = await options.propose([]);

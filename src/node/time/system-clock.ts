@@ -77,10 +77,12 @@ export class SystemClock implements Clock {
     return (user + system) / 1000;
   }
 
+  /** True if this process has recently been short of CPU time. */
   get isBusy(): boolean {
     return this.load.isHigh;
   }
 
+  /** Queues `run`. push() returns true for the iteration's first callback. */
   endOfIteration(run: () => void, stage: IterationStage = 'work'): void {
     if (this.queue.push(run, stage)) setImmediate(this.runIteration);
   }

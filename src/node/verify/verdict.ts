@@ -95,6 +95,11 @@ function findDivergedCopy(checked: readonly Checked[]): Checked | undefined {
   return checked.filter(hasDiverged).sort((a, b) => b.copiedIndex - a.copiedIndex)[0];
 }
 
+/**
+ * Returns the majority's digest if it can be trusted, or null. `isProven` is true if it has two
+ * witnesses or all voters agree. A single witness is only enough if there is no dispute, and proves
+ * nothing. During a membership change, the previous voters (`outgoing`) need a majority too.
+ */
 function findAgreement(
   checked: readonly Checked[],
   { voters, outgoing }: Check['configuration'],
@@ -121,6 +126,10 @@ function findAgreement(
   return null;
 }
 
+/**
+ * Takes a node out. If it is out already, this only counts as another difference if the node has
+ * received a snapshot since the last one, which means that its repair has failed.
+ */
 function markDifferent(node: NodeVerdict, found: Digest, { index, atMs }: Check): NodeVerdict {
   const isNew = !node.isOut || found.copiedIndex > node.differedIndex;
   const earlier = node.isOut || atMs - node.differedAtMs < seriesMs ? node.differences : 0;

@@ -16,11 +16,12 @@ export interface AclClient {
    */
   readonly stall: string | null;
   readonly closed: boolean;
-  /** Whether the client waits for events. */
+  /** Whether the client waits for published messages, MONITOR output or changes to keys. */
   readonly listens: boolean;
   readonly isAuthenticated: boolean;
   /** The user that the certificate of the client names, or null. */
   readonly certificateUser: string | null;
+  /** areAllowed() returns false if a `changed` user may no longer have one of the subscriptions. */
   readonly subscriptions: { areAllowed(changed: ReadonlySet<User>): boolean };
   /** Returns an error text, or null if the client may run the command. */
   denied(spec: SpecBase, args: Args): string | null;

@@ -100,6 +100,7 @@ export class Selector {
   allowsReading(spec: CheckedSpec | null, args: Args): boolean {
     const { commands, keys } = this;
     const allows = spec === null ? commands.allowsReading : commands.allows(spec, () => null);
+    // The last two arguments say whether read and write permission are needed.
     return allows && keys.allow(args, 0, true, false);
   }
 
@@ -114,6 +115,7 @@ export class Selector {
     return parts.filter((part) => part !== '').join(' ');
   }
 
+  /** The callback supplies the command's first argument, for rules such as `+select|0`. */
   private allowsCommand(spec: SpecBase, args: Args): boolean {
     return this.commands.allows(spec, () => (args.count > 1 ? args.text(1) : null));
   }

@@ -158,6 +158,7 @@ export class Connections {
     for (const client of [...clients.values()]) {
       const { session, subscriptions } = client;
       const isBlocked = session.blocked !== null || session.follows || subscriptions.any;
+      // `isWaitingForNode` means that the client has pending commands or is parked.
       const waits = client.isWaitingForNode || client.stall === 'busy';
       // `closes` says which clients the node's status disconnects: `none`, `waiting` or `all`.
       if ((isBlocked && group.status.closes !== 'none') || (client.hasLeft && waits && isScarce))

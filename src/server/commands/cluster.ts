@@ -141,6 +141,10 @@ function subcommands(parts: ClusterCommandParts): LocalSpec[] {
   ];
 }
 
+/**
+ * Returns the highest epoch of the shard's slots, or the Raft term if there are no shards. A slot's
+ * epoch increases whenever it moves to another shard.
+ */
 function epoch(parts: ClusterCommandParts, shard: Shard | undefined): number {
   return shard?.epoch ?? parts.report.raftNumbers().term;
 }
@@ -156,6 +160,7 @@ function info(parts: ClusterCommandParts, reply: ReplySink): void {
   const serves = leaderNode(parts.group) !== null && hasMap;
   const all = parts.clusterMap.shards();
   const assigned = hasMap ? HASH_SLOTS : 0;
+  // With shards, this node's own shard comes first in the list.
   const own = state === null ? assigned : countSlots(all[0]!.slots);
   const elsewhere = countSlots(all.flatMap(({ isDown, slots }) => (isDown ? slots : [])));
   // Contested slots are this shard's, but another shard has a newer claim to them.

@@ -140,6 +140,7 @@ const clientSamples: ReadonlyMap<string, (reply: ReplySink, client: Client) => v
     (reply, client) => {
       if (client.protocol === 2) return reply.error(noPush);
       client.push(
+        // This is a RESP3 push message with two elements.
         encodePush(3, 2, (message) => {
           message.text('server-cpu-usage');
           message.integer(42);

@@ -66,6 +66,8 @@ async function create(parts: TokenCommandParts, client: Client, args: Args): Pro
     const created = acl.tokens.create(user, clock.wallMs());
     if (typeof created === 'string') return { error: created };
     made = created.token;
+    // These are the shared settings that store the token. acl.change() logs them, and resolves to
+    // null if that succeeds.
     return created.pairs;
   });
   if (outcome === null) client.reply.text(made);

@@ -23,6 +23,10 @@ function overriding(parts: NoticeParts, name: string): string | null {
   return name === 'notify-keyspace-events' ? settings.redisValue(name) : null;
 }
 
+/**
+ * Reports configured values that the cluster overrides. effectiveValue() only affects the eviction
+ * policy, which it maps to one that the cluster's level supports.
+ */
 function* ignoredSettings(parts: NoticeParts): Iterable<Notice> {
   for (const [name, configured] of parts.settings.configured) {
     const used = overriding(parts, name);
@@ -60,6 +64,7 @@ function* replacedPolicy({ nodeId, settings, sharedSettings }: NoticeParts): Ite
   };
 }
 
+/** Reports unset `commandLimits`, the settings that limit one command's memory and work. */
 function* missingLimits({ settings, sharedSettings }: NoticeParts): Iterable<Notice> {
   const missing = commandLimits.filter((name) => sharedSettings.clusterSetting(name) === null);
   if (missing.length === 0) return;

@@ -32,6 +32,7 @@ function allMembers(listeners: readonly MemberListener[]): MemberListener {
     changed(bytes, start, end) {
       for (const listener of listeners) listener.changed(bytes, start, end);
     },
+    // The command has changed too many members to list them.
     manyChanged() {
       for (const listener of listeners) listener.manyChanged();
     },
@@ -128,6 +129,7 @@ function all(listeners: readonly HandOutListener[]): HandOutListener {
     databases(...about) {
       for (const listener of listeners) listener.databases?.(...about);
     },
+    // `arrived` is like `left`, but marks the slots that this shard has started to serve.
     servedSlotsChanged(left, arrived) {
       for (const listener of listeners) listener.servedSlotsChanged?.(left, arrived);
     },

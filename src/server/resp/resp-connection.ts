@@ -177,7 +177,9 @@ export class RespConnection implements ClientLink {
     if (client.pending === 0 && this.parser.buffered === 0) answerTimes.asked(client);
     this.feed(bytes);
     this.next();
+    // Drop the measurement if input is left over, or if CLIENT REPLY has turned replies off.
     if (this.parser.buffered > 0 || client.replies.isSilent) answerTimes.forget(client);
+    // The argument allows extra space for the rest of an incomplete command.
     this.parser.keep(!this.inputPaused);
     if (client.commands - this.commandsAtRest >= connectionCommandsPerIterationMax) this.rest();
   }
@@ -221,6 +223,7 @@ export class RespConnection implements ClientLink {
     // A lower bound on the incomplete command's size, and how much of it has arrived.
     const { expected, held } = this.parser;
     const bytes = session.queuedBytes + expected;
+    // Refuse a command that is far too large to store, without receiving the rest of it.
     const refusal = bytes === 0 ? null : uploadRefusal(this.server.group.keyspace(), bytes);
     if (refusal !== null) {
       this.parser.error = this.refusal = refusal;
@@ -322,6 +325,8 @@ export class RespConnection implements ClientLink {
     const { output } = client;
     if (this.isFull) return;
     const reportsLater = this.remote !== null || client.isEncrypted;
+    // pieceBytesOf() lowers a size if memory is short. With a limit of 1, we stop as soon as the
+    // kernel leaves any bytes unsent.
     const most = reportsLater ? pieceBytesOf(output, pushBurstBytesMax) : 1;
     while (output.nextLate instanceof WaitingPushes && socket.writableLength < most) {
       this.makePiece();
@@ -360,6 +365,7 @@ export class RespConnection implements ClientLink {
     const { client } = this;
     const { output } = client;
     this.recycle();
+    // A piece doesn't count error replies, and can't contain further streamed replies.
     this.piece ??= new ReplyPiece(undefined, false, this.replyMemory);
     const { piece } = this;
     piece.protocol = client.protocol;
@@ -381,6 +387,7 @@ export class RespConnection implements ClientLink {
     this.write(this.writeLent(made, piece));
     // The client is reading, so reset the count of periodic checks that found unread output.
     client.memory.unreadChecks = 0;
+    // Report the client's memory use to the budget that all clients share.
     client.measure();
   }
 
@@ -436,6 +443,10 @@ export class RespConnection implements ClientLink {
     return this.isDisconnected ? 0 : this.socket.writableLength;
   }
 
+  /**
+   * Calls `done` once no I/O process holds any of the replies so far, or with false if the
+   * connection closes first.
+   */
   whenSent(done: (isSent: boolean) => void): void {
     if (this.remote === null) done(true);
     else this.remote.whenSent(done);

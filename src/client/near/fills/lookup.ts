@@ -139,7 +139,7 @@ export class Lookup<T> {
     if (read.lacksVersions) return this.write(() => read.createVersions());
     if (lease === null) return 'ready';
     const holder = read.textOf(loadKey(this.target.key));
-    // The lease's key holds `noValueMarker` if it is a miss note.
+    // The lease's key holds `noValueMarker` if it is a miss note, which take(true) replaces.
     if (holder === null || holder === noValueMarker) {
       return this.write(() => lease.take(holder !== null));
     }
@@ -163,6 +163,7 @@ export class Lookup<T> {
     if (!isGuarded) return new Ticket(read, new LeasedFill(read), lease);
     // The second argument lets the fill store a miss note if the loader finds no value.
     const fill = new GuardedFill(read, lease === null && this.target.settings.missMs !== null);
+    // withLease() makes the fill release the lease as it stores the value.
     return new Ticket(read, lease === null ? fill : withLease(fill, read, lease), lease);
   }
 

@@ -29,6 +29,7 @@ export const clusterFlight: Flight = (lookup, stop, onWait) => {
     lease: new Lease(store.keyspace, key, leaseMs),
     async wait(read) {
       onWait();
+      // Don't wait if the feed has already reported a change to the key, its tags or its lease.
       if (read.hasChanged || read.hasKeyChanged(loadKey(key))) return;
       const change = new Promise<void>((resolve) => {
         read.watch.onChange = resolve;
