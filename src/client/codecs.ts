@@ -75,8 +75,8 @@ const bytes: Codec<Uint8Array> = {
  * record structures in memory, because other processes couldn't read its output.
  */
 function msgpack(packer: Packer): AnyCodec {
-  // A structure is a list of property names. If the packed bytes lack the name, the packer keeps it
-  // elsewhere, and other processes can only get it through a `getStructures` callback.
+  // A structure is a list of property names. If the packed bytes lack the name `member`, the packer
+  // keeps its structures elsewhere, and other processes need `getStructures` to load them.
   const namesMembers = Buffer.from(packer.pack({ member: 1 })).includes('member');
   if (!namesMembers && !('getStructures' in packer)) {
     throw new TypeError(

@@ -50,8 +50,8 @@ export interface StateReportOptions {
   /** `heldMs` is how long the current or last leadership transfer paused clients. */
   readonly holds: Pick<Holds, 'heldMs'>;
   /**
-   * Counts the writes whose outcome became unknown when a leader was lost. It only covers the terms
-   * after `afterTerm`, in which this process started.
+   * Counts the writes whose outcome became unknown when a leader was lost. `afterTerm` is the term
+   * in which this process started, and the counts are only complete for later terms.
    */
   readonly lost: UncertainCounts;
   /** `lostAtMs` is the Unix time at which this node last had a leader before the current one. */

@@ -242,8 +242,8 @@ class LoopDetector {
   private inserts = 0;
 
   /**
-   * Counts an insert. Returns true if the key is to be inserted as the next to evict. Keys outside
-   * the samples only are if `usual` exceeds 1.5 times `looping` by more than 32, so that noise
+   * Counts an insert. Returns true if the key is to be inserted as the next to evict. For a key
+   * outside the samples, `usual` must exceed 1.5 times `looping` by more than 32, so that noise
    * doesn't switch the policy. Both counts are halved after every 1,024 sampled inserts, so that
    * old behavior fades.
    */

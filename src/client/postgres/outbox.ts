@@ -48,8 +48,8 @@ export class PostgresOutbox implements Outbox {
 
   /**
    * Claims the prefix, and returns a cursor that skips all committed rows. It fails if another
-   * cluster has recently stored a receipt, meaning one that isn't in `ownReceipts`. `holder`
-   * describes this cluster in the error that other clusters get when their claims fail.
+   * cluster has recently stored a receipt for an overlapping prefix. Only those in `ownReceipts`
+   * count as ours. `holder` describes this cluster in the error that other clusters' claims get.
    */
   async claim({ receipt, ownReceipts, holder }: Claim): Promise<string> {
     this.mayHaveLostWatches = true;

@@ -35,7 +35,7 @@ export class AppliedState {
   onTouch: ((record: number) => void) | null = null;
   /** Called for each key that a read on this node didn't find. */
   onMiss: StateMachine['onMiss'] = null;
-  /** Called by releaseKeys() with the amount of memory that can now be garbage collected. */
+  /** Called when keys are released, with the number of bytes that can now be garbage collected. */
   onKeysReleased: ((bytes: number) => void) | null = null;
   /** The callbacks of whenApplied(), in the order of the calls. */
   readonly waits = new Set<IndexWait>();

@@ -57,7 +57,7 @@ export class ClientScheduler {
     this.hasArrival = false;
     if (!isWanted && this.holdsUntilMs === null) return false;
     const nowMs = this.clock.monotonicMs();
-    // A hold lasts no longer than the gap since the previous one, which gives the limit of half.
+    // A hold lasts no longer than the gap before it, so holds take at most half of the time.
     this.holdsUntilMs ??= nowMs + Math.min(acceptingMsMax, nowMs - this.holdEndedMs);
     if (isWanted && nowMs < this.holdsUntilMs) return true;
     this.holdsUntilMs = null;

@@ -33,7 +33,7 @@ const silentMsMax = 3000;
 /**
  * Reports the first condition that keeps clients waiting, unless another check describes it. A node
  * is `stuck` after its disk has hung for a while, `lagging` if its state hasn't been current for
- * seconds, and `stalled` if entries have waited that long without any being applied.
+ * seconds, and `stalled` if entries are waiting but none has been applied for a while.
  */
 function service({ nodeId, group }: CheckedParts): Finding[] {
   for (const condition of group.status.conditions) {

@@ -99,7 +99,7 @@ export class ServerStats {
     this.peakBytes = Math.max(this.peakBytes, bytes);
   }
 
-  /** Returns the rate per second over the last `samplesMax` samples, or 1.5 s under load. */
+  /** Returns the rate per second over the last `samplesMax` samples (1.5 s under load). */
   rate(counter: 'commands' | 'inputBytes' | 'outputBytes'): number {
     const first = this.samples[0];
     const last = this.samples.at(-1);
