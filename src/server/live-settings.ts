@@ -58,7 +58,7 @@ export class LiveSettings {
   /** Maximum size of unread output, by client class (Redis: client-output-buffer-limit). */
   normalOutput!: OutputLimit;
   pubsubOutput!: OutputLimit;
-  /** This and the next limit the table of keys that clients have cached with CLIENT TRACKING. */
+  /** These two fields limit the table of keys that clients have cached with CLIENT TRACKING. */
   trackedKeysMax!: number;
   trackedBytesMax!: number;
   /** The value of max-staleness-ms. */

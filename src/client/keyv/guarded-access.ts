@@ -137,7 +137,10 @@ export class GuardedAccess implements Access {
     return false;
   }
 
-  /** Deletes the key. During a known outage, it sends the deletion without waiting for it. */
+  /**
+   * Deletes the key. During a known outage, it still sends the deletion, but rejects with
+   * `UNCERTAIN` instead of waiting for the reply.
+   */
   private delete(key: string): Promise<void> {
     return this.plain.awaitUnlessDown(this.plain.cache.delete(key));
   }

@@ -71,7 +71,7 @@ export class ReplicatedGroup implements Group {
   private readonly currentStatus: CurrentStatus;
   private readonly admission: Admission;
   private readonly facts: CurrentReadFacts;
-  /** After this leader's process was paused, it `isUnsure` until a majority has answered again. */
+  /** Detects a pause of this leader's process. `isUnsure` is then true until a majority answers. */
   private readonly afterPause: PauseGuard;
   private readonly memoryRefusals: MemoryRefusals;
   /** After this long without contact, another node may have become the leader. */

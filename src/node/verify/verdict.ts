@@ -128,7 +128,7 @@ function findAgreement(
 
 /**
  * Takes a node out. If it is out already, this only counts as another difference if the node has
- * received a snapshot since the last one, which means that its repair has failed.
+ * received a snapshot since it last differed, which means that its repair has failed.
  */
 function markDifferent(node: NodeVerdict, found: Digest, { index, atMs }: Check): NodeVerdict {
   const isNew = !node.isOut || found.copiedIndex > node.differedIndex;

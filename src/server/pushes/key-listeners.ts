@@ -129,7 +129,7 @@ function all(listeners: readonly HandOutListener[]): HandOutListener {
     databases(...about) {
       for (const listener of listeners) listener.databases?.(...about);
     },
-    // `arrived` is like `left`, but marks the slots that this shard has started to serve.
+    // This shard has stopped serving the slots in `left`, and started serving those in `arrived`.
     servedSlotsChanged(left, arrived) {
       for (const listener of listeners) listener.servedSlotsChanged?.(left, arrived);
     },
