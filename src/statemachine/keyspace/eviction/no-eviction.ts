@@ -47,6 +47,7 @@ export class NoEvictionPolicy implements EvictionPolicy {
     return [];
   }
 
+  /** Called before the key that victim() returned is evicted. */
   evicting(_record: number): void {}
 
   canEvict(): boolean {

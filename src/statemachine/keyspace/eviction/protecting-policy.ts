@@ -40,6 +40,7 @@ export class ProtectingPolicy implements EvictionPolicy {
     else if (protection === Protection.untilDue) this.adopt(record);
   }
 
+  /** Called before a key is removed because it expired or was deleted. */
   leaving(record: number): void {
     if (!this.isProtected(record)) this.policy.leaving(record);
   }
@@ -90,6 +91,7 @@ export class ProtectingPolicy implements EvictionPolicy {
     }
   }
 
+  /** Called before the key that victim() returned is evicted. */
   evicting(record: number): void {
     this.policy.evicting(record);
   }

@@ -41,6 +41,7 @@ export class DuePolicy implements EvictionPolicy {
     this.inserted(record);
   }
 
+  /** Called before a key is removed because it expired or was deleted. */
   leaving(_record: number): void {}
 
   adopt(record: number): void {
@@ -102,6 +103,7 @@ export class DuePolicy implements EvictionPolicy {
     }
   }
 
+  /** Called before the key that victim() returned is evicted. */
   evicting(_record: number): void {}
 
   canEvict(): boolean {

@@ -177,6 +177,7 @@ export class TlruPolicy implements EvictionPolicy, MissObserver {
     return new TlruPreview(this.state, this.volatileOnly).keys();
   }
 
+  /** Called before the key that victim() returned is evicted. */
   evicting(record: number): void {
     const { records, ghosts } = this.state;
     ghosts.countEviction();
