@@ -86,6 +86,8 @@ const tools = {
   'an S3 server': ['.ci/tools --all', 'test', '-x', newRclone],
   rclone: [apt('rclone'), 'test', '-x', '/usr/bin/rclone'],
   wine: [apt('wine wine64'), 'wine', '--version'],
+  // Without it, a program fails to start if its heap happens to cover an address that Wine needs.
+  "Wine's preloader": [apt('wine64-preloader'), 'test', '-x', '/usr/lib/wine/wine64-preloader'],
   'a linker for Windows': [apt('binutils-mingw-w64-x86-64'), windowsLinker, '--version'],
   'Node.js for Windows': ['.ci/tools --all', 'test', '-e', `${windowsNode}/node.exe`],
   qemu: [apt('qemu-user'), 'qemu-aarch64', '--version'],

@@ -33,7 +33,7 @@ export class Wine {
   private commands = 0;
 
   setUp(): void {
-    needs('wine', 'a linker for Windows', 'Node.js for Windows');
+    needs('wine', "Wine's preloader", 'a linker for Windows', 'Node.js for Windows');
     execFileSync('wine', ['winecfg', '-v', 'win10'], { env: this.env, stdio: 'ignore' });
     this.addRandomNumbers();
   }
