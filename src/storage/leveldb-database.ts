@@ -9,8 +9,14 @@ import { dirname, join, resolve } from 'node:path';
 import { ClassicLevel } from 'classic-level';
 import { diskErrorKind, readFailed, TgError, writeFailed } from '../errors.js';
 import { exists, syncData, syncDirectory } from './files.js';
-import { checkTables, hasData, manifestName, type OnChecked } from './leveldb-tables.js';
-import { createTrial, removeOtherTrials, removeTrial } from './leveldb-trial.js';
+import {
+  checkTables,
+  hasData,
+  manifestName,
+  type OnChecked,
+  withoutTornRecord,
+} from './leveldb-tables.js';
+import { createTrial, removeOtherTrials, removeTrial, replaceFile } from './leveldb-trial.js';
 import { storageLimits } from './limits.js';
 
 const KiB = 1024;
@@ -78,6 +84,8 @@ interface Trial {
   readonly directory: string;
   /** The name of the database's manifest file at the time when the links were created. */
   readonly manifest: string;
+  /** If that file is torn, its intact part, which replaces it when the trial ends. */
+  readonly repaired: Bytes | null;
 }
 
 export class LevelDb {
@@ -143,9 +151,12 @@ export class LevelDb {
     if (manifest === null) {
       throw new TgError('CORRUPT', `${join(path, 'CURRENT')} is missing or empty`);
     }
+    const repaired = await withoutTornRecord(path, manifest);
     const directory = await createTrial(path, await checkTables(path, onChecked));
     try {
-      return new LevelDb(path, await openBinding(directory, 'existing'), { directory, manifest });
+      if (repaired !== null) await replaceFile(directory, join(directory, manifest), repaired);
+      const trial = { directory, manifest, repaired };
+      return new LevelDb(path, await openBinding(directory, 'existing'), trial);
     } catch (error) {
       await removeTrial(directory);
       if ((await manifestName(path)) !== manifest) throw usedByAnother(path);
@@ -355,7 +366,9 @@ export class LevelDb {
     await this.refuseChanged();
     const ended = this.isWritten ? this.trial : null;
     if (ended !== null) {
-      await removeTrial(ended.directory);
+      const { directory, manifest, repaired } = ended;
+      if (repaired !== null) await replaceFile(directory, join(this.path, manifest), repaired);
+      await removeTrial(directory);
       this.trial = null;
       this.db = newBinding(this.path, 'existing');
     }

@@ -4,25 +4,15 @@
  * assertion during a merge. Only tables that the `MANIFEST` file lists are checked, because a crash
  * may leave incomplete ones, which LevelDB deletes.
  *
- * The formats parsed here are what LevelDB's documentation calls its table format and log format.
+ * LevelDB's documentation describes the table format that is parsed here.
  */
 import { type FileHandle, open, readdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { uncompress } from 'snappyjs';
-import { crc32c } from '../codec/checksums.js';
 import { readFailed, TgError } from '../errors.js';
 import { FileBytes, lengthOf, newReadMemory } from './files.js';
-
-/**
- * The manifest is in LevelDB's log format, with blocks of this size. No header spans two blocks.
- */
-const manifestBlockBytes = 32 * 1024;
-/**
- * A manifest record is split into pieces (LevelDB calls them fragments), each with this header:
- * crc32c u32, length u16, and a `PieceKind` u8.
- */
-const pieceHeadBytes = 7;
-const PieceKind = { whole: 1, first: 2, middle: 3, last: 4 } as const;
+import { type Block, hasChecksum, VarintReader } from './leveldb-encoding.js';
+import { hasUnwrittenSector, parseManifest } from './leveldb-manifest.js';
 
 /** A table's footer: the positions of its metaindex and index blocks, padding, and magic u64. */
 const footerBytes = 48;
@@ -39,12 +29,6 @@ const tablesAtOnce = 3;
 
 /** Receives the size of each intact table. It can return a promise to delay the next check. */
 export type OnChecked = (bytes: number) => unknown;
-
-/** A block's position in a table (LevelDB's `BlockHandle`). The size excludes the trailer. */
-interface Block {
-  readonly at: number;
-  readonly bytes: number;
-}
 
 /**
  * Checks the database in this directory, and returns the names of the files that belong to it.
@@ -89,10 +73,31 @@ async function tableSizes(
   directory: string,
   manifest: string | null,
 ): Promise<Map<string, number>> {
-  const tables = manifest === null ? [] : tablesOf(await readOrNothing(directory, manifest));
-  return new Map(
-    [...tables].map(([table, bytes]) => [`${String(table).padStart(6, '0')}.ldb`, bytes]),
-  );
+  if (manifest === null) return new Map();
+  const { tables } = parseManifest(await readOrNothing(directory, manifest));
+  return new Map([...tables].map(([table, bytes]) => [fileName(table, 'ldb'), bytes]));
+}
+
+/**
+ * If a power failure has torn the manifest's last record, returns the manifest without it, because
+ * LevelDB would refuse the whole file. Otherwise, returns null.
+ *
+ * Once LevelDB has synced a record, it deletes the files that the record replaces. So if all files
+ * that the earlier records need are still there, dropping the rest loses no data. If any is gone,
+ * the record was damaged after it took effect.
+ */
+export async function withoutTornRecord(directory: string, name: string): Promise<Buffer | null> {
+  const bytes = await readOrNothing(directory, name);
+  const { tables, logNumber, intactBytes } = parseManifest(bytes);
+  if (!hasUnwrittenSector(bytes, intactBytes)) return null;
+  const present = new Set(await namesIn(directory));
+  const hasTables = [...tables.keys()].every((table) => present.has(fileName(table, 'ldb')));
+  const hasLog = present.has(fileName(logNumber, 'log'));
+  return hasTables && hasLog ? bytes.subarray(0, intactBytes) : null;
+}
+
+function fileName(number: number, extension: 'ldb' | 'log'): string {
+  return `${String(number).padStart(6, '0')}.${extension}`;
 }
 
 /** Returns false if nothing was ever stored in this folder. */
@@ -204,12 +209,6 @@ async function isWholeBlock(table: FileBytes, { at, bytes }: Block): Promise<boo
   return hasChecksum(block.subarray(0, bytes + 1), block.readUInt32LE(bytes + 1));
 }
 
-/** Applies LevelDB's CRC mask, which it uses because checksummed data may itself contain CRCs. */
-function hasChecksum(bytes: Uint8Array, stored: number): boolean {
-  const crc = crc32c(bytes);
-  return (((crc >>> 15) | (crc << 17)) + 0xa282ead8) >>> 0 === stored;
-}
-
 /**
  * Returns the blocks that an index block lists. Each entry has three varints (the length of the
  * prefix shared with the previous key, the length of the rest of the key, and the value's length),
@@ -227,90 +226,4 @@ function blocksIn(index: Buffer): Block[] {
     blocks.push(fields.block());
   }
   return blocks;
-}
-
-/** Replays the manifest, and returns the size of each live table by its file number. */
-function tablesOf(manifest: Buffer): Map<number, number> {
-  const tables = new Map<number, number>();
-  try {
-    for (const change of changesIn(manifest)) applyChange(new VarintReader(change), tables);
-  } catch (error) {
-    // LevelDB refuses such a manifest too.
-    if (!(error instanceof RangeError)) throw error;
-  }
-  return tables;
-}
-
-/**
- * Yields the manifest's records, stopping at the first incomplete or damaged one. LevelDB either
- * rejects such a record, or ignores it as the result of a crash.
- */
-function* changesIn(manifest: Buffer): Generator<Buffer> {
-  let pieces: Buffer[] = [];
-  for (let at = 0; ; ) {
-    const rest = manifestBlockBytes - (at % manifestBlockBytes);
-    if (rest < pieceHeadBytes) at += rest;
-    if (at + pieceHeadBytes > manifest.length) return;
-    const end = at + pieceHeadBytes + manifest.readUInt16LE(at + 4);
-    if (end > manifest.length) return;
-    if (!hasChecksum(manifest.subarray(at + 6, end), manifest.readUInt32LE(at))) return;
-    const kind = manifest[at + 6];
-    if (kind === PieceKind.whole || kind === PieceKind.first) pieces = [];
-    pieces.push(manifest.subarray(at + pieceHeadBytes, end));
-    if (kind === PieceKind.whole || kind === PieceKind.last) yield Buffer.concat(pieces);
-    at = end;
-  }
-}
-
-/**
- * Applies one manifest record (LevelDB's `VersionEdit`). Each field starts with a tag: 1 is the
- * comparator's name, 5 a compaction pointer, 6 a deleted table and 7 a new table. All other fields
- * are a single number. Fields 5 to 7 start with a LevelDB level, which we skip. A new table then
- * has its file number, its size, and its smallest and largest keys.
- */
-function applyChange(change: VarintReader, tables: Map<number, number>): void {
-  while (change.left > 0) {
-    const tag = change.number();
-    if (tag === 1) change.skip(change.number());
-    else if (tag === 5) {
-      change.number();
-      change.skip(change.number());
-    } else if (tag === 6) {
-      change.number();
-      tables.delete(change.number());
-    } else if (tag === 7) {
-      change.number();
-      tables.set(change.number(), change.number());
-      for (let key = 0; key < 2; key++) change.skip(change.number());
-    } else change.number();
-  }
-}
-
-/** A cursor over LevelDB's encoding, in which numbers are varints (unsigned LEB128). */
-class VarintReader {
-  private at = 0;
-
-  constructor(readonly bytes: Buffer) {}
-
-  get left(): number {
-    return this.bytes.length - this.at;
-  }
-
-  /** @throws RangeError at the end of the data. */
-  number(): number {
-    let value = 0;
-    for (let factor = 1; ; factor *= 128) {
-      const byte = this.bytes.readUInt8(this.at++);
-      value += (byte & 127) * factor;
-      if (byte < 128) return value;
-    }
-  }
-
-  skip(bytes: number): void {
-    this.at += bytes;
-  }
-
-  block(): Block {
-    return { at: this.number(), bytes: this.number() };
-  }
 }

@@ -5,9 +5,20 @@
  * writes to an existing file, so in the trial directory it only deletes links. `LOCK` is linked
  * too, so the trial locks the real database.
  */
-import { chown, copyFile, mkdtemp, readdir, rm, stat, symlink } from 'node:fs/promises';
+import {
+  chown,
+  copyFile,
+  mkdtemp,
+  open,
+  readdir,
+  rename,
+  rm,
+  stat,
+  symlink,
+} from 'node:fs/promises';
 import path from 'node:path';
 import { writeFailed } from '../errors.js';
+import { syncFile } from './files.js';
 
 const prefix = 'trial-';
 /** The errors of file systems without symbolic links, such as exFAT or a `nosymfollow` mount. */
@@ -31,11 +42,11 @@ export async function createTrial(database: string, files: readonly string[]): P
 }
 
 /** If a tool that runs as root is killed, the node's user must be able to delete what it left. */
-async function giveToOwnerOf(database: string, trial: string): Promise<void> {
+async function giveToOwnerOf(directory: string, created: string): Promise<void> {
   if (process.geteuid?.() !== 0) return;
-  const { uid, gid } = await stat(database);
+  const { uid, gid } = await stat(directory);
   // In a container, root may not be allowed to chown. The trial works anyway.
-  if (uid !== 0) await chown(trial, uid, gid).catch(() => {});
+  if (uid !== 0) await chown(created, uid, gid).catch(() => {});
 }
 
 async function linkOrCopy(database: string, trial: string, name: string): Promise<void> {
@@ -59,6 +70,27 @@ async function link(name: string, file: string): Promise<boolean> {
     if (!withoutLinks.includes(code)) throw error;
     await rm(file, { force: true });
     return false;
+  }
+}
+
+/**
+ * Atomically replaces a file of the trial or of the real database. If it's a link, the target
+ * doesn't change. The new file is prepared in `trial`, so that a crash leaves nothing elsewhere.
+ */
+export async function replaceFile(trial: string, file: string, bytes: Uint8Array): Promise<void> {
+  const prepared = path.join(trial, 'replacement');
+  try {
+    const handle = await open(prepared, 'w', 0o600);
+    try {
+      await handle.writeFile(bytes);
+      await syncFile(handle);
+    } finally {
+      await handle.close();
+    }
+    await giveToOwnerOf(trial, prepared);
+    await rename(prepared, file);
+  } catch (error) {
+    throw writeFailed(file, error);
   }
 }
 
