@@ -359,16 +359,18 @@ export class LevelDb {
 
   private async closeAndOpen(): Promise<void> {
     if (this.#failed !== null) return;
+    const ended = this.isWritten ? this.trial : null;
+    // Repair the real manifest now, because closing releases the lock.
+    if (ended !== null && ended.repaired !== null) {
+      await replaceFile(ended.directory, join(this.path, ended.manifest), ended.repaired);
+    }
     await this.db.close();
     this.readBytes = 0;
     this.reclaims = 0;
     this.bufferedPart = null;
     await this.refuseChanged();
-    const ended = this.isWritten ? this.trial : null;
     if (ended !== null) {
-      const { directory, manifest, repaired } = ended;
-      if (repaired !== null) await replaceFile(directory, join(this.path, manifest), repaired);
-      await removeTrial(directory);
+      await removeTrial(ended.directory);
       this.trial = null;
       this.db = newBinding(this.path, 'existing');
     }

@@ -46,7 +46,21 @@ export function parseManifest(bytes: Buffer): Manifest {
  * Returns true if the bytes from this offset on look like an append that only partly reached the
  * disk. The file then has its new length, but the sectors that weren't written still hold zeros.
  */
-export function hasUnwrittenSector(bytes: Buffer, from: number): boolean {
+export function isTornAt(bytes: Buffer, from: number): boolean {
+  return hasUnwrittenSector(bytes, from) && !hasLaterRecord(bytes, from);
+}
+
+/** LevelDB syncs each record before it writes the next, so only the last one can be torn. */
+function hasLaterRecord(bytes: Buffer, from: number): boolean {
+  for (let at = from + pieceHeadBytes; at < bytes.length; at++) {
+    const kind = bytes[at + 6];
+    const startsRecord = kind === PieceKind.whole || kind === PieceKind.first;
+    if (startsRecord && pieceEnd(bytes, at) !== null) return true;
+  }
+  return false;
+}
+
+function hasUnwrittenSector(bytes: Buffer, from: number): boolean {
   for (let at = from - (from % sectorBytes); at < bytes.length; at += sectorBytes) {
     const appended = bytes.subarray(Math.max(at, from), at + sectorBytes);
     if (appended.length > 0 && appended.every((byte) => byte === 0)) return true;
@@ -63,10 +77,8 @@ function* changesIn(manifest: Buffer): Generator<{ change: Buffer; end: number }
   for (let at = 0; ; ) {
     const rest = manifestBlockBytes - (at % manifestBlockBytes);
     if (rest < pieceHeadBytes) at += rest;
-    if (at + pieceHeadBytes > manifest.length) return;
-    const end = at + pieceHeadBytes + manifest.readUInt16LE(at + 4);
-    if (end > manifest.length) return;
-    if (!hasChecksum(manifest.subarray(at + 6, end), manifest.readUInt32LE(at))) return;
+    const end = pieceEnd(manifest, at);
+    if (end === null) return;
     const kind = manifest[at + 6];
     if (kind === PieceKind.whole || kind === PieceKind.first) pieces = [];
     pieces.push(manifest.subarray(at + pieceHeadBytes, end));
@@ -75,6 +87,14 @@ function* changesIn(manifest: Buffer): Generator<{ change: Buffer; end: number }
     }
     at = end;
   }
+}
+
+/** Returns where the piece at this offset ends, or null if it's incomplete or damaged. */
+function pieceEnd(manifest: Buffer, at: number): number | null {
+  if (at + pieceHeadBytes > manifest.length) return null;
+  const end = at + pieceHeadBytes + manifest.readUInt16LE(at + 4);
+  if (end > manifest.length) return null;
+  return hasChecksum(manifest.subarray(at + 6, end), manifest.readUInt32LE(at)) ? end : null;
 }
 
 /**

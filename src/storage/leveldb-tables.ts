@@ -12,7 +12,7 @@ import { uncompress } from 'snappyjs';
 import { readFailed, TgError } from '../errors.js';
 import { FileBytes, lengthOf, newReadMemory } from './files.js';
 import { type Block, hasChecksum, VarintReader } from './leveldb-encoding.js';
-import { hasUnwrittenSector, parseManifest } from './leveldb-manifest.js';
+import { isTornAt, parseManifest } from './leveldb-manifest.js';
 
 /** A table's footer: the positions of its metaindex and index blocks, padding, and magic u64. */
 const footerBytes = 48;
@@ -89,7 +89,7 @@ async function tableSizes(
 export async function withoutTornRecord(directory: string, name: string): Promise<Buffer | null> {
   const bytes = await readOrNothing(directory, name);
   const { tables, logNumber, intactBytes } = parseManifest(bytes);
-  if (!hasUnwrittenSector(bytes, intactBytes)) return null;
+  if (!isTornAt(bytes, intactBytes)) return null;
   const present = new Set(await namesIn(directory));
   const hasTables = [...tables.keys()].every((table) => present.has(fileName(table, 'ldb')));
   const hasLog = present.has(fileName(logNumber, 'log'));

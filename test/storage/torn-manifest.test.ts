@@ -1,5 +1,13 @@
 /** A power failure can tear LevelDB's last `MANIFEST` record, which must not keep a node down. */
-import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  cpSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { LevelDb } from '../../src/storage/leveldb-database.js';
@@ -89,6 +97,14 @@ it('a flipped bit is not mistaken for a torn record', async () => {
   undelete();
   whole[whole.length - 100]! ^= 1;
   writeFileSync(file, whole);
+  await expect(valuesIn(dir)).rejects.toMatchObject({ code: 'CORRUPT' });
+});
+
+it('a record that lacks a sector is refused if another record follows it', async () => {
+  const { dir, file, whole, tear, undelete, middle } = await build('new table', 600);
+  undelete();
+  tear(middle);
+  appendFileSync(file, whole);
   await expect(valuesIn(dir)).rejects.toMatchObject({ code: 'CORRUPT' });
 });
 
