@@ -102,6 +102,21 @@ export function syncData(handle: FileHandle): Promise<void> {
   });
 }
 
+/** Creates or overwrites a file. With `sync`, its content is on the disk when this resolves. */
+export async function writeWholeFile(
+  file: string,
+  bytes: Uint8Array,
+  { sync, mode }: { readonly sync: boolean; readonly mode?: number },
+): Promise<void> {
+  const handle = await open(file, 'w', mode);
+  try {
+    await handle.writeFile(bytes);
+    if (sync) await syncFile(handle);
+  } finally {
+    await handle.close();
+  }
+}
+
 /** Makes a new or renamed file in this directory durable. Windows can't sync a directory. */
 export async function syncDirectory(dir: string): Promise<void> {
   if (process.platform === 'win32') return;

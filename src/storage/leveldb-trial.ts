@@ -5,20 +5,10 @@
  * writes to an existing file, so in the trial directory it only deletes links. `LOCK` is linked
  * too, so the trial locks the real database.
  */
-import {
-  chown,
-  copyFile,
-  mkdtemp,
-  open,
-  readdir,
-  rename,
-  rm,
-  stat,
-  symlink,
-} from 'node:fs/promises';
+import { chown, copyFile, mkdtemp, readdir, rename, rm, stat, symlink } from 'node:fs/promises';
 import path from 'node:path';
 import { writeFailed } from '../errors.js';
-import { syncFile } from './files.js';
+import { writeWholeFile } from './files.js';
 
 const prefix = 'trial-';
 /** The errors of file systems without symbolic links, such as exFAT or a `nosymfollow` mount. */
@@ -80,13 +70,7 @@ async function link(name: string, file: string): Promise<boolean> {
 export async function replaceFile(trial: string, file: string, bytes: Uint8Array): Promise<void> {
   const prepared = path.join(trial, 'replacement');
   try {
-    const handle = await open(prepared, 'w', 0o600);
-    try {
-      await handle.writeFile(bytes);
-      await syncFile(handle);
-    } finally {
-      await handle.close();
-    }
+    await writeWholeFile(prepared, bytes, { sync: true, mode: 0o600 });
     await giveToOwnerOf(trial, prepared);
     await rename(prepared, file);
   } catch (error) {

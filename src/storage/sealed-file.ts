@@ -2,11 +2,11 @@
  * Reads and writes small files with a few fields and a checksum. A file is replaced atomically:
  * write a temporary file, fsync, rename, and fsync the directory.
  */
-import { open, readFile, rename, rm } from 'node:fs/promises';
+import { readFile, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { seal, unseal } from '../codec/sealed.js';
 import { readFailed, writeFailed } from '../errors.js';
-import { syncDirectory, syncFile } from './files.js';
+import { syncDirectory, writeWholeFile } from './files.js';
 
 /** After a crash the file has either the old or the new content. */
 export async function writeSealedFile(
@@ -18,13 +18,7 @@ export async function writeSealedFile(
   try {
     // A crash may have left this file behind, possibly with a different owner.
     await rm(temporary, { force: true });
-    const handle = await open(temporary, 'w');
-    try {
-      await handle.writeFile(seal(fields));
-      if (fsync) await syncFile(handle);
-    } finally {
-      await handle.close();
-    }
+    await writeWholeFile(temporary, seal(fields), { sync: fsync });
     await rename(temporary, file);
     if (fsync) await syncDirectory(path.dirname(file));
   } catch (error) {
