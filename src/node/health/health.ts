@@ -48,6 +48,11 @@ const pausedPercentMin = 10;
  * write can take that long if it waits for space in the journal, the log's ring file.
  */
 const hangWrites = 40;
+/**
+ * A peer only counts as faster if this node's disk has been waiting for at least this many times
+ * as long as the peer's longest recent write took.
+ */
+const fasterPeerFactor = 2;
 
 // The following times are multiples of the election timeout, or of the period if that is longer.
 /** A write counts as hung after this long. */
@@ -232,11 +237,7 @@ export class Health implements OwnHealth {
     seen.freshAtMs = freshAtMs;
   }
 
-  /**
-   * Returns the bits of the conditions that limit this node's service, such as `hungDisk`. A peer
-   * only counts as faster if its longest recent write took at most half as long as this disk has
-   * been waiting. In that comparison, `hangTimeouts` is just the factor of two.
-   */
+  /** Returns the bits of the conditions that limit this node's service, such as `hungDisk`. */
   private judgeService(core: RaftCore): number {
     const { hangMs, timeoutMs, behindMs } = this;
     // `waitedMs` is how long writes have been in flight without any completing. `hungMs` is the
@@ -248,7 +249,7 @@ export class Health implements OwnHealth {
     const mayEnd = bits !== 0 && hungMs < hangMs;
     if (mayEnd && (core.role === 'leader' || this.options.freshness.isKeepingUp(hangMs))) bits = 0;
     if (hungMs >= hangMs) bits |= bit.hungDisk;
-    const isFaster = (id: NodeId) => hangTimeouts * this.of(id).worstDiskMs <= waitedMs;
+    const isFaster = (id: NodeId) => fasterPeerFactor * this.of(id).worstDiskMs <= waitedMs;
     if (behindMs >= hangMs && isMajority(core, isFaster)) {
       bits |= bit.leftBehind;
       if (behindMs >= hangMs + gracePeriods * nodeLimits.healthPeriodMs) bits |= bit.stuck;
