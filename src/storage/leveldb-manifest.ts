@@ -45,6 +45,8 @@ export function parseManifest(bytes: Buffer): Manifest {
 /**
  * Returns true if the bytes from this offset on look like an append that only partly reached the
  * disk. The file then has its new length, but the sectors that weren't written still hold zeros.
+ * A damaged record can look the same if its own last bytes are zeros, so this alone doesn't make it
+ * safe to drop the record.
  */
 export function isTornAt(bytes: Buffer, from: number): boolean {
   return hasUnwrittenSector(bytes, from) && !hasLaterRecord(bytes, from);

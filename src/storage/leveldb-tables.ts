@@ -2,7 +2,8 @@
  * Verifies LevelDB's tables (SSTables) before it opens them. LevelDB ignores their checksums, so a
  * flipped bit could change a value, resurrect an old one, or abort the process with a failed
  * assertion during a merge. Only tables that the `MANIFEST` file lists are checked, because a crash
- * may leave incomplete ones, which LevelDB deletes.
+ * may leave incomplete ones, which LevelDB deletes. A crash may also tear that file's last record,
+ * and withoutTornRecord() decides whether it is safe to drop.
  *
  * LevelDB's documentation describes the table format that is parsed here.
  */
