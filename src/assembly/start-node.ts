@@ -42,5 +42,11 @@ export async function startNode(config: NodeConfig, hooks: NodeHooks): Promise<A
     await (host === null ? directory.close() : host.stop());
     throw error;
   }
+  for (const database of directory.tornDatabases) {
+    const text =
+      "ignored an incomplete record at the end of LevelDB's MANIFEST file, which a power failure " +
+      'can leave behind: no action is needed';
+    hooks.logger.warn({ database }, text);
+  }
   return host;
 }

@@ -174,6 +174,12 @@ export class DataDirectory {
     return this.options.durability === 'fsync';
   }
 
+  /** The paths of the databases whose last `MANIFEST` record was torn, and has been ignored. */
+  get tornDatabases(): string[] {
+    const opened = this.databases === null ? [] : [this.databases.log, this.databases.snapshots];
+    return opened.filter((database) => database.wasTorn).map((database) => database.path);
+  }
+
   get identity(): Identity {
     return this.identityFile.identity;
   }

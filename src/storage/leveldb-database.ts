@@ -89,6 +89,8 @@ interface Trial {
 }
 
 export class LevelDb {
+  /** True if the database was opened without its manifest's last record, because that was torn. */
+  readonly wasTorn: boolean;
   #failed: TgError | null = null;
   /** Writes run one after the other. */
   private writes: Promise<void> = Promise.resolve();
@@ -119,7 +121,9 @@ export class LevelDb {
     readonly path: string,
     private db: Binding,
     private trial: Trial | null,
-  ) {}
+  ) {
+    this.wasTorn = trial !== null && trial.repaired !== null;
+  }
 
   /**
    * Creates the database only if `mayCreate` is true and the directory has no data. `onChecked`

@@ -3,6 +3,7 @@
  * and the data must be intact once the disk works again.
  */
 import {
+  cpSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -22,6 +23,7 @@ import { ChangeDirectory } from '../../src/storage/change-files.js';
 import { DataDirectory } from '../../src/storage/data-directory.js';
 import { blockBytes, saltBytes } from '../../src/storage/journal-record.js';
 import type { Layout } from '../../src/storage/layout.js';
+import { LevelDb } from '../../src/storage/leveldb-database.js';
 import {
   beginRebuild,
   deleteContents,
@@ -32,6 +34,7 @@ import { withShadow } from '../../src/storage/shadow-directory.js';
 import { append, appendOnly, metaAt, range } from '../harness/conformance/log-store.js';
 import { currentLimits, setLimits } from '../harness/set-limits.js';
 import { memoryDir } from './memory-dir.js';
+import { appendTornRecord } from './torn-record.js';
 import { contentsOf } from './unchanged.js';
 
 const disk = vi.hoisted(() => ({
@@ -147,6 +150,45 @@ async function indexesAfterRestart(layout?: Layout): Promise<number[]> {
   await stop();
   return (await start(layout)).restored.entries.map(({ index }) => index);
 }
+
+describe.each(['open', 'fsync', 'rename'])('if %s fails in the repair of a MANIFEST', (call) => {
+  beforeEach(async () => {
+    await startWithEntries();
+    await stop();
+    await appendTornRecord(path.join(dir, 'log'));
+  });
+
+  it('during the trial, the files stay unchanged', async () => {
+    const before = contentsOf(dir);
+    fail(call, /replacement$/);
+    const error = await start().catch((thrown) => thrown);
+    expect(error).toMatchObject({ code: 'STORAGE_FAILED' });
+    expect(error.message).toMatch(/log.MANIFEST-\d+ cannot be written: EIO/);
+    expect(contentsOf(dir)).toEqual(before);
+    expect(await indexesAfterRestart()).toEqual([1, 2, 3]);
+  });
+
+  it('at the end of the trial, a start after a crash repeats the repair', async () => {
+    const database = await LevelDb.open(path.join(dir, 'log'));
+    fail(call, /replacement$/);
+    await expect(database.endTrial()).rejects.toMatchObject(
+      failure('log/MANIFEST-\\d+', 'written'),
+    );
+    // Keep the files as a crash would leave them, because closing cleans up.
+    const crashed = mkdtempSync(path.join(memoryDir, 'tgcache-failing-'));
+    cpSync(dir, crashed, { recursive: true, verbatimSymlinks: true });
+    await database.close();
+    rmSync(dir, { recursive: true });
+    dir = crashed;
+
+    expect(await indexesAfterRestart()).toEqual([1, 2, 3]);
+    expect(opened?.tornDatabases).toEqual([path.join(dir, 'log')]);
+    expect(await indexesAfterRestart()).toEqual([1, 2, 3]);
+    expect(opened?.tornDatabases).toEqual([]);
+    await stop();
+    expect(readdirSync(path.join(dir, 'log')).join()).not.toContain('trial-');
+  });
+});
 
 describe('a start', () => {
   it.each([
