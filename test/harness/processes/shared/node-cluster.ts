@@ -210,11 +210,16 @@ export class NodeCluster {
   ready(timeoutMs?: number): Promise<string> {
     const oneLeader = async () => {
       const infos = await Promise.all(this.ids.map((id) => this.raft(id)));
-      const leaders = new Set(infos.map((info) => info.get('leader_id')));
+      const leaders = infos.map((info) => info.get('leader_id'));
       const [leader] = leaders;
-      if (leaders.size > 1 || !leader) return null;
-      const loading = await Promise.all(this.ids.map((id) => this.isLoading(id)));
-      return loading.includes(true) ? null : leader;
+      if (!leader || leaders.some((other) => other !== leader)) {
+        const views = this.ids.map((id, at) => `${id} follows ${leaders[at] || 'nobody'}`);
+        throw new Error(views.join(', '));
+      }
+      const isLoading = await Promise.all(this.ids.map((id) => this.isLoading(id)));
+      const loading = this.ids.filter((_, at) => isLoading[at]);
+      if (loading.length > 0) throw new Error(`still loading: ${loading.join(', ')}`);
+      return leader;
     };
     return waitFor('all nodes to follow one leader', oneLeader, timeoutMs);
   }
