@@ -62,7 +62,12 @@ export async function buildBundle(given = ownDist) {
   // Node.js compiles the files faster without comments and indentation. Names stay as they are, for
   // stack traces.
   const minify = { compress: false, mangle: false };
-  const { output } = await build.generate({ format: 'esm', sourcemap: true, minify });
+  const { output } = await build.generate({
+    dir: directory,
+    format: 'esm',
+    sourcemap: true,
+    minify,
+  });
   await build.close();
   // Delete the entry point first, which disables the bundle. Otherwise an interrupted build could
   // leave a stale bundle without files.json, which would pass for an installed package's bundle.

@@ -11,6 +11,9 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 /** Modification times in ms of the compiled files, by their paths in `dist`. */
 export type BundledFiles = Readonly<Record<string, number>>;
 
+/** The end of a stack frame: a file name, a line, a column, and possibly a closing parenthesis. */
+const framePosition = /^([\w.-]+):(\d+):(\d+)(.*)$/;
+
 export class Bundle {
   /**
    * Set this to false to load the separate files. A preloaded module that patches parts of the
@@ -39,20 +42,22 @@ export class Bundle {
     );
   }
 
-  /** Makes stack traces name the compiled files and lines from which the bundle was created. */
-  traceToSeparateFiles(): void {
+  /**
+   * Rewrites a stack trace to name the compiled files and lines from which the bundle was created.
+   * Parsing a source map blocks the thread for up to a few hundred milliseconds, so only call this
+   * for a trace that is about to be printed. `Error.prepareStackTrace` would be the wrong place,
+   * because Node.js reads the trace of every socket error.
+   */
+  mapStack(stack: string): string {
     const prefix = `${pathToFileURL(this.directory).href}/`;
-    Error.prepareStackTrace = (error, frames) => {
-      const lines = frames.map((frame) => {
-        const text = String(frame);
-        const at = text.indexOf(prefix);
-        const found = at < 0 ? null : /^(.+?):(\d+):(\d+)(.*)$/.exec(text.slice(at));
-        if (found === null) return text;
-        const [, url, line, column, rest] = found;
-        return text.slice(0, at) + this.originOf(url!, Number(line), Number(column)) + rest;
-      });
-      return [Error.prototype.toString.call(error), ...lines].join('\n    at ');
-    };
+    const lines = stack.split('\n').map((text) => {
+      const at = text.indexOf(prefix);
+      const found = at < 0 ? null : framePosition.exec(text.slice(at + prefix.length));
+      if (found === null) return text;
+      const [, name, line, column, rest] = found;
+      return text.slice(0, at) + this.originOf(prefix + name, Number(line), Number(column)) + rest;
+    });
+    return lines.join('\n');
   }
 
   private get entry(): string {

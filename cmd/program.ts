@@ -11,6 +11,7 @@ import { CommandError } from '../src/admin/command-error.js';
 import { adviceForEntry, EntryError, TgError } from '../src/errors.js';
 import { formatHostPort } from '../src/net/host-port.js';
 import { isSettingName } from '../src/settings/known-names.js';
+import { ownBundle } from './bundle.js';
 import { addStartCommand } from './start.js';
 import { suggestCommands } from './suggest-commands.js';
 
@@ -93,7 +94,7 @@ function report(error: unknown): number {
     say(describeSystemError(error as NodeJS.ErrnoException & Partial<SocketAddress>));
     return 1;
   }
-  say(error instanceof Error ? (error.stack ?? error.message) : String(error));
+  say(error instanceof Error ? ownBundle.mapStack(error.stack ?? error.message) : String(error));
   return 1;
 }
 

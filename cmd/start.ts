@@ -18,6 +18,7 @@ import { clusterSecrets } from '../src/settings/cluster-secrets.js';
 import { type NodeConfig, nodeConfig, nodeOptions } from '../src/settings/node-config.js';
 import type { Given, Note, Settings } from '../src/settings/settings.js';
 import { gatherSettings } from '../src/settings/sources.js';
+import { ownBundle } from './bundle.js';
 import { processLimits } from './limits.js';
 import { commandErrorOf } from './node-faults.js';
 import { settingOption, settingsHelp } from './settings-help.js';
@@ -87,7 +88,8 @@ function configFileOf({ config }: Options): string | null {
 }
 
 async function run(config: NodeConfig, configFile: string | null): Promise<void> {
-  const logger = await makeLogger(config.settings.get('loglevel'), config.id);
+  const mapStack = (stack: string) => ownBundle.mapStack(stack);
+  const logger = await makeLogger(config.settings.get('loglevel'), config.id, mapStack);
   config.settings.onChange('loglevel', (value) => {
     logger.level = pinoLevel(value);
   });
@@ -190,9 +192,7 @@ function fitClients(settings: Settings, log: Logger): void {
 }
 
 function openFilesMax(): number {
-  // Pass a dummy error. Otherwise the report captures the current stack, which loads source maps.
-  const noError = { name: '', message: '', stack: '' };
-  const report = process.report.getReport(noError) as unknown as {
+  const report = process.report.getReport() as unknown as {
     readonly userLimits?: { readonly open_files: { readonly soft: number | 'unlimited' } };
   };
   const soft = report.userLimits?.open_files.soft;

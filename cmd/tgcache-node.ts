@@ -26,9 +26,13 @@ ignoreUserSignals((text) => {
 // Keep V8's young generation from growing while the code loads. A node sizes it later by itself.
 if (isNode) letYoungSpaceGrow(false);
 // A bundle of the compiled files loads faster than hundreds of separate ones. `bundled` is its URL,
-// or null if it can't be used. With a bundle, stack traces are mapped back to the separate files.
+// or null if it can't be used.
 const bundled = ownBundle.program;
-if (bundled !== null) ownBundle.traceToSeparateFiles();
+// Node.js prints an uncaught error by itself, so map its stack trace to the separate files first.
+process.on('uncaughtExceptionMonitor', (error) => {
+  const stack = error instanceof Error ? error.stack : undefined;
+  if (stack !== undefined) Reflect.set(error, 'stack', ownBundle.mapStack(stack));
+});
 const program: typeof import('./program.js') = await import(bundled ?? './program.js');
 const exitCode = await program.runProgram(process.argv.slice(2), version);
 // The command has finished, so exit even if sockets or timers are still open.

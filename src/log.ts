@@ -20,10 +20,23 @@ export function pinoLevel(loglevel: string): string {
 
 /**
  * Creates a logger that writes to stdout synchronously, so that the last lines before an exit are
- * not lost.
+ * not lost. `mapStack` rewrites the stack traces in the fields `err` and `error`.
  */
-export async function makeLogger(loglevel: string, nodeId: string): Promise<Logger> {
+export async function makeLogger(
+  loglevel: string,
+  nodeId: string,
+  mapStack = (stack: string) => stack,
+): Promise<Logger> {
+  const err = (error: Error) => {
+    const fields = pino.stdSerializers.err(error);
+    // Anything can be thrown, and pino returns other values than errors unchanged.
+    return typeof fields?.stack === 'string'
+      ? { ...fields, stack: mapStack(fields.stack) }
+      : fields;
+  };
+  const error = (text: unknown) => (typeof text === 'string' ? mapStack(text) : text);
   const options = {
+    serializers: { err, error },
     level: pinoLevel(loglevel),
     base: { node: nodeId },
     timestamp: pino.stdTimeFunctions.isoTime,

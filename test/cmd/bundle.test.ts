@@ -5,6 +5,7 @@ import fs, { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 
 import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { Bundle } from '../../cmd/bundle.js';
 import { compiledUrl } from '../harness/processes/shared/compiled.js';
@@ -82,15 +83,14 @@ it('gives modules their own URLs, and stack traces the lines of the compiled fil
   const script = `
     import { Bundle } from ${JSON.stringify(compiledUrl('cmd/bundle.js'))};
     const bundle = new Bundle(${JSON.stringify(dist)});
-    bundle.traceToSeparateFiles();
     const { url, fail } = await import(bundle.program);
     console.log(url);
-    try { fail(); } catch ({ stack }) { console.log(stack); }`;
+    try { fail(); } catch ({ stack }) { console.log(bundle.mapStack(stack)); }`;
   const words = ['--input-type=module', '--eval', script];
   const [url, error, place] = execFileSync(process.execPath, words, { encoding: 'utf8' }).split(
     '\n',
   );
   expect(url).toMatch(/\/cmd\/program\.js$/);
   expect(error).toBe('Error: no');
-  expect(place).toMatch(/^ {4}at fail \(file:.*\/cmd\/part\.js:4:9\)$/);
+  expect(place).toBe(`    at fail (${pathToFileURL(path.join(dist, 'cmd/part.js'))}:4:9)`);
 });
