@@ -108,8 +108,8 @@ export class RespListener implements ClientListener {
   }
 
   /**
-   * Closes the port without losing a connection that its client already considers open. The kernel
-   * resets those in its accept queue, so this waits for an iteration that finds the queue empty.
+   * Closes the port after an iteration that finds the accept queue empty, because the kernel resets
+   * queued connections. It still resets any that arrive between that check and the close.
    */
   async leave(): Promise<void> {
     const { clock } = this.server;
