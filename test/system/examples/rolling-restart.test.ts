@@ -1,16 +1,17 @@
 /** PHP renders pages through both documented proxies while every node is restarted. */
-import { execFile, spawn } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
+import { connect, createServer } from 'node:net';
 import path from 'node:path';
+import { text } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { ask } from '../../../src/admin/client/ask.js';
 import { type NodeStatus, statusOfMembers } from '../../../src/admin/client/status.js';
-import { freePorts, waitFor } from '../../harness/processes/clusters.js';
+import { waitFor } from '../../harness/processes/clusters.js';
 import { type HttpCluster, startHttpCluster } from '../../harness/processes/http-cluster.js';
 import { needs } from '../../harness/processes/tools.js';
+import { type DrainableProxy, startHaproxy, startNginx } from './proxies.js';
 
 const root = path.join(import.meta.dirname, '../../..');
 /** A node takes several seconds to load this many rows. */
@@ -28,36 +29,6 @@ afterAll(() => world.cluster.destroy());
 
 const askAt = (port: number, ...commands: string[][]) =>
   ask({ ...login, address: { host: '127.0.0.1', port }, commands, timeoutMs: 30_000 });
-
-/** Returns a file from the repository, with this cluster's ports in place of the usual ones. */
-function readWithPorts(file: string, proxyPort: number): string {
-  const text = readFileSync(path.join(root, file), 'utf8');
-  return text.replace(/\b(?:6379|([78])00(\d))\b/g, (_, kind, n) => {
-    if (kind === undefined) return String(proxyPort);
-    return String(kind === '7' ? world.cluster.port(`n${n}`) : world.ports.get(`n${n}`));
-  });
-}
-
-async function startProxies(): Promise<number[]> {
-  const ports = await freePorts(2);
-  const { dir } = world.cluster;
-  const page = readWithPorts('docs/operate/proxies.md', ports[0]!);
-  writeFileSync(`${dir}/haproxy.cfg`, /```haproxy\n(.*?)```/s.exec(page)![1]!);
-  const nginx = [
-    'load_module /usr/lib/nginx/modules/ngx_stream_module.so;',
-    `daemon off; master_process off; pid ${dir}/nginx.pid; events {}`,
-    `stream {\n${readWithPorts('examples/nginx/redis.conf', ports[1]!)}}`,
-  ];
-  writeFileSync(`${dir}/nginx.conf`, nginx.join('\n'));
-  for (const [program, ...args] of [
-    ['haproxy', '-db', '-q', '-f', `${dir}/haproxy.cfg`],
-    ['nginx', '-p', dir, '-e', `${dir}/nginx.log`, '-c', `${dir}/nginx.conf`],
-  ]) {
-    const child = spawn(program!, args, { stdio: 'ignore' });
-    onTestFinished(() => void child.kill('SIGKILL'));
-  }
-  return ports;
-}
 
 async function waitUntilProxied(ports: readonly number[], id: string): Promise<void> {
   for (const port of ports) {
@@ -78,12 +49,31 @@ function renderPages(port: number, pauseMs: number) {
   };
 }
 
+async function openConnection(id: string) {
+  const socket = connect(world.cluster.port(id), '127.0.0.1');
+  await once(socket, 'connect');
+  return socket;
+}
+
+/** Ends the drain as early as the manual allows, so the proxies have to skip a closed port. */
+async function drainAndStop(id: string, proxies: readonly DrainableProxy[]): Promise<void> {
+  for (const proxy of proxies) await proxy.drain(id);
+  const exited = world.cluster.terminate(id);
+  await waitFor(`the port of ${id} to close`, () =>
+    openConnection(id).then(
+      (socket) => socket.destroy() && null,
+      (error) => error.code === 'ECONNREFUSED' || null,
+    ),
+  );
+  for (const proxy of proxies) await proxy.putBack(id);
+  expect(await exited).toBe(0);
+}
+
 /** Returns what `cluster status --connect` has shown for the node until it was ready. */
-async function restart(id: string): Promise<NodeStatus[]> {
+async function startAgain(id: string): Promise<NodeStatus[]> {
   const { cluster } = world;
   const other = cluster.address(cluster.ids.find((each) => each !== id)!);
   const shown: NodeStatus[] = [];
-  expect(await cluster.terminate(id)).toBe(0);
   cluster.restart(id);
   await waitFor(`${id} to be ready`, async () => {
     shown.push(...(await statusOfMembers([other], login)).filter(({ node }) => node === id));
@@ -99,13 +89,15 @@ it('fails no page, and shows the loading progress', { timeout: 300_000 }, async 
     const keys = Array.from({ length: rowsPerCommand }, (_, at) => `row:${first + at}`);
     await cluster.command(leader, 'MSET', ...keys.flatMap((key) => [key, key.padEnd(100)]));
   }
-  const ports = await startProxies();
+  const proxies = [await startHaproxy(world), await startNginx(world)];
+  const ports = proxies.map(({ port }) => port);
   for (const id of cluster.ids) await waitUntilProxied(ports, id);
   const pausesMs = [20, 100, 130, 160, 190];
   const workers = ports.flatMap((port) => pausesMs.map((ms) => renderPages(port, ms)));
 
   for (const id of [...(await cluster.followers()), leader]) {
-    const starting = (await restart(id)).filter(({ role }) => role === 'starting');
+    await drainAndStop(id, proxies);
+    const starting = (await startAgain(id)).filter(({ role }) => role === 'starting');
     expect(starting.some(({ loading }) => loading !== null && loading > 0)).toBe(true);
     await waitUntilProxied(ports, id);
   }
@@ -114,6 +106,19 @@ it('fails no page, and shows the loading progress', { timeout: 300_000 }, async 
   expect(reports.flatMap(({ errors }) => errors)).toEqual([]);
   const pages = reports.reduce((sum, report) => sum + report.pages, 0);
   expect(await askAt(ports[0]!, ['SELECT', '1'], ['GET', 'pages'])).toEqual(['OK', String(pages)]);
+});
+
+it('serves the connections that are waiting to be accepted when it is told to stop', async () => {
+  const { cluster } = world;
+  const id = (await cluster.followers())[0]!;
+  cluster.pause(id);
+  const sockets = await Promise.all(Array.from({ length: 20 }, () => openConnection(id)));
+  const replies = Promise.all(sockets.map((socket) => text(socket.end('PING\r\n'))));
+  const exited = cluster.terminate(id);
+  cluster.resume(id);
+  expect(await replies).toEqual(sockets.map(() => '+PONG\r\n'));
+  expect(await exited).toBe(0);
+  await startAgain(id);
 });
 
 it('exits with an error if the client port is in use once the node is ready', async () => {
