@@ -105,7 +105,7 @@ it.each(['Redis clients first', 'HTTP clients first'])(
     }
     expect(readdirSync(`/proc/${node.child.pid}/fd`).length).toBeLessThan(180);
     expect(await get(node.http, '/livez')).toBe('200 ok\n');
-    expect(await get(node.http, '/readyz')).toMatch(/^200 /);
+    await waitFor('readiness', async () => /^200 /.test(await get(node.http, '/readyz')) || null);
     expect(node.child.exitCode).toBeNull();
   },
 );

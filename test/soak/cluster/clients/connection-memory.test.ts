@@ -7,7 +7,7 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import tls from 'node:tls';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
-import { freePorts, TestCluster } from '../../../harness/processes/clusters.js';
+import { freePorts, TestCluster, waitFor } from '../../../harness/processes/clusters.js';
 import { makeAuthority, type TestAuthority, writePem } from '../../../net/certificates.js';
 
 const roundsMax = 15;
@@ -77,11 +77,17 @@ it.each([
       ? tls.connect({ ...address, secureContext: context })
       : net.connect(address);
     socket.setNoDelay().write(each.send);
-    // A session ticket shows that the node has completed its side of the handshake.
-    if (each.reply === null) await once(socket.resume(), 'session');
-    else expect(String(await once(socket, 'data'))).toMatch(each.reply);
-    socket.destroy();
+    try {
+      // A session ticket shows that the node has completed its side of the handshake.
+      if (each.reply === null) await once(socket.resume(), 'session');
+      else expect(String(await once(socket, 'data'))).toMatch(each.reply);
+    } finally {
+      socket.destroy();
+    }
   }
+
+  // The node has been elected, but `/readyz` fails until it has confirmed that it's up to date.
+  if (each.port === 'http') await waitFor('readiness', () => visit().then(() => true));
 
   async function runClient(): Promise<void> {
     for (let at = 0; at < connectionsPerRound / clients; at++) await visit();
