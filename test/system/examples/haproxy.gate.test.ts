@@ -4,12 +4,13 @@
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { connect, createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { freePorts, waitFor } from '../../harness/processes/clusters.js';
+import { readHaproxyConfig } from '../../harness/processes/haproxy.js';
 import { needs } from '../../harness/processes/tools.js';
 
 /** Answers the checks of HAProxy, except for the next `ignored` ones, and echoes anything else. */
@@ -42,14 +43,12 @@ function echoes(socket: Socket): Promise<boolean> {
 it('bears two slow checks, avoids dead nodes, and leaves one that hangs', async () => {
   needs('haproxy');
   const ports = await freePorts(4);
-  const page = readFileSync(new URL('../../../docs/operate/proxies.md', import.meta.url), 'utf8');
-  const [, shown = ''] = /```haproxy\n([\s\S]*?)```/.exec(page) ?? [];
   const dir = mkdtempSync(path.join(tmpdir(), 'tgcache-haproxy-'));
   onTestFinished(() => rmSync(dir, { recursive: true }));
   const file = path.join(dir, 'haproxy.cfg');
   writeFileSync(
     file,
-    shown
+    readHaproxyConfig()
       .replace(/:(?:6379|700(\d))\b/g, (_, node = 0) => `:${ports[node]}`)
       .replace(/ port \d+/g, ''),
   );

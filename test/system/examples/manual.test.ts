@@ -20,6 +20,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { freeBasePort, waitFor } from '../../harness/processes/clusters.js';
+import { readHaproxyConfig } from '../../harness/processes/haproxy.js';
 import { needs } from '../../harness/processes/tools.js';
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));
@@ -48,8 +49,7 @@ it('commands are in blocks that are run below', () => {
 
 it('HAProxy accepts its configuration', () => {
   needs('haproxy');
-  const page = readPage('docs/operate/proxies.md');
-  const [, whole = ''] = /```haproxy\n([\s\S]*?)```/.exec(page) ?? [];
+  const whole = readHaproxyConfig();
   for (const text of [whole, whole.replace('/readyz', '/readyz?role=leader')]) {
     const dir = mkdtempSync(path.join(tmpdir(), 'tgcache-haproxy-'));
     const file = path.join(dir, 'haproxy.cfg');

@@ -6,6 +6,7 @@ import path from 'node:path';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished } from 'vitest';
 import { freePorts, waitFor } from '../../harness/processes/clusters.js';
+import { readHaproxyConfig } from '../../harness/processes/haproxy.js';
 import type { HttpCluster } from '../../harness/processes/http-cluster.js';
 
 export interface DrainableProxy {
@@ -17,10 +18,9 @@ export interface DrainableProxy {
 
 const root = path.join(import.meta.dirname, '../../..');
 
-/** Returns a file from the repository, with this cluster's ports in place of the usual ones. */
-function readWithPorts(file: string, world: HttpCluster, proxyPort: number): string {
-  const original = readFileSync(path.join(root, file), 'utf8');
-  return original.replace(/\b(?:6379|([78])00(\d))\b/g, (_, kind, n) => {
+/** Replaces the usual ports in a configuration with those of this cluster and its proxy. */
+function withPorts(config: string, world: HttpCluster, proxyPort: number): string {
+  return config.replace(/\b(?:6379|([78])00(\d))\b/g, (_, kind, n) => {
     if (kind === undefined) return String(proxyPort);
     return String(kind === '7' ? world.cluster.port(`n${n}`) : world.ports.get(`n${n}`));
   });
@@ -36,8 +36,7 @@ function runDuringTest(program: string, ...args: string[]) {
 export async function startHaproxy(world: HttpCluster): Promise<DrainableProxy> {
   const port = (await freePorts(1))[0]!;
   const base = path.join(world.cluster.dir, 'haproxy');
-  const page = readWithPorts('docs/operate/proxies.md', world, port);
-  const documented = /```haproxy\n(.*?)```/s.exec(page)![1]!;
+  const documented = withPorts(readHaproxyConfig(), world, port);
   writeFileSync(`${base}.cfg`, `global\n  stats socket ${base}.sock level admin\n${documented}`);
   runDuringTest('haproxy', '-db', '-q', '-f', `${base}.cfg`);
   async function setState(id: string, state: string) {
@@ -52,7 +51,8 @@ export async function startNginx(world: HttpCluster): Promise<DrainableProxy> {
   const port = (await freePorts(1))[0]!;
   const { dir } = world.cluster;
   const base = path.join(dir, 'nginx');
-  const documented = readWithPorts('examples/nginx/redis.conf', world, port);
+  const example = readFileSync(path.join(root, 'examples/nginx/redis.conf'), 'utf8');
+  const documented = withPorts(example, world, port);
   function configure(stream: string) {
     const lines = [
       'load_module /usr/lib/nginx/modules/ngx_stream_module.so;',

@@ -1,6 +1,6 @@
 /** Stock clients with only a URL, behind the HAProxy of the manual and nodes with one port. */
 import { spawn } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -8,6 +8,7 @@ import { Redis } from 'ioredis';
 import { createClient } from 'redis';
 import { expect, it, onTestFinished } from 'vitest';
 import { freePorts, TestCluster, waitFor } from '../../../harness/processes/clusters.js';
+import { readHaproxyConfig } from '../../../harness/processes/haproxy.js';
 import { needs, pipPython } from '../../../harness/processes/tools.js';
 
 const pythonWriter = `
@@ -59,12 +60,7 @@ async function startWriters(url: string): Promise<Writer[]> {
 }
 
 function startProxy(cluster: TestCluster, port: number, httpPort: number): void {
-  const page = readFileSync(
-    new URL('../../../../docs/operate/proxies.md', import.meta.url),
-    'utf8',
-  );
-  const text = /```haproxy\n([\s\S]*?)```/
-    .exec(page)![1]!
+  const text = readHaproxyConfig()
     .replace(':6379', `:${port}`)
     .replace(
       /server (n\d) \S+:\d+/g,
