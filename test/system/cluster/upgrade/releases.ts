@@ -33,6 +33,7 @@ const commits = {
   '0.10.0': '77bad9078e35929e75e6e319f92dc4c2d35243ff',
   '0.11.0': 'b87e974248cfab7230173c419c56bf2e16c639ee',
   '0.12.0': '3621dfada52917727ccabee3ee844338bf06dc77',
+  '0.13.0': '13395245a6defb91ac50ec30cdd5d24a2fa11157',
 } as const;
 export type Release = keyof typeof commits;
 
@@ -50,6 +51,7 @@ const allReleases: readonly (readonly [Release, level: number])[] = [
   ['0.10.0', 11],
   ['0.11.0', 12],
   ['0.12.0', 12],
+  ['0.13.0', 13],
 ];
 
 /** The releases to compare with. The gate builds only the last one. */
