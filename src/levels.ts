@@ -296,6 +296,11 @@ const table = {
   evictableQueues: 13,
   /** Heartbeats report the newest round that a majority has answered, which bounds stale reads. */
   majorityInHeartbeats: 13,
+
+  /** Nodes report to their peers whether they have many entries left to apply. */
+  backlogReports: 14,
+  /** Lua's `^` costs steps for every power that is slow to compute, including those of integers. */
+  chargedIntegerPowers: 14,
 };
 
 /** The level of the cluster from which each feature or behaviour is on. */
