@@ -116,12 +116,12 @@ export class Leader {
 
   /** The newest tick since which a majority has been in contact with this leader. */
   get lastContactTick(): number {
-    return quorumValue(this.state.configurations.latest, this.lastContactTickOf);
+    return quorumValue(this.state.configurations.latest, (id) => this.lastContactTickOf(id));
   }
 
   /** Tick at which the newest round was sent that a majority has answered. */
   private get answeredTick(): number {
-    return quorumValue(this.state.configurations.latest, this.answeredTickOf);
+    return quorumValue(this.state.configurations.latest, (id) => this.answeredTickOf(id));
   }
 
   /** Ticks until the next heartbeat, or 1 if anything waits for the next tick. */
@@ -431,7 +431,8 @@ export class Leader {
   private advanceCommit(): void {
     const { log, configurations, term } = this.state;
     // A majority must have stored an entry, and so must every lease holder.
-    const index = this.promises.commitMax(quorumValue(configurations.latest, this.matchIndexOf));
+    const stored = quorumValue(configurations.latest, (id) => this.matchIndexOf(id));
+    const index = this.promises.commitMax(stored);
     if (index <= log.committed || log.termAt(index) !== term) return;
     this.releaseBytes(log.committed + 1, index);
     this.state.commitTo(index);
@@ -503,7 +504,7 @@ export class Leader {
     const confirmed = this.replicator.confirmedRound;
     // With a single voter, rounds count as confirmed before they are sent.
     const sent = Math.min(confirmed, this.reads.round);
-    this.quick.confirmed(sent, this.state.timer.now, this.answeredBy);
+    this.quick.confirmed(sent, this.state.timer.now, (round) => this.answeredBy(round));
     for (;;) {
       const read = this.reads.takeConfirmed(confirmed, this.state.log.committed);
       if (read === null) return;
@@ -512,13 +513,13 @@ export class Leader {
     }
   }
 
-  private readonly answeredBy = (round: number): NodeId[] => {
+  private answeredBy(round: number): NodeId[] {
     const ids: NodeId[] = [];
     for (const { id, round: answered } of this.replicator.peers.values()) {
       if (answered >= round && isVoter(this.state.configurations.latest, id)) ids.push(id);
     }
     return ids;
-  };
+  }
 
   private answerRead(token: number, from: NodeId | null, index: LogIndex): void {
     const { state } = this;
@@ -549,16 +550,18 @@ export class Leader {
     if (progress.nextIndex <= index) progress.isDue = true;
   }
 
-  private readonly matchIndexOf = (id: NodeId): LogIndex =>
-    id === this.state.id ? this.state.log.stable : (this.replicator.peers.get(id)?.matchIndex ?? 0);
+  private matchIndexOf(id: NodeId): LogIndex {
+    if (id === this.state.id) return this.state.log.stable;
+    return this.replicator.peers.get(id)?.matchIndex ?? 0;
+  }
 
-  private readonly lastContactTickOf = (id: NodeId): number =>
-    id === this.state.id
-      ? this.state.timer.now
-      : (this.replicator.peers.get(id)?.lastContactTick ?? Number.NEGATIVE_INFINITY);
+  private lastContactTickOf(id: NodeId): number {
+    if (id === this.state.id) return this.state.timer.now;
+    return this.replicator.peers.get(id)?.lastContactTick ?? Number.NEGATIVE_INFINITY;
+  }
 
-  private readonly answeredTickOf = (id: NodeId): number =>
-    id === this.state.id
-      ? this.state.timer.now
-      : (this.replicator.peers.get(id)?.roundSentTick ?? Number.NEGATIVE_INFINITY);
+  private answeredTickOf(id: NodeId): number {
+    if (id === this.state.id) return this.state.timer.now;
+    return this.replicator.peers.get(id)?.roundSentTick ?? Number.NEGATIVE_INFINITY;
+  }
 }

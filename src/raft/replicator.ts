@@ -96,11 +96,12 @@ export class Replicator {
 
   /** The newest heartbeat round that a majority has answered. */
   get confirmedRound(): number {
-    return quorumValue(this.state.configurations.latest, this.roundOf);
+    return quorumValue(this.state.configurations.latest, (id) => this.roundOf(id));
   }
 
-  private readonly roundOf = (id: NodeId): number =>
-    id === this.state.id ? Number.POSITIVE_INFINITY : (this.peers.get(id)?.round ?? 0);
+  private roundOf(id: NodeId): number {
+    return id === this.state.id ? Number.POSITIVE_INFINITY : (this.peers.get(id)?.round ?? 0);
+  }
 
   /** Returns true if there are entries to send that waited for this tick. */
   tick(): boolean {
