@@ -39,22 +39,47 @@ it.each(['stays', 'crashes'])(
   },
 );
 
-it('a failover shortens a TTL by at most the difference between the wall clocks', async () => {
-  const aheadMs = 200;
+const aheadMs = 300;
+
+/** Starts a cluster in which the log clock of the follower `fast` is `aheadMs` ahead. */
+async function startWithFastFollower() {
   const cluster = await startCluster();
   const [leader, fast, other] = [cluster.leader, cluster.node('n2'), cluster.node('n3')];
+  await leader.command('SET', 'earlier', 'v');
+  await cluster.equalDigest();
   // A node that hears no other clocks drifts toward its own.
   fast.sim.wallOffsetMs = aheadMs;
   cluster.isolate(fast);
   await pass(40_000);
+  expect(fast.group.clockMs - leader.group.clockMs).toBeGreaterThan(0.9 * aheadMs);
   cluster.heal();
   await cluster.ready();
+  return { cluster, leader, fast, other };
+}
+
+it('a new leader with a fast clock keeps the TTL of a write that it received', async () => {
+  const { cluster, leader, fast, other } = await startWithFastFollower();
   // It receives the write, but is elected before it learns that the write is committed.
   cluster.cut(leader, other);
   const sentMs = now();
   await leader.command('SET', 'k', 'v', 'PX', ttlMs);
   leader.crash();
   expect(await cluster.ready()).toBe(fast);
+  const lifeMs = (await untilExpired(cluster, 'k')) - sentMs;
+  expect(lifeMs).toBeGreaterThanOrEqual(shortestLifeMs);
+  expect(lifeMs).toBeLessThan(ttlMs + 50);
+});
+
+it('a failover shortens a TTL by at most the difference between the wall clocks', async () => {
+  const { cluster, leader, fast } = await startWithFastFollower();
+  cluster.isolate(fast);
+  const sentMs = now();
+  await leader.command('SET', 'k', 'v', 'PX', ttlMs);
+  // The stamp arrives too late to correct the node's clock.
+  await pass(3000);
+  cluster.heal();
+  await cluster.equalDigest();
+  await cluster.changeLeader(fast);
   const lifeMs = (await untilExpired(cluster, 'k')) - sentMs;
   expect(lifeMs).toBeGreaterThanOrEqual(shortestLifeMs - aheadMs);
   expect(lifeMs).toBeLessThan(shortestLifeMs);

@@ -16,7 +16,7 @@ import {
   PayloadKind,
   PayloadReader,
   payloadHeaderBytes,
-  stampOffset,
+  stampOfPayload,
 } from '../../statemachine/api/entries.js';
 import { type KeyspaceSpec, keyCount, keyPositions } from '../../statemachine/api/specs.js';
 import { encodePart } from '../http/percent.js';
@@ -189,8 +189,7 @@ export function isTime({ kind, data }: Entry): boolean {
  * counts from the Unix epoch but may differ from the wall clock.
  */
 export function stampOf({ kind, data }: Entry): number | null {
-  if (kind !== 'command' || data.length < payloadHeaderBytes) return null;
-  return new DataView(data.buffer, data.byteOffset).getFloat64(stampOffset, true);
+  return kind === 'command' ? stampOfPayload(data) : null;
 }
 
 /** Summarizes a *milestone*, which is an entry that began a term or changed the members. */

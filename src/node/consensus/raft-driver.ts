@@ -33,6 +33,8 @@ import { RaftStopwatch } from './raft-times.js';
  * calls the driver for that.
  */
 export interface EntryApplier {
+  /** Called with entries as they are added to this node's log. They may never be committed. */
+  arrived(entries: readonly Entry[]): void;
   /** Called with committed entries before the first of them is applied. */
   committed(entries: readonly Entry[]): void;
   /** Runs reads that must precede the entry. Returns false if some are left for later. */
@@ -349,6 +351,7 @@ export class RaftDriver {
     this.send(effects.messages);
     if (effects.write !== null) {
       arrivals.came(effects.write, clock.elapsedMs());
+      this.options.applier.arrived(effects.write.entries);
       this.writes.start(effects.write);
     }
     const last = effects.committed.at(-1);

@@ -11,7 +11,7 @@ import type { Clock } from '../../ports.js';
 import type { ReadReady } from '../../raft/effects.js';
 import type { Entry, LogIndex } from '../../raft/types.js';
 import { nullSink } from '../../resp/reply-sink.js';
-import { isCheck } from '../../statemachine/api/entries.js';
+import { isCheck, stampOfPayload } from '../../statemachine/api/entries.js';
 import type { AppliedState } from '../consensus/applied-state.js';
 import type { Consensus } from '../consensus/consensus.js';
 import { entryFailure } from '../consensus/entry-failure.js';
@@ -69,7 +69,27 @@ export interface ApplierOptions {
 }
 
 export class Applier implements EntryApplier {
+  /** The newest entry whose stamp the log clock got on arrival. */
+  private observedThrough: LogIndex = 0;
+
   constructor(private readonly options: ApplierOptions) {}
+
+  /**
+   * A follower sets its log clock by a stamp as soon as it arrives. If it waited for the commit, it
+   * might be elected first, and a clock that is ahead would then shorten the entry's TTLs.
+   */
+  arrived(entries: readonly Entry[]): void {
+    const { consensus, logClock, state } = this.options;
+    if (consensus.isLeader) return;
+    let at = entries.length - 1;
+    while (at >= 0 && entries[at]!.kind !== 'command') at--;
+    const newest = entries[at];
+    if (newest === undefined || !this.hasFreshStamp(newest)) return;
+    const stampMs = stampOfPayload(newest.data);
+    if (stampMs === null) return;
+    logClock.observed(Math.max(stampMs, state.machine.nowMs));
+    this.observedThrough = newest.index;
+  }
 
   /** A commit lets another batch be in flight. It is proposed before these entries are applied. */
   committed(entries: readonly Entry[]): void {
@@ -181,26 +201,33 @@ export class Applier implements EntryApplier {
 
   /** Passes the entry's stamp to the log clock. Only a fresh one shows the current time. */
   private observeTime(entry: Entry): void {
-    const { state, consensus, sharedSettings, logClock, logWatch, arrivals } = this.options;
+    const { state, consensus, logClock, logWatch, arrivals } = this.options;
     const isReplay = entry.index <= this.options.replayThrough;
     const { nowMs } = state.machine;
     const cameMs = arrivals.take(entry.index);
     logWatch.applied(entry, cameMs, isReplay);
     if (entry.kind !== 'command') return;
-    // The stamp is fresh if this node has caught up with a leader since it started
-    // (`settingsKnown`), and the entry is from the current term. But a process that doesn't know
-    // the log's time yet (`!isRunning`) asks the leader for it, because a stamp may have been
-    // delayed. It only relies on stamps if the leader's release is too old to answer. replayed()
-    // takes a stamp as a lower bound for the current time, while led() and observed() take it as
-    // the current time.
-    const isCurrent =
-      !isReplay &&
-      entry.term === consensus.core!.term &&
-      sharedSettings.settingsKnown === 'current' &&
-      (logClock.isRunning || this.options.clockStarter.isLeaderOlder);
-    if (!isCurrent) logClock.replayed(nowMs, cameMs);
+    // replayed() takes a stamp as a lower bound for the current time, while led() and observed()
+    // take it as the current time.
+    if (!this.hasFreshStamp(entry)) logClock.replayed(nowMs, cameMs);
     else if (consensus.isLeader) logClock.led(nowMs, cameMs);
-    else logClock.observed(nowMs, cameMs);
+    else if (entry.index > this.observedThrough) logClock.observed(nowMs, cameMs);
+  }
+
+  /**
+   * A stamp is fresh if this node has caught up with a leader since it started (`settingsKnown`),
+   * and the entry is from the current term. But a process that doesn't know the log's time yet
+   * (`!isRunning`) asks the leader for it, because a stamp may have been delayed. It only relies on
+   * stamps if the leader's release is too old to answer.
+   */
+  private hasFreshStamp({ index, term }: Entry): boolean {
+    const { consensus, sharedSettings, logClock, clockStarter, replayThrough } = this.options;
+    return (
+      index > replayThrough &&
+      term === consensus.core!.term &&
+      sharedSettings.settingsKnown === 'current' &&
+      (logClock.isRunning || clockStarter.isLeaderOlder)
+    );
   }
 
   appliedThrough(index: LogIndex): void {

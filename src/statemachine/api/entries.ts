@@ -22,7 +22,7 @@ export {
   PayloadReader,
   payloadHeaderBytes,
   restampBatch,
-  stampOffset,
+  stampOfPayload,
 } from '../entries/batch-format.js';
 export { decodeTouches, encodeTouches, MissCollector, TouchCollector } from '../entries/touches.js';
 export { type LoggedCommand, listCommands, shownName } from '../machine/entry-contents.js';

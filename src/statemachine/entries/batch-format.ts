@@ -588,6 +588,13 @@ export function encodeCheck(stampMs: number, seed: number): Uint8Array {
   return payload(PayloadKind.check, stampMs, seed, 0, new Uint8Array(0));
 }
 
+/** Returns a payload's timestamp, or null if it is too short to have one. */
+export function stampOfPayload(payload: Uint8Array): number | null {
+  if (payload.length < payloadHeaderBytes) return null;
+  copyBytes(header, 0, payload, 0, payloadHeaderBytes);
+  return headerView.getFloat64(stampOffset, true);
+}
+
 export function isCheck(payload: Uint8Array): boolean {
   return payload[1] === PayloadKind.check;
 }

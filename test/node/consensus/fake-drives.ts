@@ -100,6 +100,7 @@ export class DriverWorld {
   /** Records entries instead of applying them. */
   private applier(): EntryApplier {
     return {
+      arrived: () => {},
       committed: () => {},
       runReadsBefore: () => true,
       mayTakeLong: () => false,
