@@ -299,8 +299,21 @@ const table = {
 
   /** Nodes report to their peers whether they have many entries left to apply. */
   backlogReports: 14,
-  /** Lua's `^` costs steps for every power that is slow to compute, including those of integers. */
-  chargedIntegerPowers: 14,
+  /** Lua's `^` costs the same steps for each power that is slow to compute, and none for others. */
+  evenPowerCosts: 14,
+  /** `struct.unpack` refuses a negative length for `c0`, and truncates a fractional one. */
+  checkedStructLengths: 14,
+  /** `xpcall` also catches errors in its handler. */
+  guardedErrorHandlers: 14,
+  /**
+   * FUNCTION RESTORE looks for duplicate names among the libraries that it would leave. So a
+   * function can move to another library, and a dump can't contain a name twice.
+   */
+  finalFunctionNames: 14,
+  /** FUNCTION LOAD also replaces a library if REPLACE is given more than once. */
+  repeatedReplace: 14,
+  /** SORT accepts weights down to the smallest double, and refuses all that would round to 0. */
+  tinySortWeights: 14,
 };
 
 /** The level of the cluster from which each feature or behaviour is on. */

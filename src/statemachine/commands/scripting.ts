@@ -315,7 +315,7 @@ function storeLibrary(context: ApplyContext, args: Args, reply: ReplySink): void
   const read = functions.read(args.text(args.count - 1));
   if (typeof read === 'string') return reply.error(read);
   const { name } = read.library;
-  const replaces = args.count === 4;
+  const replaces = context.level >= Level.repeatedReplace ? args.count > 3 : args.count === 4;
   if (store.library(name) !== null && !replaces) {
     return reply.error(`ERR Library '${name}' already exists`);
   }
@@ -376,6 +376,29 @@ function sourcesIn(payload: Uint8Array): readonly string[] | string {
 
 const policies = ['APPEND', 'REPLACE', 'FLUSH'] as const;
 
+/**
+ * Returns an error text if a name would exist twice once the `restored` libraries have replaced
+ * their namesakes among the `existing` ones.
+ */
+function findClash(restored: readonly ReadLibrary[], existing: FunctionIndex): string | null {
+  const libraryNames = new Set<string>();
+  for (const { library } of restored) {
+    if (libraryNames.has(library.name)) return `ERR Library '${library.name}' already exists`;
+    libraryNames.add(library.name);
+  }
+  const taken = new Set<string>();
+  for (const { compiled } of restored) {
+    const names = [...compiled.loaded!.functions.keys()];
+    for (const name of names) {
+      const other = existing.find(name);
+      const isKept = other !== null && !libraryNames.has(other.library.name);
+      if (isKept || taken.has(name.toLowerCase())) return `ERR Function ${name} already exists`;
+    }
+    for (const name of names) taken.add(name.toLowerCase());
+  }
+  return null;
+}
+
 /** Restores either all libraries of a dump or none. */
 function restoreLibraries(context: ApplyContext, args: Args, reply: ReplySink): void {
   const { functions, store } = scriptsOf(context);
@@ -384,16 +407,19 @@ function restoreLibraries(context: ApplyContext, args: Args, reply: ReplySink): 
   if (typeof sources === 'string') return reply.error(sources);
   // These are the existing functions, with whose names the restored ones must not clash.
   const others = policy === 'FLUSH' ? new FunctionIndex() : functions.index;
+  const checksFinalNames = context.level >= Level.finalFunctionNames;
   const libraries: ReadLibrary[] = [];
   for (const source of sources) {
     const name = libraryNameIn(source);
     if (policy === 'APPEND' && name !== null && store.library(name) !== null) {
       return reply.error(`ERR Library ${name} already exists`);
     }
-    const library = functions.read(source, others);
+    const library = functions.read(source, checksFinalNames ? new FunctionIndex() : others);
     if (typeof library === 'string') return reply.error(library);
     libraries.push(library);
   }
+  const clash = checksFinalNames ? findClash(libraries, others) : null;
+  if (clash !== null) return reply.error(clash);
   const added = libraries.map(({ library }) => library);
   const bytes = store.libraryBytesWith(added, policy === 'FLUSH');
   if (!context.keyspace.budget.admits(0, bytes, reply)) return;

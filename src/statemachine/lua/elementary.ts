@@ -103,32 +103,41 @@ export function log10(value: number): number {
 
 const exactMax = 2 ** 53;
 
-/**
- * Returns true if a script is charged no extra steps for this power: a square, a square root, or an
- * integer power of an integer. pow() has shortcuts for most of these. Integer powers with a
- * negative exponent or a result of 2^53 or more take its slow path, but aren't charged either.
- */
-export function isUnchargedPower(base: number, exponent: number): boolean {
-  return (
-    exponent === 2 || exponent === 0.5 || (Number.isInteger(exponent) && Number.isInteger(base))
-  );
+export function pow(base: number, exponent: number): number {
+  return quickPower(base, exponent) ?? slowPower(base, exponent);
 }
 
-export function pow(base: number, exponent: number): number {
+/**
+ * Returns a power that needs no BigInts, or null if it takes slowPower(). Scripts aren't charged
+ * for these powers, so a further shortcut needs a new level.
+ */
+export function quickPower(base: number, exponent: number): number | null {
   if (exponent === 2) return base * base;
   if (exponent === 0.5 && base > 0) return Math.sqrt(base);
   if (exponent === 0 || base === 1) return 1;
-  const isWhole = Number.isInteger(exponent);
-  if (isWhole && exponent > 0 && exponent < 64 && Number.isInteger(base)) {
-    let product = 1;
-    for (let left = exponent; left > 0 && Math.abs(product) < exactMax; left--) product *= base;
-    if (Math.abs(product) < exactMax) return product;
-  }
   const isPlain = Number.isFinite(base) && Number.isFinite(exponent) && base !== 0;
   // These results are exact. Unlike JavaScript, C returns 1 for -1 to an infinite power.
   if (!isPlain) return base === -1 && !Number.isNaN(exponent) ? 1 : base ** exponent;
-  if (base < 0 && !isWhole) return Number.NaN;
-  const isNegative = base < 0 && exponent % 2 !== 0;
+  if (!Number.isInteger(exponent)) return base < 0 ? Number.NaN : null;
+  if (Number.isInteger(base) && Math.abs(exponent) < 64) {
+    let product = 1;
+    let left = Math.abs(exponent);
+    for (; left > 0 && Math.abs(product) < exactMax; left--) product *= base;
+    // The product is exact, so its reciprocal is only rounded once.
+    if (Math.abs(product) < exactMax) return exponent > 0 ? product : 1 / product;
+  }
+  // Rounding hides any difference in the logarithm's last digit.
+  const twos = Math.round(Math.log2(Math.abs(base)));
+  if (scaledBy(1, twos) !== Math.abs(base)) return null;
+  return scaledBy(isNegativePower(base, exponent) ? -1 : 1, twos * exponent);
+}
+
+function isNegativePower(base: number, exponent: number): boolean {
+  return base < 0 && exponent % 2 !== 0;
+}
+
+/** Both numbers must be finite and not 0, and a negative base needs a whole exponent. */
+export function slowPower(base: number, exponent: number): number {
   const ln = lnFixed(Math.abs(base));
   const estimate = (Number(ln >> (usual - 60n)) / 2 ** 60) * exponent;
   let size: number;
@@ -140,7 +149,7 @@ export function pow(base: number, exponent: number): number {
     const { part, power } = expFixed(exponent < 0 ? -product : product);
     size = rounded(part, power - Number(usual));
   }
-  return isNegative ? -size : size;
+  return isNegativePower(base, exponent) ? -size : size;
 }
 
 interface Circle {

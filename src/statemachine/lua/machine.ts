@@ -4,10 +4,11 @@
  * at the same point.
  */
 
+import { Level, newestLevel } from '../../levels.js';
 import { Budget, comparedBytesPerStep, copiedBytesPerStep } from '../bytes/budget.js';
 import { compileChunk, type Site, shortListMax } from './compiler.js';
 import { type Coroutine, isPaused } from './coroutine.js';
-import { isUnchargedPower, pow } from './elementary.js';
+import { pow, quickPower, slowPower } from './elementary.js';
 import { Filling } from './filling.js';
 import type { LibraryMemory } from './library-memory.js';
 import { numberOfText, textOfNumber } from './numbers.js';
@@ -56,8 +57,10 @@ const stringBytesMax = 512 * 1024 * 1024 - 1024;
 const bytesPerStep = 64;
 /** The steps charged for a concatenation, which takes this much longer than a simple operation. */
 const concatenationSteps = 20;
-/** Steps for a logarithm, power or trigonometric function (elementary.ts). */
+/** Steps for a logarithm, power or trigonometric function of the math library (elementary.ts). */
 export const elementarySteps = 500;
+/** Steps for a `^` without a shortcut. An endless loop over one ends after two or three seconds. */
+const slowPowerSteps = 32;
 /** Steps for creating a table, allowing for long-lived tables costing more than temporary ones. */
 const tableSteps = 3;
 /** Steps for creating a function that can pause, which needs two functions in JavaScript. */
@@ -117,18 +120,23 @@ export class Machine {
    * speed, because calls read it, and the objects in `places` are scattered in memory.
    */
   private readonly areStatements: boolean[] = [];
-  private readonly operations: Operations = operationsOf(this);
-
+  private readonly operations: Operations;
   /**
-   * If `hasArg` is true, functions with `...` also have the local variable `arg`, a table of these
-   * values with their number in the field `n`, as in Lua 5.1 with LUA_COMPAT_VARARG. If
-   * `isBounded` is true, lists of values are counted, and no limit of V8 is reached.
+   * True if functions with `...` also have the local variable `arg`, a table of these values with
+   * their number in the field `n`, as in Lua 5.1 with LUA_COMPAT_VARARG.
    */
+  private readonly hasArg: boolean;
+  /** True if lists of values are counted, so that no limit of V8 is reached. */
+  readonly isBounded: boolean;
+
   constructor(
-    private readonly hasArg = true,
+    readonly level = newestLevel(),
     readonly budget = new Budget(),
-    readonly isBounded = true,
-  ) {}
+  ) {
+    this.hasArg = level >= Level.luaArgTable;
+    this.isBounded = level >= Level.boundedLua;
+    this.operations = operationsOf(this);
+  }
 
   begin({ steps, bytes }: Bounds): void {
     this.steps = steps;
@@ -763,16 +771,28 @@ function callsOf(V: Machine): Operations {
   };
 }
 
+function chargedPower(machine: Machine, base: number, exponent: number): number {
+  const quick = quickPower(base, exponent);
+  if (quick !== null) return quick;
+  machine.took(slowPowerSteps);
+  return slowPower(base, exponent);
+}
+
+/** Below `Level.evenPowerCosts`, all integer powers of integers are free, however slow they are. */
+function legacyPower(machine: Machine, base: number, exponent: number): number {
+  const isFree =
+    exponent === 2 || exponent === 0.5 || (Number.isInteger(exponent) && Number.isInteger(base));
+  if (!isFree) machine.took(elementarySteps);
+  return pow(base, exponent);
+}
+
 /**
  * The arithmetic operations are written out one by one. If one helper created them all, V8 would
  * optimize them as a single function, instead of specializing each.
  */
 function arithmeticOf(V: Machine): Operations {
-  const power = (a: number, b: number) => {
-    // Squares, square roots and integer powers of integers cost no extra steps.
-    if (!isUnchargedPower(a, b)) V.took(elementarySteps);
-    return pow(a, b);
-  };
+  const power = (a: number, b: number) =>
+    V.level >= Level.evenPowerCosts ? chargedPower(V, a, b) : legacyPower(V, a, b);
   return {
     add: (a: Value, b: Value, site: number): Value =>
       typeof a === 'number' && typeof b === 'number'

@@ -79,8 +79,7 @@ export class Engine {
     private readonly budget: Budget,
     private readonly onFault: (error: unknown) => void,
   ) {
-    // The flags give vararg functions Lua's `arg` table, and limit long lists and deep nesting.
-    const machine = new Machine(level >= Level.luaArgTable, budget, level >= Level.boundedLua);
+    const machine = new Machine(level, budget);
     this.machine = machine;
     this.environment = environmentOf(machine, level >= Level.cjsonArrayMetatables);
     this.redis = new RedisLibrary({

@@ -1,5 +1,6 @@
 /** Stores and compares SORT's weights: the elements themselves, or the values that BY looks up. */
 
+import { Level } from '../../../levels.js';
 import type { Allowance } from '../../bytes/budget.js';
 import { latin1Text } from '../../bytes/latin1.js';
 import { numeralBytesMax } from '../../bytes/long-double.js';
@@ -7,11 +8,15 @@ import { parseInt64 } from '../../bytes/numbers.js';
 import { PackedStrings } from '../../bytes/packed-strings.js';
 import { numeralAt } from '../../lua/numbers.js';
 
-/** The smallest normal double. C's strtod() reports smaller numbers as range errors. */
+/** The smallest normal double. Older levels refuse smaller numbers, as Redis 7 does. */
 const normalMin = 2 ** -1022;
+/** Matches a valid numeral whose digits before the exponent are all 0. */
+const zero = /^[+-]?(?:0x[0.]*(?:p|$)|[0.]*(?:e|$))/i;
+/** Older levels also take many numerals for 0 that only begin with it, such as 0.1e-999. */
+const legacyZero = /^[+-]?(0x)?[0.]*(?![1-9a-f])/i;
 
 /** Parses a number as strtod() does. Returns null if there is more text, or it is out of range. */
-export function weightOf(bytes: Uint8Array, start: number, end: number): number | null {
+function weightOf(bytes: Uint8Array, start: number, end: number, level: number): number | null {
   const integer = parseInt64(bytes, start, end);
   if (integer !== null) return Number(integer);
   if (end - start > numeralBytesMax) return null;
@@ -22,9 +27,13 @@ export function weightOf(bytes: Uint8Array, start: number, end: number): number 
   if (found === null || found.end !== text.length || Number.isNaN(found.value)) return null;
   const { value } = found;
   const isInfinite = /inf/i.test(text);
-  const isZero = /^[+-]?(0x)?[0.]*(?![1-9a-f])/i.test(text.slice(from)) && value === 0;
-  const isInRange = Number.isFinite(value) && (isZero || Math.abs(value) >= normalMin);
+  const isInRange = Number.isFinite(value) && !isTooSmall(value, text.slice(from), level);
   return isInfinite || isInRange ? value : null;
+}
+
+function isTooSmall(value: number, numeral: string, level: number): boolean {
+  if (level >= Level.tinySortWeights) return value === 0 && !zero.test(numeral);
+  return value === 0 ? !legacyZero.test(numeral) : Math.abs(value) < normalMin;
 }
 
 /** A weight as bytes, or null if the element has none. */
@@ -42,7 +51,10 @@ export class NumberWeights implements Weights {
   private readonly numbers: Float64Array;
   private used = 0;
 
-  constructor(count: number) {
+  constructor(
+    count: number,
+    private readonly level: number,
+  ) {
     this.numbers = new Float64Array(count);
   }
 
@@ -51,7 +63,8 @@ export class NumberWeights implements Weights {
   }
 
   add(weight: Weight): boolean {
-    const number = weight === null ? 0 : weightOf(weight.bytes, weight.start, weight.end);
+    const number =
+      weight === null ? 0 : weightOf(weight.bytes, weight.start, weight.end, this.level);
     if (number === null) return false;
     this.numbers[this.used++] = number;
     return true;

@@ -54,7 +54,8 @@ export class SortedElements {
     const { by, isSorted, isAlpha } = options;
     this.by = isSorted && by > 0 ? new KeyPattern(args.view(by)) : null;
     if (!isSorted || (isAlpha && this.by === null)) this.weights = null;
-    else this.weights = isAlpha ? new TextWeights(count, this.allowance) : new NumberWeights(count);
+    else if (isAlpha) this.weights = new TextWeights(count, this.allowance);
+    else this.weights = new NumberWeights(count, context.level);
   }
 
   get byteLength(): number {

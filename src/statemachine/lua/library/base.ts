@@ -1,4 +1,5 @@
 /** Lua's global functions, such as pcall(), pairs(), tostring() and load(). */
+import { Level } from '../../../levels.js';
 import { SyntaxFault } from '../lexer.js';
 import { type Machine, textOf } from '../machine.js';
 import { sizeOfSource, sizeOfString, sizes } from '../sizes.js';
@@ -60,6 +61,8 @@ const loadBytes = 200_000;
 const parserBytesMin = loadBytes + 150_000;
 /** Steps for throwing and catching an error. */
 const caughtSteps = 200;
+/** How often xpcall() calls a handler that keeps failing. Lua gives up at about the same depth. */
+const handlerCallsMax = 200;
 /** The most values that unpack() may return. */
 const unpackedMax = 8000;
 /** The maximum length of a chunk's name in runtime errors and in syntax errors. */
@@ -143,6 +146,19 @@ export function guarded(
   }
 }
 
+/** Calls xpcall()'s handler. As in Lua, an error in the handler is passed to the handler again. */
+function handleError(machine: Machine, handler: Value, error: Value): Results {
+  if (machine.level < Level.guardedErrorHandlers) return machine.call(handler, error);
+  let newest = error;
+  for (let calls = 0; calls < handlerCallsMax; calls++) {
+    const call = () => machine.call(handler, newest);
+    const [isDone, result] = all(guarded(machine, call, (value) => value));
+    if (isDone === true) return result;
+    newest = result;
+  }
+  return 'error in error handling';
+}
+
 /** Returns a chunk's name as Lua's error messages show it, truncated to Lua's buffer size. */
 function chunkName(given: string, bytes: number): string {
   if (given.startsWith('=')) return given.slice(1, bytes);
@@ -179,7 +195,7 @@ function errorFunctions(machine: Machine): Functions {
     xpcall: (given) => {
       const handler = given.any(2);
       const call = () => machine.call(given.any(1));
-      return guarded(machine, call, (value) => machine.call(handler, value));
+      return guarded(machine, call, (value) => handleError(machine, handler, value));
     },
   };
 }

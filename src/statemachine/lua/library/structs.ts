@@ -1,5 +1,6 @@
 /** The library `struct`, which encodes values as the bytes of a C structure. */
 
+import { Level } from '../../../levels.js';
 import { sizes as luaSizes, sizeOfString } from '../sizes.js';
 import type { Results, Value } from '../value.js';
 import type { Arguments } from './arguments.js';
@@ -135,6 +136,11 @@ function unpack(given: Arguments): Results {
       if (typeof length !== 'number')
         throw given.machine.fault("format 'c0' needs a previous size");
       size = length;
+      if (given.machine.level >= Level.checkedStructLengths) {
+        size = Math.trunc(length);
+        // C reads a negative length as a huge one. This also refuses NaN.
+        if (!(size >= 0)) throw given.fault(2, 'data string too short');
+      }
     }
     const from = need(size);
     if (kind === 'c') values.push(text.slice(from, from + size));
