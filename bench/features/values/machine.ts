@@ -12,11 +12,16 @@ import { StateMachine } from '../../../src/statemachine/state-machine.js';
 export type Command = readonly string[];
 
 export class Machine {
-  private readonly machine = new StateMachine(undefined, 0, [['level', String(newestLevel())]]);
+  private readonly machine: StateMachine;
   private readonly writer = new BatchWriter();
   private readonly replies = new ReplyBuffer((error) => {
     throw new Error(error);
   });
+  private readonly repliesOrErrors = new ReplyBuffer();
+
+  constructor(settings: readonly (readonly [string, string])[] = []) {
+    this.machine = new StateMachine(undefined, 0, [['level', String(newestLevel())], ...settings]);
+  }
 
   /** Applies the commands as one entry. Returns the microseconds that this took. */
   apply(commands: readonly Command[]): number {
@@ -31,8 +36,14 @@ export class Machine {
     return this.replies.take()!.toString('latin1');
   }
 
-  private run(commands: readonly Command[]): number {
-    const { machine, writer, replies } = this;
+  /** Like ask(), but returns an error reply instead of throwing. */
+  attempt(command: Command): string {
+    this.run([command], this.repliesOrErrors);
+    return this.repliesOrErrors.take()!.toString('latin1');
+  }
+
+  private run(commands: readonly Command[], replies = this.replies): number {
+    const { machine, writer } = this;
     writer.begin();
     for (const words of commands) {
       const args = new Args();
