@@ -184,6 +184,6 @@ function nodesOf(shard: Shard): readonly ShardNodeStatus[] {
 function differences(lists: readonly SettingPairs[]): readonly string[] {
   const all = lists.map((users) => new Map(users));
   const names = new Set(lists.flat().map(([name]) => name));
-  // A shard at an older level leaves out the settings that it doesn't have.
+  // A shard omits newer settings while they have their defaults, but 0.13.0 reports an empty one.
   return [...names].filter((name) => new Set(all.map((each) => each.get(name) ?? '')).size > 1);
 }

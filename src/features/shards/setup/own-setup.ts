@@ -1,9 +1,9 @@
 /** Summarizes this shard's functions and settings, so that shards can detect when theirs differ. */
 import { createHash } from 'node:crypto';
 import type { SettingPairs } from '../../../group/group.js';
-import { commandLimits, evictableQueues, sharedValue } from '../../../group/shared-values.js';
-import { Level } from '../../../levels.js';
+import { commandLimits, sharedValue } from '../../../group/shared-values.js';
 import type { Server } from '../../../server/server.js';
+import { settingsTable } from '../../../settings/settings-table.js';
 import { commonSettings, comparable } from '../../../settings/shard-settings.js';
 
 /** Shards send this to each other as JSON, so its fields must not be renamed. */
@@ -16,6 +16,20 @@ export interface Setup {
 }
 
 export type SetupParts = Pick<Server, 'group' | 'sharedSettings' | 'settings'>;
+
+/**
+ * The settings that all releases report. Never add to this list. A later setting is only reported
+ * once it differs from its default, because a release that doesn't know it would see a difference.
+ */
+const alwaysReported: ReadonlySet<string> = new Set([
+  'databases',
+  'default-ttl',
+  'keep-prefixes',
+  'max-ttl',
+  'maxmemory-policy',
+  'notify-keyspace-events',
+]);
+const defaults = new Map(settingsTable.map((setting) => [setting.name, setting.default]));
 
 const digestOf = (text: string) => createHash('sha256').update(text).digest('hex').slice(0, 32);
 /** A cache of digests. It can't go stale, because a library is replaced rather than modified. */
@@ -30,13 +44,12 @@ function commonSetup({ group, sharedSettings, settings }: SetupParts): Setup {
     (settings.isClusterWide(name) ? sharedValue(sharedSettings, name) : null) ??
     settings.redisValue(name) ??
     '';
-  // The `evictable-queues` setting lists the keys that may be evicted even though clients have
-  // blocked on them. Release 0.12.0 doesn't know it, and would report it as a difference. So omit
-  // it while it is empty and the cluster's level is too low to support it.
-  const isKnown = (name: string) =>
-    name !== evictableQueues || group.level >= Level.evictableQueues || inForce(name) !== '';
+  const isReported = (name: string) =>
+    alwaysReported.has(name) || inForce(name) !== defaults.get(name);
   return {
-    settings: commonSettings.filter(isKnown).map((name) => [name, comparable(name, inForce(name))]),
+    settings: commonSettings
+      .filter(isReported)
+      .map((name) => [name, comparable(name, inForce(name))]),
     libraries: group.state.scripts.store.allLibraries.map((library) => {
       if (!libraryDigests.has(library)) libraryDigests.set(library, digestOf(library.source));
       return [library.name, libraryDigests.get(library)!];
@@ -52,14 +65,7 @@ export function ownLimits({ sharedSettings }: Pick<Server, 'sharedSettings'>): S
   return commandLimits.map((name) => [name, sharedSettings.clusterSetting(name) ?? '0']);
 }
 
-/**
- * Returns a digest of the setup. It omits the limits and an empty `evictable-queues`, so that it
- * matches the digests of older releases.
- */
+/** Returns a digest of the setup. It omits the limits, as older releases' digests do. */
 export function setupDigest(parts: SetupParts): string {
-  const setup = commonSetup(parts);
-  const settings = setup.settings.filter(
-    ([name, value]) => name !== evictableQueues || value !== '',
-  );
-  return digestOf(JSON.stringify({ ...setup, settings }));
+  return digestOf(JSON.stringify(commonSetup(parts)));
 }

@@ -107,6 +107,21 @@ it('a setting that an older shard lacks is no difference while it is empty', asy
   expect(await remarks(b)).toEqual([]);
 });
 
+it('a shard only reports a setting that 0.12.0 lacks once it is set', async () => {
+  const [a, b] = await startShards(2, one);
+  expect(ownSetup(a.leader.server).settings.map(([name]) => name)).toEqual([
+    'databases',
+    'default-ttl',
+    'keep-prefixes',
+    'max-ttl',
+    'maxmemory-policy',
+    'notify-keyspace-events',
+  ]);
+  await b.leader.command('CONFIG', 'SET', 'evictable-queues', 'reply:*');
+  expect((await shardStatus(nodesOf(a))).differentSettings).toEqual(['evictable-queues']);
+  expect(await differingShards(a)).toBe(1);
+});
+
 it('a new shard gets the loaded scripts, and a warning if it has no maxmemory', {
   tags: 'release',
 }, async () => {
