@@ -36,6 +36,7 @@ import type { LocalSpec, Outcome } from './local-spec.js';
 import type { UsageMeter } from './metrics/usage.js';
 import { alreadyOnce, attemptFault, noWrite, onlyExec, splitOnce } from './once.js';
 import type { HeldPublishers } from './pushes/held-publishers.js';
+import type { HeldSubscribers } from './pushes/held-subscribers.js';
 import type { Monitors } from './pushes/monitors.js';
 
 /** The parts of the server that the dispatcher uses. */
@@ -47,6 +48,7 @@ export interface DispatcherParts {
   readonly live: LiveSettings;
   readonly acl: Acl;
   readonly publishers: Pick<HeldPublishers, 'holds'>;
+  readonly subscribers: Pick<HeldSubscribers, 'holds'>;
   readonly largeWrites: Pick<LargeWrites, 'holds' | 'submitted'>;
   readonly usage: UsageMeter;
   readonly monitors: Monitors;
@@ -190,7 +192,7 @@ export class Dispatcher {
     // Backpressure: a client that isn't reading its replies must catch up before it gets more long
     // ones, unless its input buffer is full too (see RespConnection).
     if (client.isBehind && !hasShortReply(client, spec, args)) return 'unread';
-    return this.execute(client, spec, args);
+    return this.parts.subscribers.holds(client, spec, args) ?? this.execute(client, spec, args);
   }
 
   /** For EXEC, rechecks the queued commands, because the node's status may have changed. */
@@ -357,7 +359,8 @@ export class Dispatcher {
    * `hung-disk`, the wait has no time limit.
    */
   mayWait(client: Client, refusal: Refusal, hasNoTimeout = false): boolean {
-    if (!isTransient(refusal) || redirectsClient(refusal) || client.hasLeft) return false;
+    if (!isTransient(refusal) || redirectsClient(refusal)) return false;
+    if (client.hasLeft && !client.delayed.mayWait(refusal)) return false;
     const { clock, clientScheduler } = this.parts;
     const now = clock.monotonicMs();
     if (client.parkedUntilMs === 0) client.parkedUntilMs = now + limits.waitMsMax;

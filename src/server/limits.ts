@@ -27,6 +27,11 @@ export const serverLimits = {
    */
   connectionPendingMsMax: 50,
   /**
+   * A pipeline that hasn't advanced for longer than this stands still. If its client then leaves,
+   * it has probably given up. If the leader then changes, that was a failover, not a handover.
+   */
+  pipelineGapMsMax: 250,
+  /**
    * Limits on the messages that have queued up for a subscriber since its last turn, which apply
    * while the node can't keep up with all subscribers. Above the soft limit, its publishers wait.
    * Above the hard limit, messages that can't wait, such as keyspace notifications, are written out

@@ -45,6 +45,7 @@ import { ServerStats } from './metrics/stats.js';
 import { UsageMeter } from './metrics/usage.js';
 import { PeriodicChecks } from './periodic-checks.js';
 import { HeldPublishers } from './pushes/held-publishers.js';
+import { HeldSubscribers } from './pushes/held-subscribers.js';
 import { KeyEvents } from './pushes/key-events.js';
 import { KeyListeners } from './pushes/key-listeners.js';
 import { MissingWatches } from './pushes/missing-watches.js';
@@ -210,7 +211,7 @@ function createParts(options: ServerOptions) {
   const metrics = createMetrics(options, basics);
   const { stats, usage, budget } = metrics;
   const pushes = createPushes(options, basics, budget);
-  const { pubsub, publishers, monitors, tracking } = pushes;
+  const { pubsub, publishers, subscribers, monitors, tracking } = pushes;
   const pause = new ClientPause(clock, clientScheduler, report);
   const largeWrites = new LargeWrites(clock);
   // Tells clients to move to another node (CLIENT MAINT_NOTIFICATIONS).
@@ -237,6 +238,7 @@ function createParts(options: ServerOptions) {
     extensions,
     acl,
     publishers,
+    subscribers,
     largeWrites,
     usage,
     monitors,
@@ -265,6 +267,7 @@ function createParts(options: ServerOptions) {
     answerTimes: metrics.answerTimes,
     deliveries: basics.deliveries,
     publishers,
+    subscribers,
     largeWrites,
     activeClients: basics.activeClients,
     states: [
@@ -274,6 +277,7 @@ function createParts(options: ServerOptions) {
       maintenance,
       pubsub,
       publishers,
+      subscribers,
       largeWrites,
       monitors,
       tracking,
@@ -376,6 +380,8 @@ function createPushes(
   deliveries.onProgress = () => publishers.wakeSoon();
   const listeners = new KeyListeners(group);
   const peerMessages = new PeerMessages({ clock, pubsub });
+  const subscribers = new HeldSubscribers(peerMessages);
+  peerMessages.onProgress = () => subscribers.wake();
   const keyEvents = new KeyEvents({ pubsub, peerMessages, clock, live, listeners });
   // Installs the key listeners that `notify-keyspace-events` needs, now and when it changes.
   keyEvents.follow();
@@ -383,6 +389,7 @@ function createPushes(
   return {
     pubsub,
     publishers,
+    subscribers,
     peerMessages,
     /** Tells parts about the changes to keys that are applied here. */
     listeners,

@@ -174,9 +174,12 @@ function followState(
 }
 
 /** Closes the sharded Pub/Sub channels whose slots are no longer served here. */
-function closeForeignChannels({ pubsub, group }: Server): void {
+function closeForeignChannels({ pubsub, peerMessages, group }: Server): void {
   const { slots } = group.keyspace();
   for (const name of [...pubsub.names('shards')]) {
-    if (!slots.serves(Buffer.from(name, 'latin1'), 0, name.length)) pubsub.closeShardChannel(name);
+    if (slots.serves(Buffer.from(name, 'latin1'), 0, name.length)) continue;
+    // The subscribers must first get the channel's messages that are still queued here.
+    if (peerMessages.newest(name) > 0) peerMessages.drain();
+    pubsub.closeShardChannel(name);
   }
 }

@@ -28,6 +28,7 @@ import type { Faults } from '../faults.js';
 import { serverLimits } from '../limits.js';
 import type { LiveSettings, OutputLimit } from '../live-settings.js';
 import { AwaitedExec } from './awaited-exec.js';
+import { DelayedPipeline } from './delayed-pipeline.js';
 import type { Deliveries, Recipient } from './deliveries.js';
 import type { LargeWrites } from './large-writes.js';
 import type { ClientsBudget } from './memory/budget.js';
@@ -110,13 +111,18 @@ export interface Endpoints {
 
 /** The parts of the server that a client uses. */
 export interface ClientParts {
-  readonly clock: Pick<Clock, 'wallMs' | 'after' | 'nextIteration'>;
-  readonly group: Pick<Group, 'write' | 'read' | 'defer' | 'keyspace' | 'leader' | 'hooks'>;
+  readonly clock: Pick<Clock, 'wallMs' | 'monotonicMs' | 'after' | 'nextIteration'>;
+  readonly group: Pick<
+    Group,
+    'write' | 'read' | 'defer' | 'keyspace' | 'leader' | 'isLeader' | 'hooks'
+  >;
   readonly dispatcher: { dispatch(client: Client, args: Args): Stall | null };
   readonly clientScheduler: { flushSoon(client: Client): void };
   readonly deliveries: Pick<Deliveries, 'add'>;
   /** The clients whose PUBLISH is waiting for earlier messages to be delivered. */
   readonly publishers: { has(client: Client): boolean };
+  /** The clients whose change of subscriptions is waiting for the same reason. */
+  readonly subscribers: { has(client: Client): boolean };
   readonly largeWrites: Pick<LargeWrites, 'has' | 'answered'>;
   readonly usage: { usualMs(spec: SpecBase): number };
   /** Measures how long clients wait for replies. `forget` drops a client's current measurement. */
@@ -198,12 +204,13 @@ export class Client implements Origin, Subscriber, Recipient {
   /**
    * True if the client has closed its side of the connection. It may still wait for its replies
    * (printf ... | nc), but most clients have given up and send the command again elsewhere. So
-   * commands that cannot begin at once are never run.
+   * commands that cannot begin at once are never run, unless they were only `delayed`.
    */
   hasLeft = false;
   readonly replies: ReplyQueue;
   readonly memory: ClientMemory;
   readonly time: TimeBudget;
+  readonly delayed: DelayedPipeline;
   /** Arguments of the newest command. */
   private args = noArgs;
   private ending = false;
@@ -249,6 +256,7 @@ export class Client implements Origin, Subscriber, Recipient {
     }
     this.memory = new ClientMemory(parts.budget, this);
     this.time = new TimeBudget(parts.clock, this);
+    this.delayed = new DelayedPipeline(parts);
     this.session = new Session(parts.acl.openLogin, link.endsWithLogin === true);
   }
 
@@ -338,8 +346,9 @@ export class Client implements Origin, Subscriber, Recipient {
   /** Whether its next command is being held back so that other clients can be served. */
   get isWaitingForTurn(): boolean {
     if (this.time.isResting || (this.time.isBooked && this.pending > 0)) return true;
-    const { publishers, largeWrites } = this.parts;
-    return this.stall === 'wait' && (publishers.has(this) || largeWrites.has(this));
+    if (this.stall !== 'wait') return false;
+    const { publishers, subscribers, largeWrites } = this.parts;
+    return publishers.has(this) || subscribers.has(this) || largeWrites.has(this);
   }
 
   /** Whether the client accepts no more commands. */
@@ -405,6 +414,8 @@ export class Client implements Origin, Subscriber, Recipient {
   submit(spec: KeyspaceSpec | SessionReadSpec, args: Args): Refusal | null {
     const { group } = this.parts;
     const { session } = this;
+    if (this.hasLeft && this.delayed.isOvertaken() && spec.kind === 'write')
+      return 'changing-leader';
     // `caching` says whether CLIENT CACHING applies to the `next` operation or the `pending` one.
     const isCaching = session.caching === 'next';
     if (isCaching) session.caching = 'pending';
@@ -413,8 +424,10 @@ export class Client implements Origin, Subscriber, Recipient {
     if (this.pending === 0) this.time.clearBookings();
     const refusal =
       spec.kind === 'write' ? group.write(this, spec, args) : group.read(this, spec, args);
-    if (refusal === null) this.countPending(args.byteLength, spec);
-    else {
+    if (refusal === null) {
+      this.delayed.hasAdvanced = true;
+      this.countPending(args.byteLength, spec);
+    } else {
       if (isCaching) session.caching = 'next';
       this.awaited = null;
     }
@@ -503,6 +516,7 @@ export class Client implements Origin, Subscriber, Recipient {
    * first, so the connection accepts no more.
    */
   leaderLost(): void {
+    if (this.hasLeft) this.delayed.leaderLost();
     if (this.session.goesToLeader) this.finish();
   }
 
@@ -795,6 +809,7 @@ export class Client implements Origin, Subscriber, Recipient {
 
   /** Called when the client has closed its side of the connection and sends no more commands. */
   left(): void {
+    if (!this.hasLeft) this.delayed.clientLeft({ isParked: this.parkedUntilMs !== 0 });
     this.hasLeft = true;
     this.session.blocked?.hurry();
     if (this.stall === 'wait') this.resume();

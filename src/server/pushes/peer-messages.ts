@@ -19,6 +19,8 @@ export interface PeerMessagesParts {
 
 interface Queued {
   readonly message: PublishedMessage;
+  /** Messages are numbered from 1 in the order of their arrival, across all senders. */
+  readonly number: number;
   next: Queued | null;
 }
 
@@ -27,6 +29,8 @@ interface Queue {
   first: Queued;
   last: Queued;
   bytes: number;
+  /** The number of each channel's newest message. */
+  readonly newest: Map<string, number>;
   /** The monotonic time at which the queue was created, or its last message was delivered. */
   movedMs: number;
 }
@@ -34,6 +38,9 @@ interface Queue {
 export class PeerMessages {
   /** The size of all queues. */
   bytes = 0;
+  /** Called after each turn. */
+  onProgress: () => void = () => {};
+  private lastNumber = 0;
   /** By sender, in the order in which they are served. */
   private readonly queues = new Map<string, Queue>();
   private spentMs = 0;
@@ -45,6 +52,22 @@ export class PeerMessages {
   /** Returns the size of one sender's queue. */
   bytesFrom(sender: string): number {
     return this.queues.get(sender)?.bytes ?? 0;
+  }
+
+  /** Returns the number of the newest queued message, or 0. A null channel stands for all. */
+  newest(channel: string | null): number {
+    let found = 0;
+    for (const { last, newest } of this.queues.values()) {
+      found = Math.max(found, channel === null ? last.number : (newest.get(channel) ?? 0));
+    }
+    return found;
+  }
+
+  /** Returns the number of the oldest queued message, or infinity. */
+  oldest(): number {
+    let found = Number.POSITIVE_INFINITY;
+    for (const { first } of this.queues.values()) found = Math.min(found, first.number);
+    return found;
   }
 
   /** The payload only needs to stay valid during the call. */
@@ -103,11 +126,18 @@ export class PeerMessages {
   }
 
   private enqueue(sender: string, message: PublishedMessage): void {
-    const queued: Queued = { message, next: null };
+    const queued: Queued = { message, number: ++this.lastNumber, next: null };
     const movedMs = this.parts.clock.monotonicMs();
-    const queue = this.queues.get(sender) ?? { first: queued, last: queued, bytes: 0, movedMs };
+    const queue = this.queues.get(sender) ?? {
+      first: queued,
+      last: queued,
+      bytes: 0,
+      newest: new Map(),
+      movedMs,
+    };
     if (queue.last !== queued) queue.last.next = queued;
     queue.last = queued;
+    queue.newest.set(message.channel, queued.number);
     queue.bytes += messageCost(message);
     this.bytes += messageCost(message);
     this.queues.set(sender, queue);
@@ -119,7 +149,8 @@ export class PeerMessages {
 
   /** Takes a sender's oldest message, and moves the sender behind the others. */
   private shift(sender: string, queue: Queue): PublishedMessage {
-    const { message, next } = queue.first;
+    const { message, number, next } = queue.first;
+    if (queue.newest.get(message.channel) === number) queue.newest.delete(message.channel);
     queue.bytes -= messageCost(message);
     this.bytes -= messageCost(message);
     this.queues.delete(sender);
@@ -147,5 +178,6 @@ export class PeerMessages {
       this.deliver(this.shift(sender, queue));
     }
     if (!this.hasBudget || this.queues.size > 0) this.schedule();
+    this.onProgress();
   }
 }

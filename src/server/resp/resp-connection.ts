@@ -91,8 +91,6 @@ export class RespConnection implements ClientLink {
    * exceeded.
    */
   private overSoftSinceMs = 0;
-  /** True if the remaining input has had to wait while other clients took their turns. */
-  private wasPreempted = false;
   /** True if the socket has closed, but the remaining commands still run. */
   private isDisconnected = false;
   /** True if the connection ends with an error that the client must receive. */
@@ -138,7 +136,9 @@ export class RespConnection implements ClientLink {
     const { client } = this;
     if (this.isDisconnected || client.closed) return;
     this.notePreemption();
-    if (!this.wasPreempted || client.isEnding || client.stall === 'busy') return client.close();
+    if (!client.delayed.isActive || client.isEnding || client.stall === 'busy') {
+      return client.close();
+    }
     client.discardReplies();
     this.isDisconnected = true;
     client.left();
@@ -147,7 +147,7 @@ export class RespConnection implements ClientLink {
   private notePreemption(): void {
     const { client } = this;
     const hasCommands = this.inputBytes > 0 || client.stall !== null;
-    this.wasPreempted = hasCommands && (this.wasPreempted || client.isWaitingForTurn);
+    client.delayed.update(hasCommands && (client.delayed.isActive || client.isWaitingForTurn));
   }
 
   get certificateUser(): string | null {
@@ -264,12 +264,12 @@ export class RespConnection implements ClientLink {
    * still send input, because it may be writing a whole pipeline before it reads.
    */
   private adjustInput(): void {
-    const { memory, stall } = this.client;
+    const { memory, stall, delayed } = this.client;
     const bytes = this.held.byteLength;
     // Don't read ahead for a stalled client. For example, a PUBLISH may be waiting for slow
     // subscribers, and buffering more of that client's input would use memory that their messages
     // need.
-    const mayReadAhead = this.wasPreempted && stall === null && bytes < preemptedInputBytesMax;
+    const mayReadAhead = delayed.isActive && stall === null && bytes < preemptedInputBytesMax;
     // The backlog is the held input. reserveSpare() only reserves memory for it if there is plenty.
     let isFull: boolean;
     if (stall === 'unread') isFull = !this.hasInputRoom || !memory.reserveBacklog(bytes);

@@ -1,6 +1,6 @@
 /** A pipeline of slow commands must not keep other clients or the node's peers waiting. */
 import { once } from 'node:events';
-import { expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import {
   type Cluster,
   type Given,
@@ -193,4 +193,103 @@ it('after a reset, a pipeline ends at a blocking command and takes no job', asyn
     1,
     null,
   ]);
+});
+
+describe('a pipeline that waits for its turn when its client closes its side', () => {
+  const count = 300;
+
+  /** Pauses a node even if it is busy, when the end of its work would normally resume it. */
+  function pause(node: ScenarioNode): () => void {
+    const resume = vi.spyOn(node.sim, 'resume').mockImplementation(() => {});
+    node.pause();
+    return () => {
+      resume.mockRestore();
+      node.resume();
+    };
+  }
+
+  /** Returns once the first reply has arrived. */
+  async function begin(id: string, { endsAtOnce }: { endsAtOnce: boolean }) {
+    const cluster = await startCluster({ set: { 'election-timeout-ms': 1000 } });
+    const node = cluster.node(id);
+    slowDown(node, 'zincrby', 2);
+    const client = await node.connect();
+    client.socket.write('ZINCRBY scores 1 a\r\n'.repeat(count));
+    if (endsAtOnce) client.socket.end();
+    await once(client.socket, 'data');
+    const [served] = node.server.clients.values();
+    const errors = async () => (await client.rest()).match(/^-\w+/gm) ?? [];
+    const score = async () => Number(await cluster.leader.command('ZSCORE', 'scores', 'a'));
+    return { cluster, node, client, served: served!, errors, score };
+  }
+
+  it.each(['n1', 'n2'])('runs on %s although the leader pauses briefly', async (id) => {
+    const { cluster, errors, score } = await begin(id, { endsAtOnce: true });
+    const resume = pause(cluster.leader);
+    await pass(700);
+    resume();
+    expect([await errors(), await score()]).toEqual([[], count]);
+  });
+
+  it('runs although the leader hands over its role', async () => {
+    const { cluster, errors, score } = await begin('n1', { endsAtOnce: true });
+    await cluster.changeLeader();
+    expect([await errors(), await score()]).toEqual([[], count]);
+  });
+
+  it('waits no longer than other commands', async () => {
+    const { node, errors } = await begin('n1', { endsAtOnce: true });
+    node.parts.holds.hold();
+    const startMs = now();
+    expect(await errors()).toContain('-TRYAGAIN');
+    expect(now() - startMs).toBeLessThan(2000);
+  });
+
+  it('does not wait if the client only gives up during the pause', async () => {
+    const { node, client, served, score } = await begin('n1', { endsAtOnce: false });
+    const resume = pause(node);
+    const accepted = served.commands;
+    await pass(600);
+    client.socket.end();
+    await pass(100);
+    node.parts.holds.hold();
+    resume();
+    await pass(500);
+    node.parts.holds.release();
+    await client.rest();
+    expect(await score()).toBe(accepted);
+  });
+
+  it.each([
+    ['n1', true],
+    ['n1', false],
+    ['n2', true],
+    ['n2', false],
+  ])('does not run on %s after a failover (closed at once: %s)', async (id, endsAtOnce) => {
+    const { cluster, client, served, score } = await begin(id, { endsAtOnce });
+    const old = cluster.leader;
+    const resume = pause(old);
+    await pass(600);
+    const accepted = served.commands;
+    if (!endsAtOnce) client.socket.end();
+    await pass(4000);
+    resume();
+    await client.rest();
+    await until(() => !old.group.isLeader);
+    await cluster.ready();
+    expect(await score()).toBeLessThanOrEqual(accepted);
+    expect(accepted).toBeLessThan(count);
+  });
+
+  it('does not run when a follower that was cut off returns', async () => {
+    const { cluster, node, client, served, score } = await begin('n2', { endsAtOnce: true });
+    cluster.isolate(node);
+    await pass(100);
+    const accepted = served.commands;
+    await until(() => node.group.leader() === null);
+    await pass(300);
+    cluster.heal();
+    await client.rest();
+    expect(await score()).toBeLessThanOrEqual(accepted);
+  });
 });

@@ -12,6 +12,7 @@ import {
   startNode,
   until,
 } from '../../harness/scenario/index.js';
+import { moveSlots, startShards } from '../../harness/scenario/shards.js';
 import { startMixed } from '../../harness/scenario/situations.js';
 
 /** Subscribes with RESP3. Each write to the client advances the node's clock by `writeMs`. */
@@ -195,4 +196,89 @@ it('a stopping node delivers the messages that it has queued', async () => {
   await follower.stop();
   await pass(100);
   expect(numbersOf(subscriber)).toEqual(range(1000));
+});
+
+/** Queues three messages for a listener behind a broadcast that takes a second to deliver. */
+async function queueBehindBroadcast(subscription: string, publish = 'PUBLISH') {
+  const { follower, subscriber, publisher } = await queueOnFollower(10);
+  const listener = await follower.connect();
+  await listener.call('HELLO', 3);
+  listener.socket.write(`${subscription}\r\n`);
+  await listener.call('PING');
+  await pass(100);
+  listener.pushes.length = 0;
+  const progress = range(3).map((at) => [publish, 'job', at]);
+  await publisher.pipeline([...messages(200, 10), ...progress]);
+  await publisher.call('SET', 'result', 'done');
+  await follower.command('GET', 'result');
+  expect(listener.pushes).toEqual([]);
+  return { follower, subscriber, publisher, listener };
+}
+
+const kindsOf = ({ pushes }: Client) => pushes.map((push) => (push as string[])[0]);
+
+it.each([
+  ['SUBSCRIBE job', 'UNSUBSCRIBE job', 'message'],
+  ['SUBSCRIBE job', 'UNSUBSCRIBE', 'message'],
+  ['SUBSCRIBE job', 'GET result\r\nUNSUBSCRIBE job', 'message'],
+  ['SUBSCRIBE job', 'RESET', 'message'],
+  ['SUBSCRIBE job', 'QUIT', 'message'],
+  ['SUBSCRIBE job', 'MULTI\r\nUNSUBSCRIBE job\r\nEXEC', 'message'],
+  ['SUBSCRIBE job', 'MULTI\r\nUNSUBSCRIBE\r\nSET k v\r\nEXEC', 'message'],
+  ['PSUBSCRIBE j*', 'PUNSUBSCRIBE j*', 'pmessage'],
+  ['SSUBSCRIBE job', 'SUNSUBSCRIBE', 'smessage'],
+])('after %j, queued messages arrive before %j takes effect', async (begin, end, kind) => {
+  const publish = kind === 'smessage' ? 'SPUBLISH' : 'PUBLISH';
+  const { follower, listener } = await queueBehindBroadcast(begin, publish);
+  let text = '';
+  listener.socket.on('data', (bytes) => {
+    text += bytes;
+  });
+  listener.socket.write(`${end}\r\n`);
+  await until(() => follower.server.peerMessages.bytes === 0);
+  await pass(100);
+  expect(text.split(`\n${kind}\r\n`).length - 1).toBe(3);
+  expect(follower.server.pubsub.countHere({ kind: 'channel', channel: 'job' })).toBe(0);
+  expect(follower.server.pubsub.nameCount('shards')).toBe(0);
+});
+
+it.each(['SUBSCRIBE job', 'PSUBSCRIBE j*'])("%s doesn't get earlier messages", async (command) => {
+  const { follower } = await queueBehindBroadcast('SUBSCRIBE job');
+  const late = await follower.connect();
+  await late.call('HELLO', 3);
+  late.socket.write(`${command}\r\n`);
+  await until(() => follower.server.peerMessages.bytes === 0);
+  await late.call('PING');
+  expect(kindsOf(late)).toEqual([command.split(' ')[0]!.toLowerCase()]);
+});
+
+it("a waiting UNSUBSCRIBE doesn't delay other clients, or wait for later messages", async () => {
+  const { follower, publisher, listener } = await queueBehindBroadcast('SUBSCRIBE job');
+  listener.socket.write('UNSUBSCRIBE job\r\n');
+  const startMs = now();
+  await subscribe(follower, 'unrelated');
+  await follower.command('SET', 'k', 'v');
+  expect(now() - startMs).toBeLessThan(250);
+  expect(listener.pushes).toEqual([]);
+  await publisher.pipeline([...messages(200, 10), ['PUBLISH', 'job', 'later']]);
+  await until(() => kindsOf(listener).includes('unsubscribe'));
+  expect(numbersOf(listener).slice(0, -1)).toEqual(range(3));
+  expect(follower.server.peerMessages.bytes).toBeGreaterThan(0);
+});
+
+it("a shard channel's queued messages arrive before its slot's migration closes it", async () => {
+  const [a, b] = await startShards(2, { nodes: 1 });
+  const listener = await a.leader.connect();
+  await listener.call('HELLO', 3);
+  listener.socket.write('SSUBSCRIBE k\r\n');
+  await listener.call('PING');
+  const { peerMessages, pubsub } = a.leader.server;
+  // A backed-up subscriber only gets one message per second.
+  pubsub.isBackedUp = () => true;
+  for (const at of range(100)) {
+    peerMessages.receive('n2', { kind: 'shard', channel: 'k', payload: Buffer.from(`${at}`) });
+  }
+  await moveSlots(a, b, [7629, 7629]);
+  await until(() => kindsOf(listener).includes('sunsubscribe'));
+  expect(numbersOf(listener).slice(1, -1)).toEqual(range(100));
 });
