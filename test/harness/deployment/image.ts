@@ -10,3 +10,10 @@ export function imageVariables(): Record<string, string> {
   const [, lines = ''] = /^ENV ((?:.*\\\n)*.*)$/m.exec(dockerfile) ?? [];
   return Object.fromEntries(lines.split(/\s*\\?\s+/).map((each) => each.split('=')));
 }
+
+/** Returns the program and arguments of the image's health check. */
+export function imageHealthCheck(): string[] {
+  const [, command = ''] =
+    /^HEALTHCHECK .* CMD (.*)$/m.exec(dockerfile.replaceAll('\\\n', '')) ?? [];
+  return JSON.parse(command);
+}

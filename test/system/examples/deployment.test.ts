@@ -3,13 +3,8 @@
  * run as processes. Containers and systemd themselves do not run here.
  */
 
-import { spawn, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
+import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import type { ServerResponse } from 'node:http';
-import http from 'node:http';
-import https from 'node:https';
-import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -19,7 +14,6 @@ import { nodeConfig } from '../../../src/settings/node-config.js';
 import { readEnvironment } from '../../../src/settings/sources.js';
 import { imageVariables } from '../../harness/deployment/image.js';
 import { needs } from '../../harness/processes/tools.js';
-import { makeAuthority } from '../../net/certificates.js';
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));
 const examples = path.join(root, 'examples');
@@ -93,20 +87,4 @@ describe('containers', () => {
       expect(config.initialCluster).toHaveLength(Object.keys(services).length);
     }
   });
-});
-
-it.each(['http', 'https'])('a container finds out whether its node answers %s', async (scheme) => {
-  const { cert, key } = await (await makeAuthority()).issue();
-  const answer = (_: unknown, response: ServerResponse) => response.end();
-  const server =
-    scheme === 'http' ? http.createServer(answer) : https.createServer({ cert, key }, answer);
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  const { port } = server.address() as AddressInfo;
-  const [, command = ''] = /^ +CMD (\[.*\])$/m.exec(read('docker/Dockerfile')) ?? [];
-  const [, ...words] = JSON.parse(command.replace(':8001', `:${port}`)) as string[];
-  const env = { ...process.env, TGCACHE_HTTP_TLS: scheme === 'https' ? 'yes' : 'no' };
-  const exitCode = async () => (await once(spawn(process.execPath, words, { env }), 'exit'))[0];
-  expect(await exitCode()).toBe(0);
-  await new Promise((resolve) => server.close(resolve));
-  expect(await exitCode()).toBe(1);
 });

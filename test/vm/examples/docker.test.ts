@@ -1,6 +1,8 @@
 /** Runs the Docker README's commands against a real engine. */
+
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { blocksOf, TypedPage } from '../../docs/typed-page.js';
+import { imageHealthCheck } from '../../harness/deployment/image.js';
 import { firstStage, startDocker } from '../../harness/vm/engine.js';
 import { reportFailures } from '../../harness/vm/failures.js';
 import { eventually, Guest } from '../../harness/vm/guest.js';
@@ -142,6 +144,10 @@ it.each([
   await guest.run(`${prepare}; docker run --detach --name alone ${alone} ${options} tgcache-n1`);
   await guest.until('docker exec alone redis-cli -e -p 7001 set key value');
   await guest.until("docker inspect --format '{{.State.Health.Status}}' alone | grep -x healthy");
+  const check = await guest.run(
+    "docker inspect --format '{{json .Config.Healthcheck.Test}}' alone",
+  );
+  expect(JSON.parse(check)).toEqual(['CMD', ...imageHealthCheck()]);
   await guest.run('docker rm --force --volumes alone');
 });
 
