@@ -9,6 +9,7 @@
  */
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { assert, assertFollows } from '../errors.js';
 import { limits } from '../limits.js';
 import type { Entry, LogIndex } from '../raft/types.js';
 import { diskSpace } from './files.js';
@@ -48,6 +49,9 @@ const flushedBatches = 4;
  */
 const slack = 5 / 4;
 
+/** `draining` lasts from the end of `holding` until the file has its normal length again. */
+type Mode = 'normal' | 'holding' | 'draining';
+
 export class JournalMover {
   private readonly journal: Journal;
   /** The newest entries, kept in memory so that a move needn't read them back from the journal. */
@@ -65,8 +69,7 @@ export class JournalMover {
   private load = new WriteLoad(false);
   private periodTimer: NodeJS.Timeout | null = null;
   private checkingSpace: Promise<void> | null = null;
-  /** `draining` lasts from the end of `holding` until the file has its normal length again. */
-  private mode: 'normal' | 'holding' | 'draining' = 'normal';
+  private mode: Mode = 'normal';
   /** The length that the disk had space for at the last check. */
   private lengthMax = 0;
   private isRunning = false;
@@ -86,7 +89,7 @@ export class JournalMover {
   /** Moves what the last process left behind, or holds it for now if that would delay the start. */
   async start(): Promise<void> {
     if (this.journal.size.isHeld) {
-      this.mode = 'holding';
+      this.enter('holding');
       // Assume that the load is heavy until it has been measured.
       this.load = new WriteLoad(true);
     } else while (this.options.isBuffer && !this.beginsTooLong && (await this.move()));
@@ -129,18 +132,16 @@ export class JournalMover {
   keepRoom(): void {
     if (!this.isRunning || this.options.hasFailed()) return;
     this.watchLoad();
-    if (this.mode === 'normal' && this.journal.size.isHeld) this.mode = 'draining';
+    if (this.mode === 'normal' && this.journal.size.isHeld) this.enter('draining');
     if (this.mode === 'draining') this.returnSpace();
     if (this.options.isBuffer && this.mode !== 'holding') this.watchDelay();
     if (this.makingRoom !== null) return;
     const made = this.nextWork();
     if (made === null) return;
     // The next write reports the error.
-    this.makingRoom = made
-      .catch(() => {})
-      .then(() => {
-        this.makingRoom = null;
-      });
+    this.makingRoom = made.catch(this.options.fail).then(() => {
+      this.makingRoom = null;
+    });
   }
 
   /** Takes one step towards space for these entries. No append may be in progress. */
@@ -175,9 +176,7 @@ export class JournalMover {
   private nextWork(): Promise<void> | null {
     const { journal } = this;
     if (this.mode === 'holding' && this.shouldExtend) {
-      return journal.size.hold(
-        Math.min(this.lengthMax, this.wantedLength + storageLimits.holdStepBytes),
-      );
+      return this.hold(Math.min(this.lengthMax, this.wantedLength + storageLimits.holdStepBytes));
     }
     if (this.mode !== 'normal' || this.options.isBuffer) {
       return this.isMoveDue() ? this.moveWhile(() => this.isMoveDue()) : null;
@@ -189,6 +188,12 @@ export class JournalMover {
     return this.moveWhile(
       () => this.mode === 'normal' && journal.usedShare > growsFrom && !journal.beginsLong,
     );
+  }
+
+  private hold(bytes: number): Promise<void> {
+    assert(this.mode === 'holding', 'the journal is extended for a backlog that should drain');
+    assert(bytes <= storageLimits.heldJournalBytesMax, 'the journal is extended beyond its limit');
+    return this.journal.size.hold(bytes);
   }
 
   private get wantedLength(): number {
@@ -257,12 +262,16 @@ export class JournalMover {
       const from = log.last + 1;
       const recent = this.recent.take(from, this.moveBytes);
       if (recent !== null) this.borrowedFrom = from;
+      const isWaiting = from <= (this.journal.last ?? 0) && this.journal.isDurableThrough(from);
       const entries = recent ?? (await this.readBack(from));
+      assert(entries !== null || !isWaiting, "the journal doesn't continue where LevelDB ends");
       if (entries === null) return false;
+      assert(this.journal.isDurableThrough(entries.at(-1)!.index), 'an entry moves too early');
       // Less than a batch isn't worth its own table.
       const bytes = entries.reduce((sum, { data }) => sum + data.length, 0);
       if (mayFlush() && bytes > storageLimits.journalMoveBytes) await log.addFlushed(entries);
       else await log.add(entries);
+      assertFollows(from + entries.length, log.last);
       this.borrowedFrom = Number.POSITIVE_INFINITY;
       this.journal.release(log.last);
       return true;
@@ -279,6 +288,12 @@ export class JournalMover {
   }
 
   // The methods below switch between the modes.
+
+  private enter(mode: Mode): void {
+    const { isExtended, isHeld } = this.journal.size;
+    assert(mode !== 'normal' || !(isExtended || isHeld), 'a drain ends with an extended journal');
+    this.mode = mode;
+  }
 
   private watchLoad(): void {
     const isIdle = this.load.isIdle && this.mode === 'normal' && this.makingRoom === null;
@@ -316,12 +331,12 @@ export class JournalMover {
     this.lengthMax = Math.min(heldJournalBytesMax, journal.size.capacity + borrowable);
     const isWorthwhile = this.load.isHeavy && borrowable >= holdStepBytes;
     if (this.mode !== 'holding') {
-      if (isWorthwhile && journal.size.borrowedBytes <= borrowable) this.mode = 'holding';
+      if (isWorthwhile && journal.size.borrowedBytes <= borrowable) this.enter('holding');
       return;
     }
     const mayStay = isWorthwhile && journal.size.borrowedBytes <= borrowable * slack;
     if (mayStay || !this.mayDrain(space)) return;
-    this.mode = 'draining';
+    this.enter('draining');
     // Make the extension permanent, as far as the layout lets the ring grow.
     if (!this.load.isHeavy) journal.size.keepGrowth();
   }
@@ -339,8 +354,9 @@ export class JournalMover {
   private returnSpace(): void {
     const { journal } = this;
     if (journal.keptBytes > journal.size.capacity * growsFrom) return;
+    assert(this.mode === 'draining' || !this.isRunning, 'the journal shrinks while it is holding');
     journal.size.endHold();
     this.backlogMemory = null;
-    if (!journal.size.isExtended) this.mode = 'normal';
+    if (!journal.size.isExtended) this.enter('normal');
   }
 }

@@ -5,7 +5,8 @@
  * temporary: the ring continues beyond `capacity`, either for one large record or to hold a backlog
  * under heavy load, and the file is shortened again afterwards.
  */
-import { writeFailed } from '../errors.js';
+import { assert, writeFailed } from '../errors.js';
+import type { LogIndex } from '../raft/types.js';
 import { lengthOf, shorten } from './files.js';
 import { hasSpaceFor, lengthen } from './journal-file.js';
 import { blockBytes, endOf, type JournalRecord } from './journal-record.js';
@@ -18,6 +19,12 @@ export interface JournalOptions {
   /** The length up to which the ring may grow. */
   readonly capacityMax: number;
   readonly fsync: boolean;
+  /** The last entry that is durable outside the journal. No later one may be released. */
+  readonly storedThrough?: () => LogIndex;
+}
+
+interface ReleasableRecord extends JournalRecord {
+  readonly released: boolean;
 }
 
 /** The pause between two steps when the file grows. */
@@ -37,7 +44,10 @@ export class JournalSize {
   private extended = 0;
   /** The end of the last block that has been written beyond `capacity`, or 0. */
   private reached: number;
+  /** If any kept record lies beyond `capacity`, this is the newest of them. */
+  private lastBeyond: ReleasableRecord | null = null;
   private mayGrow = true;
+  private isGrowing = false;
   private isShortening = false;
   private shortening: Promise<void> = Promise.resolve();
   private growing: Promise<void> = Promise.resolve();
@@ -88,20 +98,38 @@ export class JournalSize {
     const { capacity, options } = this;
     // Once the ring has reached `capacityMax`, it can hold many large records without an extension,
     // so a record only counts as long if it exceeds a quarter of the ring.
-    const isGrowing = capacity < options.capacityMax;
+    const isBelowMax = capacity < options.capacityMax;
     // `journalMoveBytes` is the size of one batch that moves to LevelDB.
-    const most = isGrowing ? 0 : Math.max(capacity / 4, storageLimits.journalMoveBytes);
+    const most = isBelowMax ? 0 : Math.max(capacity / 4, storageLimits.journalMoveBytes);
     return bytes > Math.max(most, storageLimits.journalMoveBytes / 2);
   }
 
-  /** Call it with the end of each new record. */
-  written(end: number): void {
-    if (end > this.capacity) this.reached = Math.max(this.reached, end);
+  /** Call it before each new record is written. */
+  written(record: ReleasableRecord): void {
+    const end = endOf(record);
+    assert(this.isAccepted, 'the journal is written before the log has passed its checks');
+    assert(record.at % blockBytes === 0, "a record doesn't begin at a block");
+    assert(end <= this.length, 'a record ends beyond the ring');
+    if (end <= this.capacity) return;
+    assert(this.isExtended && !this.isResizing, 'a record lies where the file is being resized');
+    this.reached = Math.max(this.reached, end);
+    this.lastBeyond = record;
   }
 
-  /** Call it with the end of each record that recovery finds. */
-  recovered(end: number): void {
-    if (this.isExtended) this.extend(end);
+  /** Call it with each record that recovery finds. */
+  recovered(record: ReleasableRecord): void {
+    if (!this.isExtended) return;
+    this.extend(endOf(record));
+    if (endOf(record) > this.capacity) this.lastBeyond = record;
+  }
+
+  /** Call it with the newest record that a truncation has left. */
+  truncated(newest: ReleasableRecord | null): void {
+    if (this.lastBeyond?.released === true) this.lastBeyond = newest;
+  }
+
+  private get isResizing(): boolean {
+    return this.isGrowing || this.isShortening;
   }
 
   /**
@@ -109,6 +137,7 @@ export class JournalSize {
    * records are written there.
    */
   extend(bytes: number): void {
+    assert(!this.isResizing, 'the ring is extended while the file is being resized');
     this.extended = Math.max(this.extended, bytes);
     this.isExtended = true;
   }
@@ -158,6 +187,18 @@ export class JournalSize {
     if (this.kept.some(({ bytes }) => this.isLong(bytes))) return;
     this.extended = 0;
     if (this.kept.some((record) => endOf(record) > this.capacity)) return;
+    this.startShortening();
+  }
+
+  private startShortening(): void {
+    const { lastBeyond } = this;
+    assert(this.isAccepted, 'the file is shortened before the log has passed its checks');
+    assert(!this.isResizing, 'the file is resized twice at once');
+    assert(!this.isHeld && this.extended === 0, 'the file is shortened under an extended ring');
+    assert(
+      lastBeyond === null || lastBeyond.released || endOf(lastBeyond) <= this.capacity,
+      'shortening the file would cut off a kept record',
+    );
     this.isExtended = false;
     this.shortening = this.shortenFile();
   }
@@ -185,6 +226,7 @@ export class JournalSize {
    * then on. Call it again only after the previous call has resolved.
    */
   grow(): Promise<void> {
+    assert(!this.isResizing && !this.isExtended, 'the ring grows while its length is temporary');
     this.growing = this.growTwofold();
     return this.growing;
   }
@@ -192,6 +234,7 @@ export class JournalSize {
   private async growTwofold(): Promise<void> {
     const { file, fsync, capacityMax } = this.options;
     const capacity = Math.min(capacityMax, 2 * this.capacity);
+    this.isGrowing = true;
     try {
       if (!(await hasSpaceFor(file, capacity - this.capacity))) this.mayGrow = false;
       if (!this.mayGrow) return;
@@ -201,6 +244,8 @@ export class JournalSize {
       this.mayGrow = false;
       // If this fails, the file only stays longer than the ring.
       await shorten(file, this.capacity).catch(() => {});
+    } finally {
+      this.isGrowing = false;
     }
   }
 

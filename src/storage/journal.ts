@@ -9,7 +9,8 @@
  */
 import { closeSync, constants, fdatasync, openSync, writev } from 'node:fs';
 import { decodeEntry, encodeEntry } from '../codec/log-record.js';
-import { assert, readFailed, TgError, writeFailed } from '../errors.js';
+import { assert, assertFollows, readFailed, TgError, writeFailed } from '../errors.js';
+import { limits } from '../limits.js';
 import type { Entry, LogIndex } from '../raft/types.js';
 import { FileBytes, lengthOf, readAt, withoutFirst } from './files.js';
 import { fileMode } from './journal-file.js';
@@ -69,6 +70,8 @@ export class Journal {
   keptBytes = 0;
   private readonly writes: Write[] = [];
   private failed: TgError | null = null;
+  /** The first entry whose write has failed. */
+  private failedFrom: LogIndex = Number.POSITIVE_INFINITY;
   readonly size: JournalSize;
 
   private constructor(
@@ -106,11 +109,12 @@ export class Journal {
     const found: EntrySpan[] = [];
     let through = last;
     for (const { spans, ...record } of await this.recordsAfter(generations, last)) {
-      this.kept.push({ ...record, durable: true, released: false });
+      const kept = { ...record, durable: true, released: false };
+      this.kept.push(kept);
       this.keptBytes += record.bytes;
       this.head = endOf(record);
       // Keep the ring extended as far as the recovered records reach.
-      this.size.recovered(this.head);
+      this.size.recovered(kept);
       for (const span of spans) found.push(...within(span, through, record.lastIndex));
       through = record.lastIndex;
     }
@@ -133,6 +137,11 @@ export class Journal {
   /** The last entry in the journal, or null if it is empty. */
   get last(): LogIndex | null {
     return this.kept[this.kept.length - 1]?.lastIndex ?? null;
+  }
+
+  /** Whether no write with this entry or an earlier one is in progress or has failed. */
+  isDurableThrough(index: LogIndex): boolean {
+    return index < (this.writes[0]?.record.firstIndex ?? this.failedFrom);
   }
 
   get usedBytes(): number {
@@ -167,6 +176,24 @@ export class Journal {
     return [...older, { salt, through: Number.MAX_SAFE_INTEGER }];
   }
 
+  /**
+   * Call this before new generations are stored. From then on, they alone decide which records a
+   * start finds, so a mistake in them couldn't be undone.
+   */
+  assertMayBegin(generations: readonly Generation[], through: LogIndex): void {
+    assert(this.writes.length === 0, 'a generation is stored during a write');
+    const { salt } = generations.at(-1)!;
+    const oldSalt = this.generations.at(-1)?.salt;
+    assert(oldSalt === undefined || Buffer.compare(salt, oldSalt) !== 0, 'a salt is used again');
+    const [oldest] = this.kept;
+    if (oldest === undefined || oldest.firstIndex > through) return;
+    assert(generations[0]!.salt === oldest.salt, "a kept record's generation is dropped");
+    assert(
+      generations.at(-2)?.through === Math.min(through, this.last!),
+      "the older generations don't end where the log is cut",
+    );
+  }
+
   /** Applies generations that are already durable. Entries that they do not include are dropped. */
   begin(generations: readonly Generation[], through: LogIndex): void {
     assert(this.writes.length === 0, 'the journal restarts during a write');
@@ -176,9 +203,11 @@ export class Journal {
     }
     const last = this.kept[this.kept.length - 1];
     if (last !== undefined) last.lastIndex = Math.min(last.lastIndex, through);
+    this.size.truncated(last ?? null);
   }
 
   private drop(record: Kept): void {
+    assert(record.durable, 'a record is released while it is being written');
     record.released = true;
     this.keptBytes -= record.bytes;
   }
@@ -244,10 +273,16 @@ export class Journal {
     const firstIndex = entries[0]!.index;
     const lastIndex = entries[entries.length - 1]!.index;
     const record = { at, bytes, firstIndex, lastIndex, salt, durable: false, released: false };
+    assertFollows(firstIndex, this.last ?? firstIndex - 1);
+    assert(lastIndex - firstIndex + 1 === entries.length, "a record's indexes aren't contiguous");
+    assert(lastIndex <= generation.through, 'a record is written to a generation that has ended');
+    // Recovery relies on this bound to tell an interrupted write from a lost one.
+    assert(this.writes.length < limits.logWritesMax, 'too many journal writes are in progress');
+    assert(this.isClear(record), 'a write would overlap a kept record');
+    this.size.written(record);
     this.kept.push(record);
     this.keptBytes += bytes;
     this.head = at + bytes;
-    this.size.written(this.head);
     const pieces = encodeJournalRecord(salt, entries);
     return new Promise((resolve, reject) => {
       const write = { done: false, record, resolve, reject };
@@ -297,8 +332,14 @@ export class Journal {
 
   /** Releases the entries up to this one, so that their space can be used again. */
   release(through: LogIndex): void {
-    const gone = this.kept.splice(0, this.countThrough(through));
-    for (const record of gone) this.drop(record);
+    const count = this.countThrough(through);
+    const storedThrough = this.options.storedThrough?.() ?? through;
+    assert(
+      count === 0 || this.kept[count - 1]!.lastIndex <= storedThrough,
+      'a record is released before its entries are durable elsewhere',
+    );
+    for (const record of this.kept.splice(0, count)) this.drop(record);
+    assert((this.kept.length === 0) === (this.keptBytes === 0), 'the kept bytes are miscounted');
     this.size.endExtension();
   }
 
@@ -312,7 +353,21 @@ export class Journal {
 
   /** Whether no records wrap around the end of the ring. */
   private get isStraight(): boolean {
-    return this.head >= (this.kept[0]?.at ?? 0);
+    return this.head > (this.kept[0]?.at ?? -1);
+  }
+
+  /**
+   * Whether a new record leaves the kept ones intact. This only looks at the records themselves, so
+   * that it doesn't share a mistake with placeFor() or `head`.
+   */
+  private isClear(record: JournalRecord): boolean {
+    const oldest = this.kept[0];
+    const newest = this.kept[this.kept.length - 1];
+    if (oldest === undefined || newest === undefined) return true;
+    const followsNewest = record.at >= endOf(newest);
+    const precedesOldest = endOf(record) <= oldest.at;
+    const isWrapped = newest.at < oldest.at;
+    return isWrapped ? followsNewest && precedesOldest : followsNewest || precedesOldest;
   }
 
   close(): void {
@@ -355,6 +410,7 @@ export class Journal {
   }
 
   private ended(write: Write): void {
+    assert(!write.done, 'a journal write ends twice');
     write.done = true;
     while (this.writes[0]?.done === true) {
       const first = this.writes.shift()!;
@@ -365,6 +421,7 @@ export class Journal {
 
   private fail(error: Error): void {
     this.failed ??= writeFailed(this.options.file, error);
+    this.failedFrom = this.writes[0]?.record.firstIndex ?? this.failedFrom;
     for (const write of this.writes.splice(0)) write.reject(this.failed);
   }
 
@@ -407,7 +464,10 @@ export class Journal {
 
   private entriesOf(record: Kept, run: Buffer, runAt: number): Entry[] {
     const entries = recordEntries(run, record.at - runAt, record.salt);
-    if (entries === null) throw this.unreadable(`entry ${record.firstIndex} is damaged`);
+    // If the disk has lost a write, an intact record from an earlier lap may be in its place.
+    if (entries?.[0]?.index !== record.firstIndex) {
+      throw this.unreadable(`entry ${record.firstIndex} is damaged`);
+    }
     return entries.filter(({ index }) => index <= record.lastIndex);
   }
 

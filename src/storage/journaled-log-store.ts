@@ -8,7 +8,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { seal, unseal } from '../codec/sealed.js';
-import { assert, TgError } from '../errors.js';
+import { assert, assertFollows } from '../errors.js';
 import { Level } from '../levels.js';
 import type { LogStore } from '../ports.js';
 import type { LogWrite } from '../raft/effects.js';
@@ -240,7 +240,11 @@ export class JournaledLogStore implements LogStore {
     const { durableIndex } = this.options;
     const durable = entries.length === 0 ? this.lastAppend : this.appendEntries(entries);
     const done = durable.then(() => {
-      if (entries.length > 0) durableIndex.advance(entries[entries.length - 1]!.index);
+      if (entries.length > 0) {
+        const last = entries[entries.length - 1]!.index;
+        assert(this.journal!.isDurableThrough(last), 'a write is reported before an earlier one');
+        durableIndex.advance(last);
+      }
       if (hardState !== null) durableIndex.recordCommit(hardState.commit);
       this.mover!.appended(entries);
     });
@@ -249,10 +253,13 @@ export class JournaledLogStore implements LogStore {
   }
 
   private appendEntries(entries: readonly Entry[]): Promise<void> {
-    const first = entries[0]!.index;
-    const last = this.journal!.last ?? this.log.last;
-    if (first === last + 1) return this.journal!.append(entries);
-    return Promise.reject(new TgError('INVARIANT', `entry ${first} after ${last}`));
+    try {
+      assertFollows(entries[0]!.index, this.journal!.last ?? this.log.last);
+      return this.journal!.append(entries);
+    } catch (error) {
+      // A failed assertion fails the store like any other write, and in the same order.
+      return this.lastAppend.then(() => Promise.reject(error));
+    }
   }
 
   // The slow path: votes, truncations, new terms, and entries that don't fit in the journal.
@@ -324,6 +331,7 @@ export class JournaledLogStore implements LogStore {
       capacity: storageLimits.journalBytes,
       capacityMax: this.isBuffer ? storageLimits.journalBytes : storageLimits.journalBytesMax,
       fsync: this.options.fsync,
+      storedThrough: () => this.log.lastFlushed,
     };
     // `true` leaves the file's length as it is until accept().
     this.journal = await Journal.open(options, true);
@@ -381,6 +389,7 @@ export class JournaledLogStore implements LogStore {
   ): Promise<void> {
     const salt = randomBytes(saltBytes);
     const generations = this.journal!.generationsAfter(through, salt);
+    this.journal!.assertMayBegin(generations, through);
     const value = sealGenerations(generations);
     const key = journalKey(this.options.group);
     await this.outline!.change({ salt, terms }, () => write([{ type: 'put', key, value }]));

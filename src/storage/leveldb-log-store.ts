@@ -105,6 +105,8 @@ export class LevelDbLogStore {
   private lastKeyIndex: LogIndex = 0;
   private mappedBytes = mappedBytesMin;
   private writing = false;
+  /** The first entry that add() hasn't synced and that hasn't been flushed yet. */
+  private unflushedFrom: LogIndex = Number.POSITIVE_INFINITY;
   /** True if LevelDB has a hard state with the same term as the identity file. */
   private hardStateStored = false;
 
@@ -119,6 +121,11 @@ export class LevelDbLogStore {
   /** The index of the last entry, or of the entry before the first one if there are none. */
   get last(): LogIndex {
     return this.lastIndex;
+  }
+
+  /** Like `last`, but without the entries that are still waiting for their flush. */
+  get lastFlushed(): LogIndex {
+    return Math.min(this.lastIndex, this.unflushedFrom - 1);
   }
 
   /**
@@ -246,6 +253,7 @@ export class LevelDbLogStore {
 
   /** Adds entries that are already durable in the journal. */
   add(entries: readonly Entry[], sync = true): Promise<void> {
+    if (!sync) this.unflushedFrom = Math.min(this.unflushedFrom, this.lastIndex + 1);
     const nothingElse = { seq: 0, hardState: null, truncateFrom: null, afterwards: [] };
     return this.write({ ...nothingElse, entries, sync, appends: true });
   }
@@ -269,6 +277,7 @@ export class LevelDbLogStore {
       [from, bytes] = [at + 1, 0];
     }
     await database.flush(entryKey(group, this.lastIndex + 1), 'appended' satisfies Part);
+    this.unflushedFrom = Number.POSITIVE_INFINITY;
   }
 
   async read(from: LogIndex, maxBytes: number): Promise<readonly Entry[]> {

@@ -3,6 +3,7 @@
  * the journal. The Raft core holds the same entries, so they take no additional memory.
  */
 
+import { assertFollows } from '../errors.js';
 import type { Entry, LogIndex } from '../raft/types.js';
 import { storageLimits } from './limits.js';
 
@@ -18,6 +19,7 @@ export class RecentEntries {
   /** The entries must follow those that were added before. */
   add(entries: readonly Entry[]): void {
     for (const entry of entries) {
+      assertFollows(entry.index, this.entries.at(-1)?.index ?? entry.index - 1);
       this.entries.push(entry);
       this.bytes += entry.data.length;
     }

@@ -209,6 +209,17 @@ describe('a journal file', () => {
     journal.close();
   });
 
+  it("reports a record from an earlier lap in a kept record's place as damage", async () => {
+    const file = newFile();
+    const journal = await begun(file, false);
+    for (const index of [1, 2]) await journal.append([entryAt(index, 1)]);
+    const bytes = readFileSync(file);
+    bytes.copy(bytes, blockBytes, 0, blockBytes);
+    writeFileSync(file, bytes);
+    await expect(journal.read(2, 1e9)).rejects.toMatchObject({ code: 'CORRUPT' });
+    journal.close();
+  });
+
   it('grows twofold up to its bound, and begins with that length the next time', async () => {
     const file = newFile();
     const journal = await begun(file, true, 3 * ringBytes);
