@@ -18,6 +18,8 @@ export class SpareBuffers {
   plannedBytes = 0;
   /**
    * Frees a buffer that leaves the pool unused, rather than leaving it to the garbage collector.
+   * That empties all of its views, so it is only called once the running code has returned. Whoever
+   * has just given a buffer back may therefore still use the lengths of its views.
    */
   free: ((buffer: ArrayBuffer) => void) | undefined;
 
@@ -54,7 +56,8 @@ export class SpareBuffers {
 
   private dropOldest(): void {
     const { buffer } = this.remove(0);
-    this.free?.(buffer as ArrayBuffer);
+    const { free } = this;
+    if (free !== undefined) queueMicrotask(() => free(buffer as ArrayBuffer));
   }
 
   private remove(at: number): Buffer {

@@ -3,6 +3,7 @@ import fc from 'fast-check';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { EntryMemory, keepBytes, lendBytes } from '../../src/codec/entry-memory.js';
 import { codecLimits } from '../../src/codec/limits.js';
+import { freeBuffers } from '../../src/runtime/free-buffers.js';
 import { currentLimits, setLimits } from '../harness/set-limits.js';
 
 const real = currentLimits();
@@ -101,6 +102,18 @@ it('lets go of free buffers that nothing has needed between two checks', () => {
   memory.trim();
   expect(memory.takeUnshared(300)!.buffer).toBe(needed.buffer);
   expect(memory.takeUnshared(300)!.buffer).not.toBe(unneeded.buffer);
+});
+
+it('frees no buffer while the code that gave it back is still running', async () => {
+  const memory = new EntryMemory();
+  memory.limitSpare(500, (buffer) => freeBuffers([new Uint8Array(buffer)]));
+  const slices = [300, 300, 300].map((bytes) => memory.takeUnshared(bytes)!);
+  const lengths = () => slices.map(({ length }) => length);
+  for (const bytes of slices) memory.giveBack(bytes);
+  memory.shrink();
+  expect(lengths()).toEqual([300, 300, 300]);
+  await Promise.resolve();
+  expect(lengths()).toEqual([0, 0, 0]);
 });
 
 it('keeps a widened message until both of its owners are done', () => {
