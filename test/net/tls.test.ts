@@ -355,6 +355,21 @@ describe('renewal', () => {
     await Promise.all([once(socket, 'close'), trust(other)]);
   });
 
+  it('keeps a resumed connection from an intermediate CA when a CA is added', async () => {
+    const intermediate = await makeAuthority('Intermediate', { issuer: authority });
+    const issued = await intermediate.issue();
+    const pair = { ...issued, cert: issued.cert + intermediate.cert };
+    const first = await openConnection(pair);
+    const [session] = (await once(first.resume(), 'session')) as [Buffer];
+    const resuming = { ...pair, session };
+    const socket = await openConnection(resuming);
+    expect([socket.isSessionReused(), await echo(socket)]).toEqual([true, 'echo hello']);
+    await trust(other, authority);
+    expect(await echo(socket)).toBe('echo hello');
+    expect(lines.join()).not.toMatch('closed connections');
+    await Promise.all([once(socket, 'close'), trust(other)]);
+  });
+
   it("doesn't mistake a trusted certificate in an extension for the connection's own", async () => {
     await trust(authority, other);
     const socket = await openConnection(await other.issue({ note: `\n${ada.cert}` }));

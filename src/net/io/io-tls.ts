@@ -48,7 +48,7 @@ export class IoTls {
       },
       // Track the socket, so that it is closed if its certificate stops being trusted. `version`
       // counts the renewals before its handshake began.
-      guard: (socket, version) => own.certified.add(socket, version !== own.version),
+      guard: (socket, version) => own.certified.add(socket, version),
     };
   }
 
@@ -58,7 +58,7 @@ export class IoTls {
     this.version++;
     this.onChange();
     // trust() takes the new CA certificates, and closes the connections that they no longer cover.
-    void this.certified.trust(parseCertificates(String(server.ca ?? '')));
+    void this.certified.trust(parseCertificates(String(server.ca ?? '')), this.version);
   }
 
   take(raw: Socket, clientCertificates: ClientCertificates, onReady: OnReady): void {

@@ -12,16 +12,18 @@ const tlsChecksPerIteration = 16;
 
 export class CertifiedSockets {
   private readonly sockets = new Set<TLSSocket>();
+  /** The version of the credentials that last removed a CA. */
+  private removalVersion = 0;
 
   constructor(
     private trusted: readonly X509Certificate[],
     private readonly logger: { warn(fields: Record<string, unknown>, text: string): void },
   ) {}
 
-  /** `isOld` means that the credentials have changed since the handshake began. */
-  add(socket: TLSSocket, isOld: boolean): void {
+  /** `version` is the credentials' version when the handshake began. */
+  add(socket: TLSSocket, version: number): void {
     if (!hasPeerCertificate(socket)) return;
-    if (isOld && !isPeerTrusted(socket, this.trusted)) {
+    if (version < this.removalVersion && !isPeerTrusted(socket, this.trusted)) {
       socket.destroy();
       return;
     }
@@ -29,17 +31,22 @@ export class CertifiedSockets {
     socket.once('close', () => this.sockets.delete(socket));
   }
 
-  /** Changes the trusted authorities, and closes the connections that they do not cover. */
-  async trust(trusted: readonly X509Certificate[]): Promise<void> {
-    // Keep the old array, because replacing it would stop a check that is in progress.
-    if (identityOf(trusted) === identityOf(this.trusted)) return;
+  /**
+   * Takes the CAs from a new version of the credentials. If any was removed, it closes the
+   * connections that the rest don't cover. Otherwise it checks nothing, because a resumed session
+   * lacks its intermediate CAs and would fail the check.
+   */
+  async trust(trusted: readonly X509Certificate[], version: number): Promise<void> {
+    const before = this.trusted;
     this.trusted = trusted;
+    if (includesAll(trusted, before)) return;
+    this.removalVersion = version;
     let checked = 0;
     let closed = 0;
     for (const socket of [...this.sockets]) {
-      // A further change has started its own check.
-      if (trusted !== this.trusted) return;
-      if (!socket.destroyed && !isPeerTrusted(socket, trusted)) {
+      // A further removal has started its own check.
+      if (version !== this.removalVersion) return;
+      if (!socket.destroyed && !isPeerTrusted(socket, this.trusted)) {
         closed++;
         socket.destroy();
       }
@@ -65,6 +72,9 @@ function isPeerTrusted(socket: TLSSocket, trusted: readonly X509Certificate[]): 
   });
 }
 
-function identityOf(certificates: readonly X509Certificate[]): string {
-  return certificates.map(({ fingerprint256 }) => fingerprint256).join();
+function includesAll(now: readonly X509Certificate[], before: readonly X509Certificate[]): boolean {
+  // An empty list stands for Node.js's built-in CAs, which any other list replaces.
+  if (before.length === 0) return now.length === 0;
+  const fingerprints = new Set(now.map(({ fingerprint256 }) => fingerprint256));
+  return before.every(({ fingerprint256 }) => fingerprints.has(fingerprint256));
 }

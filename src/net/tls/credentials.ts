@@ -175,7 +175,7 @@ export class Credentials {
     logger.info({ expires }, 'reloaded the TLS files for new connections');
     for (const run of this.watchers) run();
     // Close the open connections whose certificates the new CAs don't cover.
-    void this.certified.trust(this.trusted);
+    void this.certified.trust(this.trusted, this.version);
     return null;
   }
 
@@ -184,7 +184,7 @@ export class Credentials {
    * credentials' version when the handshake began, because the trusted CAs may have changed since.
    */
   guard(socket: TLSSocket, version: number): void {
-    this.certified.add(socket, version !== this.version);
+    this.certified.add(socket, version);
   }
 }
 
