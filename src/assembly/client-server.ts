@@ -87,6 +87,7 @@ export function createClientServer(
     peerRpc,
     // facts() describes the certificates in use, such as their names and expiry times.
     certificates: () => tls()?.credentials.facts(clock.wallMs()) ?? [],
+    ioCpuUsage: () => environment.ioProcesses?.cpuUsage ?? null,
     // A fault is an unexpected error, which indicates a bug.
     onFault: (what, error) =>
       logger.error(

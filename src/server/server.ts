@@ -87,6 +87,8 @@ export interface ServerOptions {
   /** Counts the pub/sub subscribers on the other nodes. */
   readonly clusterListeners: ClusterSubscribers;
   readonly certificates: () => readonly CertificateFacts[];
+  /** Returns the CPU time of the I/O processes, or null if the node has none. */
+  readonly ioCpuUsage: () => NodeJS.CpuUsage | null;
   /** Called with an exception that aborted the work `what` but not the node (faults.ts). */
   readonly onFault: (what: string, error: unknown) => void;
   /** Writes a warning for the operator to the log. */

@@ -13,8 +13,9 @@ import { writeNow } from '../write-now.js';
 import { FrameReader, FrameWriter, signals } from './frames.js';
 import { factsOf, IoTls } from './io-tls.js';
 import {
-  alive,
+  type Alive,
   aliveIntervalMs,
+  busyIntervalMs,
   type MessageToProcess,
   type Refused,
   type Warning,
@@ -30,6 +31,8 @@ const starting = new Map<number, Socket>();
 const clientBuffer = new ReadBuffer(limits.clientReadBytes);
 
 let uncollectedBytes = 0;
+/** True if a client has sent or received data since the last heartbeat. */
+let isBusy = false;
 
 /**
  * Forces a minor garbage collection every few MiB. Otherwise, V8 would let 32 MiB of copied buffers
@@ -71,6 +74,7 @@ class Connection {
   }
 
   received(bytes: Buffer): void {
+    isBusy = true;
     frames.data(this.id, bytes, this.takeUnreported());
     passed(bytes.length);
     this.credit -= bytes.length;
@@ -90,6 +94,7 @@ class Connection {
   }
 
   write(bytes: Buffer): void {
+    isBusy = true;
     const sent = writeNow(this.socket, [bytes]);
     this.sent(sent);
     if (sent === bytes.length) return;
@@ -228,10 +233,19 @@ process.on('message', (message: MessageToProcess, handle: { close(): void }) => 
 });
 send(version);
 
+let reportedUsage: NodeJS.CpuUsage = { user: 0, system: 0 };
+
 /**
  * Sends heartbeats. Each waits until the last was sent, so they don't pile up if the node pauses.
  */
 function reportAlive(): void {
-  process.send!(alive, undefined, undefined, () => setTimeout(reportAlive, aliveIntervalMs));
+  const { user, system } = process.cpuUsage();
+  const alive: Alive = {
+    cpuUsage: { user: user - reportedUsage.user, system: system - reportedUsage.system },
+  };
+  reportedUsage = { user, system };
+  const delayMs = isBusy ? busyIntervalMs : aliveIntervalMs;
+  isBusy = false;
+  process.send!(alive, undefined, undefined, () => setTimeout(reportAlive, delayMs));
 }
 reportAlive();

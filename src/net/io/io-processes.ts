@@ -12,7 +12,7 @@ import { intoBuffer, ReadBuffer, type Receive } from '../read-into.js';
 import type { ClientCertificates, OnReady, ServerTls } from '../tls/server-tls.js';
 import { FrameReader, FrameWriter, signals } from './frames.js';
 import {
-  alive,
+  type Alive,
   aliveIntervalMs,
   type NewConnection,
   type Refused,
@@ -139,6 +139,8 @@ function whenSilent(child: ChildProcess, onSilent: () => void): void {
 }
 
 export class IoProcesses {
+  /** The CPU time that the processes have reported, including those that have exited. */
+  readonly cpuUsage: NodeJS.CpuUsage = { user: 0, system: 0 };
   private readonly children = new Set<ChildProcess>();
   /** The processes that accept connections. */
   private readonly ready = new Map<ChildProcess, IoProcess>();
@@ -268,9 +270,11 @@ export class IoProcesses {
     const process = new IoProcess(child);
     if (this.tls !== null) process.renew(this.tls.options.credentials.server);
     this.ready.set(child, process);
-    child.on('message', (message: Warning | Refused | typeof alive) => {
-      if (message === alive) return;
-      if ('text' in message) this.options.logger.warn(message.fields, message.text);
+    child.on('message', (message: Warning | Refused | Alive) => {
+      if ('cpuUsage' in message) {
+        this.cpuUsage.user += message.cpuUsage.user;
+        this.cpuUsage.system += message.cpuUsage.system;
+      } else if ('text' in message) this.options.logger.warn(message.fields, message.text);
       else this.tls?.options.refusals.refused(message.reason, message.address);
     });
   }

@@ -5,9 +5,15 @@
 import type { PeerCertificate, SecureContextOptions } from 'node:tls';
 import type { ClientCertificates } from '../tls/server-tls.js';
 
-/** A process sends `alive` at this interval, so that its node notices when it hangs. */
+/** A process sends `Alive` at this interval, so that its node notices when it hangs. */
 export const aliveIntervalMs = 1000;
-export const alive = 'alive';
+/** The shorter interval while it passes data, which keeps its CPU time in `INFO` up to date. */
+export const busyIntervalMs = 100;
+
+export interface Alive {
+  /** The CPU time that the process has used since its last such message. */
+  readonly cpuUsage: NodeJS.CpuUsage;
+}
 
 /** The node sends this together with a client's socket, to hand that connection to the process. */
 export interface NewConnection {

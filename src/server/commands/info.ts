@@ -58,6 +58,7 @@ export interface InfoCommandParts {
   readonly tracking: Tracking;
   readonly extensions: Extensions;
   readonly certificates: () => readonly CertificateFacts[];
+  readonly ioCpuUsage: () => NodeJS.CpuUsage | null;
 }
 
 interface Section {
@@ -488,13 +489,14 @@ function persistence(parts: InfoCommandParts): Fields {
 }
 
 /** Reports this process only, without I/O processes. The main thread isn't measured separately. */
-function cpu(): Fields {
+function cpu({ ioCpuUsage }: InfoCommandParts): Fields {
   const { system, user } = process.cpuUsage();
+  const children = ioCpuUsage() ?? { system: 0, user: 0 };
   return [
     ['used_cpu_sys', (system / 1e6).toFixed(6)],
     ['used_cpu_user', (user / 1e6).toFixed(6)],
-    ['used_cpu_sys_children', '0.000000'],
-    ['used_cpu_user_children', '0.000000'],
+    ['used_cpu_sys_children', (children.system / 1e6).toFixed(6)],
+    ['used_cpu_user_children', (children.user / 1e6).toFixed(6)],
     ['used_cpu_sys_main_thread', (system / 1e6).toFixed(6)],
     ['used_cpu_user_main_thread', (user / 1e6).toFixed(6)],
   ];

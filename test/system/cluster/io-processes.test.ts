@@ -73,3 +73,25 @@ it('only the clients of an I/O process notice that it is killed, again and again
     expect(count).toBeLessThanOrEqual(acknowledged + unknown);
   }
 });
+
+it('INFO cpu counts the I/O processes as children, including those that have exited', async () => {
+  const childSeconds = async () => {
+    const info = String(await cluster.command('n1', 'INFO', 'cpu'));
+    const fields = [...info.matchAll(/used_cpu_(?:sys|user)_children:(\S+)/g)];
+    return fields.reduce((sum, [, seconds]) => sum + Number(seconds), 0);
+  };
+  const secondsAbove = (least: number) =>
+    waitFor('more CPU time', async () => {
+      const seconds = await childSeconds();
+      return seconds > least ? seconds : null;
+    });
+  const client = new CountingClient('load');
+  const loaded = await secondsAbove((await secondsAbove(0)) + 0.1);
+  await client.stop();
+  const victims = cluster.ioProcesses('n1');
+  cluster.killIoProcess('n1', victims[0]!);
+  await waitFor('another process', () =>
+    cluster.ioProcesses('n1').some((pid) => !victims.includes(pid)) ? true : null,
+  );
+  expect(await childSeconds()).toBeGreaterThanOrEqual(loaded);
+});
