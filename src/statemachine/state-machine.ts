@@ -11,6 +11,7 @@ import { firstLevel, Level, newestLevel } from '../levels.js';
 import { Args } from '../resp/args.js';
 import type { ReplySink } from '../resp/reply-sink.js';
 import { memoryLimitSetting, plannedMemorySetting, workLimitSetting } from './bytes/budget.js';
+import { mix } from './bytes/fingerprints.js';
 import { latin1Bytes } from './bytes/latin1.js';
 import { Prng } from './bytes/prng.js';
 import { specByName } from './commands/client-commands.js';
@@ -385,16 +386,18 @@ export class StateMachine {
 
   /**
    * Returns a cheap 32-bit summary of what the last entry did, which is the same on every node that
-   * applied it correctly. It only covers counters, not values. Call it once after each entry.
+   * applied it correctly. It covers the contents of state that rarely changes, but only
+   * counters for the keys. Call it once after each entry.
    */
   takeEntrySummary(): number {
     const { keyspace } = this;
     let hash = mix(this.appliedIndex, keyspace.changes);
     hash = mix(hash, keyspace.size);
     hash = mix(hash, keyspace.usedBytes);
-    hash = mix(hash, this.sessions.bytes);
-    hash = mix(hash, this.handedOut.bytes);
-    hash = mix(hash, this.scripts.store.bytes);
+    hash = mix(hash, keyspace.wallAheadMs);
+    hash = mix(hash, this.settings.fingerprint);
+    hash = mix(hash, this.parts.fingerprint);
+    hash = mix(hash, this.scripts.store.fingerprint);
     // `scriptTally` sums the steps and memory that scripts have counted since the last summary.
     hash = mix(hash, keyspace.budget.scriptTally);
     keyspace.budget.scriptTally = 0;
@@ -561,12 +564,6 @@ export class StateMachine {
     bytes.set(settings, headerBytes);
     return bytes;
   }
-}
-
-/** Adds a whole number to a hash. Any change of that number's lowest 32 bits changes the result. */
-function mix(hash: number, value: number): number {
-  const product = Math.imul(Math.imul(hash, 0x85ebca6b) ^ value, 0x9e3779b1);
-  return product ^ (product >>> 15);
 }
 
 /** @throws TgError UNKNOWN_FORMAT if this build does not know the level. */

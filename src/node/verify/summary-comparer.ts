@@ -2,7 +2,7 @@
  * Notices within seconds when applying the same entries had different effects on different nodes.
  * Each follower regularly compares the summary of its newest entries with the leader's. After a
  * mismatch, it asks all nodes for the same range, to find out which of them are the odd ones out. A
- * mismatch is only a suspicion, because a summary only covers counters, such as a script's work,
+ * mismatch is only a suspicion, because a summary also covers counters, such as a script's work,
  * which can differ while the data is still equal.
  */
 import type { PeerRpc } from '../../group/peer-rpc.js';

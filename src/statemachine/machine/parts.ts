@@ -2,6 +2,7 @@
 
 import { assert } from '../../errors.js';
 import type { Args } from '../../resp/args.js';
+import { mix } from '../bytes/fingerprints.js';
 import { handedOutPart } from '../parts/handed-out/handed-out-part.js';
 import { historyPart } from '../parts/history/history-part.js';
 import { indexesPart } from '../parts/indexes/indexes-part.js';
@@ -36,6 +37,7 @@ export type PartSource = (part: Part, host: PartHost) => object;
 export class Parts implements KnownParts {
   private readonly states = new Map<Part, object>();
   private readonly byClass = new Map<unknown, object>();
+  private readonly fingerprints: (() => number)[] = [];
   private readonly guards: WriteGuard[] = [];
   private readonly watchers: DatabaseWatcher[] = [];
 
@@ -44,6 +46,8 @@ export class Parts implements KnownParts {
       const state = source(part, host);
       this.states.set(part, state);
       this.byClass.set(state.constructor, state);
+      const { stored } = part;
+      if (stored) this.fingerprints.push(() => stored.fingerprint(state));
       if (part.writeGuard) this.guards.push(part.writeGuard(state));
       if (part.databaseWatcher) this.watchers.push(part.databaseWatcher(state));
     }
@@ -54,6 +58,13 @@ export class Parts implements KnownParts {
     const state = this.byClass.get(type);
     assert(state instanceof type, 'no part has a state of this class');
     return state;
+  }
+
+  /** Combines the fingerprints of the parts whose state isn't in the shared settings. */
+  get fingerprint(): number {
+    let hash = 0;
+    for (const fingerprint of this.fingerprints) hash = mix(hash, fingerprint());
+    return hash;
   }
 
   get mayRefuse(): boolean {

@@ -45,6 +45,11 @@ export interface StoredPart<State> {
   readonly chunkKind: number;
   openView(state: State): PartView;
   restorer(): PartRestorer<State>;
+  /**
+   * Returns a 32-bit number for the summary of each entry, so it must be cheap. It may only depend
+   * on what a snapshot stores. Use counters for anything that changes with ordinary writes.
+   */
+  fingerprint(state: State): number;
 }
 
 /**

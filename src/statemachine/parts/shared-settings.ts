@@ -3,7 +3,11 @@
  * settings are also grouped by their prefix, such as `user:`, and a group can be listed without
  * scanning all the others.
  */
+import { hashOfPair } from '../bytes/fingerprints.js';
+
 export class SharedSettingsMap {
+  /** A hash of all current names and values. */
+  fingerprint = 0;
   private readonly all = new Map<string, string>();
   private readonly groups = new Map<string, Map<string, string>>();
   private changed = new Set<string>();
@@ -23,6 +27,9 @@ export class SharedSettingsMap {
   /** An empty value removes the setting. */
   set(name: string, value: string): void {
     this.changed.add(name);
+    const before = this.all.get(name);
+    if (before !== undefined) this.fingerprint ^= hashOfPair(name, before);
+    if (value !== '') this.fingerprint ^= hashOfPair(name, value);
     const begin = beginOf(name);
     const group = this.groups.get(begin) ?? new Map<string, string>();
     for (const settings of [this.all, group]) {

@@ -5,6 +5,7 @@
  * displace a script from SCRIPT LOAD.
  */
 import { agreedLimits } from '../../agreed-limits.js';
+import { hashOfPair, mix } from '../bytes/fingerprints.js';
 
 export interface Library {
   readonly name: string;
@@ -34,6 +35,8 @@ const unescaped = (text: string) =>
 export class ScriptStore {
   private scripts = new Map<string, string>();
   private libraries = new Map<string, Library>();
+  /** A hash of the libraries' names and sources. */
+  private librariesHash = 0;
   private scriptBytes = 0;
   /** The SHA-1s of the scripts that are only cached, oldest first, and their total length. */
   private cached = new Set<string>();
@@ -42,6 +45,7 @@ export class ScriptStore {
   private before: {
     readonly scripts: Map<string, string>;
     readonly libraries: Map<string, Library>;
+    readonly librariesHash: number;
     readonly scriptBytes: number;
     readonly cached: Set<string>;
     readonly cachedBytes: number;
@@ -93,8 +97,17 @@ export class ScriptStore {
 
   /** Until keepChanges() or undoChanges(), none of the present scripts is evicted. */
   beginUndoable(): void {
-    const { scripts, libraries, scriptBytes, cached, cachedBytes } = this;
-    this.before = { scripts, libraries, scriptBytes, cached, cachedBytes, added: [], loaded: [] };
+    const { scripts, libraries, librariesHash, scriptBytes, cached, cachedBytes } = this;
+    this.before = {
+      scripts,
+      libraries,
+      librariesHash,
+      scriptBytes,
+      cached,
+      cachedBytes,
+      added: [],
+      loaded: [],
+    };
   }
 
   keepChanges(memoryBytes: number): void {
@@ -118,6 +131,7 @@ export class ScriptStore {
     this.cachedBytes = cachedBytes;
     this.scripts = scripts;
     this.libraries = libraries;
+    this.librariesHash = this.before!.librariesHash;
     this.scriptBytes = scriptBytes;
     this.before = null;
     return hadOtherLibraries;
@@ -169,6 +183,11 @@ export class ScriptStore {
     return this.scriptBytes;
   }
 
+  /** A hash of the libraries, and of counters for the scripts, which any EVAL can add to. */
+  get fingerprint(): number {
+    return mix(mix(mix(this.librariesHash, this.count), this.scriptBytes), this.cachedBytes);
+  }
+
   get libraryCount(): number {
     return this.libraries.size;
   }
@@ -192,15 +211,24 @@ export class ScriptStore {
   }
 
   setLibrary(library: Library): void {
+    this.toggleInHash(this.library(library.name));
+    this.toggleInHash(library);
     this.ownLibraries().set(library.name, library);
   }
 
   removeLibrary(name: string): boolean {
+    this.toggleInHash(this.library(name));
     return this.ownLibraries().delete(name);
+  }
+
+  /** Adds a library to `librariesHash`, or takes it out again. */
+  private toggleInHash(library: Library | null): void {
+    if (library !== null) this.librariesHash ^= hashOfPair(library.name, library.source);
   }
 
   flushLibraries(): void {
     this.libraries = new Map();
+    this.librariesHash = 0;
   }
 
   /** The scripts and libraries as names and values of settings. */
@@ -226,7 +254,7 @@ export class ScriptStore {
     }
     if (!name.startsWith(libraryPrefix)) return false;
     const library = { name: name.slice(libraryPrefix.length), source: unescaped(value) };
-    this.libraries.set(library.name, library);
+    this.setLibrary(library);
     return true;
   }
 }

@@ -3,6 +3,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { parseVerification, verificationSetting } from '../../../src/group/verification.js';
 import { nodeLimits } from '../../../src/node/limits.js';
 import { mismatchLogText } from '../../../src/node/verify/summary-comparer.js';
+import type { SharedSettingsMap } from '../../../src/statemachine/parts/shared-settings.js';
 import { now, pass, startCluster, until } from '../../harness/scenario/index.js';
 import { useLimits } from '../../harness/sim/profile.js';
 
@@ -68,6 +69,21 @@ it.each([
   expect([Number(firstIndex) <= index, index <= Number(lastIndex)]).toEqual([true, true]);
   await untilRepaired(cluster, node);
   expect(await node.command('GET', 'count')).toBe('10');
+});
+
+it('a node that fails to disable a user is found within 10 s, and repaired', async () => {
+  const cluster = await startCluster();
+  const node = cluster.node('n2');
+  await cluster.leader.command('ACL', 'SETUSER', 'bob', 'on', '>secret');
+  await cluster.equalDigest();
+  const settings: SharedSettingsMap = Reflect.get(node.machine, 'settings');
+  const set = settings.set.bind(settings);
+  settings.set = (name, value) => (name === 'user:bob' ? undefined : set(name, value));
+  await cluster.leader.command('ACL', 'SETUSER', 'bob', 'off');
+  await pass(10_000);
+  expect(verdictOf(cluster, node)?.differences).toBe(1);
+  await untilRepaired(cluster, node);
+  expect(await node.command('ACL', 'LIST')).toContainEqual(expect.stringMatching(/^user bob off/));
 });
 
 it('a node that diverges while it replays its log is found without another write', async () => {

@@ -29,6 +29,7 @@ const fencePart: Part<Fence> = {
     chunkKind,
     openView: ({ key }) => tableView(chunkKind, key.length, [key]),
     restorer: () => new FenceRestorer(chunkKind),
+    fingerprint: ({ key }) => key.length,
   },
   writeGuard: ({ key }) => ({
     mayRefuse: true,

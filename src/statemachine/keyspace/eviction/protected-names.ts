@@ -27,6 +27,10 @@ export class ProtectedNames {
     return this.prefixes.length + this.waitedFor.size;
   }
 
+  get waitedForCount(): number {
+    return this.waitedFor.size;
+  }
+
   /** True if clients of this cluster have waited for any key. */
   get hasWaitedFor(): boolean {
     return this.waitedFor.size > 0;

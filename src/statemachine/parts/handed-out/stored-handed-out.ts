@@ -4,6 +4,7 @@
  * database undo due length owner`, followed by its reply, which has that length.
  */
 
+import { mix } from '../../bytes/fingerprints.js';
 import { corrupt } from '../../keyspace/snapshots/snapshot-format.js';
 import type { Undo } from '../../specs/command-spec.js';
 import type { StoredPart } from '../part.js';
@@ -17,6 +18,7 @@ export const storedHandedOut: StoredPart<HandedOut> = {
   chunkKind,
   openView: ({ all }) => tableView(chunkKind, all.length, textsOf(all)),
   restorer: () => new HandedOutRestorer(),
+  fingerprint: ({ count, bytes }) => mix(count, bytes),
 };
 
 /**

@@ -6,6 +6,7 @@
  */
 
 import { Level } from '../../../levels.js';
+import { mix } from '../../bytes/fingerprints.js';
 import { latin1Bytes, latin1Text, textOfBytes } from '../../bytes/latin1.js';
 import { corrupt } from '../../keyspace/snapshots/snapshot-format.js';
 import type { RemovalHistory } from '../../keyspace/state/removal-history.js';
@@ -109,6 +110,7 @@ export const historyPart: Part<RemovalHistory> = {
     chunkKind,
     openView,
     restorer: () => new HistoryRestorer(chunkKind),
+    fingerprint: ({ fences }) => mix(fences.length, fences.at(-1)?.index ?? 0),
   },
   beginLog: (history) => history.clear(),
 };

@@ -10,6 +10,7 @@
  */
 
 import { agreedLimits } from '../../../agreed-limits.js';
+import { mix } from '../../bytes/fingerprints.js';
 import { corrupt } from '../../keyspace/snapshots/snapshot-format.js';
 import type { PartView, StoredPart } from '../part.js';
 import { textChunk, textInChunk } from '../text-chunks.js';
@@ -22,6 +23,7 @@ export const storedSessions: StoredPart<Sessions> = {
   chunkKind,
   openView: (sessions) => new SessionsView(sessions),
   restorer: () => new SessionsRestorer(),
+  fingerprint: ({ opened, count, bytes }) => mix(mix(opened, count), bytes),
 };
 
 class SessionsView implements PartView, SessionWatcher {

@@ -1,10 +1,12 @@
 /**
  * Registers the shard's state as a part of the state machine, and stores it in snapshots as JSON.
  */
+import { mix } from '../../bytes/fingerprints.js';
 import { corrupt } from '../../keyspace/snapshots/snapshot-format.js';
 import { jsonText } from '../links/stored-texts.js';
 import type { Part, PartHost } from '../part.js';
 import { ChunkedText, tableView } from '../text-chunks.js';
+import { hashOfState } from './hash-of-state.js';
 import { restored } from './repair.js';
 import { shardCommands } from './shard-commands.js';
 import { Shards } from './shards.js';
@@ -37,6 +39,7 @@ export const shardsPart: Part<Shards> = {
       return tableView(chunkKind, text.length, [text]);
     },
     restorer: () => new ShardsRestorer(chunkKind),
+    fingerprint: ({ state, formerEpoch }) => mix(formerEpoch, state ? hashOfState(state) : 0),
   },
   beginLog(shards) {
     // Mark the shard as restored, which also ends its moves.

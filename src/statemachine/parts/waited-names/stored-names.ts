@@ -19,6 +19,7 @@ export const storedNames: StoredPart<ProtectedNames> = {
     return tableView(chunkKind, texts.length, texts);
   },
   restorer: () => new NamesRestorer(),
+  fingerprint: ({ waitedForCount }) => waitedForCount,
 };
 
 class NamesRestorer extends ChunkedText {
