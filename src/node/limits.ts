@@ -207,6 +207,11 @@ export const nodeLimits = {
    */
   applyMsPerIterationMax: 20,
   /**
+   * After a slow iteration, a follower stores the entries that arrived meanwhile before it applies
+   * more. It waits for at most this share of the iteration's time, so that it still catches up.
+   */
+  applyRestShare: 1 / 8,
+  /**
    * Size of the log's tail: the entries that are kept although a snapshot covers them, for
    * followers that were disconnected briefly.
    */

@@ -28,6 +28,9 @@ const longMessageTimeouts = 10;
 const graceFactor = 4;
 const graceTimeoutsMax = 10;
 
+/** A candidate's next step is expected within this many heartbeat intervals of an answer to it. */
+const nextStepHeartbeats = 2;
+
 export class ElectionTimer {
   /** Ticks since the start of this core. It is the time base of the whole core. */
   now = 0;
@@ -42,9 +45,12 @@ export class ElectionTimer {
    * messages can postpone an election, because a deposed leader may still be sending them.
    */
   leaderMessageAt = Number.NEGATIVE_INFINITY;
+  /** The ticks since the leader's last sign of life that this node was too busy to count. */
+  private missedTicks = 0;
   private quickRetriesLeft = 0;
   private votedAt = Number.NEGATIVE_INFINITY;
   private askedAt = Number.NEGATIVE_INFINITY;
+  private answeredAt = Number.NEGATIVE_INFINITY;
   /**
    * After this node has applied a slow entry, its peers may still be blocked by the same one. Until
    * this tick, their silence doesn't mean that they are down. Without that allowance, a slow
@@ -114,9 +120,25 @@ export class ElectionTimer {
     return this.now - this.votedAt < 2 * this.config.electionTicks;
   }
 
+  /** Records that this node has answered a request for a vote or a pre-vote. */
+  answeredCandidate(): void {
+    this.answeredAt = this.now;
+  }
+
+  /** True while an election that this node takes part in may need its next answer soon. */
+  get awaitsElection(): boolean {
+    const { electionTicks, heartbeatTicks } = this.config;
+    return (
+      this.awaitsPreVotes ||
+      this.now - this.answeredAt < nextStepHeartbeats * heartbeatTicks ||
+      this.now - this.votedAt < electionTicks
+    );
+  }
+
   leaderContacted(): void {
     this.leaderMessageAt = this.now;
     this.leaderContactAt = this.now;
+    this.missedTicks = 0;
     this.quickRetriesLeft = 0;
     this.reset();
   }
@@ -128,7 +150,21 @@ export class ElectionTimer {
   leaderSends(): void {
     if (this.now - this.leaderMessageAt >= longMessageTimeouts * this.config.electionTicks) return;
     this.leaderContactAt = this.now;
+    this.missedTicks = 0;
     this.reset();
+  }
+
+  /**
+   * Records the ticks that were skipped before the last one. If a message from the leader was
+   * waiting at the end of that time, the leader wasn't silent in it.
+   */
+  missed(ticks: number): void {
+    if (this.now - this.leaderContactAt > 1) this.missedTicks += ticks;
+  }
+
+  /** True if the leader has sent nothing for an election timeout, including any missed ticks. */
+  get isLeaderSilent(): boolean {
+    return this.now - this.leaderContactAt + this.missedTicks >= this.config.electionTicks;
   }
 
   /**

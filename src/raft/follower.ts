@@ -128,6 +128,7 @@ export class Follower {
   private follow(leader: NodeId): void {
     if (this.state.leader !== leader) this.roles.becomeFollower(this.state.term, leader);
     this.state.timer.leaderContacted();
+    this.state.forgetCandidates();
   }
 
   /**

@@ -13,7 +13,7 @@ import { isMember } from './configuration.js';
 import type { Effects, RoleChange } from './effects.js';
 import { invariant } from './invariant.js';
 import type { Lease } from './leases.js';
-import type { Message } from './messages.js';
+import type { Message, VoteRequest } from './messages.js';
 import type { ChangeProposal, Proposal, SnapshotVerdict } from './proposal.js';
 import { areMajority } from './quorum.js';
 import { Roles } from './roles.js';
@@ -31,7 +31,7 @@ import type {
   SnapshotMeta,
   Term,
 } from './types.js';
-import { answerVoteRequest, ignoresVoteRequest, isUpToDate } from './vote.js';
+import { answerVoteRequest, ignoresVoteRequest, isUpToDate, showsLeaderIsGone } from './vote.js';
 
 export type { ChangeProposal, Proposal, SnapshotVerdict } from './proposal.js';
 
@@ -77,6 +77,27 @@ export class RaftCore {
   /** The leader of the current term, or null if this node does not know it. */
   get leader(): NodeId | null {
     return this.state.leader;
+  }
+
+  /** The last leader that this node knew, even if it has lost contact with it since. */
+  get lastLeader(): NodeId | null {
+    return this.state.lastLeader;
+  }
+
+  /**
+   * True while this node takes part in a change of leader, from the first request for votes until
+   * the new leader has committed an entry. If a change stalls, this ends within an election timeout.
+   */
+  get isChangingLeader(): boolean {
+    const { log, term, timer } = this.state;
+    if (this.transferring && this.state.hasBacklog) return true;
+    const isOver = this.recentLeaderContact && log.termAt(log.committed) === term;
+    return !isOver && timer.awaitsElection;
+  }
+
+  /** True if a candidate has shown that it lacks entries, so that this node may have to lead. */
+  get hasSeenShorterLog(): boolean {
+    return this.state.hasSeenShorterLog;
   }
 
   get configuration(): Configuration {
@@ -244,12 +265,13 @@ export class RaftCore {
    * else happens first. An idle node can sleep until then. It is at least 1.
    */
   get nextWork(): number {
-    return Math.max(1, this.roles.nextWork);
+    return this.state.ignoredPreVote === null ? Math.max(1, this.roles.nextWork) : 1;
   }
 
   tick(): void {
     const { timer, config, durability } = this.state;
     this.roles.tick();
+    this.reconsiderPreVote();
     if (timer.now - this.commitSavedTick < config.electionTicks) return;
     this.commitSavedTick = timer.now;
     durability.saveCommit();
@@ -352,11 +374,22 @@ export class RaftCore {
   }
 
   /**
-   * Reports ticks that were not counted because the process was paused. Followers may have waited
-   * for this leader in that time, so it sends a heartbeat soon.
+   * Reports ticks that were not counted because the process was paused or busy. Call it after the
+   * messages that arrived meanwhile, and the next tick. Followers may have waited for this leader
+   * in that time, so it sends a heartbeat soon.
    */
   paused(ticks: number): void {
     if (ticks >= this.state.config.heartbeatTicks) this.roles.leader?.sendHeartbeatSoon();
+    this.state.timer.missed(ticks);
+    this.reconsiderPreVote();
+  }
+
+  /**
+   * Reports whether this node needs long to apply the entries that are already committed. If so,
+   * its grace period still keeps it from campaigning, but no longer from voting.
+   */
+  set hasBacklog(hasBacklog: boolean) {
+    this.state.hasBacklog = hasBacklog;
   }
 
   /**
@@ -379,7 +412,7 @@ export class RaftCore {
     state.timer.startGracePeriod(ticks);
     // The grace period ends early once the leader acknowledges our answer to a later round.
     state.answeredBeforeBusy = state.answeredRound;
-    this.paused(ticks);
+    this.roles.leader?.sendHeartbeatSoon();
   }
 
   /**
@@ -535,18 +568,34 @@ export class RaftCore {
     return effects;
   }
 
-  private stepVoteRequest(message: Message & { kind: 'vote-request' }): void {
+  private stepVoteRequest(message: VoteRequest): void {
     const { state } = this;
-    if (message.term >= state.term && ignoresVoteRequest(state, message)) return;
+    if (showsLeaderIsGone(state, message)) state.timer.forgetLeader();
+    if (message.term >= state.term && ignoresVoteRequest(state, message)) {
+      if (message.preVote && state.hasBacklog && state.role !== 'leader') {
+        state.ignoredPreVote = message;
+      }
+      return;
+    }
     if (!message.preVote && message.term > state.term) {
       this.roles.becomeFollower(message.term, null);
     }
     answerVoteRequest(state, message);
+    state.timer.answeredCandidate();
     // The leader only sends new entries immediately to some followers. A candidate that lacks them
     // cannot win, but this node may, so it starts its own election soon.
     if (state.role === 'follower' && !isUpToDate(state, message)) {
       state.timer.shortenTimeout(state.config.random(ownElectionDelayTicks));
     }
+    if (!isUpToDate(state, message)) state.hasSeenShorterLog = true;
+  }
+
+  private reconsiderPreVote(): void {
+    const { state } = this;
+    const request = state.ignoredPreVote;
+    if (request === null || !state.timer.isLeaderSilent) return;
+    state.ignoredPreVote = null;
+    this.stepVoteRequest(request);
   }
 
   /**

@@ -64,6 +64,7 @@ export class Roles implements Transitions {
     state.role = 'leader';
     state.leader = state.id;
     state.lastLeader = state.id;
+    state.forgetCandidates();
     this.leader = new Leader(state, this);
     this.leader.start();
   }

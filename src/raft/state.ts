@@ -15,7 +15,7 @@ import type { Election } from './election.js';
 import { ElectionTimer } from './election-timer.js';
 import { Leases } from './leases.js';
 import { RaftLog } from './log.js';
-import type { AppendResponse, HeartbeatRequest, Message } from './messages.js';
+import type { AppendResponse, HeartbeatRequest, Message, VoteRequest } from './messages.js';
 import type {
   Configuration,
   Entry,
@@ -57,6 +57,15 @@ export class CoreState {
    * confirms a later round, it can't be busy with that entry any more, and the grace period ends.
    */
   answeredBeforeBusy = 0;
+  /** True while this node needs long to apply the entries that are already committed. */
+  hasBacklog = false;
+  /**
+   * The newest pre-vote request that this node ignored while it had a backlog. Such a node may only
+   * notice later that the leader has been silent, and answers the request then.
+   */
+  ignoredPreVote: VoteRequest | null = null;
+  /** True if a candidate with a shorter log has asked for a vote since the leader's last message. */
+  hasSeenShorterLog = false;
   readonly log: RaftLog;
   readonly configurations: ConfigurationHistory;
   readonly durability: Durability;
@@ -113,6 +122,12 @@ export class CoreState {
   /** Tick of the last contact with a leader or, if this node was the leader, with a majority. */
   get leaderContactTick(): number {
     return Math.max(this.timer.leaderMessageAt, this.ledTick);
+  }
+
+  /** Called when there is a leader, which makes earlier requests for votes irrelevant. */
+  forgetCandidates(): void {
+    this.ignoredPreVote = null;
+    this.hasSeenShorterLog = false;
   }
 
   /** The role of this node while it is neither candidate nor leader. */

@@ -15,6 +15,18 @@ export function ignoresVoteRequest(state: CoreState, request: VoteRequest): bool
   return state.role === 'leader' || state.timer.hasRecentLeaderContact;
 }
 
+/**
+ * Returns true if the request, together with what this node knows, shows that its leader is gone.
+ *
+ * A leader that asks for votes in a later term has stepped down. And a node with a backlog can't
+ * tell from its own slow entries whether the leader is busy, because the leader applied those long
+ * ago. So if the leader has been silent for an election timeout, it trusts the candidate's judgment.
+ */
+export function showsLeaderIsGone(state: CoreState, request: VoteRequest): boolean {
+  if (state.role === 'leader' || requestedTerm(request) <= state.term) return false;
+  return request.from === state.leader || (state.hasBacklog && state.timer.isLeaderSilent);
+}
+
 /** Returns the term for which a vote is requested. A pre-vote does not raise its sender's term. */
 export function requestedTerm(request: VoteRequest): number {
   return request.preVote ? request.term + 1 : request.term;

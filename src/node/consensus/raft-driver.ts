@@ -25,6 +25,7 @@ import type { DiskWatch } from '../health/disk-watch.js';
 import { nodeLimits } from '../limits.js';
 import type { Arrivals } from '../time/arrivals.js';
 import { tickMs } from '../time/ticker.js';
+import { ApplyRest } from './apply-rest.js';
 import { LogWrites } from './log-writes.js';
 import { RaftStopwatch } from './raft-times.js';
 
@@ -96,6 +97,9 @@ export interface RaftDriverOptions {
 const stallFactor = 2;
 const stallMsMin = 2;
 
+/** How often a resting node checks whether it may apply entries again. */
+const restCheckMs = 1;
+
 export class RaftDriver {
   readonly core: RaftCore;
   /**
@@ -105,6 +109,7 @@ export class RaftDriver {
   readonly times: RaftStopwatch;
   private readonly options: RaftDriverOptions;
   private readonly writes: LogWrites;
+  private readonly rest: ApplyRest;
   /** Committed entries, and the position of the next one to apply. */
   private entries: readonly Entry[] = [];
   private next = 0;
@@ -135,6 +140,7 @@ export class RaftDriver {
     this.options = options;
     this.core = options.core;
     this.times = new RaftStopwatch(options.clock);
+    this.rest = new ApplyRest(options.core);
     this.configurationAtApplied = options.configuration;
     this.writes = new LogWrites({
       logStore: options.logStore,
@@ -422,10 +428,22 @@ export class RaftDriver {
 
   private applyCommitted(): void {
     const { clock } = this.options;
+    // A rest lasts at least until this iteration's messages and their effects have been handled.
+    if (this.rest.isResting) return clock.endOfIteration(() => this.endRest(), 'apply');
     const begunMs = clock.monotonicMs();
     this.guard(() => this.applyForIteration(begunMs));
-    const ticks = Math.floor((clock.monotonicMs() - begunMs) / tickMs);
-    if (ticks > 0) this.act((core) => core.applyTook(ticks));
+    const endedMs = clock.monotonicMs();
+    const ticks = Math.floor((endedMs - begunMs) / tickMs);
+    if (ticks === 0) return;
+    this.rest.applied(begunMs, endedMs);
+    this.act((core) => core.applyTook(ticks));
+  }
+
+  private endRest(): void {
+    const { clock } = this.options;
+    if (this.failed) return;
+    if (this.rest.tryToEnd(clock.monotonicMs())) this.applyCommitted();
+    else clock.after(restCheckMs, this.applyNow);
   }
 
   private applyForIteration(begunMs: number): void {
