@@ -67,8 +67,9 @@ const columns: Columns<MemberRow> = [
   ['lag', ({ lag }) => (lag === null ? '-' : String(lag))],
   ['clients', ({ clientAddress }) => clientAddress ?? '-'],
   ['peers', ({ peerAddress }) => peerAddress],
+  ['readiness', ({ readiness }) => readiness ?? '-'],
 ];
-const leftColumns = ['node', 'role', 'promotion', 'up', 'clients', 'peers'];
+const leftColumns = ['node', 'role', 'promotion', 'up', 'clients', 'peers', 'readiness'];
 
 async function list(options: JsonOptions): Promise<void> {
   const { leader, members, replaced } = await listMembers(nodesOf(options));
@@ -84,7 +85,8 @@ async function list(options: JsonOptions): Promise<void> {
   );
 }
 
-function colourOf({ role, connected }: MemberRow) {
+function colourOf({ role, connected, readiness }: MemberRow) {
   if (!connected) return 'red';
+  if (readiness !== null && readiness !== 'ready') return 'yellow';
   return role === 'leader' ? 'green' : null;
 }

@@ -297,8 +297,6 @@ const table = {
   /** Heartbeats report the newest round that a majority has answered, which bounds stale reads. */
   majorityInHeartbeats: 13,
 
-  /** Nodes report to their peers whether they have many entries left to apply. */
-  backlogReports: 14,
   /** Lua's `^` costs the same steps for each power that is slow to compute, and none for others. */
   evenPowerCosts: 14,
   /** `struct.unpack` refuses a negative length for `c0`, and truncates a fractional one. */

@@ -103,6 +103,7 @@ export function decodeClockResponse(reader: ByteReader): ClockResponse {
 }
 
 const ailments = [null, 'hung-disk', 'slow-disk', 'pauses', 'wrong-data'] as const;
+const readinesses = ['ready', 'loading', 'behind'] as const;
 
 /**
  * Encodes a node's health. `isStuck` means that it is turning clients away, and `isResting` that it
@@ -118,12 +119,16 @@ export function encodeHealth(health: ReturnType<typeof decodeHealth>): Uint8Arra
   message.integer(health.diskMs);
   message.integer(health.worstDiskMs);
   message.u8(health.pausedPercent);
+  if (health.readiness !== undefined) message.u8(readinesses.indexOf(health.readiness));
   return message.take();
 }
 
-/** An ailment that was added in a later release is decoded as null, meaning healthy. */
+/**
+ * An ailment that was added in a later release is decoded as null, meaning healthy. Releases before
+ * 0.14.0 neither send nor read the last byte.
+ */
 export function decodeHealth(reader: ByteReader) {
-  return {
+  const health = {
     ailment: ailments[reader.u8()] ?? null,
     isStuck: reader.flag(),
     isResting: reader.flag(),
@@ -131,6 +136,8 @@ export function decodeHealth(reader: ByteReader) {
     worstDiskMs: reader.integer(),
     pausedPercent: reader.u8(),
   };
+  const readiness = reader.remaining > 0 ? readinesses[reader.u8()] : undefined;
+  return { ...health, ...(readiness && { readiness }) };
 }
 
 export interface Published {

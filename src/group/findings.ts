@@ -34,7 +34,9 @@ export const remedies = {
   'evicted-jobs': 'Set maxmemory-policy to volatile-tlru, and leave default-ttl and max-ttl unset.',
   'slow-disk': 'Check whether other programs are using the disk, or move to a faster one.',
   pauses: 'Check the machine for swapping, CPU steal and other busy programs.',
-  lagging: 'If the node is catching up, wait. Otherwise, check its disk, network and log.',
+  lagging:
+    'If the node is catching up, wait. Otherwise, check that it gets as much CPU time as the ' +
+    'other nodes, and check its disk, network and log.',
   overloaded:
     'Look for slow commands with SLOWLOG GET, and check whether other programs are using the CPU.',
   'rejected-clients':

@@ -490,6 +490,8 @@ export interface GroupHooks {
 export interface OwnHealth {
   /** The sustained latency of log writes over the last several seconds, ignoring brief spikes. */
   readonly lastingDiskMs: number;
+  /** Roughly how long an entry waits at this node between its commit and being applied. */
+  readonly backlogMs: number;
   readonly own: NodeHealth;
 }
 

@@ -1,5 +1,6 @@
 /** The interface for listing and changing the members. src/node implements it. */
 import type { Refusal } from './group.js';
+import type { Readiness } from './node-reports.js';
 
 export interface MemberRow {
   readonly id: string;
@@ -15,6 +16,8 @@ export interface MemberRow {
   readonly connected: boolean;
   /** Number of entries that the member lacks; null if the answering node does not know. */
   readonly lag: number | null;
+  /** Null if the member isn't connected, or its release doesn't report this. */
+  readonly readiness: Readiness | null;
 }
 
 /**

@@ -13,6 +13,14 @@
 export type Ailment = 'hung-disk' | 'slow-disk' | 'pauses' | 'wrong-data';
 
 /**
+ * Whether a node has applied its log, and so could serve clients or lead:
+ * - `loading`: it has started, and is still applying the log that it had stored.
+ * - `behind`: it has yet to catch up with the cluster.
+ * - `ready`: it is up to date.
+ */
+export type Readiness = 'loading' | 'behind' | 'ready';
+
+/**
  * The current condition of a node's disk and process. The HTTP API publishes this type and
  * `Ailment`, so their names and fields must not change.
  */
@@ -35,6 +43,8 @@ export interface NodeHealth {
   readonly worstDiskMs: number;
   /** The percentage of the last 20 seconds during which the node's process was paused. */
   readonly pausedPercent: number;
+  /** Nodes up to 0.13 don't report this field. */
+  readonly readiness?: Readiness;
 }
 
 /**

@@ -166,6 +166,11 @@ export function canStore(health: Pick<NodeHealth, 'ailment'> | undefined): boole
   return health?.ailment !== 'hung-disk';
 }
 
+/** Returns whether a member has reported that it is loading or behind. */
+export function isCatchingUp(health: Pick<NodeHealth, 'readiness'> | undefined): boolean {
+  return health?.readiness === 'loading' || health?.readiness === 'behind';
+}
+
 /** Filters the responsive members down to the ones that can store entries. */
 export function storingMembers(
   answering: Iterable<string>,

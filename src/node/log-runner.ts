@@ -21,11 +21,12 @@ import { RaftDriver } from './consensus/raft-driver.js';
 import { SlowEntries } from './consensus/slow-entries.js';
 import { WallCorrection } from './consensus/wall-correction.js';
 import { nodeLimits } from './limits.js';
+import { BacklogHandOver } from './members/backlog-hand-over.js';
 import { FirstSnapshotSender } from './members/first-snapshot-sender.js';
 import { restoredIdOf } from './members/formation.js';
 import type { MemberReconciler } from './members/member-reconciler.js';
 import type { Spares } from './members/spares.js';
-import { StepAside } from './members/step-aside.js';
+import { StepAside, type StepAsideOptions } from './members/step-aside.js';
 import { CapacityRecorder } from './memory/capacity-recorder.js';
 import type { NodeParts } from './node-parts.js';
 import { Applier } from './operations/applier.js';
@@ -106,6 +107,7 @@ export class LogRunner {
   private readonly recorder: LeadershipRecorder;
   /** Transfers leadership away from this node if it is unhealthy. */
   private readonly stepAside: StepAside;
+  private readonly backlogHandOver: BacklogHandOver;
   /** Logs how much data the voters' memory can hold. */
   private readonly capacity: CapacityRecorder;
   /** Null unless the log begins with the first snapshot of a restored cluster. */
@@ -154,7 +156,8 @@ export class LogRunner {
     parts.scrubber = this.scrubber;
     this.capacity = new CapacityRecorder({ ...parts, level: options.level });
     this.installer = this.makeInstaller();
-    this.stepAside = this.makeStepAside();
+    this.stepAside = new StepAside(this.handOverOptions());
+    this.backlogHandOver = new BacklogHandOver(this.handOverOptions());
     this.pulse = new Pulse({ state, consensus, queue, now: () => logClock.now() });
     this.correction = new WallCorrection({ state, consensus, clock, wallMs: options.wallMs });
     this.touches = new Touches({
@@ -247,11 +250,11 @@ export class LogRunner {
     });
   }
 
-  private makeStepAside(): StepAside {
+  private handOverOptions(): StepAsideOptions {
     const { driver, options } = this;
     const { health, group, holds: operations } = options.parts;
     const storing = () => options.storing(driver.core);
-    return new StepAside({ ...options, driver, health, group, operations, storing });
+    return { ...options, driver, health, group, operations, storing };
   }
 
   private makeInstaller(): SnapshotInstaller {
@@ -320,6 +323,7 @@ export class LogRunner {
     this.pulse.tick();
     group.tick();
     parts.health.tick(this.driver.core);
+    this.backlogHandOver.check();
     // A node that is sending its clients away fails the writes that it has forwarded.
     if (group.status.closes !== 'none') parts.sent.giveUp();
     // While other nodes may be busy with a long entry, their silence does not count.
@@ -385,6 +389,7 @@ export class LogRunner {
       this.options.reconciler.filterMessages(this.driver.core.configuration, from, messages),
     );
     this.options.parts.group.peerAnswered();
+    this.backlogHandOver.check();
   }
 
   /** Handles a message from a peer that isn't part of the Raft protocol. */
@@ -447,6 +452,7 @@ export class LogRunner {
       const { term } = core;
       parts.state.whenApplied(core.lastLogIndex, () => this.earlierTermsApplied(term));
       this.recorder.elected();
+      this.backlogHandOver.check();
     } else {
       parts.sharedSettings.leadershipLost();
       this.recorder.leadershipLost();
@@ -569,7 +575,8 @@ function raftConfig(options: LogRunnerOptions, firstSnapshot: FirstSnapshotSende
         : Number.MAX_SAFE_INTEGER,
     // An election waits for members that still lack a restored cluster's first snapshot, for
     // missing clock readings, and for healthier nodes to go first.
-    mayLead: () => !firstSnapshot?.awaited().length && clockStarter.mayLead() && health.mayLead,
+    mayLead: () =>
+      !firstSnapshot?.awaited().length && clockStarter.mayLead() && health.mayLead(consensus.core!),
     electionTicks,
     heartbeatTicks,
     random,

@@ -15,6 +15,8 @@ export interface MemberRow {
    * The number of log entries that the member lacks, or null if the answering node doesn't know.
    */
   readonly lag: number | null;
+  /** `ready`, `loading` or `behind`. Null if the answering node doesn't know. */
+  readonly readiness: string | null;
 }
 
 export function memberRows(reply: unknown): MemberRow[] {
@@ -31,6 +33,7 @@ export function memberRows(reply: unknown): MemberRow[] {
       clientAddress: text('client-address'),
       connected: text('connected') === 'yes',
       lag: lag === null ? null : Number(lag),
+      readiness: text('readiness'),
     };
   });
 }

@@ -9,13 +9,19 @@
 import { ApplicationKind, decodeHealth, encodeHealth } from '../../codec/application.js';
 import type { ByteReader } from '../../codec/byte-cursor.js';
 import type { OwnHealth } from '../../group/group.js';
-import type { Ailment, NodeHealth } from '../../group/node-reports.js';
-import { conditionBits as bit, canStore, type NodeStatus } from '../../group/node-status.js';
+import type { Ailment, NodeHealth, Readiness } from '../../group/node-reports.js';
+import {
+  conditionBits as bit,
+  canStore,
+  isCatchingUp,
+  type NodeStatus,
+} from '../../group/node-status.js';
 import type { Clock, PeerHello } from '../../ports.js';
 import type { RaftCore } from '../../raft/raft.js';
-import type { NodeId } from '../../raft/types.js';
+import type { LogIndex, NodeId } from '../../raft/types.js';
 import { nodeLimits } from '../limits.js';
 import { sleepTicksMax, tickMs } from '../time/ticker.js';
+import { BacklogWatch } from './backlog-watch.js';
 import { DiskWatch } from './disk-watch.js';
 import { PauseWatch } from './pause-watch.js';
 
@@ -66,10 +72,13 @@ const busyTimeouts = 8;
  */
 const longHangTimeouts = 30;
 /**
- * A follower is `lagging` once it has gone this long without confirming that it is up to date. By
- * then its clients' reads are failing, because a read gives up after three election timeouts.
+ * A follower is `lagging` once it has gone this long without confirming that it is up to date, or
+ * its backlog is this long. By then its clients' reads are failing, because a read gives up after
+ * three election timeouts.
  */
 const lagTimeouts = 5;
+/** A backlog of this length would delay a new leader's first write by more than a handover does. */
+const backlogTimeouts = 0.5;
 
 /**
  * How many periods a node that is left behind keeps its clients. Moving to another node is worse
@@ -78,8 +87,8 @@ const lagTimeouts = 5;
 const gracePeriods = 2;
 
 /**
- * How many election timeouts an unhealthy node waits before it campaigns. By then, every healthy
- * node has started an election.
+ * How many election timeouts a node that is unhealthy or behind waits before it campaigns. By then,
+ * every other node has started an election.
  */
 const yieldTimeouts = 2;
 
@@ -110,6 +119,8 @@ export class Health implements OwnHealth {
   restsUntilMs = Number.NEGATIVE_INFINITY;
   private slowness: Ailment | null = null;
   private readonly pauses: PauseWatch;
+  private readonly backlog = new BacklogWatch();
+  private reportedReadiness: Readiness | undefined;
   private readonly timeoutMs: number;
   /** How long a write may take before it counts as hung. */
   private hangMs: number;
@@ -161,10 +172,34 @@ export class Health implements OwnHealth {
     return this.disk.lastingMs;
   }
 
-  /** False while this node is unhealthy and is giving the others a chance to be elected first. */
-  get mayLead(): boolean {
-    const yieldMs = yieldTimeouts * this.options.electionTimeoutMs;
-    return this.ailment === null || this.leaderlessMs >= yieldMs;
+  get backlogMs(): number {
+    return this.backlog.ms;
+  }
+
+  get hasBacklog(): boolean {
+    return this.backlog.ms >= backlogTimeouts * this.timeoutMs;
+  }
+
+  get readiness(): Readiness {
+    const { failedChecks } = this.options.status();
+    if (failedChecks.includes('loaded')) return 'loading';
+    return this.hasBacklog || failedChecks.includes('caught-up') ? 'behind' : 'ready';
+  }
+
+  /** Returns false while this node is giving better candidates a chance to be elected first. */
+  mayLead(core: RaftCore): boolean {
+    if (this.leaderlessMs >= yieldTimeouts * this.options.electionTimeoutMs) return true;
+    if (this.ailment !== null) return false;
+    if (this.readiness === 'ready' || core.hasSeenShorterLog) return true;
+    // A leader that was cut off still appears to be connected and ready.
+    const isCandidate = (id: NodeId) => id !== core.lastLeader && this.sent.has(id);
+    return !core.configuration.voters.some((id) => isCandidate(id) && this.isFitToLead(id));
+  }
+
+  /** Returns true unless the peer has reported that it is unhealthy, loading or behind. */
+  private isFitToLead(peer: NodeId): boolean {
+    const health = this.of(peer);
+    return health.ailment === null && !health.isStuck && !isCatchingUp(health);
   }
 
   get own(): NodeHealth {
@@ -180,6 +215,7 @@ export class Health implements OwnHealth {
       diskMs: disk.usualMs,
       worstDiskMs: disk.worstMs,
       pausedPercent: pauses.percent,
+      readiness: this.readiness,
     };
   }
 
@@ -189,13 +225,14 @@ export class Health implements OwnHealth {
   }
 
   /**
-   * Ranks a peer as a future leader: 0 if it is healthy, 1 if it is resting, 2 if it is slow, and
-   * infinity if it must not lead.
+   * Ranks a peer as a future leader: 0 if it is healthy, 1 if it is resting, 2 if it is slow, 3 if
+   * it is loading or behind, and infinity if it must not lead.
    */
   rankOf(peer: NodeId): number {
-    const { ailment, isStuck, isResting } = this.of(peer);
-    if (isStuck || !canStore({ ailment })) return Number.POSITIVE_INFINITY;
-    return ailment === null ? Number(isResting) : 2;
+    const health = this.of(peer);
+    if (health.isStuck || !canStore(health)) return Number.POSITIVE_INFINITY;
+    if (isCatchingUp(health)) return 3;
+    return health.ailment === null ? Number(health.isResting) : 2;
   }
 
   /** Returns the maximum number of ticks for which the node may sleep from now on. */
@@ -212,11 +249,15 @@ export class Health implements OwnHealth {
     this.tickedMs = nowMs;
     this.disk.tick(passedMs);
     this.pauses.tick(this.sleepTicks * tickMs);
+    const committed = Math.max(core.commitIndex, leaderCommitOf(core));
+    this.backlog.tick(nowMs, core.lastApplied, committed);
+    core.hasBacklog = this.hasBacklog;
     this.count(core, passedMs);
     this.conditions = this.judgeService(core);
     const isPeriodOver = nowMs >= this.period.endMs;
     if (isPeriodOver) this.endPeriod(core);
-    if (isPeriodOver || conditions !== this.conditions) this.report();
+    const isNews = conditions !== this.conditions || this.readiness !== this.reportedReadiness;
+    if (isPeriodOver || isNews) this.report();
     if (conditions !== this.conditions) this.options.onChange();
   }
 
@@ -255,10 +296,17 @@ export class Health implements OwnHealth {
       if (behindMs >= hangMs + gracePeriods * nodeLimits.healthPeriodMs) bits |= bit.stuck;
     }
     if (waitedMs >= longHangTimeouts * timeoutMs) bits |= bit.stuck;
-    if (this.staleMs >= Math.max(lagTimeouts * timeoutMs, hangMs)) bits |= bit.lagging;
+    const lagMs = Math.max(this.staleMs, this.isLeaderAhead(core) ? this.backlog.ms : 0);
+    if (lagMs >= Math.max(lagTimeouts * timeoutMs, hangMs)) bits |= bit.lagging;
     // `stalled` means that entries are waiting but none is being applied.
     if (this.stalledMs >= hangMs) bits |= bit.stalled;
     return bits;
+  }
+
+  /** A backlog that the leader shares is no reason to send clients elsewhere. */
+  private isLeaderAhead({ role, leader, recentLeaderContact }: RaftCore): boolean {
+    if (role === 'leader' || leader === null || !recentLeaderContact) return false;
+    return !isCatchingUp(this.of(leader));
   }
 
   private endPeriod(core: RaftCore): void {
@@ -313,7 +361,10 @@ export class Health implements OwnHealth {
    * Sends this node's report to each peer that doesn't have it, so an idle cluster sends nothing.
    */
   private report(): void {
-    const payload = encodeHealth(this.own);
+    const { own } = this;
+    this.reportedReadiness = own.readiness;
+    // Releases before 0.14.0 don't know `readiness`, but they avoid a resting node as a leader too.
+    const payload = encodeHealth({ ...own, isResting: own.isResting || isCatchingUp(own) });
     for (const [peer, before] of this.sent) {
       if (before !== null && Buffer.compare(before, payload) === 0) continue;
       this.sent.set(peer, this.options.send(peer, payload) ? payload : null);
@@ -329,11 +380,18 @@ export class Health implements OwnHealth {
     // `messageKinds` is the newest kind of message that the peer's release understands.
     if (messageKinds >= ApplicationKind.health) this.sent.set(nodeId, null);
     else this.reports.delete(nodeId);
+    // If this node has restarted, the peer still has the previous process's report.
+    this.report();
   }
 
   peerDown(peer: NodeId): void {
     this.sent.delete(peer);
   }
+}
+
+/** Returns the commit index in the leader's last heartbeat, or 0 if this node follows no leader. */
+function leaderCommitOf(core: RaftCore): LogIndex {
+  return core.role === 'leader' ? 0 : (core.contact?.committed ?? 0);
 }
 
 /** Returns whether the other voters that satisfy `holds` form a majority without this node. */

@@ -7,6 +7,7 @@
 
 import type { ClusterNode, Group } from '../../group/group.js';
 import type { Membership } from '../../group/membership.js';
+import { isCatchingUp } from '../../group/node-status.js';
 import type { Clock } from '../../ports.js';
 
 export interface LeaderZoneOptions {
@@ -24,7 +25,7 @@ const steadyMs = 10_000;
 const lagMax = 1000;
 
 const isHealthy = ({ health }: ClusterNode) =>
-  !(health?.ailment || health?.isStuck || health?.isResting);
+  !(health?.ailment || health?.isStuck || health?.isResting || isCatchingUp(health));
 
 export class LeaderZone {
   /** When each node in the preferred zone became fit to lead. */

@@ -42,7 +42,7 @@ export interface MemberChangesOptions {
   readonly operations: Holdable;
   readonly spares: Pick<Spares, 'recorded' | 'mark' | 'forget'>;
   readonly clock: Clock;
-  readonly health: Pick<Health, 'rankOf' | 'of'>;
+  readonly health: Pick<Health, 'rankOf' | 'of' | 'own'>;
   readonly group: { readonly status: Pick<NodeStatus, 'isStalled'> };
   /** Returns the members that answer this leader and can store entries. */
   readonly storing: (core: RaftCore) => ReadonlySet<string>;
@@ -70,6 +70,7 @@ export class MemberChanges implements Membership {
   list(stale: boolean): readonly MemberRow[] | Refusal {
     const refusal = this.refusal();
     if (refusal !== null && !(stale && this.core !== null)) return refusal;
+    const { view, health } = this.options;
     const status = this.core!.status();
     const { members, learners } = status.committedConfiguration;
     const { spares } = this.options.spares.recorded;
@@ -77,6 +78,8 @@ export class MemberChanges implements Membership {
     return members.map((member) => {
       const { id, peerAddress } = member;
       const match = id === status.id ? status.lastLogIndex : matched.get(id);
+      const connected = view.isConnected(id);
+      const { readiness } = id === status.id ? health.own : health.of(id);
       return {
         id,
         peerAddress,
@@ -89,8 +92,9 @@ export class MemberChanges implements Membership {
               ? 'learner'
               : ('follower' as const),
         clientAddress: this.clientAddress(id),
-        connected: this.options.view.isConnected(id),
+        connected,
         lag: match === undefined ? null : status.lastLogIndex - match,
+        readiness: (connected && readiness) || null,
       };
     });
   }

@@ -4,6 +4,7 @@
  * other nodes elect the target.
  */
 import type { Group } from '../../group/group.js';
+import { isCatchingUp } from '../../group/node-status.js';
 import type { Logger } from '../../log.js';
 import type { Clock } from '../../ports.js';
 import type { NodeId } from '../../raft/types.js';
@@ -66,7 +67,7 @@ export class StepAside {
     // The other nodes must normally be a majority by themselves. But if this node only has wrong
     // data, it still stores entries and votes, so it can be part of that majority.
     if (target === null || !(isWrong || isMajority(core, reachable))) return;
-    if (!servesNone && health.of(target).isResting) return;
+    if (!servesNone && (health.of(target).isResting || isCatchingUp(health.of(target)))) return;
     logger.warn({ ailment, to: target }, 'transferring leadership to a healthier node');
     void this.transfer(reachable);
   }

@@ -113,6 +113,7 @@ function fieldsOfRow(row: MemberRow): FieldValue {
     connected: row.connected ? 'yes' : 'no',
     // This is the number of log entries by which the member is behind, if that is known.
     lag: row.lag === null ? '' : String(row.lag),
+    readiness: row.readiness ?? '',
   });
 }
 

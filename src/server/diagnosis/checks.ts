@@ -29,6 +29,8 @@ const slowDiskMs = 100;
 const clockMsMax = 2000;
 /** A follower that is silent for this long counts as unreachable, even if it's still connected. */
 const silentMsMax = 3000;
+/** A shorter backlog of unapplied entries doesn't explain why a node is lagging. */
+const reportedBacklogMsMin = 1000;
 
 /**
  * Reports the first condition that keeps clients waiting, unless another check describes it. A node
@@ -48,7 +50,7 @@ function service({ nodeId, group }: CheckedParts): Finding[] {
       case 'lagging':
         // A node that can't write to its disk gets a finding about the disk instead.
         if (!canStore(group.health.own)) return [];
-        return [finding('lagging', nodeId, `${nodeId} is too far behind to serve clients.`)];
+        return [finding('lagging', nodeId, describeLag(nodeId, group.health.backlogMs))];
       case 'stalled':
         if (!group.isLeader) return [];
         return [
@@ -61,6 +63,12 @@ function service({ nodeId, group }: CheckedParts): Finding[] {
     }
   }
   return [];
+}
+
+function describeLag(nodeId: string, backlogMs: number): string {
+  const cause = `${nodeId} is too far behind to serve clients`;
+  if (backlogMs < reportedBacklogMsMin) return `${cause}.`;
+  return `${cause}: it applies writes at least ${duration(backlogMs)} after they are committed.`;
 }
 
 function leadership({ nodeId, group, report }: CheckedParts): Finding[] {

@@ -24,7 +24,7 @@ function leader(
     isConnected: (id: string) => connected.includes(id),
   };
   return new MemberChanges({
-    health: { rankOf: () => 0, of: () => ({}) as NodeHealth },
+    health: { rankOf: () => 0, of: () => ({}) as NodeHealth, own: {} as NodeHealth },
     group: { status: { isStalled: false } },
     storing: view.reachable,
     pulse: () => {
