@@ -27,6 +27,7 @@ export const faultKinds = [
   ...crashKinds,
   'slow-disk',
   'hung-disk',
+  'slow-apply',
   'pause',
   'pause-leader',
   'freeze-leader',
@@ -175,6 +176,8 @@ export class Nemesis {
         return this.slowDown(node, fault);
       case 'hung-disk':
         return this.hang(fault.amount % 2 === 0 ? leader : node, fault);
+      case 'slow-apply':
+        return this.slowDownApplying(node, fault);
       case 'pause':
         return this.pause(node, fault);
       case 'pause-leader':
@@ -317,6 +320,15 @@ export class Nemesis {
     disk.delayMs = 20 + fault.amount / 2;
     this.later(fault.forMs, () => {
       disk.delayMs = before;
+    });
+  }
+
+  /** Lasts long enough to build up a backlog, and to overlap with other faults. */
+  private slowDownApplying(node: SimNode, fault: Fault): void {
+    this.covered.pauses++;
+    node.applyMs = 5 + fault.amount / 8;
+    this.later(fault.forMs + 500, () => {
+      node.applyMs = 0;
     });
   }
 

@@ -25,6 +25,7 @@ import type { GroupId, NodeId } from '../../../src/raft/types.js';
 import { faultLogText } from '../../../src/server/faults.js';
 import type { Server } from '../../../src/server/server.js';
 import type { NodeConfig } from '../../../src/settings/node-config.js';
+import type { StateMachine } from '../../../src/statemachine/state-machine.js';
 import type { MemoryNetwork } from '../in-memory/memory-network.js';
 import { MemoryTransport } from '../in-memory/memory-transport.js';
 import type { Scheduler } from './scheduler.js';
@@ -113,6 +114,8 @@ export class SimNode {
   suspendedMs = 0;
   lostMs = 0;
   workedMs = 0;
+  /** How long the node needs to apply an entry that has commands, even after a restart. */
+  applyMs = 0;
   /** True if the disk is full. The process cannot run then. */
   diskFull = false;
   /** The level of the running version (src/levels.ts). */
@@ -155,7 +158,8 @@ export class SimNode {
     this.paused = true;
     const { life } = this;
     this.options.scheduler.at(this.busyUntil, () => {
-      if (life.alive) this.resume();
+      // Further work in the same iteration has extended the time.
+      if (life.alive && this.busyUntil <= this.options.scheduler.now) this.resume();
     });
   }
 
@@ -256,6 +260,7 @@ export class SimNode {
     const host = new NodeHost(config, hooks, adapters);
     this.host = host;
     this.parts = host.parts;
+    host.parts.state.onReplaced(() => this.chargeForEntries(host.parts.state.machine, life));
     const ended = (error: unknown) => {
       if (life.alive) this.processFailed(error);
     };
@@ -263,6 +268,15 @@ export class SimNode {
     this.starting = host.start();
     this.starting.catch(ended);
     scheduler.settled();
+  }
+
+  private chargeForEntries(machine: StateMachine, life: LifeState): void {
+    const beginEntry = machine.beginEntry.bind(machine);
+    machine.beginEntry = (...entry) => {
+      const commands = beginEntry(...entry);
+      if (life.alive && commands > 0 && this.applyMs > 0) this.works(this.applyMs);
+      return commands;
+    };
   }
 
   private async *backupPieces(life: LifeState): AsyncGenerator<Uint8Array> {

@@ -53,6 +53,7 @@ export function keepUp(survivors: readonly SimNode[], scheduler: Scheduler): voi
     node.disk.syncFailsIn = Number.POSITIVE_INFINITY;
     node.disk.delayMs = 3;
     node.disk.release();
+    node.applyMs = 0;
     node.resume();
     node.start();
   }

@@ -1,0 +1,68 @@
+/**
+ * One follower stores entries as fast as the others, but is far slower to apply them. Whatever then
+ * happens to the leader, writes resume within the failover time plus one handover.
+ */
+import { expect, it } from 'vitest';
+import type { Cluster } from '../harness/scenario/cluster.js';
+import { now, pass, startCluster, until } from '../harness/scenario/index.js';
+import type { ScenarioNode } from '../harness/scenario/scenario-node.js';
+import { stream } from '../harness/sim/profile.js';
+import { byTier } from '../harness/tiers/by-tier.js';
+import { backlogOf, timeUntilWrite, writeEntries } from '../node/health/backlogs.js';
+
+const handOverMs = 300;
+const faults = {
+  stops: { failoverMs: 0, strike: (leader: ScenarioNode) => void leader.stop() },
+  'is asked to hand over': {
+    failoverMs: 0,
+    strike: (leader: ScenarioNode) => void leader.sim.membership!.transferLeadership(null),
+  },
+  crashes: { failoverMs: 300, strike: (leader: ScenarioNode) => leader.crash() },
+  'is cut off': {
+    failoverMs: 2000,
+    strike: (leader: ScenarioNode, cluster: Cluster) => cluster.isolate(leader),
+  },
+};
+
+/**
+ * If the slow node is needed for a majority, it can't answer during an entry. That can delay the
+ * election and the first write, and the slow node may be elected and have to step aside.
+ */
+const slowEntriesMax = 3;
+
+const seeds = Array.from({ length: byTier({ quick: 4, usual: 25, full: 250 }) }, (_, at) => at + 1);
+const cases = Object.entries(faults).flatMap(([name, fault]) =>
+  seeds.map((seed) => ({ name, fault, seed })),
+);
+
+it.each(cases)('writes resume in time if the leader $name: seed $seed', async ({ fault, seed }) => {
+  const random = stream(seed, 1);
+  const size = seed % 4 === 0 ? 5 : 3;
+  const cluster = await startCluster({ nodes: size, seed });
+  const { leader, followers } = cluster;
+  const slow = followers.splice(random(followers.length), 1)[0]!;
+  const applyMs = [100, 250, 500, 700][random(4)]!;
+  slow.sim.applyMs = applyMs;
+  await writeEntries(leader, 200);
+  if (seed % 3 === 0) {
+    slow.crash();
+    await slow.start();
+    await until(() => slow.sim.core?.leader === leader.id);
+  }
+  await pass(random(1000));
+  expect(backlogOf(slow) * applyMs).toBeGreaterThan(10_000);
+
+  const { term } = leader.sim.core!;
+  const fromMs = now();
+  fault.strike(leader, cluster);
+  const [ready] = followers as [ScenarioNode];
+  await until(() => ready.sim.core!.term > term);
+  await timeUntilWrite(ready);
+  const allowedMs = fault.failoverMs + handOverMs + (size === 3 ? slowEntriesMax * applyMs : 0);
+  expect(now() - fromMs).toBeLessThan(allowedMs);
+
+  const settledTerm = ready.sim.core!.term;
+  expect(cluster.leader).not.toBe(slow);
+  for (let at = 0; at < 5; at++) expect(await ready.command('INCR', 'written')).toBe(201 + at);
+  expect(ready.sim.core!.term).toBe(settledTerm);
+});
