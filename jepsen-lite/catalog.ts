@@ -1,5 +1,6 @@
 /** All workloads and nemeses by name, and the kinds of cluster that they need. */
 import { nearCaches } from './applications/near-caches.js';
+import { backlogNemeses } from './backlog-nemeses.js';
 import { bank } from './bank.js';
 import { diskNemeses } from './disk-nemeses.js';
 import { eviction, evictionSettings } from './eviction.js';
@@ -113,6 +114,7 @@ const none: Nemesis = {
 export const nemeses: readonly Nemesis[] = [
   none,
   ...processNemeses,
+  ...backlogNemeses,
   ...networkNemeses,
   ...diskNemeses,
   ...membershipNemeses,

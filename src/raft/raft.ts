@@ -86,7 +86,7 @@ export class RaftCore {
 
   /**
    * True while this node takes part in a change of leader, from the first request for votes until
-   * the new leader has committed an entry. If a change stalls, this ends within an election timeout.
+   * the new leader has committed an entry. If that stalls, this ends within an election timeout.
    */
   get isChangingLeader(): boolean {
     const { log, term, timer } = this.state;

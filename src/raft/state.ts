@@ -64,7 +64,7 @@ export class CoreState {
    * notice later that the leader has been silent, and answers the request then.
    */
   ignoredPreVote: VoteRequest | null = null;
-  /** True if a candidate with a shorter log has asked for a vote since the leader's last message. */
+  /** True if a candidate with a shorter log has asked for a vote since the last leader. */
   hasSeenShorterLog = false;
   readonly log: RaftLog;
   readonly configurations: ConfigurationHistory;

@@ -20,7 +20,7 @@ export function ignoresVoteRequest(state: CoreState, request: VoteRequest): bool
  *
  * A leader that asks for votes in a later term has stepped down. And a node with a backlog can't
  * tell from its own slow entries whether the leader is busy, because the leader applied those long
- * ago. So if the leader has been silent for an election timeout, it trusts the candidate's judgment.
+ * ago. So if the leader has been silent for an election timeout, it trusts the candidate.
  */
 export function showsLeaderIsGone(state: CoreState, request: VoteRequest): boolean {
   if (state.role === 'leader' || requestedTerm(request) <= state.term) return false;

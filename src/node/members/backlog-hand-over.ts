@@ -26,7 +26,7 @@ export interface BacklogHandOverOptions {
 // The following times are multiples of `nodeLimits.healthPeriodMs`.
 /** A node that an operator or the previous leader has chosen gets this long to catch up. */
 const chosenPeriods = 1;
-/** The backlog isn't applied during a transfer, so attempts must be further apart than they last. */
+/** The backlog isn't applied during a transfer, so a failed one isn't repeated immediately. */
 const retryPeriods = 3;
 
 export class BacklogHandOver {
