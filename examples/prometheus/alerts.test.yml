@@ -135,7 +135,7 @@ tests:
           - exp_labels: { severity: warning, instance: c }
             exp_annotations:
               summary: c is more than two minutes behind
-              action: Check the node's disk, network and log.
+              action: Check the node's CPU, disk, network and log.
               manual: docs/reference/findings-and-alerts.md
       - eval_time: 19m
         alertname: TgcacheClockWrong

@@ -36,7 +36,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} is more than two minutes behind"
-          action: Check the node's disk, network and log.
+          action: Check the node's CPU, disk, network and log.
           manual: docs/reference/findings-and-alerts.md
       - alert: TgcacheClockWrong
         expr: tgcache_findings{check="clock"} > 0
