@@ -120,7 +120,7 @@ export const nodeLimits = {
   /**
    * For entries that aren't slow, only this fraction of their time counts toward the next snapshot.
    */
-  usualTimeWeight: 1 / 64,
+  usualTimeWeight: 1 / 3,
   /**
    * Maximum number of undo copies, which keep the data from before a flush
    * (snapshots/undo-keeper.ts).

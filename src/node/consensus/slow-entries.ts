@@ -22,7 +22,7 @@ export interface SlowEntriesOptions {
 export class SlowEntries {
   /**
    * The time that such entries have taken since this process started. Time that is normal for an
-   * entry's size is heavily discounted, because large entries trigger a snapshot anyway by making
+   * entry's size is discounted, because large entries trigger a snapshot anyway by making
    * the log grow.
    */
   totalMs = 0;
@@ -69,7 +69,7 @@ export class SlowEntries {
     if (this.begunMs === null) return;
     const tookMs = this.options.clock.monotonicMs() - this.begunMs;
     // An entry is allowed one ms per `usualEntryBytesPerMs` of its size, and any more counts as
-    // slow. The allowed time only counts with the small weight `usualTimeWeight`.
+    // slow. The allowed time only counts with the weight `usualTimeWeight`.
     const leftMs = this.spareMs + this.entryBytes / nodeLimits.usualEntryBytesPerMs - tookMs;
     const slowMs = Math.max(0, -leftMs);
     this.totalMs += slowMs + (tookMs - slowMs) * nodeLimits.usualTimeWeight;

@@ -21,14 +21,14 @@ function countedMs(durations: readonly number[]): number {
 
 const quick = Array<number>(10_000).fill(0.5);
 
-it('many quick scripts count little, even with a pause among them', () => {
-  expect(countedMs([...quick, 200, ...quick])).toBe(10_200 / 64);
+it('many quick scripts count for a third, even with a pause among them', () => {
+  expect(countedMs([...quick, 200, ...quick])).toBeCloseTo(10_200 / 3, 6);
 });
 
 it('scripts count all that they take beyond 8 ms for each KiB', () => {
-  expect(countedMs(Array(100).fill(18))).toBe(1000 + 800 / 64);
+  expect(countedMs(Array(100).fill(18))).toBeCloseTo(1000 + 800 / 3, 6);
 });
 
 it('quick scripts hide at most a second of a slow one', () => {
-  expect(countedMs([...quick, 3008])).toBe(2000 + 6008 / 64);
+  expect(countedMs([...quick, 3008])).toBeCloseTo(2000 + 6008 / 3, 6);
 });
