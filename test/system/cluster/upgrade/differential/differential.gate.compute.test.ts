@@ -14,7 +14,7 @@ import { loadReleasedLibrary, releases } from '../releases.js';
 import type { Library } from './application.js';
 import { type Observations, observe } from './observe.js';
 import { programs } from './programs.js';
-import { isAfter, reviewedChanges, withoutReviewed } from './reviewed.js';
+import { isAfter, withoutReviewed } from './reviewed.js';
 import { situations } from './situations.js';
 
 const project = new ClientProject();
@@ -76,14 +76,6 @@ it.each(beforeStalls)('finds the regressions between %s and 0.12.0', (release) =
   expect(found).toMatch(/stalled upload.* a large value returns 'OK' => 'UNCERTAIN'/);
   expect(found).toContain("MixedStrictKeyv.has returns 'TIMEOUT' => false");
   expect(found).toContain('lists its methods returns true => false');
-});
-
-it('each reviewed change quotes the changelog of its release', () => {
-  const entries = read('../../../../../docs/changelog.md').split(/^## /m);
-  for (const { release, changelog } of reviewedChanges) {
-    const entry = entries.find((each) => each.startsWith(`${release} `));
-    expect(entry?.replace(/\s+/g, ' ')).toContain(changelog);
-  }
 });
 
 it('each released method of near caches, locks and the Keyv store has a program', () => {

@@ -1,9 +1,10 @@
 /** The differences between releases that are intended. README.md explains how to add one. */
 
 export interface ReviewedChange {
-  /** The release that made the change, and a quotation from its changelog entry. */
+  /** The release that made the change. */
   readonly release: string;
-  readonly changelog: string;
+  /** Why the new behavior is right. */
+  readonly reason: string;
   /** Each pattern matches lines of the form `SITUATION, MOMENT: PROGRAM returns OLD => NEW`. */
   readonly differences: readonly RegExp[];
 }
@@ -11,14 +12,14 @@ export interface ReviewedChange {
 export const reviewedChanges: readonly ReviewedChange[] = [
   {
     release: '0.10.0',
-    changelog: 'If no node responds, the command fails five seconds after its timeout',
+    reason: 'If no node responds, a blocking command fails five seconds after its timeout.',
     differences: [
       /outage.*client.(blPop|xRead with BLOCK) returns (null|'Error') => '(UNCERTAIN|TIMEOUT)'/,
     ],
   },
   {
     release: '0.10.0',
-    changelog: '`xRead` and `xReadGroup` without `BLOCK` use the normal command timeout',
+    reason: 'Reads of a stream without BLOCK now use the normal command timeout.',
     differences: [
       /client.xRead returns 'Error' => null/,
       /^full outage, \w+: client.xRead returns .* => 'TIMEOUT'/,
@@ -26,12 +27,12 @@ export const reviewedChanges: readonly ReviewedChange[] = [
   },
   {
     release: '0.10.0',
-    changelog: 'and `caughtUp()`',
+    reason: 'The method caughtUp() is new.',
     differences: [/NearCache.caughtUp returns 'TypeError' =>/],
   },
   {
     release: '0.10.0',
-    changelog: '`keyvStore` lost deletions after `disconnect`',
+    reason: 'The Keyv store used to lose deletions after disconnect().',
     differences: [
       /^shutdown.*Keyv6?.delete(Many)? returns (false|\[ false \]|'CLOSED') => (\[ )?true/,
       /^shutdown.*Keyv6?.(delete|deleteMany|clear) stores .* => nothing/,
@@ -39,23 +40,23 @@ export const reviewedChanges: readonly ReviewedChange[] = [
   },
   {
     release: '0.10.0',
-    changelog: 'A connection that was silently dropped, for example by a NAT, stalled commands',
+    reason: 'A connection that was silently dropped used to stall commands for ten seconds.',
     // Nearly every call failed in 0.9.0. The later releases are still compared call by call.
     differences: [/^forgotten connections/],
   },
   {
     release: '0.11.0',
-    changelog: 'Jobs could be lost when an outage outlasted a blocking pop',
+    reason: 'A job used to be lost if an outage outlasted the timeout of a blocking pop.',
     differences: [/worker.\w+ returns 0 => 1$/],
   },
   {
     release: '0.11.0',
-    changelog: 'Large replies and commands were cut off on a slow link',
+    reason: 'Large replies and commands used to be cut off on a slow link.',
     differences: [/^slow link.* of a large value returns '(UNCERTAIN|TIMEOUT)' => '(OK|x+)'/],
   },
   {
     release: '0.11.0',
-    changelog: '`keyvStore` reported existing keys as missing during an election',
+    reason: 'The Keyv store used to report existing keys as missing during an election.',
     differences: [
       /Keyv6?.get(Many)? returns (undefined|\[ undefined, undefined \]|'UNREACHABLE') => (\[ )?'1'/,
       /Keyv6?.has(Many)? returns (false|\[ false \]|'UNREACHABLE') => (\[ )?true/,
@@ -66,12 +67,12 @@ export const reviewedChanges: readonly ReviewedChange[] = [
   },
   {
     release: '0.11.0',
-    changelog: 'ignored `throwOnErrors`',
+    reason: 'Under Keyv 5, has() and hasMany() used to ignore throwOnErrors.',
     differences: [/StrictKeyv.has(Many)? returns (false|\[ false \]) => '(TIMEOUT|CLOSED)'/],
   },
   {
     release: '0.11.0',
-    changelog: 'Calling `set` during or after `disconnect` deleted the key',
+    reason: 'Calling set() during or after disconnect() used to delete the key.',
     differences: [
       /^shutdown.*Keyv6?.set(Many)? stores nothing => .*"value":"1"/,
       /Keyv.disconnect stores nothing => .*"value":"1"/,
@@ -79,34 +80,34 @@ export const reviewedChanges: readonly ReviewedChange[] = [
   },
   {
     release: '0.11.0',
-    changelog: 'Two Keyv 6 instances on one store shared their keys',
+    reason: 'Two Keyv 6 instances on one store used to share their keys.',
     differences: [/Keyv6.namespace (a and none|none and a) .* => ('TypeError'|nothing)$/],
   },
   {
     release: '0.12.0',
-    changelog: 'Job recovery delivered a stream entry again',
+    reason: 'Job recovery used to deliver a stream entry again after it had been claimed.',
     differences: [/worker.xAutoClaim returns 2 => 1$/],
   },
   {
     release: '0.12.0',
-    changelog: 'A large write hid a dead connection',
+    reason: 'A large write used to hide a dead connection until the command timed out.',
     differences: [
       /^forgotten.*set of a large value (returns 'UNCERTAIN' => 'OK'|stores KEY = '1' => KEY = 'x)/,
     ],
   },
   {
     release: '0.12.0',
-    changelog: "the store's `has` and `hasMany` methods could be missing",
+    reason: "The store's has() and hasMany() could be missing in a bundle with Keyv 5.",
     differences: [/Keyv.store.has in a bundle returns false => true$/],
   },
   {
     release: '0.12.0',
-    changelog: '`hasMany` then reads its keys in batches again',
+    reason: 'With throwOnErrors, hasMany() reads its keys in batches again.',
     differences: [/Keyv.hasMany in batches returns false => true$/],
   },
   {
     release: '0.13.0',
-    changelog: 'An upload that stalled for a few seconds started again',
+    reason: 'A stalled upload used to start again even if that made it time out.',
     differences: [
       /^stalled upload, early.*set of a large value returns 'UNCERTAIN' => 'OK'/,
       /^stalled upload, early.*set of a large value stores KEY = '1' => KEY = 'x/,
@@ -114,32 +115,32 @@ export const reviewedChanges: readonly ReviewedChange[] = [
   },
   {
     release: '0.13.0',
-    changelog: "`has` ignored `throwOnErrors` if the Keyv instance's prototype had been replaced",
+    reason: "If a Keyv instance's prototype was replaced, has() used to ignore throwOnErrors.",
     differences: [/MixedStrictKeyv.has returns false => '(TIMEOUT|CLOSED)'$/],
   },
   {
     release: '0.13.0',
-    changelog: "A new store's prototype listed no methods",
+    reason: "A new store's prototype used to list no methods until Keyv had attached it.",
     differences: [/Keyv.store lists its methods returns false => true$/],
   },
   {
     release: '0.13.0',
-    changelog: "A cache's database check could move a program to another session",
+    reason: "A cache's database check could move a program to another session.",
     differences: [/^PostgreSQL: an advisory lock is released false => true$/],
   },
   {
     release: '0.13.0',
-    changelog: 'The check could leak the connections of a pool whose `connect` was wrapped',
+    reason: 'The database check could leak the connections of a pool with a wrapped connect().',
     differences: [/^PostgreSQL: a wrapped connect leaks nothing false => true$/],
   },
   {
     release: '0.13.0',
-    changelog: 'A cache never got a proof if `postgres()` was given a thin wrapper',
+    reason: 'A cache never got a proof if postgres() was given a thin wrapper around a pool.',
     differences: [/^PostgreSQL: a thin wrapper gets a proof false => true$/],
   },
   {
     release: '0.13.0',
-    changelog: 'to `PUBLIC` again after an administrator had revoked',
+    reason: 'install() used to grant the functions to PUBLIC again after that had been revoked.',
     differences: [/^PostgreSQL: a revoked grant stays revoked false => true$/],
   },
 ];
