@@ -41,7 +41,8 @@ const numbersOf = ({ pushes }: Client) => pushes.map((push) => Number((push as s
 it.each(['n1', 'n2'])('a broadcast from %s leaves time for a SET on n2', async (id) => {
   const cluster = await startCluster();
   const follower = cluster.node('n2');
-  const subscribers = await subscribeMany(follower, 40, 20);
+  const subscribers = await subscribeMany(follower, 160, 5);
+  await until(() => cluster.node(id).server.pubsub.clusterCount('channels', 'news') === 160);
   const [publisher, other] = [await cluster.node(id).connect(), await follower.connect()];
   const counts = publisher.pipeline(messages(5, 100));
   await pass(20);
@@ -54,7 +55,7 @@ it.each(['n1', 'n2'])('a broadcast from %s leaves time for a SET on n2', async (
   expect(numbersOf(subscribers.at(-1)!)).toEqual(range(5));
   await until(() => subscribers.every(({ pushes }) => pushes.length === 5));
   expect(subscribers.map(numbersOf)).toEqual(subscribers.map(() => range(5)));
-  expect(await counts).toEqual(Array(5).fill(40));
+  expect(await counts).toEqual(Array(5).fill(160));
 });
 
 it("a publisher waits for its subscribers' turns, so they stay within their limit", async () => {
