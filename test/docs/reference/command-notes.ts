@@ -171,6 +171,12 @@ export const notes: readonly (readonly [names: string, note: string])[] = [
     '`expired_keys_active` and `expired_subkeys_active` count since the node loaded its data.',
   ],
   [
+    'info',
+    'Without arguments, it may report process and client memory from 100 ms ago. ' +
+      '`INFO memory` is always current.',
+  ],
+  ['sentinel|ckquorum', "Nodes with a hung disk don't count."],
+  [
     'client|list client|info',
     '`tot-cmds` counts commands when they arrive. `tot-net-in` and `tot-net-out` leave out HTTP.',
   ],
