@@ -42,6 +42,13 @@ export interface LogStore {
    */
   reserveSpace?(bytes: number): void;
   /**
+   * The listener is called regularly while the store can only give back disk space once the entries
+   * up to `through` have been compacted.
+   */
+  onSpaceBlocked?(listener: (through: LogIndex) => void): void;
+  /** Null unless the store is keeping entries in the hope that a snapshot replaces them. */
+  readonly backlog?: LogBacklog | null;
+  /**
    * The index of the entry that the previous process was applying when it died, or 0. Only entries
    * that may take long are recorded. Read it before applying any.
    */
@@ -54,9 +61,9 @@ export interface LogStore {
    */
   readonly copiedThrough: LogIndex;
   /**
-   * Writes atomically. With `write.sync` the data is durable when the promise resolves. The next
-   * write may start before this one ends if both only append; they complete in order. After a
-   * failed write all later calls are rejected.
+   * With `write.sync` the data is durable when the promise resolves. If a crash interrupts it, any
+   * number of its last entries may be missing. The next write may start before this one ends if
+   * both only append; they complete in order. After a failed write all later calls are rejected.
    */
   write(write: LogWrite): Promise<void>;
   /**
@@ -79,6 +86,12 @@ export interface LogStore {
   /** Replaces the whole log by a received snapshot (raft/REQUIREMENTS.md, number 46). */
   reset(snapshot: SnapshotMeta): Promise<void>;
   close(): Promise<void>;
+}
+
+export interface LogBacklog {
+  readonly bytes: number;
+  /** How much more can be logged before writes slow down. */
+  readonly roomBytes: number;
 }
 
 /**
@@ -112,6 +125,8 @@ export interface SnapshotStore {
    */
   followLayout?(level: number): Promise<void>;
   checkFiles?: LogStore['checkFiles'];
+  /** Deletes the snapshots that a commit with `keepsOlder` has left. */
+  removeOld?(): Promise<void>;
   /** Deletes what a crash has left. Nothing is changed before this call or the first stage(). */
   accept?(): Promise<void>;
   close(): Promise<void>;
@@ -131,9 +146,16 @@ export interface SnapshotSpool {
 }
 
 export interface SnapshotWriter {
-  write(chunk: Uint8Array): Promise<void>;
-  /** Makes the snapshot durable and visible. Older snapshots may be deleted afterwards. */
-  commit(): Promise<void>;
+  /**
+   * The store may collect up to `chunksPerWrite` chunks before it writes them together. That takes
+   * more memory, but fewer event loop iterations.
+   */
+  write(chunk: Uint8Array, chunksPerWrite?: number): Promise<void>;
+  /**
+   * Makes the snapshot durable and visible, and then deletes older ones. With `keepsOlder`, the
+   * store may leave that to removeOld().
+   */
+  commit(options?: { readonly keepsOlder: boolean }): Promise<void>;
   abort(): Promise<void>;
 }
 

@@ -65,6 +65,12 @@ export const nodeLimits = {
   snapshotPauseFactor: 3,
   snapshotRestMsMax: 50,
   /**
+   * A snapshot that no longer pauses writes one chunk at a time for each `backlogBytesPerChunk`
+   * that the log store is waiting to have compacted, up to `chunksPerWriteMax`.
+   */
+  backlogBytesPerChunk: 64 * MiB,
+  chunksPerWriteMax: 8,
+  /**
    * A backup of all shards can postpone a snapshot until the log is this many times as large as the
    * size at which a snapshot is due.
    */

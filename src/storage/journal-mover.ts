@@ -11,10 +11,11 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { assert, assertFollows } from '../errors.js';
 import { limits } from '../limits.js';
+import type { LogBacklog } from '../ports.js';
 import type { Entry, LogIndex } from '../raft/types.js';
 import { diskSpace } from './files.js';
 import type { Journal } from './journal.js';
-import { journalRecordBytes } from './journal-record.js';
+import { blockBytes, journalRecordBytes } from './journal-record.js';
 import { borrowableBytes, hasSpaceToDrain, type Space } from './journal-space.js';
 import type { LevelDbLogStore } from './leveldb-log-store.js';
 import { storageLimits } from './limits.js';
@@ -31,6 +32,8 @@ export interface JournalMoverOptions {
   readonly mayFlush: () => boolean;
   /** The disk space that the rest of the node may need. */
   readonly reservedBytes: () => number;
+  /** Called once per period while only a compaction through this entry can finish a drain. */
+  readonly onDrainBlocked: (through: LogIndex) => void;
   /** Runs work after all earlier operations on LevelDB. If it fails, the store has failed. */
   readonly inTurn: <T>(work: () => Promise<T>) => Promise<T>;
   readonly hasFailed: () => boolean;
@@ -86,13 +89,28 @@ export class JournalMover {
     return Math.min(this.recent.first, this.borrowedFrom) - 1;
   }
 
+  get backlog(): LogBacklog | null {
+    if (this.mode !== 'holding') return null;
+    const { keptBytes, roomBytes, isStraight, size } = this.journal;
+    // A ring that has wrapped can't be extended.
+    const extensibleBytes = isStraight ? Math.max(0, this.lengthMax - size.length) : 0;
+    return { bytes: keptBytes, roomBytes: roomBytes + extensibleBytes };
+  }
+
   /** Moves what the last process left behind, or holds it for now if that would delay the start. */
   async start(): Promise<void> {
     if (this.journal.size.isHeld) {
       this.enter('holding');
       // Assume that the load is heavy until it has been measured.
       this.load = new WriteLoad(true);
-    } else while (this.options.isBuffer && !this.beginsTooLong && (await this.move()));
+    } else {
+      while (this.options.isBuffer && !this.beginsTooLong && (await this.move()));
+      // The last process may have died in a drain, leaving a few records far beyond the normal end.
+      const { size, keptBytes } = this.journal;
+      if (size.isExtended && size.borrowedBytes - keptBytes > storageLimits.holdStepBytes) {
+        this.enter('draining');
+      }
+    }
     this.isRunning = true;
     this.watchLoad();
   }
@@ -153,17 +171,21 @@ export class JournalMover {
   }
 
   private async extendFor(entries: readonly Entry[]): Promise<boolean> {
-    // Records over `movedRecordBytesMax` are too large to move. Smaller ones with large entries
-    // stay until `unmovedBytesMax` is waiting.
+    const { journal } = this;
+    if (!journal.mayExtendFor(entries)) return false;
     const { movedRecordBytesMax, unmovedBytesMax } = storageLimits;
-    const mustStay = this.options.isBuffer && this.beginsTooLong;
-    // Extending for a large record makes the file about twice as long as what it holds. With a
-    // backlog this large, that would exceed the journal's limit on disk space, so we move entries
-    // instead.
-    const isFull = this.journal.size.isHeld && this.journal.keptBytes >= unmovedBytesMax;
-    if (isFull && !mustStay && journalRecordBytes(entries) <= movedRecordBytesMax) return false;
-    // The second argument is the minimum length of the extended ring.
-    return this.journal.extendFor(entries, mustStay ? unmovedBytesMax : 0);
+    const limitBytes = this.lengthLimit(await this.readSpace());
+    // Oversized records can't go anywhere else, so they don't count toward the limit. A new one
+    // counts twice, because a gap of almost its size may be left unused at the start of the ring.
+    const newBytes = journalRecordBytes(entries);
+    const oversizedBytes = journal.oversized.reduce(
+      (sum, { bytes }) => sum + bytes,
+      newBytes > movedRecordBytesMax ? 2 * newBytes : 0,
+    );
+    return journal.extendFor(entries, {
+      lengthMin: this.options.isBuffer && this.beginsTooLong ? unmovedBytesMax : 0,
+      lengthMax: limitBytes + oversizedBytes,
+    });
   }
 
   /** Empties the journal. */
@@ -207,12 +229,12 @@ export class JournalMover {
 
   private isMoveDue(): boolean {
     const { journal, options } = this;
+    if (this.mode === 'draining') return !this.beginsOversized;
     if (this.beginsTooLong) return false;
     if (this.mode === 'holding') {
       // An extension doesn't help while the ring is wrapped, so we may have to move entries first.
       return journal.roomBytes < Math.min(journal.size.length / 4, storageLimits.holdStepBytes / 2);
     }
-    if (this.mode === 'draining') return true;
     if (!options.isBuffer) return false;
     return journal.usedBytes >= this.moveBytes || options.log.last < this.overdueThrough;
   }
@@ -221,12 +243,17 @@ export class JournalMover {
     return storageLimits.journalMoveBytes * (this.options.mayFlush() ? flushedBatches : 1);
   }
 
+  /** Whether copying the oldest record to LevelDB would block the node. */
+  private get beginsOversized(): boolean {
+    return this.journal.oldestBytes > storageLimits.movedRecordBytesMax;
+  }
+
   /** Whether the oldest record would take too much time or memory while LevelDB copies it. */
   private get beginsTooLong(): boolean {
-    const { oldestBytes, oldestEntryBytes, usedBytes } = this.journal;
-    const { movedRecordBytesMax, unmovedBytesMax } = storageLimits;
-    if (oldestBytes > movedRecordBytesMax) return true;
-    return oldestEntryBytes > limits.movedEntryBytesMax && usedBytes < unmovedBytesMax;
+    if (this.beginsOversized) return true;
+    const { oldestEntryBytes, usedBytes } = this.journal;
+    const isLarge = oldestEntryBytes > limits.movedEntryBytesMax;
+    return isLarge && usedBytes < storageLimits.unmovedBytesMax;
   }
 
   /** Makes the journal's entries overdue after some time. */
@@ -308,6 +335,11 @@ export class JournalMover {
     if (this.load.isHeavy || this.mode === 'holding') this.chooseMode(await this.readSpace());
     this.periodTimer = null;
     this.keepRoom();
+    // Under heavy load, regular snapshots remove such records soon enough.
+    const isBlocked = this.mode === 'draining' && this.beginsOversized && !this.load.isHeavy;
+    if (isBlocked && this.isRunning) {
+      this.options.onDrainBlocked(this.journal.oversized.at(-1)!.lastIndex);
+    }
   }
 
   /**
@@ -323,12 +355,19 @@ export class JournalMover {
     return { ...(space ?? unknown), reservedBytes: this.options.reservedBytes() };
   }
 
+  /** Returns the greatest length that the ring may be extended to, in whole blocks. */
+  private lengthLimit(space: Space): number {
+    const { capacity, borrowedBytes } = this.journal.size;
+    const allowedBytes = capacity + borrowableBytes(space, borrowedBytes);
+    const bytes = Math.min(storageLimits.heldJournalBytesMax, allowedBytes);
+    return bytes - (bytes % blockBytes);
+  }
+
   private chooseMode(space: Space): void {
     const { journal } = this;
-    const { heldJournalBytesMax, holdStepBytes } = storageLimits;
-    // `capacity` is the ring's normal length, and `borrowedBytes` is the disk space used beyond it.
+    const { holdStepBytes } = storageLimits;
     const borrowable = borrowableBytes(space, journal.size.borrowedBytes);
-    this.lengthMax = Math.min(heldJournalBytesMax, journal.size.capacity + borrowable);
+    this.lengthMax = this.lengthLimit(space);
     const isWorthwhile = this.load.isHeavy && borrowable >= holdStepBytes;
     if (this.mode !== 'holding') {
       if (isWorthwhile && journal.size.borrowedBytes <= borrowable) this.enter('holding');

@@ -82,6 +82,19 @@ export function journalRecordBytes(entries: readonly Entry[]): number {
   return inBlocks(bytes);
 }
 
+/**
+ * Returns how many of these entries fit in a record of `bytesMax`, counting from the first. It is
+ * at least one, however large that entry is.
+ */
+export function countFitting(entries: readonly Entry[], bytesMax: number): number {
+  let bytes = entriesAt;
+  for (let count = 0; count < entries.length; count++) {
+    bytes += perEntry + encodeEntry(entries[count]!).length;
+    if (count > 0 && bytes > bytesMax) return count;
+  }
+  return entries.length;
+}
+
 function inBlocks(bytes: number): number {
   return Math.ceil(bytes / blockBytes) * blockBytes;
 }

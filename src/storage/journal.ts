@@ -238,18 +238,35 @@ export class Journal {
     return this.size.isLong(this.oldestBytes);
   }
 
+  /** The records that are too large to move to LevelDB, oldest first. */
+  get oversized(): readonly JournalRecord[] {
+    return this.kept.filter(({ bytes }) => bytes > storageLimits.movedRecordBytesMax);
+  }
+
   /**
-   * Extends the file for a long record. Returns false if the record is not long, or if records wrap
-   * around the end of the ring and the oldest ones must be moved first. The extended ring is at
-   * least `leastBytes` long, which lets the caller keep it from wrapping too soon.
+   * Whether an extension could be worthwhile for these entries: either their record or the oldest
+   * one is long, and no records wrap around the end of the ring.
    */
-  extendFor(entries: readonly Entry[], leastBytes = 0): Promise<boolean> {
+  mayExtendFor(entries: readonly Entry[]): boolean {
+    return this.isStraight && (this.size.isLong(journalRecordBytes(entries)) || this.beginsLong);
+  }
+
+  /**
+   * Extends the ring for these entries. Returns false if the oldest records must be moved instead.
+   * The ring only exceeds `lengthMax` if it is empty and the entries still don't fit. `lengthMin`
+   * lets the caller keep it from wrapping too soon.
+   */
+  extendFor(
+    entries: readonly Entry[],
+    { lengthMin = 0, lengthMax = Number.POSITIVE_INFINITY } = {},
+  ): Promise<boolean> {
     return this.size.whenResized(() => {
-      const bytes = journalRecordBytes(entries);
-      if (!this.isStraight || !(this.size.isLong(bytes) || this.beginsLong)) return false;
+      if (!this.mayExtendFor(entries)) return false;
       if (this.kept.length === 0) this.head = 0;
+      const end = this.head + journalRecordBytes(entries);
+      if (end > lengthMax && this.kept.length > 0) return false;
       // Half of the space stays free for further records.
-      this.size.extend(Math.max(2 * (this.head + bytes), leastBytes));
+      this.size.extend(Math.max(end, Math.min(Math.max(2 * end, lengthMin), lengthMax)));
       return true;
     });
   }
@@ -352,7 +369,7 @@ export class Journal {
   }
 
   /** Whether no records wrap around the end of the ring. */
-  private get isStraight(): boolean {
+  get isStraight(): boolean {
     return this.head > (this.kept[0]?.at ?? -1);
   }
 

@@ -10,12 +10,12 @@ import { randomBytes } from 'node:crypto';
 import { seal, unseal } from '../codec/sealed.js';
 import { assert, assertFollows } from '../errors.js';
 import { Level } from '../levels.js';
-import type { LogStore } from '../ports.js';
+import type { LogBacklog, LogStore } from '../ports.js';
 import type { LogWrite } from '../raft/effects.js';
 import type { Entry, LogIndex, RestoredLog, SnapshotMeta } from '../raft/types.js';
 import { Journal } from './journal.js';
 import { JournalMover } from './journal-mover.js';
-import { type Generation, saltBytes } from './journal-record.js';
+import { countFitting, type Generation, saltBytes } from './journal-record.js';
 import type { BatchOperation } from './leveldb-database.js';
 import { journalKey } from './leveldb-keys.js';
 import { LevelDbLogStore, type LevelDbLogStoreOptions } from './leveldb-log-store.js';
@@ -60,6 +60,7 @@ export class JournaledLogStore implements LogStore {
   private mayFlush = false;
   /** The disk space that the rest of the node may need, which the journal mustn't borrow. */
   private reservedBytes = 0;
+  private spaceBlocked: (through: LogIndex) => void = () => {};
   /** The most recent background deletion of compacted entries. */
   private removal: Promise<void> = Promise.resolve();
   private failed: unknown = null;
@@ -134,6 +135,14 @@ export class JournaledLogStore implements LogStore {
 
   reserveSpace(bytes: number): void {
     this.reservedBytes = bytes;
+  }
+
+  onSpaceBlocked(listener: (through: LogIndex) => void): void {
+    this.spaceBlocked = listener;
+  }
+
+  get backlog(): LogBacklog | null {
+    return this.mover?.backlog ?? null;
   }
 
   /** The slow entry that the previous process was applying when it died, or 0. */
@@ -231,6 +240,7 @@ export class JournaledLogStore implements LogStore {
     if (!appends) return false;
     if (entries.length === 0) return true;
     const journal = this.journal!;
+    if (entries.length > 1 && countForRecord(entries) < entries.length) return false;
     // The outline must already list the entries' term, and the ring must be large enough to take
     // such a record and have space for it now.
     return this.outline!.covers(entries) && journal.takes(entries) && journal.hasRoom(entries);
@@ -270,15 +280,22 @@ export class JournaledLogStore implements LogStore {
     const { entries, appends } = write;
     if (entries.length === 0) return appends ? this.append(write) : undefined;
     if (!this.outline!.covers(entries)) await this.outline!.extend(entries);
-    const hardState = appends ? write.hardState : null;
-    const journal = this.journal!;
-    if (!journal.takes(entries)) {
-      await this.mover!.moveAll();
-      const rest = { ...write, hardState, truncateFrom: null };
-      return this.inTurn(() => this.log.write(rest));
+    for (let rest = entries; rest.length > 0; ) {
+      const piece = rest.slice(0, countForRecord(rest));
+      rest = rest.slice(piece.length);
+      const hardState = appends && rest.length === 0 ? write.hardState : null;
+      await this.writeRecord({ ...write, entries: piece, hardState, truncateFrom: null });
     }
-    while (!journal.hasRoom(entries)) await this.mover!.makeRoomFor(entries);
-    return this.append({ ...write, hardState });
+  }
+
+  private async writeRecord(write: LogWrite): Promise<void> {
+    const journal = this.journal!;
+    if (!journal.takes(write.entries)) {
+      await this.mover!.moveAll();
+      return this.inTurn(() => this.log.write(write));
+    }
+    while (!journal.hasRoom(write.entries)) await this.mover!.makeRoomFor(write.entries);
+    return this.append(write);
   }
 
   /**
@@ -342,6 +359,7 @@ export class JournaledLogStore implements LogStore {
       isBuffer: this.isBuffer,
       mayFlush: () => this.mayFlush,
       reservedBytes: () => this.reservedBytes,
+      onDrainBlocked: (through) => this.spaceBlocked(through),
       inTurn: (work) => this.inTurn(work),
       hasFailed: () => this.failed !== null,
       fail: (error) => this.fail(error),
@@ -414,6 +432,15 @@ export class JournaledLogStore implements LogStore {
       next += entries.length;
     }
   }
+}
+
+/**
+ * Returns how many of these entries go into the next record. A very large write is split, so that
+ * only a single entry can make a record too large to move, or to fit the normal ring. A crash
+ * between two of its records leaves the same log as if they had been separate writes.
+ */
+function countForRecord(entries: readonly Entry[]): number {
+  return countFitting(entries, storageLimits.movedRecordBytesMax);
 }
 
 function sealGenerations(generations: readonly Generation[]): Uint8Array {

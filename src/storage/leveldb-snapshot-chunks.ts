@@ -4,7 +4,7 @@ import { crc32 } from '../codec/checksums.js';
 import { MiB } from '../limits.js';
 import type { GroupId } from '../raft/types.js';
 import { freeBuffers } from '../runtime/free-buffers.js';
-import type { LevelDb } from './leveldb-database.js';
+import type { BatchOperation, LevelDb } from './leveldb-database.js';
 import { chunkKey } from './leveldb-keys.js';
 import type { ChunksWritten, ChunkWriter } from './snapshot-chunks.js';
 
@@ -28,8 +28,10 @@ const leftBytesMax = 2 * MiB;
 
 export class LevelDbChunkWriter implements ChunkWriter {
   private chunks = 0;
-  /** One buffer is enough, because LevelDB has copied the data when a write returns. */
-  private sealed = Buffer.alloc(0);
+  /** The chunks that are waiting for the next batch. */
+  private readonly collected: BatchOperation[] = [];
+  /** Their buffers, which are reused because LevelDB has copied the data when a write returns. */
+  private readonly buffers: Buffer[] = [];
 
   constructor(
     private readonly database: LevelDb,
@@ -42,17 +44,24 @@ export class LevelDbChunkWriter implements ChunkWriter {
    * written. The manifest is in another part of the key space, so before `LevelDb.batch` writes it,
    * it flushes all chunks to tables, and LevelDB syncs each table.
    */
-  async write(chunk: Uint8Array): Promise<void> {
-    if (this.sealed.length < chunkHeaderBytes + chunk.length) {
-      this.sealed = Buffer.allocUnsafeSlow(chunkHeaderBytes + chunk.length);
+  async write(chunk: Uint8Array, chunksPerWrite: number): Promise<void> {
+    const { buffers, collected } = this;
+    const bytes = chunkHeaderBytes + chunk.length;
+    if ((buffers[collected.length]?.length ?? 0) < bytes) {
+      buffers[collected.length] = Buffer.allocUnsafeSlow(bytes);
     }
-    const value = sealChunk(chunk, this.chunks, this.sealed);
-    const key = chunkKey(this.group, this.id, this.chunks++);
+    const value = sealChunk(chunk, this.chunks, buffers[collected.length]!);
+    collected.push({ type: 'put', key: chunkKey(this.group, this.id, this.chunks++), value });
+    if (collected.length >= chunksPerWrite) await this.writeCollected();
+  }
+
+  private writeCollected(): Promise<void> {
     // `false` skips the sync, and the last argument names this part of the key space.
-    await this.database.batch([{ type: 'put', key, value }], false, `chunks of ${this.id}`);
+    return this.database.batch(this.collected.splice(0), false, `chunks of ${this.id}`);
   }
 
   async end(): Promise<ChunksWritten> {
+    if (this.collected.length > 0) await this.writeCollected();
     // `table` lists the lengths and checksums of chunks in a file, so there is none here.
     return { chunks: this.chunks, table: null };
   }

@@ -106,19 +106,22 @@ export class LevelDbSnapshotStore implements SnapshotStore {
     let bytes = 0;
     let checkedBytes = 0;
     let open = true;
-    const write = async (chunk: Uint8Array) => {
+    const write = async (chunk: Uint8Array, chunksPerWrite = 1) => {
       bytes += chunk.length;
       // The length of a received snapshot is not known in advance, and other programs may fill the
-      // disk in the meantime.
-      if (bytes - checkedBytes >= spareBytesMin / 4) {
-        await this.checkSpace(chunk.length);
+      // disk in the meantime. Each check takes an event loop iteration, so there is at most one per
+      // write.
+      const writeBytes = chunksPerWrite * chunk.length;
+      if (bytes - checkedBytes >= Math.max(spareBytesMin / 4, writeBytes)) {
+        await this.checkSpace(writeBytes);
         checkedBytes = bytes;
       }
-      await chunks.write(chunk);
+      await chunks.write(chunk, chunksPerWrite);
     };
-    const commit = async () => {
+    const commit = async ({ keepsOlder = false } = {}) => {
       open = false;
       await this.publish({ meta, id, bytes, ...(await chunks.end()) });
+      if (!keepsOlder) await this.removeOld();
     };
     const abort = async () => {
       if (!open) return;
@@ -249,11 +252,10 @@ export class LevelDbSnapshotStore implements SnapshotStore {
     const at = this.stored.findIndex((other) => sameSnapshot(other.meta, meta));
     if (at >= 0) this.replaced.push(this.stored.splice(at, 1)[0]!);
     this.stored.push(stored);
-    await this.removeOld();
   }
 
   /** Deletes all snapshots except the newest one and those that are being read. */
-  private async removeOld(): Promise<void> {
+  async removeOld(): Promise<void> {
     const unread = this.replaced.filter(({ id }) => !this.readers.has(id));
     this.replaced = this.replaced.filter(({ id }) => this.readers.has(id));
     for (const old of unread) await this.removeChunks(old);

@@ -11,7 +11,7 @@ import { borrowableBytes, hasSpaceToDrain } from '../../src/storage/journal-spac
 import type { Layout } from '../../src/storage/layout.js';
 import { LevelDbLogStore } from '../../src/storage/leveldb-log-store.js';
 import { storageLimits } from '../../src/storage/limits.js';
-import { append, appendOnly, entryAt, metaAt } from '../harness/conformance/log-store.js';
+import { append, appendOnly, entryAt, metaAt, range } from '../harness/conformance/log-store.js';
 import { currentLimits, setLimits } from '../harness/set-limits.js';
 import { copyStill } from './copy-still.js';
 import { layouts } from './layouts.js';
@@ -162,6 +162,15 @@ describe.each(layouts)('under heavy load, with storage %s, the journal', (layout
     await expectWholeLog(last - 9);
   });
 
+  it('reports its backlog, and the space that it can still use', async () => {
+    await startHeavy(layout);
+    await log.compact(last, metaAt(last, 1));
+    await write(50);
+    expect(log.backlog).toEqual({ bytes: blocks(50), roomBytes: blocks(150) });
+    await endPeriods(storageLimits.quietPeriodsMin + 1);
+    expect(log.backlog).toBeNull();
+  });
+
   it('moves its oldest entries once it is full, reading them from the disk', async () => {
     await startHeavy(layout);
     await write(500);
@@ -262,6 +271,101 @@ it("writes don't wait for a backlog that drains after it has wrapped", async () 
   resume();
   await until(() => journalBlocks() === 16);
   await expectWholeLog(101);
+});
+
+describe.each(layouts)('with storage %s and large entries, a drain', (layout) => {
+  beforeEach(() => setLimits({ movedEntryBytesMax: blocks(4), movedRecordBytesMax: blocks(16) }));
+
+  it('moves those that LevelDB can take', async () => {
+    await startHeavy(layout);
+    await write(100);
+    await write(1, blocks(10));
+    await write(3);
+    await endPeriods(storageLimits.quietPeriodsMin + 1);
+    await until(() => journalBlocks() === 16);
+    await expectWholeLog();
+  });
+
+  it('asks for a compaction of the larger ones once the load is light', async () => {
+    await startHeavy(layout);
+    const blocked = vi.fn();
+    log.onSpaceBlocked!(blocked);
+    await write(50);
+    const oversized = [last + 1, last + 2];
+    await write(2, blocks(20));
+    await write(3);
+    await endPeriods(storageLimits.quietPeriodsMin);
+    expect(blocked).not.toHaveBeenCalled();
+    await endPeriods(1);
+    await until(() => moved.at(-1) === oversized[0]! - 1);
+    await log.write(append([]));
+    await endPeriods(1);
+    expect(blocked).toHaveBeenLastCalledWith(oversized[1]);
+    await log.compact(oversized[1]!, metaAt(last, 1));
+    await until(() => journalBlocks() === 16);
+    expect(moved).not.toContain(oversized[0]);
+    await expectWholeLog(oversized[1]! + 1);
+  });
+
+  it('continues after a kill that left only a large entry far beyond the normal end', async () => {
+    await startHeavy(layout);
+    await write(100);
+    await write(1, blocks(10));
+    await log.compact(last - 1, metaAt(last, 1));
+    await kill();
+    await start();
+    await endPeriods(1);
+    await until(() => journalBlocks() === 16);
+    await expectWholeLog(last);
+  });
+});
+
+describe.each(layouts)('with storage %s, the journal keeps to its limit', (layout) => {
+  beforeEach(() => setLimits({ movedEntryBytesMax: blocks(4), movedRecordBytesMax: blocks(16) }));
+
+  /** Writes batches of ordinary entries, and returns the greatest length of the file in blocks. */
+  async function writeBatches(count: number, entriesEach: number): Promise<number> {
+    let mostBlocks = 0;
+    for (let left = count; left > 0; left--) {
+      await log.write(appendOnly(range(last + 1, last + entriesEach, 1, entryBytes)));
+      last += entriesEach;
+      mostBlocks = Math.max(mostBlocks, journalBlocks());
+    }
+    return mostBlocks;
+  }
+
+  it.each([8, 40])('while it holds batches of %i ordinary entries', async (entriesEach) => {
+    await startHeavy(layout);
+    expect(await writeBatches(600 / entriesEach, entriesEach)).toBeLessThanOrEqual(200);
+    await expectWholeLog();
+  });
+
+  it.each([8, 40])('on a nearly full disk, with batches of %i entries', async (entriesEach) => {
+    disk.freeBytes = disk.totalBytes / 10;
+    await start(layout);
+    expect(await writeBatches(5, entriesEach)).toBe(16);
+    await kill();
+    await start();
+    await expectWholeLog();
+  });
+
+  it('on a nearly full disk, with ordinary entries behind a large one', async () => {
+    disk.freeBytes = disk.totalBytes / 10;
+    await start(layout);
+    await write(1, blocks(10));
+    expect(await writeBatches(60, 1)).toBe(16);
+    await expectWholeLog();
+  });
+
+  it('except for a single entry that needs the space', async () => {
+    disk.freeBytes = disk.totalBytes / 10;
+    await start(layout);
+    await write(1, blocks(30));
+    expect(await writeBatches(10, 1)).toBeGreaterThan(40);
+    expect(moved).toEqual([]);
+    expect(await writeBatches(200, 1)).toBeLessThanOrEqual(16 + 2 * 31);
+    await expectWholeLog();
+  });
 });
 
 /** Holds up every move, as a slow disk would, until the returned function is called. */

@@ -174,14 +174,14 @@ describe('entries go on to LevelDB', () => {
       await held;
       return add.call(this, entries);
     });
-    const { extendFor } = Journal.prototype;
-    vi.spyOn(Journal.prototype, 'extendFor').mockImplementation(async function (
+    const { mayExtendFor } = Journal.prototype;
+    vi.spyOn(Journal.prototype, 'mayExtendFor').mockImplementation(function (
       this: Journal,
       entries,
     ) {
-      const isExtended = await extendFor.call(this, entries);
-      if (!isExtended) proceed();
-      return isExtended;
+      const mayExtend = mayExtendFor.call(this, entries);
+      if (!mayExtend) proceed();
+      return mayExtend;
     });
     await write(1, 1);
     await write(2, 2, 9 * blockBytes);

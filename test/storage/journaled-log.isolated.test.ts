@@ -76,6 +76,14 @@ const changingLoad = {
   holdStepBytes: 8 * blockBytes,
   heldJournalBytesMax: 64 * blockBytes,
 };
+/** Some entries stay in the journal for longer, and some writes are split into several records. */
+const largeEntries = {
+  ...changingLoad,
+  movedEntryBytesMax: blockBytes,
+  movedRecordBytesMax: 2 * blockBytes,
+  unmovedBytesMax: 24 * blockBytes,
+  heldJournalBytesMax: 24 * blockBytes,
+};
 const real = currentLimits();
 const seeds = byTier({ quick: 2, usual: 6, full: 200 });
 const sectorBytes = 512;
@@ -290,6 +298,7 @@ describe('a log behind a journal', () => {
   it.each([
     ['', {}],
     [', while it grows and shrinks with the load', changingLoad],
+    [', while large entries take it to its limit', largeEntries],
   ])(
     `is what was written, whenever it was killed (${seeds} seeds)%s`,
     async (_, load) => {

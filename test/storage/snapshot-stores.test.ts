@@ -1,10 +1,12 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import path from 'node:path';
-import { afterEach } from 'vitest';
+import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import { firstLevel, newestLevel } from '../../src/levels.js';
 import type { SnapshotStore } from '../../src/ports.js';
 import { DataDirectory } from '../../src/storage/data-directory.js';
 import type { Layout } from '../../src/storage/layout.js';
+import { LevelDb } from '../../src/storage/leveldb-database.js';
+import { metaAt } from '../harness/conformance/log-store.js';
 import {
   type SnapshotStoreWorld,
   snapshotStoreSuite,
@@ -26,6 +28,36 @@ snapshotStoreSuite('memory', async () => {
 snapshotStoreSuite('storage leveldb', () => onDisk('leveldb', newestLevel()));
 snapshotStoreSuite('storage files', () => onDisk('files', newestLevel()));
 snapshotStoreSuite('storage files in an old cluster', () => onDisk('files', firstLevel));
+
+async function openStore(): Promise<SnapshotStore> {
+  const dir = mkdtempSync(path.join(memoryDir, 'tgcache-snapshots-'));
+  const directory = await DataDirectory.open(dir, { nodeId: 'n1', durability: 'os' });
+  onTestFinished(async () => {
+    vi.restoreAllMocks();
+    await directory.close();
+    rmSync(dir, { recursive: true });
+  });
+  return directory.snapshotStore(1);
+}
+
+it('LevelDB gets several chunks in one batch if the writer allows it', async () => {
+  const writer = await (await openStore()).stage(metaAt(1, 1));
+  const batch = vi.spyOn(LevelDb.prototype, 'batch');
+  for (let count = 0; count < 7; count++) await writer.write(Buffer.from('chunk'), 3);
+  await writer.commit();
+  // The last batch holds the manifest.
+  expect(batch.mock.calls.map(([operations]) => operations.length)).toEqual([3, 3, 1, 1]);
+});
+
+it('a commit can leave the older snapshot until removeOld()', async () => {
+  const store = await openStore();
+  for (const index of [1, 2]) {
+    await (await store.stage(metaAt(index, 1))).commit({ keepsOlder: true });
+  }
+  expect([await store.latest(), await store.byteLength(metaAt(1, 1))]).toEqual([metaAt(2, 1), 0]);
+  await store.removeOld!();
+  await expect(store.byteLength(metaAt(1, 1))).rejects.toThrow('no snapshot at 1');
+});
 
 /** A directory of a cluster that works at this level. */
 async function onDisk(layout: Layout, level: number): Promise<SnapshotStoreWorld> {

@@ -110,6 +110,10 @@ export class Snapshotter {
    * tail.
    */
   private replacesLog = false;
+  /** The log store can't give back disk space while it has this entry, so no tail includes it. */
+  private blockingIndex: LogIndex = 0;
+  /** The earliest time at which the log store may ask for another snapshot. */
+  private nextUnblockMs = Number.NEGATIVE_INFINITY;
   /** The number of backups and consistency checks that are postponing automatic snapshots. */
   reservations = 0;
   /** Size of the chunks of the snapshot in progress so far. */
@@ -149,6 +153,22 @@ export class Snapshotter {
       hasShrunk: () => this.hasShrunk,
       begin: (isOverdue) => void (this.isReserved || this.start(isOverdue)),
     });
+    options.logStore.onSpaceBlocked?.((through) => this.unblockSpace(through));
+  }
+
+  /**
+   * Takes a snapshot that compacts the log through this entry. Such snapshots are spaced like those
+   * of a quiet node, in case they fail or more entries like it keep coming.
+   */
+  private unblockSpace(through: LogIndex): void {
+    const { clock, driver, isLoading, stateBytes } = this.options;
+    if (isLoading() || driver.core.lastApplied < through) return;
+    this.blockingIndex = through;
+    if (this.saving || this.isReserved || clock.monotonicMs() < this.nextUnblockMs) return;
+    const { quietCheckMs, quietSnapshotBytesPerMs } = nodeLimits;
+    const pauseMs = Math.max(quietCheckMs, stateBytes() / quietSnapshotBytesPerMs);
+    this.nextUnblockMs = clock.monotonicMs() + pauseMs;
+    void this.start();
   }
 
   /** Resolves when no snapshot is being written any more. */
@@ -416,7 +436,7 @@ export class Snapshotter {
   }
 
   private async save(): Promise<void> {
-    const { driver, undo, clock } = this.options;
+    const { driver, undo, clock, snapshotStore } = this.options;
     const meta = driver.snapshotMeta();
     const isOutdated = () => meta.lastIncludedIndex < this.receivedIndex;
     if (isOutdated()) return this.succeeded();
@@ -424,6 +444,7 @@ export class Snapshotter {
     this.view = view;
     const changes = this.options.changes();
     const keyspaceBytes = this.options.keyspace().stats.snapshotBytes;
+    let compacted: Promise<void> | null = null;
     try {
       const { stateBytes, level } = this.options;
       // This stages the snapshot in the store, but its commit first waits for any undo copy of the
@@ -438,24 +459,28 @@ export class Snapshotter {
           }
           this.writtenBytes += chunk.length;
           const fromMs = clock.monotonicMs();
-          await writer.write(chunk);
+          await writer.write(chunk, this.chunksPerWrite);
           await this.rest(clock.monotonicMs() - fromMs);
         }
         this.view = null;
-        await writer.commit();
+        await writer.commit({ keepsOlder: true });
       } catch (error) {
         await writer.abort();
         throw error;
       }
+      this.lastSnapshotBytes = this.writtenBytes;
+      this.lastKeyspaceBytes = keyspaceBytes;
+      this.changesAtSnapshot = changes;
+      this.succeeded();
+      // Releasing the view and deleting the old snapshot can each take seconds on a busy node, so
+      // the compaction, which frees the journal, waits for neither.
+      compacted = this.compact(meta).finally(() => snapshotStore.removeOld?.());
+      // Prevent an unhandled rejection while the view is being closed.
+      compacted.catch(() => {});
     } finally {
       this.view = null;
-      await view.close();
+      await view.close().finally(() => compacted);
     }
-    this.lastSnapshotBytes = this.writtenBytes;
-    this.lastKeyspaceBytes = keyspaceBytes;
-    this.changesAtSnapshot = changes;
-    this.succeeded();
-    await this.compact(meta);
   }
 
   private openView(): SpooledView {
@@ -495,13 +520,44 @@ export class Snapshotter {
   }
 
   /**
+   * True if the log is already too long, or if pausing would fill the journal or force the view to
+   * be spooled, which both cost clients far more.
+   */
+  private get isUrgent(): boolean {
+    const hasGrown = this.appliedBytes - this.bytesAtSnapshot >= this.scheduler.graceBytes;
+    return this.isOverdue || hasGrown || this.isLosingToJournal || this.view?.isLate === true;
+  }
+
+  /**
+   * True if, at its speed so far, the snapshot would take more than half of the journal's remaining
+   * space. The other half is for its commit and the compaction. With a large state, the journal
+   * fills up before each snapshot is due, so hurrying wouldn't help.
+   */
+  private get isLosingToJournal(): boolean {
+    const { logStore, stateBytes } = this.options;
+    const { bytes, roomBytes } = logStore.backlog ?? { bytes: 0, roomBytes: 0 };
+    if (2 * stateBytes() >= bytes + roomBytes) return false;
+    const loggedPerByte = (this.appliedBytes - this.bytesAtSnapshot) / this.writtenBytes;
+    return loggedPerByte * (stateBytes() - this.writtenBytes) > roomBytes / 2;
+  }
+
+  /**
+   * Each write takes an event loop iteration, in which clients may log several MiB. With one chunk
+   * per write, the journal would fill up before the snapshot could free it.
+   */
+  private get chunksPerWrite(): number {
+    if (!this.isUrgent) return 1;
+    const { backlogBytesPerChunk, chunksPerWriteMax } = nodeLimits;
+    const chunks = Math.floor((this.options.logStore.backlog?.bytes ?? 0) / backlogBytesPerChunk);
+    return Math.max(1, Math.min(chunks, chunksPerWriteMax));
+  }
+
+  /**
    * Pauses after a chunk, to leave most of the disk and CPU time to clients. The busier the node
-   * is, the longer a chunk takes, and so does the pause. It doesn't pause if the log is already too
-   * long, or if pausing would force the view to be spooled, which costs clients far more.
+   * is, the longer a chunk takes, and so does the pause.
    */
   private rest(tookMs: number): Promise<void> | null {
-    const hasGrown = this.appliedBytes - this.bytesAtSnapshot >= this.scheduler.graceBytes;
-    if (this.stopped || this.isOverdue || hasGrown || this.view?.isLate === true) return null;
+    if (this.stopped || this.isUrgent) return null;
     const restMs = Math.min(nodeLimits.snapshotRestMsMax, tookMs * nodeLimits.snapshotPauseFactor);
     return new Promise((resolve) => this.options.clock.after(restMs, resolve));
   }
@@ -513,7 +569,9 @@ export class Snapshotter {
   private async compact(meta: SnapshotMeta): Promise<void> {
     const { driver, logStore } = this.options;
     if (this.stopped) return;
-    const kept = this.replacesLog ? [] : [this.tailStart(), this.heldFrom()];
+    const kept = this.replacesLog
+      ? []
+      : [Math.max(this.tailStart(), this.blockingIndex), this.heldFrom()];
     const through = Math.min(meta.lastIncludedIndex, ...kept);
     await logStore.compact(through, meta);
     driver.act((core) => core.snapshotSaved(meta, through + 1));

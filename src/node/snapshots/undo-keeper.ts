@@ -112,18 +112,18 @@ export class UndoKeeper {
     this.takeLoss(index);
     await pruned;
     const writer = await this.options.snapshotStore.stage(meta, aboutBytes, level);
-    const commit = async () => {
+    const commit: SnapshotWriter['commit'] = async (options) => {
       // Entries are still applied while a snapshot of the leader arrives.
       this.takeLoss(index);
       await this.work;
       if (this.isStopped) throw new Error('the node has stopped');
-      await writer.commit();
+      await writer.commit(options);
       this.uncopied = null;
       // This covers our own snapshots. For one from the leader, snapshotLoaded() sets `base` later.
       if (present.index === index && index > this.base.index) this.base = present;
     };
-    const write = async (chunk: Uint8Array) => {
-      await writer.write(chunk);
+    const write: SnapshotWriter['write'] = async (chunk, chunksPerWrite) => {
+      await writer.write(chunk, chunksPerWrite);
       this.options.disk.progressed();
     };
     return { write, commit, abort: () => writer.abort() };

@@ -62,6 +62,17 @@ export function snapshotStoreSuite(name: string, newWorld: () => Promise<Snapsho
       expect(await textOf(snapshots, 3, 1)).toBe('before');
     });
 
+    it('keeps a copy of each chunk that it may write together with others', async () => {
+      world = await newWorld();
+      const writer = await (await world.open()).stage(metaAt(3, 1));
+      const bytes = Buffer.alloc(5);
+      for (const text of ['a', 'bb', 'c', 'dddd', 'e']) {
+        await writer.write(bytes.subarray(0, bytes.write(text)), 3);
+      }
+      await writer.commit();
+      expect(await textOf(await world.open(), 3, 1)).toBe('abbcdddde');
+    });
+
     it('requirement 49: takes the newest by index as a number', async () => {
       world = await newWorld();
       const snapshots = await world.open();

@@ -1,7 +1,8 @@
 /** Snapshots while entries are applied (requirements 42, 48). */
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { nodeLimits } from '../../../src/node/limits.js';
 import { Snapshotter } from '../../../src/node/snapshots/snapshotter.js';
+import type { SnapshotWriter } from '../../../src/ports.js';
 import type { StateView } from '../../../src/statemachine/state-machine.js';
 import { MemoryDisk } from '../../harness/in-memory/memory-disk.js';
 import { MemorySnapshotStore } from '../../harness/in-memory/memory-snapshot-store.js';
@@ -17,6 +18,8 @@ class World extends DriverWorld {
   chunks = 0;
   chunkBytes = 8;
   viewsOpen = 0;
+  /** The number of event loop iterations that a closed view needs to release its memory. */
+  releaseSteps = 0;
   endStream: ((error?: Error) => void) | null = null;
   readonly store = new MemorySnapshotStore(new MemoryDisk());
   readonly snapshotter: Snapshotter;
@@ -30,6 +33,9 @@ class World extends DriverWorld {
   snapshotBytes = 0;
   cowBytesMax = 64 * mib;
 
+  /** The log store calls this while only a compaction can free its space. */
+  spaceBlocked: (through: number) => void = () => {};
+
   /** `loadedBytes` is the size of the snapshot with which the node started. */
   constructor(private readonly loadedBytes = 0) {
     super(restoredLog({ configuration: three, terms: new Array(400).fill(1), commit: 401 }));
@@ -38,6 +44,9 @@ class World extends DriverWorld {
       return new Promise((resolve, reject) => {
         this.endStream = (error) => (error === undefined ? resolve() : reject(error));
       });
+    };
+    this.logStore.onSpaceBlocked = (listener) => {
+      this.spaceBlocked = listener;
     };
     this.snapshotter = new Snapshotter({
       groupId: 1,
@@ -81,7 +90,7 @@ class World extends DriverWorld {
     const next = () => (this.chunks-- > 0 ? new Uint8Array(this.chunkBytes) : null);
     return {
       next,
-      giveBack: () => false,
+      giveBack: () => this.releaseSteps-- > 0,
       close: () => {
         this.viewsOpen--;
       },
@@ -264,6 +273,93 @@ describe('Snapshotter', () => {
     world.clock.turn();
     await stopped;
     expect([world.viewsOpen, await world.store.latest()]).toEqual([0, null]);
+  });
+});
+
+describe('when an entry keeps the log store from giving back space', () => {
+  async function blockedAt(world: World, index: number): Promise<number> {
+    world.spaceBlocked(index);
+    await world.grow(0, 0);
+    return world.snapshotter.info().taken;
+  }
+
+  it('a snapshot compacts the tail through that entry, once it is applied', async () => {
+    const world = new World();
+    Object.defineProperty(world.driver.core, 'lastApplied', { get: () => 20 });
+    await world.grow(1, 20);
+    expect([await blockedAt(world, 21), await blockedAt(world, 15)]).toEqual([0, 1]);
+    expect(world.compactions.at(-1)?.through).toBe(15);
+  });
+
+  it('such snapshots are at least a minute apart', async () => {
+    const world = new World();
+    Object.defineProperty(world.driver.core, 'lastApplied', { get: () => 20 });
+    const now = vi.spyOn(world.clock, 'monotonicMs');
+    const taken = [];
+    for (const ms of [0, 59_000, 60_000]) {
+      now.mockReturnValue(ms);
+      taken.push(await blockedAt(world, 15));
+    }
+    expect(taken).toEqual([1, 1, 2]);
+  });
+});
+
+describe('to keep the journal from filling up, a snapshot', () => {
+  function watchWriter(world: World) {
+    const writer = {
+      write: vi.fn<SnapshotWriter['write']>(async () => {}),
+      commit: vi.fn<SnapshotWriter['commit']>(async () => {}),
+      abort: async () => {},
+    };
+    world.store.stage = async () => writer;
+    return writer;
+  }
+
+  it.each([
+    [0, 1],
+    [200, 3],
+    [1000, 8],
+  ])('that is late with a backlog of %i MiB writes %i chunks at a time', async (backlog, count) => {
+    const world = new World();
+    const { write } = watchWriter(world);
+    Object.assign(world.logStore, { backlog: { bytes: backlog * mib, roomBytes: 0 } });
+    world.chunks = 2;
+    await world.grow(1, 64);
+    await world.grow(65, 64);
+    expect(write.mock.calls.map(([, chunksPerWrite]) => chunksPerWrite)).toEqual([1, count]);
+  });
+
+  it.each([
+    ['rests while the journal has enough space', 500, 500, true],
+    ['stops resting if the journal would fill up first', 500, 100, false],
+    ['stops resting if the journal is full', 500, 0, false],
+    ['keeps resting if the journal is too small for the state anyway', 150, 30, true],
+  ])('%s', async (_, backlog, room, isResting) => {
+    const world = new World();
+    Object.assign(world, { chunks: 100, chunkBytes: mib, stateBytes: 100 * mib });
+    Object.assign(world.logStore, { backlog: { bytes: backlog * mib, roomBytes: room * mib } });
+    void world.snapshotter.takeNow();
+    await world.grow(0, 0);
+    await world.grow(1, 4);
+    // A snapshot that rests writes one chunk per iteration.
+    expect(world.chunks === 98).toBe(isResting);
+  });
+
+  it('compacts the log while its view is still being released', async () => {
+    const world = new World();
+    world.releaseSteps = 5;
+    await world.grow(1, 64);
+    expect([world.compactions.length, world.snapshotter.isSaving]).toEqual([1, true]);
+  });
+
+  it('compacts the log before the old snapshot is deleted', async () => {
+    const world = new World();
+    const { commit } = watchWriter(world);
+    const removeOld = vi.fn(async () => world.compactions.length);
+    Object.assign(world.store, { removeOld });
+    await world.grow(1, 64);
+    expect(commit).toHaveBeenCalledWith({ keepsOlder: true });
+    expect(removeOld).toHaveResolvedWith(1);
   });
 });
 
