@@ -709,7 +709,7 @@ describe('habits', () => {
     const places = [...inFolder('src'), ...inFolder('cmd')].flatMap(({ name, text }) =>
       [...text.matchAll(/new ClassicLevel/g)].map(() => name),
     );
-    expect(places).toEqual(['src/storage/leveldb-database.ts']);
+    expect(places).toEqual(['src/storage/leveldb/leveldb-database.ts']);
   });
 
   it('nothing is left to be done later', () => {

@@ -10,7 +10,7 @@ import { diskErrorKind, readFailed, TgError, writeFailed } from '../errors.js';
 import type { Member } from '../raft/types.js';
 import { missingSpace } from './disk-space.js';
 import { exists, lengthOf, syncDirectory } from './files.js';
-import { isLocked } from './leveldb-database.js';
+import { isLocked } from './leveldb/leveldb-database.js';
 import { readSealedFile, writeSealedFile } from './sealed-file.js';
 
 export interface Rebuild {

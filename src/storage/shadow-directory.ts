@@ -20,7 +20,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { readFailed, TgError } from '../errors.js';
 import { exists } from './files.js';
-import { isLocked, isOpenHere } from './leveldb-database.js';
+import { isLocked, isOpenHere } from './leveldb/leveldb-database.js';
 import { databaseNames, nodeRunningError, ownContents, refuseUnfinished } from './rebuild.js';
 
 /** Matches LevelDB's data files. It never writes to an existing one, so they are safe to link. */

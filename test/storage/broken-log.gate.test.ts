@@ -9,15 +9,15 @@ import { Loading } from '../../src/node/consensus/loading.js';
 import { finishRestore, recover } from '../../src/node/snapshots/recovery.js';
 import { StateMachine, StateMachineRestorer } from '../../src/statemachine/state-machine.js';
 import { DataDirectory } from '../../src/storage/data-directory.js';
-import { blockBytes } from '../../src/storage/journal-record.js';
-import { LevelDb } from '../../src/storage/leveldb-database.js';
+import { blockBytes } from '../../src/storage/journal/journal-record.js';
+import { LevelDb } from '../../src/storage/leveldb/leveldb-database.js';
 import {
   baseKey,
   chunkKey,
   entryKey,
   hardStateKey,
   manifestKey,
-} from '../../src/storage/leveldb-keys.js';
+} from '../../src/storage/leveldb/leveldb-keys.js';
 import { writeSealedFile } from '../../src/storage/sealed-file.js';
 import { append, configuration, entryAt, metaAt, range } from '../harness/conformance/log-store.js';
 import { currentLimits, setLimits } from '../harness/set-limits.js';

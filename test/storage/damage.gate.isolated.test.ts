@@ -25,7 +25,7 @@ import { keyspaceSpecs } from '../../src/statemachine/commands/client-commands.j
 import { BatchWriter } from '../../src/statemachine/entries/batch-format.js';
 import { StateMachine } from '../../src/statemachine/state-machine.js';
 import { DataDirectory } from '../../src/storage/data-directory.js';
-import { blockBytes } from '../../src/storage/journal-record.js';
+import { blockBytes } from '../../src/storage/journal/journal-record.js';
 import type { Layout } from '../../src/storage/layout.js';
 import { append, configuration, metaAt } from '../harness/conformance/log-store.js';
 import { currentLimits, setLimits } from '../harness/set-limits.js';

@@ -21,9 +21,9 @@ import type { SnapshotStore } from '../../src/ports.js';
 import { writeBackupFile } from '../../src/storage/backup-file.js';
 import { ChangeDirectory } from '../../src/storage/change-files.js';
 import { DataDirectory } from '../../src/storage/data-directory.js';
-import { blockBytes, saltBytes } from '../../src/storage/journal-record.js';
+import { blockBytes, saltBytes } from '../../src/storage/journal/journal-record.js';
 import type { Layout } from '../../src/storage/layout.js';
-import { LevelDb } from '../../src/storage/leveldb-database.js';
+import { LevelDb } from '../../src/storage/leveldb/leveldb-database.js';
 import {
   beginRebuild,
   deleteContents,
@@ -33,8 +33,8 @@ import {
 import { withShadow } from '../../src/storage/shadow-directory.js';
 import { append, appendOnly, metaAt, range } from '../harness/conformance/log-store.js';
 import { currentLimits, setLimits } from '../harness/set-limits.js';
+import { appendTornRecord } from './leveldb/torn-record.js';
 import { memoryDir } from './memory-dir.js';
-import { appendTornRecord } from './torn-record.js';
 import { contentsOf } from './unchanged.js';
 
 const disk = vi.hoisted(() => ({
@@ -280,7 +280,7 @@ describe('the log', () => {
     const { platform } = process;
     Object.defineProperty(process, 'platform', { value: 'darwin' });
     vi.resetModules();
-    const { Journal } = await import('../../src/storage/journal.js').finally(() => {
+    const { Journal } = await import('../../src/storage/journal/journal.js').finally(() => {
       Object.defineProperty(process, 'platform', { value: platform });
     });
     const capacity = 16 * blockBytes;

@@ -10,7 +10,7 @@ import type { LogStore } from '../../src/ports.js';
 import type { Entry, RestoredLog } from '../../src/raft/types.js';
 import { DataDirectory } from '../../src/storage/data-directory.js';
 import { DurableIndex } from '../../src/storage/durable-index.js';
-import { blockBytes } from '../../src/storage/journal-record.js';
+import { blockBytes } from '../../src/storage/journal/journal-record.js';
 import type { Layout } from '../../src/storage/layout.js';
 import { append, appendOnly, entryAt, metaAt, range } from '../harness/conformance/log-store.js';
 import { currentLimits, setLimits } from '../harness/set-limits.js';

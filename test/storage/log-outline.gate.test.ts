@@ -5,9 +5,9 @@ import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest
 import { seal, unseal } from '../../src/codec/sealed.js';
 import type { LogStore } from '../../src/ports.js';
 import { DataDirectory } from '../../src/storage/data-directory.js';
-import { Journal } from '../../src/storage/journal.js';
-import { type BatchOperation, LevelDb } from '../../src/storage/leveldb-database.js';
-import { journalKey } from '../../src/storage/leveldb-keys.js';
+import { Journal } from '../../src/storage/journal/journal.js';
+import { type BatchOperation, LevelDb } from '../../src/storage/leveldb/leveldb-database.js';
+import { journalKey } from '../../src/storage/leveldb/leveldb-keys.js';
 import { storageLimits } from '../../src/storage/limits.js';
 import { append, appendOnly, metaAt, range } from '../harness/conformance/log-store.js';
 import { memoryDir } from './memory-dir.js';

@@ -4,7 +4,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import type { LogStore } from '../../src/ports.js';
 import { DataDirectory } from '../../src/storage/data-directory.js';
 import type { Layout } from '../../src/storage/layout.js';
-import { LevelDb } from '../../src/storage/leveldb-database.js';
+import { LevelDb } from '../../src/storage/leveldb/leveldb-database.js';
 import { append, logStoreSuite, metaAt, range } from '../harness/conformance/log-store.js';
 import { MemoryDisk } from '../harness/in-memory/memory-disk.js';
 import { MemoryLogStore } from '../harness/in-memory/memory-log-store.js';

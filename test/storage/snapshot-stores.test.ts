@@ -5,7 +5,7 @@ import { firstLevel, newestLevel } from '../../src/levels.js';
 import type { SnapshotStore } from '../../src/ports.js';
 import { DataDirectory } from '../../src/storage/data-directory.js';
 import type { Layout } from '../../src/storage/layout.js';
-import { LevelDb } from '../../src/storage/leveldb-database.js';
+import { LevelDb } from '../../src/storage/leveldb/leveldb-database.js';
 import { metaAt } from '../harness/conformance/log-store.js';
 import {
   type SnapshotStoreWorld,

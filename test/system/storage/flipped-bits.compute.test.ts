@@ -20,7 +20,7 @@ import { firstLevel, newestLevel } from '../../../src/levels.js';
 import type { LogStore, SnapshotStore } from '../../../src/ports.js';
 import type { Entry, LogIndex, SnapshotMeta, Term } from '../../../src/raft/types.js';
 import { DataDirectory } from '../../../src/storage/data-directory.js';
-import { blockBytes } from '../../../src/storage/journal-record.js';
+import { blockBytes } from '../../../src/storage/journal/journal-record.js';
 import type { Layout } from '../../../src/storage/layout.js';
 import { writeSealedFile } from '../../../src/storage/sealed-file.js';
 import { append, appendOnly, entryAt, metaAt } from '../../harness/conformance/log-store.js';

@@ -2,7 +2,7 @@
 import path from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { TestCluster } from '../../harness/processes/clusters.js';
-import { appendTornRecord } from '../../storage/torn-record.js';
+import { appendTornRecord } from '../../storage/leveldb/torn-record.js';
 
 it.each(['log', 'snapshots'])('a node repairs the MANIFEST in %s', async (name) => {
   const cluster = await TestCluster.start({ nodes: 1 });

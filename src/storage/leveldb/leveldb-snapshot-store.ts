@@ -1,0 +1,365 @@
+/**
+ * Stores a Raft group's snapshots. Each consists of chunks and a manifest that describes them.
+ * Manifests are always in the `snapshots` database, and with the `leveldb` layout, so are the
+ * chunks. With `files`, each snapshot's chunks are in a file, unless the cluster may still have
+ * nodes whose release can't read such files.
+ *
+ * The manifest is written once all chunks are durable, and makes the snapshot visible (requirement
+ * 42). Older and incomplete snapshots are then deleted, unless they are being read.
+ */
+import { readdir } from 'node:fs/promises';
+import path from 'node:path';
+import { decodeConfiguration, encodeConfiguration } from '../../codec/configuration.js';
+import { seal, unseal } from '../../codec/sealed.js';
+import { readFailed, TgError } from '../../errors.js';
+import { firstLevel, Level } from '../../levels.js';
+import type { SnapshotSpool, SnapshotStore, SnapshotWriter } from '../../ports.js';
+import type { GroupId, SnapshotMeta } from '../../raft/types.js';
+import { missingSpace } from '../disk-space.js';
+import type { Layout } from '../layout.js';
+import { readSnapshotFile, removeSnapshotFile, SnapshotFileWriter } from '../snapshot-file.js';
+import { SpoolFile } from '../spool-file.js';
+import type { LevelDb } from './leveldb-database.js';
+import {
+  chunkKey,
+  KeyKind,
+  kindEnd,
+  kindStart,
+  lastChunkKey,
+  manifestKey,
+} from './leveldb-keys.js';
+import {
+  LevelDbChunkWriter,
+  readLevelDbChunks,
+  removeLevelDbChunks,
+} from './leveldb-snapshot-chunks.js';
+import { checkTables, type OnChecked } from './leveldb-tables.js';
+
+interface Stored {
+  readonly meta: SnapshotMeta;
+  /** Identifies the chunks of the snapshot. It is never used again. */
+  readonly id: number;
+  readonly chunks: number;
+  readonly bytes: number;
+  /** The chunks' lengths and checksums if they are in a file, or null if they are in LevelDB. */
+  readonly table: Uint8Array | null;
+}
+
+/**
+ * The disk space to keep free beyond a snapshot's chunks, as a number of tables and in bytes. While
+ * LevelDB writes a table, its old log still exists and a new log is already growing.
+ */
+const spareTables = 3;
+const spareBytesMin = 16 * 1024 * 1024;
+
+/** The manifest version for snapshots in files. It makes older releases refuse the directory. */
+const filesVersion = 3;
+
+export class LevelDbSnapshotStore implements SnapshotStore {
+  private readonly stored: Stored[] = [];
+  /** The number of reads in progress, by snapshot id. */
+  private readonly readers = new Map<number, number>();
+  /**
+   * Snapshots that were replaced by another one with the same index and term. Their chunks are
+   * deleted when they are no longer being read.
+   */
+  private replaced: Stored[] = [];
+  private nextId = 1;
+  /** Null until accept() is called. Nothing may be deleted before then. */
+  private accepted: Promise<void> | null = null;
+
+  private constructor(
+    private readonly database: LevelDb,
+    private readonly group: GroupId,
+    private readonly fsync: boolean,
+    private readonly layout: Layout,
+  ) {}
+
+  static async open(
+    database: LevelDb,
+    group: GroupId,
+    fsync: boolean,
+    layout: Layout,
+  ): Promise<LevelDbSnapshotStore> {
+    const store = new LevelDbSnapshotStore(database, group, fsync, layout);
+    await store.load();
+    return store;
+  }
+
+  accept(): Promise<void> {
+    this.accepted ??= this.removeLeftovers();
+    return this.accepted;
+  }
+
+  /**
+   * Begins a snapshot, which is invisible until its commit. `aboutBytes` is its expected size, and
+   * `level` is the cluster's, which decides whether it may be stored in a file.
+   */
+  async stage(meta: SnapshotMeta, aboutBytes = 0, level = firstLevel): Promise<SnapshotWriter> {
+    await this.accept();
+    await this.checkSpace(aboutBytes);
+    const { database, group, fsync } = this;
+    const id = this.nextId++;
+    const chunks = this.usesFiles(level)
+      ? await SnapshotFileWriter.create(this.fileOf(id), fsync)
+      : new LevelDbChunkWriter(database, group, id);
+    let bytes = 0;
+    let checkedBytes = 0;
+    let open = true;
+    const write = async (chunk: Uint8Array, chunksPerWrite = 1) => {
+      bytes += chunk.length;
+      // The length of a received snapshot is not known in advance, and other programs may fill the
+      // disk in the meantime. Each check takes an event loop iteration, so there is at most one per
+      // write.
+      const writeBytes = chunksPerWrite * chunk.length;
+      if (bytes - checkedBytes >= Math.max(spareBytesMin / 4, writeBytes)) {
+        await this.checkSpace(writeBytes);
+        checkedBytes = bytes;
+      }
+      await chunks.write(chunk, chunksPerWrite);
+    };
+    const commit = async ({ keepsOlder = false } = {}) => {
+      open = false;
+      await this.publish({ meta, id, bytes, ...(await chunks.end()) });
+      if (!keepsOlder) await this.removeOld();
+    };
+    const abort = async () => {
+      if (!open) return;
+      open = false;
+      await chunks.abort();
+    };
+    return { write, commit, abort };
+  }
+
+  /**
+   * Opens the spool, a temporary file for chunks that are waiting to be stored. The disk needs
+   * space for both it and the snapshot. If the node crashes, the next start deletes the spool like
+   * any file without a manifest.
+   */
+  async openSpool(aboutBytes: number): Promise<SnapshotSpool> {
+    await this.accept();
+    await this.checkSpace(2 * aboutBytes);
+    return new SpoolFile(`${this.filesStart}spool`);
+  }
+
+  async latest(): Promise<SnapshotMeta | null> {
+    return this.newest()?.meta ?? null;
+  }
+
+  async byteLength(meta: SnapshotMeta): Promise<number> {
+    return this.find(meta).bytes;
+  }
+
+  /** If `reusesMemory` is true, a chunk is only valid until the next one is requested. */
+  async *read(meta: SnapshotMeta, reusesMemory = false): AsyncGenerator<Uint8Array> {
+    const found = this.find(meta);
+    this.readers.set(found.id, (this.readers.get(found.id) ?? 0) + 1);
+    try {
+      yield* this.chunksOf(found, reusesMemory);
+    } finally {
+      const left = this.readers.get(found.id)! - 1;
+      if (left > 0) this.readers.set(found.id, left);
+      else this.readers.delete(found.id);
+      if (this.accepted !== null) await this.removeOld();
+    }
+  }
+
+  /**
+   * Moves the newest snapshot into a file or into LevelDB, if it isn't where the layout expects it.
+   * A single write of the manifest switches to the copy, so a crash leaves one or the other.
+   */
+  async followLayout(level: number): Promise<void> {
+    const stored = this.newest();
+    if (stored === null || (stored.table !== null) === this.usesFiles(level)) return;
+    const writer = await this.stage(stored.meta, stored.bytes, level);
+    try {
+      for await (const chunk of this.read(stored.meta, true)) await writer.write(chunk);
+    } catch (error) {
+      await writer.abort();
+      throw error;
+    }
+    await writer.commit();
+  }
+
+  /** Verifies LevelDB's tables, and awaits `rest` after each one so that the caller can pause. */
+  async checkFiles(rest: OnChecked): Promise<void> {
+    await checkTables(this.database.path, rest);
+  }
+
+  async close(): Promise<void> {}
+
+  private usesFiles(level: number): boolean {
+    return this.layout === 'files' && level >= Level.snapshotFiles;
+  }
+
+  private find(meta: SnapshotMeta): Stored {
+    const found = this.stored.find((stored) => sameSnapshot(stored.meta, meta));
+    if (found === undefined) throw new Error(`no snapshot at ${meta.lastIncludedIndex}`);
+    return found;
+  }
+
+  /**
+   * Checks for space before writing, because a failed write would stop the node. This way, only the
+   * snapshot fails, and the node continues with its log.
+   */
+  private async checkSpace(bytes: number): Promise<void> {
+    const spareBytes = Math.max(spareBytesMin, spareTables * this.database.tableBytes);
+    const missing = await missingSpace(this.database.path, bytes + spareBytes);
+    if (missing !== null) throw new Error(`no space left for a snapshot: ${missing}`);
+  }
+
+  private newest(): Stored | null {
+    return this.stored.reduce<Stored | null>(
+      (best, stored) => (best === null || isNewer(stored.meta, best.meta) ? stored : best),
+      null,
+    );
+  }
+
+  private async *chunksOf(stored: Stored, reusesMemory: boolean): AsyncGenerator<Uint8Array> {
+    const { database, group } = this;
+    const { id, table } = stored;
+    let sequence = 0;
+    let bytes = 0;
+    const chunks =
+      table === null
+        ? readLevelDbChunks(database, group, stored, reusesMemory)
+        : readSnapshotFile(this.fileOf(id), table, reusesMemory);
+    for await (const chunk of chunks) {
+      if (chunk === null) throw damaged(database.path, stored, `chunk ${sequence} is damaged`);
+      sequence++;
+      bytes += chunk.length;
+      yield chunk;
+    }
+    if (bytes !== stored.bytes) throw damaged(database.path, stored, 'its length is wrong');
+  }
+
+  /** Snapshot files are kept outside the database's directory, since LevelDB manages that. */
+  private fileOf(id: number): string {
+    return `${this.filesStart}${id}`;
+  }
+
+  private get filesStart(): string {
+    return path.join(path.dirname(this.database.path), `snapshot-${this.group}-`);
+  }
+
+  private async publish(stored: Stored): Promise<void> {
+    const { meta, id, chunks, bytes, table } = stored;
+    const { lastIncludedIndex: index, lastIncludedTerm: term } = meta;
+    const fields = [index, term, encodeConfiguration(meta.configuration), id, chunks, bytes];
+    const value = table === null ? seal(fields) : seal([...fields, table], filesVersion);
+    const key = manifestKey(this.group, index, term);
+    await this.database.batch([{ type: 'put', key, value }], this.fsync, 'manifests');
+    const at = this.stored.findIndex((other) => sameSnapshot(other.meta, meta));
+    if (at >= 0) this.replaced.push(this.stored.splice(at, 1)[0]!);
+    this.stored.push(stored);
+  }
+
+  /** Deletes all snapshots except the newest one and those that are being read. */
+  async removeOld(): Promise<void> {
+    const unread = this.replaced.filter(({ id }) => !this.readers.has(id));
+    this.replaced = this.replaced.filter(({ id }) => this.readers.has(id));
+    for (const old of unread) await this.removeChunks(old);
+    const newest = this.newest();
+    for (const old of [...this.stored]) {
+      // The end of another read may have removed it in the meantime.
+      const at = this.stored.indexOf(old);
+      if (at < 0 || old === newest || this.readers.has(old.id)) continue;
+      this.stored.splice(at, 1);
+      const { lastIncludedIndex, lastIncludedTerm } = old.meta;
+      const key = manifestKey(this.group, lastIncludedIndex, lastIncludedTerm);
+      await this.database.batch([{ type: 'del', key }], this.fsync, 'manifests');
+      await this.removeChunks(old);
+    }
+  }
+
+  private removeChunks({ id, chunks, table }: Stored): Promise<void> {
+    if (table !== null) return removeSnapshotFile(this.fileOf(id));
+    return removeLevelDbChunks(this.database, this.group, id, chunks);
+  }
+
+  private async load(): Promise<void> {
+    const { database, group } = this;
+    const start = kindStart(group, KeyKind.manifest);
+    for (const [, value] of await database.pairs(start, kindEnd(group, KeyKind.manifest))) {
+      const stored = readManifest(value, database.path);
+      this.stored.push(stored);
+      this.nextId = Math.max(this.nextId, stored.id + 1);
+    }
+  }
+
+  /**
+   * Deletes what a crash has left behind. If a damaged database has lost a manifest, that
+   * snapshot's chunks look like leftovers too. So this waits for accept(), which the node only
+   * calls once it has checked that none of its data is missing.
+   */
+  private async removeLeftovers(): Promise<void> {
+    await this.removeAbandoned();
+    await this.removeAbandonedFiles();
+    await this.removeOld();
+  }
+
+  /**
+   * Deletes chunks without a manifest. A crash left them, either before the commit or before their
+   * space was reclaimed.
+   */
+  private async removeAbandoned(): Promise<void> {
+    const { group, database } = this;
+    const known = this.stored.map(({ id }) => id).sort((a, b) => a - b);
+    let from = kindStart(group, KeyKind.chunk);
+    for (const id of known) {
+      await database.clear(from, chunkKey(group, id, 0));
+      await database.reclaim(from, lastChunkKey(group, id - 1));
+      from = chunkKey(group, id + 1, 0);
+    }
+    await database.clear(from, kindEnd(group, KeyKind.chunk));
+    await database.reclaim(from, kindEnd(group, KeyKind.chunk));
+  }
+
+  /** Deletes files without a manifest. */
+  private async removeAbandonedFiles(): Promise<void> {
+    const directory = path.dirname(this.database.path);
+    const start = path.basename(this.filesStart);
+    const known = new Set(this.stored.map(({ id }) => `${start}${id}`));
+    const names = await readdir(directory).catch((error: unknown) => {
+      throw readFailed(directory, error);
+    });
+    for (const name of names) {
+      if (!name.startsWith(start) || known.has(name)) continue;
+      await removeSnapshotFile(path.join(directory, name));
+    }
+  }
+}
+
+function readManifest(value: Uint8Array, database: string): Stored {
+  const fields = unseal(value, `${database}: a manifest`, filesVersion);
+  const [index, term, configuration, id, chunks, bytes, table = null] = fields;
+  const meta = {
+    lastIncludedIndex: index as number,
+    lastIncludedTerm: term as number,
+    configuration: decodeConfiguration(configuration as Uint8Array),
+  };
+  return {
+    meta,
+    id: id as number,
+    chunks: chunks as number,
+    bytes: bytes as number,
+    table: table as Uint8Array | null,
+  };
+}
+
+function sameSnapshot(a: SnapshotMeta, b: SnapshotMeta): boolean {
+  return a.lastIncludedIndex === b.lastIncludedIndex && a.lastIncludedTerm === b.lastIncludedTerm;
+}
+
+/** Compares index and term as numbers (requirement 49). */
+function isNewer(a: SnapshotMeta, b: SnapshotMeta): boolean {
+  if (a.lastIncludedIndex !== b.lastIncludedIndex) return a.lastIncludedIndex > b.lastIncludedIndex;
+  return a.lastIncludedTerm > b.lastIncludedTerm;
+}
+
+function damaged(database: string, stored: Stored, how: string): TgError {
+  return new TgError(
+    'CORRUPT',
+    `${database}: the snapshot at ${stored.meta.lastIncludedIndex}: ${how}`,
+  );
+}
