@@ -48,6 +48,8 @@ export interface LogStore {
   onSpaceBlocked?(listener: (through: LogIndex) => void): void;
   /** Null unless the store is keeping entries in the hope that a snapshot replaces them. */
   readonly backlog?: LogBacklog | null;
+  /** The size of the entries that will need more disk space when the store moves them. */
+  readonly unmovedBytes?: number;
   /**
    * The index of the entry that the previous process was applying when it died, or 0. Only entries
    * that may take long are recorded. Read it before applying any.

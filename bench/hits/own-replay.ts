@@ -58,6 +58,7 @@ export class OwnReplay implements Cache {
         this.entry(payload);
       },
     },
+    space: { isMajorityFull: false },
     sendToLeader: () => {},
   });
   private readonly writer = new BatchWriter();

@@ -191,7 +191,7 @@ tests:
           - exp_labels: { severity: critical, instance: b, check: full-disk }
             exp_annotations:
               summary: b has less than 15% free disk space
-              action: Free up disk space. A node stops when its disk is full.
+              action: Free up disk space. When disks are full, writes fail or nodes stop.
               manual: docs/reference/findings-and-alerts.md
       - eval_time: 19m
         alertname: TgcacheDiskSlow

@@ -143,7 +143,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} has less than 15% free disk space"
-          action: Free up disk space. A node stops when its disk is full.
+          action: Free up disk space. When disks are full, writes fail or nodes stop.
           manual: docs/reference/findings-and-alerts.md
       - alert: TgcacheDiskSlow
         expr: >-

@@ -22,6 +22,7 @@ export const ApplicationKind = {
   clockRequest: 14,
   clockResponse: 15,
   health: 16,
+  freeSpace: 17,
 } as const;
 
 export const newestApplicationKind = Math.max(...Object.values(ApplicationKind));
@@ -138,6 +139,28 @@ export function decodeHealth(reader: ByteReader) {
   };
   const readiness = reader.remaining > 0 ? readinesses[reader.u8()] : undefined;
   return { ...health, ...(readiness && { readiness }) };
+}
+
+/** The space on a node's disk, if it is short of it. */
+export interface FreeSpace {
+  /** What remains free once the node has written everything that it has begun. */
+  readonly usableBytes: number;
+  /** True while the node is writing a snapshot, after which it deletes its old data. */
+  readonly isFreeing: boolean;
+}
+
+/** Null means that the node has ample space again. */
+export function encodeFreeSpace(space: FreeSpace | null): Uint8Array {
+  const message = begin('freeSpace');
+  message.integer(space?.usableBytes ?? -1);
+  message.flag(space?.isFreeing ?? false);
+  return message.take();
+}
+
+export function decodeFreeSpace(reader: ByteReader): FreeSpace | null {
+  const usableBytes = reader.integer(-1);
+  const isFreeing = reader.flag();
+  return usableBytes < 0 ? null : { usableBytes, isFreeing };
 }
 
 export interface Published {

@@ -42,7 +42,7 @@ export const remedies = {
   'rejected-clients':
     'Raise maxclients and the open file limit, or find the application that is opening so ' +
     'many connections.',
-  'full-disk': 'Free up disk space. A node stops when its disk is full.',
+  'full-disk': 'Free up disk space. When disks are full, writes fail or nodes stop.',
   'memory-limit': 'Give the node more memory, or lower maxmemory.',
   link: 'Run link list to see the reason, and what to do if the lineages differ.',
   certificate: 'Replace the certificate files. The node reloads them automatically.',

@@ -143,6 +143,8 @@ export type Refusal =
   | 'held-level'
   /** maxmemory is reached and no key may be evicted. */
   | 'out-of-memory'
+  /** A majority of the disks are nearly full. */
+  | 'full-disk'
   /** The value alone is larger than maxmemory, or than memory-limit allows. */
   | 'too-large';
 
@@ -493,6 +495,8 @@ export interface OwnHealth {
   /** Roughly how long an entry waits at this node between its commit and being applied. */
   readonly backlogMs: number;
   readonly own: NodeHealth;
+  /** Whether this node's disk, or a majority of the disks, have no space left for new data. */
+  readonly space: { readonly isFull: boolean; readonly isMajorityFull: boolean };
 }
 
 /** The replicated keyspace, as the server and the features use it. */

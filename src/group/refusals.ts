@@ -25,6 +25,10 @@ export const stuckError =
 export const wrongDataError =
   'CLUSTERDOWN the data of this node needs repair; the command was not executed: use another node';
 
+const fullDiskError = 'OOM the cluster is out of disk space; the command was not executed';
+export const fullDiskRetryError =
+  'TRYAGAIN the cluster is out of disk space; the command was not executed';
+
 export const loadingError = 'LOADING tgcache is loading the dataset in memory';
 
 export const unconfirmedLogin =
@@ -106,6 +110,9 @@ export function refusalText(
       return outOfMemoryText(spec, outOfMemory(group.keyspace()));
     case 'too-large':
       return outOfMemoryText(spec, tooLarge(group.keyspace(), args));
+    case 'full-disk':
+      // An earlier attempt at a TGCACHE ONCE write may still take effect, which OOM would deny.
+      return args.attempt === null ? outOfMemoryText(spec, fullDiskError) : fullDiskRetryError;
     default:
       return `TRYAGAIN ${transientCauses[refusal]}; the command was not executed`;
   }

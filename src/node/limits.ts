@@ -244,6 +244,22 @@ export const nodeLimits = {
   idleLogWindowBytes: 512 * KiB,
   /** How often a node compares the health of its disk and its process with the other nodes'. */
   healthPeriodMs: 1000,
+  /**
+   * Commands that add data leave this much disk space free. Deletions may use all of it but
+   * `lastDiskBytes`, which is enough for a restart and the snapshot of a nearly empty cache.
+   */
+  reservedDiskBytes: 32 * MiB,
+  lastDiskBytes: 12 * MiB,
+  /** With this much free disk space, a node can store all the entries that may be uncommitted. */
+  ampleDiskBytes: 2048 * MiB,
+  /** A snapshot only begins if it leaves this much disk space free. */
+  snapshotMarginBytes: 8 * MiB,
+  /**
+   * Once the disk has less than this to spare beyond a snapshot and the reserve, the node takes
+   * that snapshot early, provided that it frees at least `earlySnapshotGainBytes`.
+   */
+  tightDiskBytes: 32 * MiB,
+  earlySnapshotGainBytes: 8 * MiB,
 } as const;
 
 assert(nodeLimits.inflightBytesMax >= nodeLimits.appendBytesMax, 'a window must hold one append');

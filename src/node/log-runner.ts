@@ -20,6 +20,7 @@ import { KeyLosses } from './consensus/key-losses.js';
 import { RaftDriver } from './consensus/raft-driver.js';
 import { SlowEntries } from './consensus/slow-entries.js';
 import { WallCorrection } from './consensus/wall-correction.js';
+import type { SpaceUse } from './health/space-watch.js';
 import { nodeLimits } from './limits.js';
 import { BacklogHandOver } from './members/backlog-hand-over.js';
 import { FirstSnapshotSender } from './members/first-snapshot-sender.js';
@@ -158,11 +159,13 @@ export class LogRunner {
     this.installer = this.makeInstaller();
     this.stepAside = new StepAside(this.handOverOptions());
     this.backlogHandOver = new BacklogHandOver(this.handOverOptions());
-    this.pulse = new Pulse({ state, consensus, queue, now: () => logClock.now() });
+    const { space } = parts.health;
+    this.pulse = new Pulse({ state, consensus, queue, space, now: () => logClock.now() });
     this.correction = new WallCorrection({ state, consensus, clock, wallMs: options.wallMs });
     this.touches = new Touches({
       state,
       consensus,
+      space,
       sendToLeader: (payload) => {
         const { leader } = consensus;
         if (leader !== null) transport.sendApplication(leader, groupId, payload);
@@ -214,6 +217,7 @@ export class LogRunner {
       logStore,
       snapshotStore: options.snapshotStore,
       undo: this.undo,
+      space: options.parts.health.space,
       // This is the time spent on entries that were slow for their size, such as scripts.
       slowMs: () => this.slowEntries.totalMs,
       transport,
@@ -323,6 +327,7 @@ export class LogRunner {
     this.pulse.tick();
     group.tick();
     parts.health.tick(this.driver.core);
+    parts.health.space.tick(this.spaceUse);
     this.backlogHandOver.check();
     // A node that is sending its clients away fails the writes that it has forwarded.
     if (group.status.closes !== 'none') parts.sent.giveUp();
@@ -346,12 +351,21 @@ export class LogRunner {
       // leave for undo copies.
       this.options.logStore.useLevel?.(parts.state.machine.level);
       this.options.logStore.reserveSpace?.(this.undo.neededBytes);
+      this.snapshotter.checkSpace();
       this.capacity.check();
       this.correction.check();
       this.verifier.check();
       if (!parts.state.loading) this.scrubber.check();
     }
     this.touches.tick();
+  }
+
+  private get spaceUse(): SpaceUse {
+    return {
+      loggedBytes: this.driver.loggedBytes,
+      unmovedBytes: this.options.logStore.unmovedBytes ?? 0,
+      unsavedBytes: this.snapshotter.unsavedBytes,
+    };
   }
 
   /** Frees the memory of applied entries that neither the core nor the log store still uses. */

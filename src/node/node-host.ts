@@ -191,6 +191,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       view: this.view,
       level: this.level,
       sendApplication,
+      readFreeBytes: () => this.directory.freeBytes(),
       plainTextPeers: () => this.transport.plainTextPeers ?? 0,
       // The peers that were only accepted because of `second-cluster-secret`.
       secondSecretPeers: () => this.transport.secondSecretPeers ?? [],

@@ -14,6 +14,7 @@ import { ChangeSignal } from './consensus/change-signal.js';
 import { Consensus } from './consensus/consensus.js';
 import { LogWatch } from './consensus/log-watch.js';
 import { Health } from './health/health.js';
+import { SpaceWatch } from './health/space-watch.js';
 import type { ClusterView } from './members/cluster-view.js';
 import { Holds } from './members/hold.js';
 import { type DetectedMemory, NodeMemory } from './memory/node-memory.js';
@@ -54,6 +55,8 @@ export interface NodePartsOptions {
   readonly level: ClusterLevel;
   /** Returns false if the message was certainly not sent. */
   readonly sendApplication: (to: NodeId, ...payload: readonly Uint8Array[]) => boolean;
+  /** Measures the free space on the data directory's disk. */
+  readonly readFreeBytes: () => Promise<number>;
   /** Returns the number of connected peers without TLS. */
   readonly plainTextPeers: () => number;
   /** Returns the connected peers that use `second-cluster-secret`. */
@@ -115,7 +118,13 @@ export class NodeParts {
     const { clock, logClock, randomU32 } = options;
     const state = new AppliedState(clock, this.signal);
     const hooks = new Hooks(state, this.signal);
-    const consensus = new Consensus({ state, logClock, randomU32 });
+    const consensus = new Consensus({
+      state,
+      logClock,
+      randomU32,
+      // Background work is finite, and shrinks the snapshot that will free the disks.
+      mayPulse: () => !this.health.space.isMajorityExhausted || state.machine.keyspace.workOwed,
+    });
     this.state = state;
     this.hooks = hooks;
     this.consensus = consensus;
@@ -172,17 +181,20 @@ export class NodeParts {
   }
 
   private makeHealth(): Health {
-    const { clock, settings, sendApplication: send } = this.options;
+    const { self, clock, settings, readFreeBytes, sendApplication: send } = this.options;
+    const voters = () => this.consensus.core?.configuration.voters ?? [];
+    const onChange = () => this.signal.changed();
     return new Health({
       clock,
       send,
+      space: new SpaceWatch({ self, clock, readFreeBytes, voters, send, onChange }),
       state: this.state,
       freshness: this.freshness,
       electionTimeoutMs: settings.number('election-timeout-ms'),
       status: () => this.group.status,
       // `currentMs` is how long the snapshot in progress has taken, or -1 if there is none.
       isWritingSnapshot: () => (this.snapshotter?.info().currentMs ?? -1) >= 0,
-      onChange: () => this.signal.changed(),
+      onChange,
     });
   }
 
@@ -283,7 +295,11 @@ export class NodeParts {
       // earlier leaders' settings, because it will be ready soon. Its own clients wait too. They
       // also wait out a brief gate, which is a feature's short pause of writes.
       isHeld: () =>
-        group.isHeld || (group.isLeader && (!group.hasAppliedSettings || group.hooks.hasBriefGate)),
+        group.isHeld ||
+        (group.isLeader &&
+          (!group.hasAppliedSettings ||
+            group.hooks.hasBriefGate ||
+            group.spaceAdmission.delaysBatches)),
       refusal: () => group.batchRefusal,
     });
   }

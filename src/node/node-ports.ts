@@ -89,6 +89,7 @@ export interface NodeAdapters<Server extends ClientServer = ClientServer> {
     | 'logStore'
     | 'snapshotStore'
     | 'undoStore'
+    | 'freeBytes'
     | 'readTrust'
     | 'saveTrust'
     | 'setClusterId'

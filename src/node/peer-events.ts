@@ -83,6 +83,7 @@ export class PeerEvents implements TransportHandler {
     options.wallClocks.peerUp(peer.nodeId);
     options.clockStarter.peerUp(peer);
     options.health.peerUp(peer);
+    options.health.space.peerUp(peer);
     if (runner === null) options.opener.peerUp(peer);
     else runner.peerUp();
     options.signal.changed();
@@ -95,6 +96,7 @@ export class PeerEvents implements TransportHandler {
     wallClocks.peerDown(peer);
     this.options.clockStarter.peerDown(peer);
     this.options.health.peerDown(peer);
+    this.options.health.space.peerDown(peer);
     broadcast.peerDown(peer);
     peerRpc.peerDown(peer);
     (this.runner ?? this.options.opener).peerDown(peer);
@@ -138,6 +140,8 @@ export class PeerEvents implements TransportHandler {
         return clockStarter.receivedResponse(from, reader);
       case ApplicationKind.health:
         return this.options.health.received(from, reader);
+      case ApplicationKind.freeSpace:
+        return this.options.health.space.received(from, reader);
       default:
         this.runner?.application(from, kind, reader);
         // By now, the commands have been copied, refused or passed to the log, so the message's

@@ -25,7 +25,7 @@ import { assert, TgError, writeFailed } from '../errors.js';
 import type { LogStore, OnShorterLog, SnapshotStore, Trust, UndoStore } from '../ports.js';
 import type { GroupId, NodeId } from '../raft/types.js';
 import { DurableIndex } from './durable-index.js';
-import { exists } from './files.js';
+import { exists, freeBytes } from './files.js';
 import { type Identity, IdentityFile, newIncarnation } from './identity-file.js';
 import { JournaledLogStore } from './journaled-log-store.js';
 import type { Layout } from './layout.js';
@@ -228,6 +228,11 @@ export class DataDirectory {
   saveTrust({ copiedIndex, copiedFrom, wrongIndex }: Trust): Promise<void> {
     const fields = [this.identity.incarnation, copiedIndex, wrongIndex, copiedFrom];
     return writeSealedFile(path.join(this.dir, 'trust'), fields, this.fsync);
+  }
+
+  /** Resolves to infinity if the file system doesn't report its free space. */
+  freeBytes(): Promise<number> {
+    return freeBytes(this.dir);
   }
 
   undoStore(): UndoStore {

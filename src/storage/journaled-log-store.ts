@@ -141,6 +141,10 @@ export class JournaledLogStore implements LogStore {
     this.spaceBlocked = listener;
   }
 
+  get unmovedBytes(): number {
+    return this.journal?.keptBytes ?? 0;
+  }
+
   get backlog(): LogBacklog | null {
     return this.mover?.backlog ?? null;
   }

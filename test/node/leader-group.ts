@@ -43,6 +43,7 @@ export function leaderGroup(
   logClock.start(clock.wallMs());
   const parts: NodeParts = new NodeParts({
     detectedMemory: { hardBytes: 2 ** 40, innermostBytes: 2 ** 40, heapBytes: 2 ** 32 },
+    readFreeBytes: async () => Number.POSITIVE_INFINITY,
     plainTextPeers: () => 0,
     secondSecretPeers: () => [],
     clockAheadMs: () => 0,

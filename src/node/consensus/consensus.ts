@@ -14,6 +14,8 @@ export interface ConsensusOptions {
   readonly state: AppliedState;
   readonly logClock: Pick<LogClock, 'now' | 'isRunning'>;
   readonly randomU32: () => number;
+  /** Returns false if the disks can't even spare the space for pulses. */
+  readonly mayPulse: () => boolean;
 }
 
 export class Consensus {
@@ -94,6 +96,7 @@ export class Consensus {
 
   /** Proposes a pulse, which is an entry that only advances the log's time. */
   pulse(): Proposal {
+    if (!this.options.mayPulse()) return { ok: false, reason: 'overloaded' };
     return this.log(encodePulse, this.laterStamp());
   }
 

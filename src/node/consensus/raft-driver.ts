@@ -11,6 +11,7 @@
 import { isCorruption, storageFault, TgError } from '../../errors.js';
 import type { Clock, LogStore, Transport } from '../../ports.js';
 import type { Effects, LogWrite, ReadReady, RoleChange } from '../../raft/effects.js';
+import { entryBytes } from '../../raft/log.js';
 import type { Message } from '../../raft/messages.js';
 import type { Proposal, RaftCore } from '../../raft/raft.js';
 import type {
@@ -107,6 +108,8 @@ export class RaftDriver {
    * time: `commitWaitMs` is how long that entry has waited, and `forgetEntry` stops timing it.
    */
   readonly times: RaftStopwatch;
+  /** The size of the entries that this process has added to its log. */
+  loggedBytes = 0;
   private readonly options: RaftDriverOptions;
   private readonly writes: LogWrites;
   private readonly rest: ApplyRest;
@@ -358,6 +361,7 @@ export class RaftDriver {
     if (effects.write !== null) {
       arrivals.came(effects.write, clock.elapsedMs());
       this.options.applier.arrived(effects.write.entries);
+      for (const entry of effects.write.entries) this.loggedBytes += entryBytes(entry);
       this.writes.start(effects.write);
     }
     const last = effects.committed.at(-1);

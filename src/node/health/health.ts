@@ -24,6 +24,7 @@ import { sleepTicksMax, tickMs } from '../time/ticker.js';
 import { BacklogWatch } from './backlog-watch.js';
 import { DiskWatch } from './disk-watch.js';
 import { PauseWatch } from './pause-watch.js';
+import type { SpaceWatch } from './space-watch.js';
 
 export interface HealthOptions {
   readonly clock: Pick<Clock, 'monotonicMs' | 'cpuMs'>;
@@ -32,6 +33,7 @@ export interface HealthOptions {
   readonly state: { readonly isWrong: boolean };
   /** `isKeepingUp` returns true if the applied state is at most `ms` behind the leader's. */
   readonly freshness: { readonly freshAtMs: number; isKeepingUp(ms: number): boolean };
+  readonly space: SpaceWatch;
   readonly status: () => NodeStatus;
   readonly isWritingSnapshot: () => boolean;
   /** Returns false if the message was certainly not sent. */
@@ -113,6 +115,7 @@ const unknown: NodeHealth = {
 
 export class Health implements OwnHealth {
   readonly disk: DiskWatch;
+  readonly space: SpaceWatch;
   /** The conditions found by the last tick, as a bit set (group/node-status.ts). */
   conditions = 0;
   /** Until this monotonic time, this node is resting and doesn't want leadership back. */
@@ -150,6 +153,7 @@ export class Health implements OwnHealth {
   private snapshotPeriods = 0;
 
   constructor(private readonly options: HealthOptions) {
+    this.space = options.space;
     this.pauses = new PauseWatch(options.clock);
     this.timeoutMs = Math.max(options.electionTimeoutMs, nodeLimits.healthPeriodMs);
     this.hangMs = hangTimeouts * this.timeoutMs;

@@ -22,11 +22,13 @@ import type { SpecBase } from '../../statemachine/api/specs.js';
 import type { AppliedState } from '../consensus/applied-state.js';
 import type { ClusterLevel } from '../shared-settings/cluster-level.js';
 import type { Hooks } from './hooks.js';
+import type { SpaceAdmission } from './space-admission.js';
 
 export interface AdmissionOptions {
   readonly state: Pick<AppliedState, 'machine'>;
   readonly level: Pick<ClusterLevel, 'own' | 'writeRefusal'>;
   readonly hooks: Pick<Hooks, 'gates'>;
+  readonly space: Pick<SpaceAdmission, 'write'>;
 }
 
 export class Admission {
@@ -40,7 +42,7 @@ export class Admission {
     if (refusal !== null) return refusal;
     const { gates } = this.options.hooks;
     for (let at = 0; at < gates.length; at++) if (gates[at]!.holds(spec, args)) return 'held-write';
-    return this.memory(spec, args, database);
+    return this.memory(spec, args, database) ?? this.options.space.write(spec, args);
   }
 
   /** Checks a follower's batch without decoding it, so any active gate holds all its commands. */

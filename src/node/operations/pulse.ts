@@ -9,16 +9,20 @@
  */
 import type { AppliedState } from '../consensus/applied-state.js';
 import type { Consensus } from '../consensus/consensus.js';
+import type { SpaceWatch } from '../health/space-watch.js';
 import { tickMs } from '../time/ticker.js';
 import type { OperationQueue } from './operation-queue.js';
 
 /** Maximum age of the newest timestamp in an idle log while there are deadlines. */
 const staleMs = 10_000;
+/** While the disks are full, keys that nobody reads expire together, at most this often. */
+const fullDiskIntervalMs = 1000;
 
 export interface PulseOptions {
   readonly state: Pick<AppliedState, 'machine' | 'loading'>;
   readonly consensus: Consensus;
   readonly queue: Pick<OperationQueue, 'hasUnlogged'>;
+  readonly space: Pick<SpaceWatch, 'isMajorityFull'>;
   /** Returns the log's time. */
   readonly now: () => number;
 }
@@ -32,9 +36,18 @@ export class Pulse {
     if (!consensus.isLeader) return Number.POSITIVE_INFINITY;
     const { keyspace } = state.machine;
     if (keyspace.workOwed || consensus.isAhead) return 1;
-    const dueMs = keyspace.nextDueMs();
+    const { dueMs } = this;
     if (dueMs === 0) return Number.POSITIVE_INFINITY;
     return Math.ceil((Math.min(dueMs, keyspace.nowMs + staleMs) - now()) / tickMs);
+  }
+
+  /** The log's time at which a pulse is due for the next deadline, or 0 if there is none. */
+  private get dueMs(): number {
+    const { state, space } = this.options;
+    const { keyspace } = state.machine;
+    const dueMs = keyspace.nextDueMs();
+    if (dueMs === 0 || !space.isMajorityFull) return dueMs;
+    return Math.max(dueMs, keyspace.nowMs + fullDiskIntervalMs);
   }
 
   /** Call it on every tick. */
@@ -46,7 +59,7 @@ export class Pulse {
     // Wait until earlier proposals are applied, so that only one pulse is in flight.
     if (consensus.isAhead) return;
     const { keyspace } = state.machine;
-    const dueMs = keyspace.nextDueMs();
+    const { dueMs } = this;
     const now = this.options.now();
     const passed = dueMs !== 0 && (now >= dueMs || now - keyspace.nowMs >= staleMs);
     if (passed || keyspace.workOwed) consensus.pulse();

@@ -8,7 +8,7 @@ import type { ByteReader } from '../../codec/byte-cursor.js';
 import { type BatchHead, encodeBatchRefusal, readBatchHead } from '../../codec/forwarding.js';
 import type { Refusal } from '../../group/group.js';
 import type { GroupView } from '../../group/nodes.js';
-import { refusalText, usersChanging } from '../../group/refusals.js';
+import { fullDiskRetryError, refusalText, usersChanging } from '../../group/refusals.js';
 import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { LogIndex, NodeId } from '../../raft/types.js';
@@ -33,7 +33,8 @@ export interface ReceivedBatchesOptions {
   readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly consensus: Consensus;
   readonly proposer: Pick<Proposer, 'writeReceived' | 'proposeFormingBatch'>;
-  readonly group: GroupView & Pick<ReplicatedGroup, 'isNewestLevel' | 'raiseLevel'>;
+  readonly group: GroupView &
+    Pick<ReplicatedGroup, 'isNewestLevel' | 'raiseLevel' | 'spaceAdmission'>;
   readonly level: Pick<ClusterLevel, 'writeRefusal'>;
   readonly state: Pick<AppliedState, 'machine'>;
   /** The users as they are applied here (current-users.ts). */
@@ -107,24 +108,38 @@ export class ReceivedBatches {
   /**
    * Counts a batch's commands, and only decodes them where necessary. Commands that may be slow are
    * decoded because the leader must warn its followers before it applies them. During an upgrade,
-   * all are decoded to check the level that they need.
+   * all are decoded to check the level that they need, and on a nearly full disk to check that they
+   * fit.
    */
   private examine(bytes: Uint8Array) {
     const { state, group } = this.options;
     const isUpgrading = !group.isNewestLevel;
+    const isShortOfSpace = !group.spaceAdmission.fits(bytes.length);
     const examined = { count: 0, mayTakeLong: false, error: null as string | null };
     // Returns whether to decode a command, or null if its opcode is unknown. `count` excludes the
     // command's name, which isAlwaysQuick() counts as an argument.
     const wants = (opcode: number, count: number) => {
       const spec = findSpec(opcode);
-      return spec === undefined ? null : isUpgrading || !isAlwaysQuick(spec, count + 1);
+      if (spec === undefined) return null;
+      return isUpgrading || isShortOfSpace || !isAlwaysQuick(spec, count + 1);
     };
     examined.count = this.reader.countCommands(bytes, wants, (opcode, args) => {
       const spec = specByOpcode(opcode);
       examined.mayTakeLong ||= mayTakeLong(spec, args, state.machine.scripts);
+      if (isShortOfSpace) examined.error ??= this.spaceError(spec, args);
       if (isUpgrading) examined.error ??= this.raiseLevel(spec, args);
     });
     return examined;
+  }
+
+  /**
+   * Followers check the space themselves, unless they run an older release or have yet to hear of
+   * it. The batch's other commands get the same error, so it must be one that lets them retry.
+   */
+  private spaceError(spec: KeyspaceSpec, args: Args): string | null {
+    const refusal = this.options.group.spaceAdmission.write(spec, args);
+    if (refusal === null) return null;
+    return refusal === 'full-disk' ? fullDiskRetryError : overloadedText;
   }
 
   /** Logs the level that the command needs. Returns the error if that is not possible. */

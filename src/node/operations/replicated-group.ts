@@ -38,6 +38,7 @@ import type { Proposer } from './proposer.js';
 import type { ReadExecutor } from './read-executor.js';
 import { CurrentReadFacts } from './read-facts.js';
 import { allowsLease, chooseReadPath, type ReadConsistency } from './read-path.js';
+import { SpaceAdmission } from './space-admission.js';
 import type { WaitingReads } from './waiting-reads.js';
 
 export interface ReplicatedGroupOptions {
@@ -68,6 +69,7 @@ const runningScripts: readonly string[] = ['eval', 'evalsha', 'fcall'];
 export class ReplicatedGroup implements Group {
   readonly hooks: Hooks;
   readonly health: Health;
+  readonly spaceAdmission: SpaceAdmission;
   private readonly currentStatus: CurrentStatus;
   private readonly admission: Admission;
   private readonly facts: CurrentReadFacts;
@@ -98,7 +100,8 @@ export class ReplicatedGroup implements Group {
     this.memoryRefusals = new MemoryRefusals({ clock, group: this, signal });
     const { freshness, leaseReads, health } = options;
     this.currentStatus = new CurrentStatus({ state, consensus, health, freshness, leader: this });
-    this.admission = new Admission({ state, level, hooks });
+    this.spaceAdmission = new SpaceAdmission({ state, consensus, space: health.space });
+    this.admission = new Admission({ state, level, hooks, space: this.spaceAdmission });
     this.facts = new CurrentReadFacts({
       state,
       consensus,
@@ -232,7 +235,8 @@ export class ReplicatedGroup implements Group {
     const held = raisesLevel ? level.writeRefusal(spec, args) : null;
     const lack = held ?? this.admission.memory(spec, args, origin.database);
     // This follower's state may be stale, so the client waits for it to catch up before a refusal.
-    const refusal = this.memoryRefusals.confirmRefusal(origin, lack);
+    const refusal =
+      this.memoryRefusals.confirmRefusal(origin, lack) ?? this.spaceAdmission.write(spec, args);
     if (refusal !== null) return refusal;
     if (!proposer.maySend) return 'overloaded';
     proposer.sendWrite(origin, spec, args, raisesLevel);

@@ -80,6 +80,8 @@ export interface TouchesOptions {
   readonly consensus: Pick<Consensus, 'isLeader'> & {
     log(encode: (stampMs: number, seed: number) => Uint8Array): unknown;
   };
+  /** Touches are dropped while the disks are full, or reads would use up their reserve. */
+  readonly space: { readonly isMajorityFull: boolean };
   /** The message may be lost, because touches only influence eviction. */
   readonly sendToLeader: (payload: Uint8Array) => void;
 }
@@ -140,6 +142,7 @@ export class Touches {
   }
 
   private log(touches: Uint8Array): void {
+    if (this.options.space.isMajorityFull) return;
     this.options.consensus.log((stamp, seed) => encodeTouchEntry(stamp, seed, touches));
   }
 }

@@ -15,6 +15,7 @@ import type { StateView } from '../../statemachine/state-machine.js';
 import type { RaftDriver } from '../consensus/raft-driver.js';
 import { nodeLimits } from '../limits.js';
 import { SnapshotScheduler } from './snapshot-scheduler.js';
+import { SnapshotSpace, type SnapshotSpaceOptions } from './snapshot-space.js';
 import { SpooledView } from './spooled-view.js';
 import type { UndoKeeper } from './undo-keeper.js';
 
@@ -29,13 +30,14 @@ export interface SnapshotterOptions {
   >;
   /** Returns the total time spent applying slow entries, such as long scripts. */
   readonly slowMs: () => number;
+  readonly space: SnapshotSpaceOptions['space'];
   readonly transport: Transport;
   readonly clock: Clock;
   /** Opens a view of the state at the newest applied index. */
   readonly openView: () => StateView;
   /** Returns the approximate size of such a view. */
   readonly stateBytes: () => number;
-  readonly keyspace: () => Pick<Keyspace, 'workOwed' | 'maxmemory'> & {
+  readonly keyspace: () => Pick<Keyspace, 'workOwed' | 'maxmemory' | 'isReleased'> & {
     readonly stats: Pick<Keyspace['stats'], 'snapshotBytes' | 'allocatedBytes' | 'cowBytesTotal'>;
   };
   /** Returns the memory that a view which is opened now may take. */
@@ -62,6 +64,9 @@ export interface SnapshotterOptions {
 
 /** Minimum interval between two attempts to send a snapshot to the same follower. */
 const retryMs = 500;
+/** Minimum interval between two snapshots that are taken for lack of disk space. */
+const spaceRetryMs = 1000;
+const notSaved = 'a snapshot could not be saved';
 export const noSnapshots: SnapshotInfo = {
   lastAtMs: null,
   lastMs: -1,
@@ -138,11 +143,18 @@ export class Snapshotter {
   private lastFailed = false;
   private savingSinceMs = 0;
   private readonly scheduler: SnapshotScheduler;
+  private readonly space: SnapshotSpace;
+  /** The expected size of the snapshot in progress. */
+  private expectedBytes = 0;
+  /** True if the disk was short of space when the last snapshot began, so it keeps no tail. */
+  private dropsTail = false;
+  private spaceDueMs = Number.NEGATIVE_INFINITY;
 
   constructor(private readonly options: SnapshotterOptions) {
     const { clock, stateBytes, loadedBytes } = options;
     this.lastSnapshotBytes = loadedBytes;
     this.lastKeyspaceBytes = loadedBytes;
+    this.space = new SnapshotSpace({ ...options, snapshotBytes: () => this.nextSnapshotBytes });
     this.scheduler = new SnapshotScheduler({
       clock,
       logBytes: () =>
@@ -176,6 +188,30 @@ export class Snapshotter {
     this.stopped = true;
     this.scheduler.stop();
     return this.saved;
+  }
+
+  /** Takes a snapshot early if the disk needs the space. Call it regularly. */
+  checkSpace(): void {
+    const { clock, isLoading, keyspace } = this.options;
+    if (this.saving || this.isReserved || isLoading() || keyspace().isReleased) return;
+    const hasTail = this.lastSnapshotBytes > 0 && !this.dropsTail;
+    const tailBytes = hasTail ? nodeLimits.logTailBytes : 0;
+    const logBytes = tailBytes + this.appliedBytes - this.bytesAtSnapshot;
+    if (!this.space.isDue(this.lastSnapshotBytes + logBytes)) return;
+    if (clock.monotonicMs() < this.spaceDueMs) return;
+    this.spaceDueMs = clock.monotonicMs() + spaceRetryMs;
+    void this.start();
+  }
+
+  /** What the snapshot in progress has yet to write, or null if there is none. */
+  get unsavedBytes(): number | null {
+    return this.saving ? Math.max(0, this.expectedBytes - this.writtenBytes) : null;
+  }
+
+  /** Assumes that the state other than the keys is as large as in the last snapshot. */
+  private get nextSnapshotBytes(): number {
+    const otherBytes = Math.max(0, this.lastSnapshotBytes - this.lastKeyspaceBytes);
+    return this.options.keyspace().stats.snapshotBytes + otherBytes;
   }
 
   /** Returns the snapshot statistics for INFO persistence. */
@@ -410,9 +446,16 @@ export class Snapshotter {
   /** Resolves when the snapshot is written or has failed. */
   private start(isOverdue = false): Promise<void> {
     if (this.saving || this.stopped) return this.saved;
+    if (!this.space.fits) {
+      if (!this.lastFailed) this.options.onError(notSaved, this.space.describeShortage());
+      this.lastFailed = true;
+      return this.saved;
+    }
     this.saving = true;
     this.writtenBytes = 0;
-    this.isOverdue = isOverdue;
+    this.expectedBytes = this.nextSnapshotBytes;
+    this.dropsTail = this.space.isTight;
+    this.isOverdue = isOverdue || this.dropsTail;
     this.savingSinceMs = this.options.clock.monotonicMs();
     this.resetCounts();
     // Waits for the end of this iteration, so that the view has the state of exactly one index.
@@ -429,7 +472,7 @@ export class Snapshotter {
       await this.save();
     } catch (error) {
       this.lastFailed = true;
-      this.options.onError('a snapshot could not be saved', error);
+      this.options.onError(notSaved, error);
     } finally {
       this.saving = false;
     }
@@ -569,14 +612,15 @@ export class Snapshotter {
   private async compact(meta: SnapshotMeta): Promise<void> {
     const { driver, logStore } = this.options;
     if (this.stopped) return;
-    const kept = this.replacesLog
-      ? []
-      : [Math.max(this.tailStart(), this.blockingIndex), this.heldFrom()];
+    const tailStart = this.dropsTail
+      ? meta.lastIncludedIndex
+      : Math.max(this.tailStart(), this.blockingIndex);
+    const kept = this.replacesLog ? [] : [tailStart, this.heldFrom()];
     const through = Math.min(meta.lastIncludedIndex, ...kept);
     await logStore.compact(through, meta);
     driver.act((core) => core.snapshotSaved(meta, through + 1));
     // Remove the compacted entries from the files now, rather than when enough have built up.
-    if (this.replacesLog) await logStore.reclaim?.();
+    if (this.replacesLog || this.dropsTail) await logStore.reclaim?.();
   }
 
   /**

@@ -136,7 +136,12 @@ function memoryLimit({ nodeId, report }: CheckedParts): Finding[] {
     : [finding('memory-limit', nodeId, `${nodeId} doesn't have enough memory.`)];
 }
 
-function diskSpace({ nodeId, machineUsage: { disk } }: CheckedParts): Finding[] {
+function diskSpace({ nodeId, group, machineUsage: { disk } }: CheckedParts): Finding[] {
+  const { isFull, isMajorityFull } = group.health.space;
+  if (isFull) {
+    const effect = isMajorityFull ? ', so writes that add data are rejected' : '';
+    return [finding('full-disk', nodeId, `${nodeId}'s disk is full${effect}.`)];
+  }
   if (disk === null || disk.freeBytes * 100 >= disk.totalBytes * limits.freeDiskPercentMin)
     return [];
   const percent = Math.floor((100 * disk.freeBytes) / disk.totalBytes);

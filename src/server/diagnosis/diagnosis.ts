@@ -7,9 +7,9 @@ import { finding } from '../../group/findings.js';
 import type { Finding, Notice } from '../../group/node-reports.js';
 import type { Extensions } from '../extensions.js';
 import { type CheckedParts, runChecks } from './checks.js';
-import { findNotices, type NoticeParts } from './notices.js';
+import { findNotices, findSmallDisk, type NoticeParts } from './notices.js';
 
-interface DiagnosisParts extends CheckedParts, NoticeParts {
+interface DiagnosisParts extends CheckedParts, Omit<NoticeParts, 'group'> {
   readonly extensions: Pick<Extensions, 'all'>;
   readonly onWarning: (fields: Record<string, unknown>, text: string) => void;
   readonly onNotice: (fields: Record<string, unknown>, text: string) => void;
@@ -51,6 +51,7 @@ export class Diagnosis {
   private readonly rejectedClients = new Rise();
   private readonly open = new Map<string, OpenFinding>();
   private hasCheckedSettings = false;
+  private isDiskSmall = false;
   private dueMs = Number.NEGATIVE_INFINITY;
 
   constructor(private readonly parts: DiagnosisParts) {}
@@ -75,6 +76,15 @@ export class Diagnosis {
     this.hasCheckedSettings = true;
     for (const { check, cause, remedy } of findNotices(this.parts))
       if (check === 'ignored-setting') onWarning({ check }, `${cause} ${remedy}`);
+  }
+
+  /** Warns each time that the disk becomes too small, which a change of `maxmemory` can cause. */
+  private logSmallDisk(): void {
+    const notice = findSmallDisk(this.parts);
+    if (notice !== null && !this.isDiskSmall) {
+      this.parts.onWarning({ check: notice.check }, `${notice.cause} ${notice.remedy}`);
+    }
+    this.isDiskSmall = notice !== null;
   }
 
   private *refusals(): Iterable<Finding> {
@@ -103,6 +113,7 @@ export class Diagnosis {
     if (nowMs < this.dueMs || report.clusterId === null || report.loadingInfo() !== null) return;
     this.dueMs = nowMs + intervalMs;
     this.logIgnoredSettings();
+    this.logSmallDisk();
     const present = new Map(this.findings().map((each) => [`${each.check} ${each.node}`, each]));
     for (const [key, { logged, needsLeader }] of this.open) {
       if (present.has(key)) continue;

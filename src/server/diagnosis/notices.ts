@@ -1,14 +1,18 @@
 /** Finds settings that may not do what an operator expects. Features add their own notices. */
-import type { GroupReport, SharedSettings } from '../../group/group.js';
+import type { Group, GroupReport, SharedSettings } from '../../group/group.js';
 import type { Notice } from '../../group/node-reports.js';
 import { commandLimits, effectiveValue, isFormed, sharedValue } from '../../group/shared-values.js';
+import { MiB } from '../../limits.js';
 import type { SettingsAccess } from '../../settings/settings-access.js';
 import { policySetting } from '../../statemachine/api/admission.js';
 import type { Client } from '../clients/client.js';
+import type { MachineUsage } from '../metrics/machine-usage.js';
 
 export interface NoticeParts {
   readonly nodeId: string;
   readonly clients: ReadonlyMap<number, Client>;
+  readonly group: Pick<Group, 'keyspace'>;
+  readonly machineUsage: Pick<MachineUsage, 'disk'>;
   readonly report: GroupReport;
   readonly settings: SettingsAccess;
   readonly sharedSettings: SharedSettings;
@@ -91,6 +95,25 @@ function* leftoverRestore({ nodeId, settings }: NoticeParts): Iterable<Notice> {
   };
 }
 
+/** A node needs space for its old snapshot and a new one, and at least this much for its log. */
+const logBytesMin = 128 * MiB;
+
+export function findSmallDisk({ nodeId, group, machineUsage }: NoticeParts): Notice | null {
+  const { disk } = machineUsage;
+  const { maxmemory } = group.keyspace();
+  const neededBytes = 2 * maxmemory + logBytesMin;
+  if (disk === null || maxmemory === 0 || disk.totalBytes >= neededBytes) return null;
+  const mebibytes = (bytes: number) => `${Math.round(bytes / MiB)} MiB`;
+  return {
+    check: 'small-disk',
+    nodes: [nodeId],
+    cause:
+      `A disk of ${mebibytes(disk.totalBytes)} is too small for a maxmemory of ` +
+      `${mebibytes(maxmemory)}, so writes may be rejected once the cache fills up.`,
+    remedy: `Use a disk of at least ${mebibytes(neededBytes)}, or lower maxmemory.`,
+  };
+}
+
 /** Maximum number of clients that a notice names, and of the characters of each name. */
 const namedClientsMax = 3;
 const nameCharsMax = 60;
@@ -127,11 +150,13 @@ export function findNotices(parts: NoticeParts): Notice[] {
   const { sharedSettings } = parts;
   // A cluster is formed once its first leader has logged the shared settings.
   if (sharedSettings.settingsKnown !== 'current' || !isFormed(sharedSettings)) return [];
+  const smallDisk = findSmallDisk(parts);
   return [
     ...ignoredSettings(parts),
     ...replacedPolicy(parts),
     ...missingLimits(parts),
     ...leftoverRestore(parts),
+    ...(smallDisk === null ? [] : [smallDisk]),
     ...movableNodeRedis(parts),
   ];
 }

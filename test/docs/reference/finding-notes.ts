@@ -52,6 +52,8 @@ export const notices = {
     'A limit is still off [after an upgrade](../operate/upgrading.md#after-the-upgrade).',
   'leftover-restore':
     'A member still has `restore-from`. If all disks are lost, that old backup is restored again.',
+  'small-disk':
+    "A node's [disk](../operate/monitoring.md#disk) can't hold two snapshots of a full cache.",
   'missing-link':
     'A [former home](../scale/regions.md#move-the-home) has stale keys and no link back.',
   'movable-node-redis':

@@ -25,6 +25,19 @@ export class MemoryDisk {
   /** Fails the n-th write from now (1: the next one), and all after it. */
   failAt = Number.POSITIVE_INFINITY;
 
+  /** A write fails once the log and the snapshots are larger than this. */
+  capacityBytes = Number.POSITIVE_INFINITY;
+
+  get freeBytes(): number {
+    if (this.capacityBytes === Number.POSITIVE_INFINITY) return this.capacityBytes;
+    const { entries, snapshots } = this.state;
+    const pieces = [
+      ...entries.map(({ data }) => data),
+      ...snapshots.flatMap(({ chunks }) => chunks),
+    ];
+    return pieces.reduce((free, { length }) => free - length, this.capacityBytes);
+  }
+
   /** What a power loss would leave now. */
   get durable(): Readonly<DiskState> {
     return this.kept;
@@ -34,6 +47,7 @@ export class MemoryDisk {
   beforeWrite(): void {
     this.writes++;
     if (this.writes >= this.failAt) throw new TgError('STORAGE_FAILED', 'the disk fails by order');
+    if (this.freeBytes < 0) throw new TgError('STORAGE_FAILED', 'the disk is full');
   }
 
   failNext(count = 1): void {

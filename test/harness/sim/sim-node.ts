@@ -33,6 +33,7 @@ import { SimClock } from './sim-clock.js';
 import { type Life, SimChangeFiles, SimDisk, SimLogStore, SimSnapshotStore } from './sim-disk.js';
 import type { Endpoint, Wires } from './wires.js';
 
+const ampleDisk = { freeBytes: 3 * 2 ** 30, totalBytes: 2 ** 32 };
 const noBackup = new TgError('BAD_CONFIG', 'the backup does not exist');
 
 export interface SimNodeOptions {
@@ -301,7 +302,10 @@ export class SimNode {
       ioProcesses: null,
       network: wires.networkOf(this.endpoint),
       changeFiles: new SimChangeFiles(disk, life),
-      readDisk: async () => ({ freeBytes: 3 * 2 ** 30, totalBytes: 2 ** 32 }),
+      readDisk: async () => {
+        const { freeBytes, capacityBytes: totalBytes } = disk.memory;
+        return Number.isFinite(totalBytes) ? { freeBytes, totalBytes } : ampleDisk;
+      },
       tls: () => null,
       loadCredentials: () => Promise.reject(new Error('simulated nodes have no TLS')),
     };
@@ -414,6 +418,7 @@ export class SimNode {
       logStore: () => new SimLogStore(disk, life),
       snapshotStore: async () => new SimSnapshotStore(disk, life),
       undoStore: () => disk.memory.undo,
+      freeBytes: async () => Math.max(0, disk.memory.freeBytes),
       readTrust: async () => disk.trust,
       saveTrust: (trust) =>
         disk.submit('identity', life, async () => {

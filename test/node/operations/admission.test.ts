@@ -18,6 +18,7 @@ beforeEach(() => {
   hooks = { gates: [] };
   const machine = new StateMachine(keyspace);
   admission = new Admission({
+    space: { write: () => null },
     state: { machine },
     hooks,
     level: { own: machine.level, writeRefusal: () => null },

@@ -23,6 +23,7 @@ function world(dueMs: number) {
     },
   };
   const pulse = new Pulse({
+    space: { isMajorityFull: false },
     state: { loading: false, machine: machine as unknown as StateMachine },
     consensus: consensus as unknown as Consensus,
     queue: { hasUnlogged: false },
@@ -66,7 +67,7 @@ describe('Pulse', () => {
     });
     Object.defineProperty(state.machine.keyspace, 'workOwed', { value: true });
     const now = () => clock.wallMs();
-    const pulse = new Pulse({ state, consensus, queue, now });
+    const pulse = new Pulse({ space: { isMajorityFull: false }, state, consensus, queue, now });
     for (let tick = 0; tick < 3; tick++) {
       clock.pass(10);
       pulse.tick();

@@ -49,6 +49,7 @@ class World extends DriverWorld {
       this.spaceBlocked = listener;
     };
     this.snapshotter = new Snapshotter({
+      space: { freeBytes: Number.POSITIVE_INFINITY, own: null, isFull: false },
       groupId: 1,
       driver: this.driver,
       logStore: this.logStore,
@@ -67,6 +68,7 @@ class World extends DriverWorld {
       stateBytes: () => this.stateBytes,
       keyspace: () => ({
         workOwed: false,
+        isReleased: false,
         maxmemory: this.maxmemory,
         stats: { snapshotBytes: this.snapshotBytes, allocatedBytes: 0, cowBytesTotal: 0 },
       }),

@@ -31,6 +31,19 @@
 {{ divf (maxf (subf (mulf . 0.875) 356515840) (mulf (subf . 209715200) 0.45) | floor) 1.125 | int64 }}
 {{- end }}
 
+{{/* The bytes of keys that a node holds with these values. */}}
+{{- define "tgcache.keyBytes" -}}
+{{- $settings := include "tgcache.settings" . | fromJson }}
+{{- $memory := include "tgcache.memory" . | include "tgcache.bytes" | int64 }}
+{{- $held := include "tgcache.usable" (list $memory $settings) | int64 | include "tgcache.held" }}
+{{- include "tgcache.number" $settings.maxmemory | int64 | default $held | min $held }}
+{{- end }}
+
+{{/* The recommended disk for these bytes of keys. */}}
+{{- define "tgcache.recommendedDisk" -}}
+{{ div (mul . 5) 1073741824 | add 3 }}Gi
+{{- end }}
+
 {{/* The settings of the nodes, as JSON with texts. */}}
 {{- define "tgcache.settings" -}}
 {{- $settings := dict "maxmemory" "auto" "maint-notifications" "no" }}

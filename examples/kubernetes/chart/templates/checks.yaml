@@ -13,10 +13,9 @@
 {{- if lt $memory 536870912 }}
   {{- fail "memory must be at least 512Mi" }}
 {{- end }}
-{{- $held := include "tgcache.held" $usable }}
-{{- $held = include "tgcache.number" $settings.maxmemory | int64 | default $held | min $held }}
+{{- $held := include "tgcache.keyBytes" . | int64 }}
 {{- if and (lt (include "tgcache.bytes" $values.disk | int64) $held) (not $values.allowSmallDisk) }}
-  {{- fail (printf "disk: %v is less than the %d MiB of keys that a node holds, and a node stops when its disk is full. Use %dGi, or set allowSmallDisk" $values.disk (div $held 1048576) (div (mul $held 5) 1073741824 | add 3)) }}
+  {{- fail (printf "disk: %v is less than the %d MiB of keys that a node holds, and writes fail when the disks are full. Use %s, or set allowSmallDisk" $values.disk (div $held 1048576) (include "tgcache.recommendedDisk" $held)) }}
 {{- end }}
 {{- range list $values.podLabels $values.commonLabels }}
   {{- if hasKey (default dict .) "app" }}{{ fail "The label app is managed by the chart: remove it" }}{{ end }}

@@ -83,6 +83,14 @@ it.each([0.5, 1.5, 16])(
   },
 );
 
+it('warns in its notes about a disk that a full node would fill up', async () => {
+  const neededBytes = 2 * autoMaxmemory({ limitBytes: 2 ** 30, ioProcesses: 0 }) + 128 * 2 ** 20;
+  const notesFor = (disk: number) =>
+    box.run(`helm install tgcache ${chart} --dry-run=client --set memory=1Gi,disk=${disk}`);
+  expect(await notesFor(neededBytes - 1)).toContain('is too small for the 494 MiB of keys');
+  expect(await notesFor(neededBytes)).not.toContain('is too small');
+});
+
 it('adapts the pods of nodes and jobs, and names and labels all objects', async () => {
   const placement = {
     priorityClassName: 'high',

@@ -1,0 +1,172 @@
+/**
+ * Measures the free space on this node's disk, and exchanges it with the peers. All nodes store the
+ * same log, so their disks fill up together, and would all fail at once. Each node therefore knows
+ * how much a majority can still store, and refuses writes in time (operations/space-admission.ts).
+ *
+ * A node with ample space sends nothing, so it looks the same as one from an older release.
+ */
+import {
+  ApplicationKind,
+  decodeFreeSpace,
+  encodeFreeSpace,
+  type FreeSpace,
+} from '../../codec/application.js';
+import type { ByteReader } from '../../codec/byte-cursor.js';
+import { MiB } from '../../limits.js';
+import type { Clock, PeerHello } from '../../ports.js';
+import type { NodeId } from '../../raft/types.js';
+import { nodeLimits } from '../limits.js';
+
+export interface SpaceWatchOptions {
+  readonly self: NodeId;
+  readonly clock: Pick<Clock, 'monotonicMs'>;
+  /** Resolves to infinity if the file system doesn't report its free space. */
+  readonly readFreeBytes: () => Promise<number>;
+  readonly voters: () => readonly NodeId[];
+  readonly send: (to: NodeId, payload: Uint8Array) => void;
+  /** Called when writes that were refused may fit now. */
+  readonly onChange: () => void;
+}
+
+/** What this node has written, and what it is certain to write even without further entries. */
+export interface SpaceUse {
+  /** The size of all entries that this process has added to its log. */
+  readonly loggedBytes: number;
+  /** The size of the entries that the log store has yet to move to their final place. */
+  readonly unmovedBytes: number;
+  /** What the snapshot in progress has yet to write, or null if there is none. */
+  readonly unsavedBytes: number | null;
+}
+
+/** The disk is measured after this many bytes of entries, and otherwise at these intervals. */
+const measuredBytes = 4 * MiB;
+const lowSpaceIntervalMs = 200;
+const ampleSpaceIntervalMs = 2000;
+
+export class SpaceWatch {
+  /** The last measurement. It is infinity before the first, and if the space can't be measured. */
+  freeBytes = Number.POSITIVE_INFINITY;
+  /** Null while this node has ample space. */
+  own: FreeSpace | null = null;
+  /** The space that a majority of the voters has, or null if that is ample. */
+  ofMajority: FreeSpace | null = null;
+  /** The connected peers' reports. */
+  private readonly reports = new Map<NodeId, FreeSpace | null>();
+  /** The connected peers that understand reports. */
+  private readonly recipients = new Set<NodeId>();
+  private hasReported = false;
+  private isMeasuring = false;
+  private measuredMs = Number.NEGATIVE_INFINITY;
+  /** The value of `loggedBytes` at the last measurement, and at the one before it. */
+  private loggedAtLast = 0;
+  private loggedAtPrevious = 0;
+
+  constructor(private readonly options: SpaceWatchOptions) {}
+
+  /** True if this node's disk has nothing left but its reserve. */
+  get isFull(): boolean {
+    return isFull(this.own);
+  }
+
+  get isMajorityFull(): boolean {
+    return isFull(this.ofMajority);
+  }
+
+  /** True if the majority has also used up the part of its reserve that is meant for deletions. */
+  get isMajorityExhausted(): boolean {
+    const space = this.ofMajority;
+    return space !== null && isFull(space) && space.usableBytes < nodeLimits.lastDiskBytes;
+  }
+
+  /**
+   * Returns the size of the entries that the reports may not account for yet. The peers measure as
+   * often as this node, but not at the same moments, so this goes back two measurements.
+   */
+  unreportedBytes(loggedBytes: number): number {
+    return loggedBytes - this.loggedAtPrevious;
+  }
+
+  tick(use: SpaceUse): void {
+    const intervalMs = (this.own ?? this.ofMajority) ? lowSpaceIntervalMs : ampleSpaceIntervalMs;
+    const isDue =
+      use.loggedBytes - this.loggedAtLast >= measuredBytes ||
+      this.options.clock.monotonicMs() - this.measuredMs >= intervalMs;
+    if (isDue && !this.isMeasuring) void this.measure(use);
+  }
+
+  private async measure(use: SpaceUse): Promise<void> {
+    const { clock, readFreeBytes } = this.options;
+    // These are read first, so that whatever is written during the measurement can't be missed.
+    const { loggedBytes, unmovedBytes, unsavedBytes } = use;
+    this.isMeasuring = true;
+    this.measuredMs = clock.monotonicMs();
+    // The server logs a warning if the space can't be measured (server/metrics/machine-usage.ts).
+    this.freeBytes = await readFreeBytes().catch(() => Number.POSITIVE_INFINITY);
+    this.isMeasuring = false;
+    this.loggedAtPrevious = this.loggedAtLast;
+    this.loggedAtLast = loggedBytes;
+    const usableBytes = Math.max(0, this.freeBytes - unmovedBytes - (unsavedBytes ?? 0));
+    this.report(
+      usableBytes >= nodeLimits.ampleDiskBytes
+        ? null
+        : { usableBytes: usableBytes - (usableBytes % MiB), isFreeing: unsavedBytes !== null },
+    );
+    this.findMajority();
+  }
+
+  private report(space: FreeSpace | null): void {
+    if (isSame(space, this.own)) return;
+    this.own = space;
+    this.hasReported = true;
+    const payload = encodeFreeSpace(space);
+    for (const peer of this.recipients) this.options.send(peer, payload);
+  }
+
+  /** Voters that are down can't help to commit anything, so their disks don't count. */
+  private findMajority(): void {
+    const { self, voters, onChange } = this.options;
+    const all = voters();
+    const running = all.filter((id) => id === self || this.reports.has(id));
+    const low = running.flatMap((id) => (id === self ? this.own : this.reports.get(id)) ?? []);
+    const neededCount = (all.length >> 1) + 1 - (running.length - low.length);
+    const before = this.ofMajority;
+    this.ofMajority = low.sort((a, b) => dataBytesOf(b) - dataBytesOf(a))[neededCount - 1] ?? null;
+    if (!isSame(before, this.ofMajority)) onChange();
+  }
+
+  /** @throws TgError PROTOCOL if the message is damaged. */
+  received(from: NodeId, reader: ByteReader): void {
+    this.reports.set(from, decodeFreeSpace(reader));
+    this.findMajority();
+  }
+
+  peerUp({ nodeId, messageKinds }: Pick<PeerHello, 'nodeId' | 'messageKinds'>): void {
+    if (!this.reports.has(nodeId)) this.reports.set(nodeId, null);
+    this.findMajority();
+    if (messageKinds < ApplicationKind.freeSpace) return;
+    this.recipients.add(nodeId);
+    if (this.hasReported) this.options.send(nodeId, encodeFreeSpace(this.own));
+  }
+
+  peerDown(peer: NodeId): void {
+    this.reports.delete(peer);
+    this.recipients.delete(peer);
+    this.findMajority();
+  }
+}
+
+/**
+ * Returns how much new data a disk can take, which is negative once it is into its reserve. A
+ * snapshot is about to free space, so deletions need no reserve while one is being written.
+ */
+export function dataBytesOf({ usableBytes, isFreeing }: FreeSpace): number {
+  return usableBytes - (isFreeing ? nodeLimits.lastDiskBytes : nodeLimits.reservedDiskBytes);
+}
+
+function isFull(space: FreeSpace | null): boolean {
+  return space !== null && !space.isFreeing && dataBytesOf(space) <= 0;
+}
+
+function isSame(one: FreeSpace | null, other: FreeSpace | null): boolean {
+  return one?.usableBytes === other?.usableBytes && one?.isFreeing === other?.isFreeing;
+}

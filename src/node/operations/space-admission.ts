@@ -1,0 +1,75 @@
+/**
+ * Refuses writes just before a majority of the disks would be full, so that the nodes keep running.
+ * Commands that add data must leave a reserve. Deletions may use most of that reserve, and a flush
+ * always gets through, because it lets the next snapshot free the disk.
+ */
+import type { Refusal } from '../../group/group.js';
+import { limits } from '../../limits.js';
+import type { Args } from '../../resp/args.js';
+import { mayGrow } from '../../statemachine/api/admission.js';
+import { execSpec, hasQueued, specByOpcode } from '../../statemachine/api/commands.js';
+import type { SpecBase } from '../../statemachine/api/specs.js';
+import type { AppliedState } from '../consensus/applied-state.js';
+import type { Consensus } from '../consensus/consensus.js';
+import { dataBytesOf, type SpaceWatch } from '../health/space-watch.js';
+import { nodeLimits } from '../limits.js';
+
+export interface SpaceAdmissionOptions {
+  readonly state: Pick<AppliedState, 'machine'>;
+  readonly consensus: Pick<Consensus, 'driver'>;
+  readonly space: Pick<SpaceWatch, 'ofMajority' | 'unreportedBytes'>;
+}
+
+/** An entry is written to the journal, and then copied to its final place. */
+const copiesPerEntry = 2;
+
+/** Memory is only checked while a script runs, but by then it has been logged. */
+const scriptCommands: readonly string[] = ['eval', 'evalsha', 'fcall', 'load'];
+const flushCommands: readonly string[] = ['flushall', 'flushdb'];
+
+export class SpaceAdmission {
+  constructor(private readonly options: SpaceAdmissionOptions) {}
+
+  /** Returns true if any commands of this total size would be accepted. */
+  fits(bytes: number): boolean {
+    const space = this.options.space.ofMajority;
+    return space === null || copiesPerEntry * (bytes + this.pendingBytes) <= dataBytesOf(space);
+  }
+
+  /** True if a batch may not fit now, but will once a snapshot or pending entries are written. */
+  get delaysBatches(): boolean {
+    if (this.fits(limits.batchBytesMax)) return false;
+    const space = this.options.space.ofMajority!;
+    return space.isFreeing || dataBytesOf(space) >= copiesPerEntry * limits.batchBytesMax;
+  }
+
+  /** Returns the reason to refuse the write, or null to accept it. */
+  write(spec: SpecBase, args: Args): Refusal | null {
+    if (this.fits(args.byteLength) || flushCommands.includes(spec.name)) return null;
+    const space = this.options.space.ofMajority!;
+    const availableBytes = this.addsData(spec, args)
+      ? dataBytesOf(space)
+      : space.usableBytes - nodeLimits.lastDiskBytes;
+    const leftBytes = availableBytes - copiesPerEntry * args.byteLength;
+    if (leftBytes >= copiesPerEntry * this.pendingBytes) return null;
+    // The command may still fit once the snapshot or the pending entries have been written.
+    return leftBytes >= 0 || space.isFreeing ? 'overloaded' : 'full-disk';
+  }
+
+  /** The size of the entries that need space, but may be missing from the nodes' reports. */
+  private get pendingBytes(): number {
+    const { consensus, space } = this.options;
+    const { driver } = consensus;
+    if (driver === null) return 0;
+    return driver.core.uncommittedBytes + space.unreportedBytes(driver.loggedBytes);
+  }
+
+  private addsData(spec: SpecBase, args: Args): boolean {
+    // A TGCACHE ONCE write that has been answered before only fetches its stored reply.
+    const { sessions } = this.options.state.machine;
+    if (args.attempt !== null && !sessions.isOpen(args.attempt)) return false;
+    const isScript = ({ name }: SpecBase) => scriptCommands.includes(name);
+    if (mayGrow(spec, args) || isScript(spec)) return true;
+    return spec === execSpec && hasQueued(args, (opcode) => isScript(specByOpcode(opcode)));
+  }
+}
