@@ -141,10 +141,11 @@ export function decodeHealth(reader: ByteReader) {
   return { ...health, ...(readiness && { readiness }) };
 }
 
-/** The space on a node's disk, if it is short of it. */
+/** How much more a node's disk can take, if it is short of space. */
 export interface FreeSpace {
-  /** What remains free once the node has written everything that it has begun. */
-  readonly usableBytes: number;
+  readonly bytesForData: number;
+  /** The space for commands that don't add data. It includes `bytesForData`. */
+  readonly bytesForDeletions: number;
   /** True while the node is writing a snapshot, after which it deletes its old data. */
   readonly isFreeing: boolean;
 }
@@ -152,15 +153,21 @@ export interface FreeSpace {
 /** Null means that the node has ample space again. */
 export function encodeFreeSpace(space: FreeSpace | null): Uint8Array {
   const message = begin('freeSpace');
-  message.integer(space?.usableBytes ?? -1);
-  message.flag(space?.isFreeing ?? false);
+  message.flag(space !== null);
+  if (space === null) return message.take();
+  message.integer(space.bytesForData);
+  message.integer(space.bytesForDeletions);
+  message.flag(space.isFreeing);
   return message.take();
 }
 
 export function decodeFreeSpace(reader: ByteReader): FreeSpace | null {
-  const usableBytes = reader.integer(-1);
-  const isFreeing = reader.flag();
-  return usableBytes < 0 ? null : { usableBytes, isFreeing };
+  if (!reader.flag()) return null;
+  return {
+    bytesForData: reader.integer(),
+    bytesForDeletions: reader.integer(),
+    isFreeing: reader.flag(),
+  };
 }
 
 export interface Published {

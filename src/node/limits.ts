@@ -245,15 +245,20 @@ export const nodeLimits = {
   /** How often a node compares the health of its disk and its process with the other nodes'. */
   healthPeriodMs: 1000,
   /**
-   * Commands that add data leave this much disk space free. Deletions may use all of it but
-   * `lastDiskBytes`, which is enough for a restart and the snapshot of a nearly empty cache.
+   * Commands that add data leave a reserve of free disk space. It is the minimum plus the size of
+   * the data, up to the maximum, because a small cache can always free its disk with a snapshot.
    */
-  reservedDiskBytes: 32 * MiB,
-  lastDiskBytes: 12 * MiB,
+  reservedDiskBytesMin: 4 * MiB,
+  reservedDiskBytesMax: 32 * MiB,
+  /**
+   * Deletions leave this share of the reserve, which is enough for a restart and the snapshot of a
+   * nearly empty cache.
+   */
+  lastDiskShare: 3 / 8,
   /** With this much free disk space, a node can store all the entries that may be uncommitted. */
   ampleDiskBytes: 2048 * MiB,
-  /** A snapshot only begins if it leaves this much disk space free. */
-  snapshotMarginBytes: 8 * MiB,
+  /** A snapshot only begins if it leaves as much disk space free as it takes, or this much. */
+  snapshotMarginBytesMax: 8 * MiB,
   /**
    * Once the disk has less than this to spare beyond a snapshot and the reserve, the node takes
    * that snapshot early, provided that it frees at least `earlySnapshotGainBytes`.

@@ -361,7 +361,9 @@ export class LogRunner {
   }
 
   private get spaceUse(): SpaceUse {
+    const { loading, loadingProgress, machine } = this.options.parts.state;
     return {
+      dataBytes: loading ? loadingProgress.info().totalBytes : machine.keyspace.usedBytes,
       loggedBytes: this.driver.loggedBytes,
       unmovedBytes: this.options.logStore.unmovedBytes ?? 0,
       unsavedBytes: this.snapshotter.unsavedBytes,

@@ -12,7 +12,7 @@ import {
   type FreeSpace,
 } from '../../codec/application.js';
 import type { ByteReader } from '../../codec/byte-cursor.js';
-import { MiB } from '../../limits.js';
+import { KiB, MiB } from '../../limits.js';
 import type { Clock, PeerHello } from '../../ports.js';
 import type { NodeId } from '../../raft/types.js';
 import { nodeLimits } from '../limits.js';
@@ -30,6 +30,8 @@ export interface SpaceWatchOptions {
 
 /** What this node has written, and what it is certain to write even without further entries. */
 export interface SpaceUse {
+  /** The size of the data in memory. */
+  readonly dataBytes: number;
   /** The size of all entries that this process has added to its log. */
   readonly loggedBytes: number;
   /** The size of the entries that the log store has yet to move to their final place. */
@@ -42,6 +44,10 @@ export interface SpaceUse {
 const measuredBytes = 4 * MiB;
 const lowSpaceIntervalMs = 200;
 const ampleSpaceIntervalMs = 2000;
+/** Reports are rounded down to a multiple of this, so that they rarely change. */
+const stepBytes = 256 * KiB;
+/** The log store moves up to this much at a time, and briefly needs twice the space for it. */
+const moveBytesMax = 4 * MiB;
 
 export class SpaceWatch {
   /** The last measurement. It is infinity before the first, and if the space can't be measured. */
@@ -75,7 +81,7 @@ export class SpaceWatch {
   /** True if the majority has also used up the part of its reserve that is meant for deletions. */
   get isMajorityExhausted(): boolean {
     const space = this.ofMajority;
-    return space !== null && isFull(space) && space.usableBytes < nodeLimits.lastDiskBytes;
+    return isFull(space) && space?.bytesForDeletions === 0;
   }
 
   /**
@@ -94,23 +100,17 @@ export class SpaceWatch {
     if (isDue && !this.isMeasuring) void this.measure(use);
   }
 
+  /** `use` is from before the measurement, so nothing that is written meanwhile is missed. */
   private async measure(use: SpaceUse): Promise<void> {
     const { clock, readFreeBytes } = this.options;
-    // These are read first, so that whatever is written during the measurement can't be missed.
-    const { loggedBytes, unmovedBytes, unsavedBytes } = use;
     this.isMeasuring = true;
     this.measuredMs = clock.monotonicMs();
     // The server logs a warning if the space can't be measured (server/metrics/machine-usage.ts).
     this.freeBytes = await readFreeBytes().catch(() => Number.POSITIVE_INFINITY);
     this.isMeasuring = false;
     this.loggedAtPrevious = this.loggedAtLast;
-    this.loggedAtLast = loggedBytes;
-    const usableBytes = Math.max(0, this.freeBytes - unmovedBytes - (unsavedBytes ?? 0));
-    this.report(
-      usableBytes >= nodeLimits.ampleDiskBytes
-        ? null
-        : { usableBytes: usableBytes - (usableBytes % MiB), isFreeing: unsavedBytes !== null },
-    );
+    this.loggedAtLast = use.loggedBytes;
+    this.report(spaceOf(this.freeBytes, use));
     this.findMajority();
   }
 
@@ -130,7 +130,7 @@ export class SpaceWatch {
     const low = running.flatMap((id) => (id === self ? this.own : this.reports.get(id)) ?? []);
     const neededCount = (all.length >> 1) + 1 - (running.length - low.length);
     const before = this.ofMajority;
-    this.ofMajority = low.sort((a, b) => dataBytesOf(b) - dataBytesOf(a))[neededCount - 1] ?? null;
+    this.ofMajority = low.sort((a, b) => b.bytesForData - a.bytesForData)[neededCount - 1] ?? null;
     if (!isSame(before, this.ofMajority)) onChange();
   }
 
@@ -155,18 +155,30 @@ export class SpaceWatch {
   }
 }
 
-/**
- * Returns how much new data a disk can take, which is negative once it is into its reserve. A
- * snapshot is about to free space, so deletions need no reserve while one is being written.
- */
-export function dataBytesOf({ usableBytes, isFreeing }: FreeSpace): number {
-  return usableBytes - (isFreeing ? nodeLimits.lastDiskBytes : nodeLimits.reservedDiskBytes);
+function spaceOf(freeBytes: number, use: SpaceUse): FreeSpace | null {
+  const { dataBytes, unmovedBytes, unsavedBytes } = use;
+  const { ampleDiskBytes, reservedDiskBytesMin, reservedDiskBytesMax, lastDiskShare } = nodeLimits;
+  const owedBytes = unmovedBytes + Math.min(unmovedBytes, moveBytesMax) + (unsavedBytes ?? 0);
+  const usableBytes = freeBytes - owedBytes;
+  if (usableBytes >= ampleDiskBytes) return null;
+  const beyond = (keptBytes: number) =>
+    Math.max(0, Math.floor((usableBytes - keptBytes) / stepBytes)) * stepBytes;
+  const reservedBytes = Math.min(reservedDiskBytesMin + dataBytes, reservedDiskBytesMax);
+  const bytesForDeletions = beyond(reservedBytes * lastDiskShare);
+  // A snapshot is about to free space, so deletions need no reserve while one is being written.
+  const isFreeing = unsavedBytes !== null;
+  const bytesForData = isFreeing ? bytesForDeletions : beyond(reservedBytes);
+  return { bytesForData, bytesForDeletions, isFreeing };
 }
 
 function isFull(space: FreeSpace | null): boolean {
-  return space !== null && !space.isFreeing && dataBytesOf(space) <= 0;
+  return space?.bytesForData === 0 && !space.isFreeing;
 }
 
 function isSame(one: FreeSpace | null, other: FreeSpace | null): boolean {
-  return one?.usableBytes === other?.usableBytes && one?.isFreeing === other?.isFreeing;
+  return (
+    one?.bytesForData === other?.bytesForData &&
+    one?.bytesForDeletions === other?.bytesForDeletions &&
+    one?.isFreeing === other?.isFreeing
+  );
 }

@@ -11,8 +11,7 @@ import { execSpec, hasQueued, specByOpcode } from '../../statemachine/api/comman
 import type { SpecBase } from '../../statemachine/api/specs.js';
 import type { AppliedState } from '../consensus/applied-state.js';
 import type { Consensus } from '../consensus/consensus.js';
-import { dataBytesOf, type SpaceWatch } from '../health/space-watch.js';
-import { nodeLimits } from '../limits.js';
+import type { SpaceWatch } from '../health/space-watch.js';
 
 export interface SpaceAdmissionOptions {
   readonly state: Pick<AppliedState, 'machine'>;
@@ -33,23 +32,21 @@ export class SpaceAdmission {
   /** Returns true if any commands of this total size would be accepted. */
   fits(bytes: number): boolean {
     const space = this.options.space.ofMajority;
-    return space === null || copiesPerEntry * (bytes + this.pendingBytes) <= dataBytesOf(space);
+    return space === null || copiesPerEntry * (bytes + this.pendingBytes) <= space.bytesForData;
   }
 
   /** True if a batch may not fit now, but will once a snapshot or pending entries are written. */
   get delaysBatches(): boolean {
     if (this.fits(limits.batchBytesMax)) return false;
     const space = this.options.space.ofMajority!;
-    return space.isFreeing || dataBytesOf(space) >= copiesPerEntry * limits.batchBytesMax;
+    return space.isFreeing || space.bytesForData >= copiesPerEntry * limits.batchBytesMax;
   }
 
   /** Returns the reason to refuse the write, or null to accept it. */
   write(spec: SpecBase, args: Args): Refusal | null {
     if (this.fits(args.byteLength) || flushCommands.includes(spec.name)) return null;
     const space = this.options.space.ofMajority!;
-    const availableBytes = this.addsData(spec, args)
-      ? dataBytesOf(space)
-      : space.usableBytes - nodeLimits.lastDiskBytes;
+    const availableBytes = this.addsData(spec, args) ? space.bytesForData : space.bytesForDeletions;
     const leftBytes = availableBytes - copiesPerEntry * args.byteLength;
     if (leftBytes >= copiesPerEntry * this.pendingBytes) return null;
     // The command may still fit once the snapshot or the pending entries have been written.

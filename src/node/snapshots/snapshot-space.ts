@@ -30,17 +30,20 @@ export class SnapshotSpace {
     return space.freeBytes - movingBytes - snapshotBytes();
   }
 
+  /** The store briefly holds a snapshot's newest chunks twice. */
+  private get marginBytes(): number {
+    return Math.min(this.options.snapshotBytes(), nodeLimits.snapshotMarginBytesMax);
+  }
+
   get fits(): boolean {
-    return this.leftBytes >= nodeLimits.snapshotMarginBytes;
+    return this.leftBytes >= this.marginBytes;
   }
 
   /** True if the log can hardly grow before a snapshot no longer fits, or writes are refused. */
   get isTight(): boolean {
-    const { leftBytes } = this;
-    const usableBytes = this.options.space.own?.usableBytes ?? leftBytes;
-    return (
-      Math.min(leftBytes, usableBytes) < nodeLimits.reservedDiskBytes + nodeLimits.tightDiskBytes
-    );
+    const { reservedDiskBytesMax, tightDiskBytes } = nodeLimits;
+    const bytesForData = this.options.space.own?.bytesForData ?? Number.POSITIVE_INFINITY;
+    return Math.min(this.leftBytes - reservedDiskBytesMax, bytesForData) < tightDiskBytes;
   }
 
   /** Returns true if a snapshot should replace this much stored data now. */
@@ -53,7 +56,7 @@ export class SnapshotSpace {
   describeShortage(): string {
     const { space, snapshotBytes } = this.options;
     const mebibytes = (bytes: number) => `${Math.ceil(bytes / MiB)} MiB`;
-    const neededBytes = snapshotBytes() + nodeLimits.snapshotMarginBytes;
+    const neededBytes = snapshotBytes() + this.marginBytes;
     return `it needs ${mebibytes(neededBytes)} on disk, and ${mebibytes(space.freeBytes)} is free`;
   }
 }

@@ -204,9 +204,16 @@ it.each(['n1', 'n2'])('one full disk, that of %s, does not stop writes', async (
 
 it("a value that doesn't fit is refused, and smaller ones are stored", async () => {
   const node = await startNode();
-  await leaveFree([node], nodeLimits.reservedDiskBytes + 9.5 * MiB);
+  await leaveFree([node], nodeLimits.reservedDiskBytesMin + 9.5 * MiB);
   expect(await ask(node, 'SET', 'k', 'x'.repeat(5 * MiB))).toBe(outOfSpace);
   expect(await ask(node, 'SET', 'k', 'x'.repeat(4 * MiB))).toBe('OK');
+});
+
+it('a tiny disk with little data takes writes and snapshots', async () => {
+  const node = await startNode();
+  await leaveFree([node], 8 * MiB);
+  for (let at = 0; at < 100; at++) expect(await ask(node, 'SET', `k${at}`, at)).toBe('OK');
+  expect(await ask(node, 'SAVE')).toBe('OK');
 });
 
 it('a disk with 500 MB free and little data takes any number of writes', async () => {

@@ -14,8 +14,11 @@ export async function leaveFree(nodes: readonly ScenarioNode[], bytes: number): 
 }
 
 /** Leaves the nodes too little space for new data, but enough for deletions. */
-export const fillUp = (nodes: readonly ScenarioNode[]) =>
-  leaveFree(nodes, nodeLimits.reservedDiskBytes - 4 * MiB);
+export function fillUp(nodes: readonly ScenarioNode[]): Promise<void> {
+  const { reservedDiskBytesMin, reservedDiskBytesMax } = nodeLimits;
+  const { usedBytes } = nodes[0]!.machine.keyspace;
+  return leaveFree(nodes, Math.min(reservedDiskBytesMin + usedBytes, reservedDiskBytesMax) - MiB);
+}
 
 export async function freeUp(nodes: readonly ScenarioNode[]): Promise<void> {
   for (const { disk } of nodes) disk.memory.capacityBytes = Number.POSITIVE_INFINITY;

@@ -18,7 +18,7 @@ import {
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { Redis } from 'ioredis';
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { DataDirectory } from '../../../src/storage/data-directory.js';
 import { append, range } from '../../harness/conformance/log-store.js';
 import { freePorts, program, waitFor } from '../../harness/processes/clusters.js';
@@ -50,17 +50,18 @@ afterEach(() => {
 });
 afterAll(() => rmSync(root, { recursive: true, force: true }));
 
-/** The flags of a node that is alone, or whose two other members do not run. */
-async function flags(dir: string, members: 1 | 3): Promise<{ words: string[]; port: number }> {
-  const [port, peer, ...more] = (await freePorts(4)) as [number, number, number, number];
-  const others = more.map((other, at) => `,n${at + 2}=127.0.0.1:${other}`).slice(0, members - 1);
-  const words = [
-    ...['start', '--id', 'n1', '--data-dir', dir, '--http-listen', 'off'],
-    ...['--client-listen', `127.0.0.1:${port}`, '--peer-listen', `127.0.0.1:${peer}`],
-    ...['--initial-cluster', `n1=127.0.0.1:${peer}${others.join('')}`],
+/** The flags of n1, and of the other members, which don't run unless a test starts them. */
+async function flags(dir: string, members: 1 | 3) {
+  const ports = await freePorts(2 * members);
+  const [clientPorts, peerPorts] = [ports.slice(0, members), ports.slice(members)];
+  const cluster = peerPorts.map((port, at) => `n${at + 1}=127.0.0.1:${port}`).join(',');
+  const [words, ...others] = clientPorts.map((port, at) => [
+    ...['start', '--id', `n${at + 1}`, '--http-listen', 'off', '--initial-cluster', cluster],
+    ...['--data-dir', at === 0 ? dir : mkdtempSync(path.join(root, 'other-'))],
+    ...['--client-listen', `127.0.0.1:${port}`, '--peer-listen', `127.0.0.1:${peerPorts[at]}`],
     ...['--set', 'snapshot-threshold-bytes=1mb', '--set', 'loglevel=nothing'],
-  ];
-  return { words, port };
+  ]);
+  return { words: words!, port: clientPorts[0]!, others };
 }
 
 /** Resolves with exit code and what the node said. */
@@ -93,8 +94,29 @@ describe('a full disk', () => {
     expect(code).toBe(3);
   });
 
-  it.each(layouts)('is reported while the node runs with storage %s', async (layout) => {
+  it.each(layouts)('only stops writes until a flush with storage %s', async (layout) => {
     const { words, port } = await flags(disk, 1);
+    void onSmallDisk('mount -o remount,size=96m "$1"', [...words, '--set', `storage=${layout}`]);
+    const client = new Redis({ port, maxRetriesPerRequest: 0 });
+    client.on('error', () => {});
+    onTestFinished(() => client.disconnect());
+    const value = Buffer.alloc(1_000_000, 'x');
+    const write = (key: string) => client.set(key, value).catch((error: Error) => error.message);
+    await waitFor('a write', async () => (await write('first')) === 'OK' || null);
+    for (let at = 0; !(await write(`k${at}`)).startsWith('OOM the cluster is out of disk'); at++) {
+      expect(at).toBeLessThan(200);
+    }
+    expect(await client.dbsize()).toBeGreaterThan(20);
+    expect(await client.strlen('first')).toBe(value.length);
+    await client.flushall();
+    for (let at = 0; at < 15; at++) {
+      await waitFor('a write', async () => (await write(`k${at}`)) === 'OK' || null);
+    }
+  });
+
+  it.each(layouts)('is reported if only one node runs out with storage %s', async (layout) => {
+    const { words, port, others } = await flags(disk, 3);
+    for (const other of others) void run(process.execPath, [program, ...other]);
     const ended = onSmallDisk('true', [...words, '--set', `storage=${layout}`]);
     const client = new Redis({ port, maxRetriesPerRequest: null });
     client.on('error', () => {});
@@ -102,7 +124,7 @@ describe('a full disk', () => {
     let written = 0;
     let over = false;
     const write = async () => {
-      // Refused until the node leads.
+      // Refused until there is a leader.
       while (!over) await client.set(`k${written++}`, value).catch(() => {});
     };
     void write();
