@@ -68,10 +68,17 @@ class Member extends TestNode {
     const config = nodeConfig(asFlags({ id: this.id, 'data-dir': dataDir, ...flags }));
     const logger = this.newLogger(() => {});
     this.host = await startNode(config, { logger, configFile: null, onShutdownCommand() {} });
+    let failure: Error | null = null;
+    // A node that has failed answers nothing, so its clients would wait until the test times out.
+    void this.host.failed.then((error) => {
+      failure = error;
+      this.closeClients();
+    });
     onTestFinished(async () => {
       this.closeClients();
       await this.host.stop();
       rmSync(dataDir, { recursive: true });
+      expect(failure).toBeNull();
       expect(this.log.filter(({ text }) => faultTexts.includes(text))).toEqual([]);
     });
   }
