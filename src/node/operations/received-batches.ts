@@ -137,7 +137,7 @@ export class ReceivedBatches {
    * it. The batch's other commands get the same error, so it must be one that lets them retry.
    */
   private spaceError(spec: KeyspaceSpec, args: Args): string | null {
-    const refusal = this.options.group.spaceAdmission.write(spec, args);
+    const refusal = this.options.group.spaceAdmission.forwardedWrite(spec, args);
     if (refusal === null) return null;
     return refusal === 'full-disk' ? fullDiskRetryError : overloadedText;
   }

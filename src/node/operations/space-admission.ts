@@ -44,21 +44,37 @@ export class SpaceAdmission {
 
   /** Returns the reason to refuse the write, or null to accept it. */
   write(spec: SpecBase, args: Args): Refusal | null {
-    if (this.fits(args.byteLength) || flushCommands.includes(spec.name)) return null;
-    const space = this.options.space.ofMajority!;
-    const availableBytes = this.addsData(spec, args) ? space.bytesForData : space.bytesForDeletions;
-    const leftBytes = availableBytes - copiesPerEntry * args.byteLength;
-    if (leftBytes >= copiesPerEntry * this.pendingBytes) return null;
-    // The command may still fit once the snapshot or the pending entries have been written.
-    return leftBytes >= 0 || space.isFreeing ? 'overloaded' : 'full-disk';
+    if (this.fits(args.byteLength)) return null;
+    return this.refusalOf(spec, args, args.byteLength + this.pendingBytes);
   }
 
-  /** The size of the entries that need space, but may be missing from the nodes' reports. */
+  /**
+   * Like write(), for a command in a follower's batch. A refusal would reach its client, who can't
+   * be made to wait any more, and the batch has already waited for the pending entries.
+   */
+  forwardedWrite(spec: SpecBase, args: Args): Refusal | null {
+    return this.refusalOf(spec, args, Math.max(args.byteLength, this.pendingBytes));
+  }
+
+  private refusalOf(spec: SpecBase, args: Args, totalBytes: number): Refusal | null {
+    const space = this.options.space.ofMajority;
+    if (space === null || flushCommands.includes(spec.name)) return null;
+    const freeBytes = this.addsData(spec, args) ? space.bytesForData : space.bytesForDeletions;
+    if (copiesPerEntry * totalBytes <= freeBytes) return null;
+    // The command may still fit once the snapshot or the pending entries have been written.
+    const mayFit = space.isFreeing || copiesPerEntry * args.byteLength <= freeBytes;
+    return mayFit ? 'overloaded' : 'full-disk';
+  }
+
+  /**
+   * The size of the entries that need space, but may be missing from the nodes' reports. Both
+   * figures count back from the end of the log, so the larger includes the smaller.
+   */
   private get pendingBytes(): number {
     const { consensus, space } = this.options;
     const { driver } = consensus;
     if (driver === null) return 0;
-    return driver.core.uncommittedBytes + space.unreportedBytes(driver.loggedBytes);
+    return Math.max(driver.core.uncommittedBytes, space.unreportedBytes(driver.loggedBytes));
   }
 
   private addsData(spec: SpecBase, args: Args): boolean {
