@@ -108,6 +108,23 @@ it.for(seeds)('scripts stop at the same point at each limit (seed %i)', async (s
   expect(replies.some((reply) => /^\*2\r\n\$-1\r\n:\d{3,}\r\n$/.test(reply))).toBe(true);
 });
 
+it('powers, handlers and rare lengths have the same results and costs', async () => {
+  const { run, compareStates } = await start(1);
+  const bases = ['-2', '-1', '0', '-0.5', '1.5', '3', '4', '10', '1 / 0'];
+  const exponents = ['-1075', '-1074', '-70', '-7', '0.5', '1.5', '2', '3', '63', '300', '1024'];
+  const calls = [
+    ...bases.flatMap((base) => exponents.map((exponent) => `(${base}) ^ ${exponent}`)),
+    "struct.unpack('bc0', '\\255abc')",
+    'xpcall(error, error)',
+  ];
+  for (const call of calls) {
+    // os.clock() shows the number of steps.
+    const results = "{string.format('%.17g', tonumber(x) or 0), tostring(os.clock())}";
+    run('EVAL', `local x = ${call} return ${results}`, '0');
+  }
+  compareStates('the end');
+});
+
 it.for(seeds)('generated scripts have the same results and costs (seed %i)', async (seed) => {
   const { draw, run, configure, compareStates } = await start(seed);
   const generator = new ScriptGenerator((bound) => draw.below(bound));
