@@ -1,7 +1,10 @@
 /**
- * Keeps changes of subscriptions in order with the messages that this node has already received. A
- * message's subscribers are looked up when it leaves the queue (peer-messages.ts), so a command
- * that would change them waits until then. Only its own client waits, and not for later messages.
+ * Lets a client that unsubscribes get the messages that this node has already received. A message's
+ * subscribers are looked up when it leaves the queue (peer-messages.ts), so the command waits until
+ * then. Only its own client waits, and not for later messages.
+ *
+ * A new subscription doesn't wait, although it may then get earlier messages. Many clients don't
+ * wait for its confirmation, and would miss whatever was published in the meantime.
  */
 import { type SubscriptionKind, subscriptionKinds } from '../../group/cluster-subscribers.js';
 import type { Args } from '../../resp/args.js';
@@ -11,13 +14,10 @@ import type { PeerMessages } from './peer-messages.js';
 
 type Kinds = readonly SubscriptionKind[];
 
-/** The kinds of subscriptions that each command changes. */
-const changedKinds: ReadonlyMap<string, Kinds> = new Map<string, Kinds>([
-  ['subscribe', ['channels']],
+/** The kinds of subscriptions that each command ends. */
+const endedKinds: ReadonlyMap<string, Kinds> = new Map<string, Kinds>([
   ['unsubscribe', ['channels']],
-  ['psubscribe', ['patterns']],
   ['punsubscribe', ['patterns']],
-  ['ssubscribe', ['shards']],
   ['sunsubscribe', ['shards']],
   ['reset', subscriptionKinds],
   ['quit', subscriptionKinds],
@@ -52,7 +52,7 @@ export class HeldSubscribers {
   /** Returns the number of the newest queued message that the command may affect, or 0. */
   private lastAffected(client: Client, spec: SpecBase, args: Args): number {
     if (spec.name === 'exec') return this.lastAffectedByTransaction(client);
-    const kinds = changedKinds.get(spec.name);
+    const kinds = endedKinds.get(spec.name);
     if (kinds === undefined || spec.container !== undefined) return 0;
     const hasNames = spec.name.endsWith('subscribe') && args.count > 1;
     let last = 0;
@@ -68,7 +68,7 @@ export class HeldSubscribers {
   private lastAffectedByTransaction(client: Client): number {
     const { queued, execution } = client.session;
     // A prepared transaction has already changed its subscriptions.
-    if (execution !== null || !queued?.someSpec(({ name }) => changedKinds.has(name))) return 0;
+    if (execution !== null || !queued?.someSpec(({ name }) => endedKinds.has(name))) return 0;
     let last = 0;
     for (const { spec, args } of queued) {
       last = Math.max(last, this.lastAffected(client, spec, args));

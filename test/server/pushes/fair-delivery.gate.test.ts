@@ -243,14 +243,15 @@ it.each([
   expect(follower.server.pubsub.nameCount('shards')).toBe(0);
 });
 
-it.each(['SUBSCRIBE job', 'PSUBSCRIBE j*'])("%s doesn't get earlier messages", async (command) => {
+it.each(['SUBSCRIBE job', 'PSUBSCRIBE j*'])("%s doesn't wait for the queue", async (command) => {
   const { follower } = await queueBehindBroadcast('SUBSCRIBE job');
   const late = await follower.connect();
   await late.call('HELLO', 3);
   late.socket.write(`${command}\r\n`);
-  await until(() => follower.server.peerMessages.bytes === 0);
-  await late.call('PING');
-  expect(kindsOf(late)).toEqual([command.split(' ')[0]!.toLowerCase()]);
+  await until(() => late.pushes.length > 0);
+  expect(follower.server.peerMessages.bytes).toBeGreaterThan(0);
+  expect(await follower.command('PUBLISH', 'job', 'later')).toBe(2);
+  await until(() => late.pushes.some((push) => (push as string[]).at(-1) === 'later'));
 });
 
 it("a waiting UNSUBSCRIBE doesn't delay other clients, or wait for later messages", async () => {
