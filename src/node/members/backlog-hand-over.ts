@@ -3,7 +3,6 @@
  * it has applied that backlog. So it transfers leadership to a peer that is ready. It goes on
  * voting and storing entries, so the other nodes don't have to be a majority by themselves.
  */
-import { isCatchingUp } from '../../group/node-status.js';
 import type { Logger } from '../../log.js';
 import type { Clock } from '../../ports.js';
 import type { NodeId, Term } from '../../raft/types.js';
@@ -55,7 +54,8 @@ export class BacklogHandOver {
   private findReadyPeer(): NodeId | null {
     const { driver, health } = this.options;
     const storing = this.options.storing();
-    const isReady = (id: NodeId) => storing.has(id) && !isCatchingUp(health.of(id));
+    // A peer of an older release doesn't report its readiness, and may be even further behind.
+    const isReady = (id: NodeId) => storing.has(id) && health.of(id).readiness === 'ready';
     return transferTargetOf(driver.core, isReady, health);
   }
 
