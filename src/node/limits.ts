@@ -257,8 +257,8 @@ export const nodeLimits = {
   lastDiskShare: 3 / 8,
   /** With this much free disk space, a node can store all the entries that may be uncommitted. */
   ampleDiskBytes: 2048 * MiB,
-  /** A snapshot only begins if it leaves as much disk space free as it takes, or this much. */
-  snapshotMarginBytesMax: 8 * MiB,
+  /** While the disks are full, keys expire together at this interval, which saves entries. */
+  fullDiskPulseMs: 1000,
   /**
    * Once the disk has less than this to spare beyond a snapshot and the reserve, the node takes
    * that snapshot early, provided that it frees at least `earlySnapshotGainBytes`.

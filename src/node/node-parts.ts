@@ -122,8 +122,7 @@ export class NodeParts {
       state,
       logClock,
       randomU32,
-      // Background work is finite, and shrinks the snapshot that will free the disks.
-      mayPulse: () => !this.health.space.isMajorityExhausted || state.machine.keyspace.workOwed,
+      isDiskExhausted: () => this.health.space.isMajorityExhausted,
     });
     this.state = state;
     this.hooks = hooks;

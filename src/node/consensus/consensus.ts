@@ -6,6 +6,7 @@ import type { Proposal } from '../../raft/proposal.js';
 import type { RaftCore } from '../../raft/raft.js';
 import type { NodeId } from '../../raft/types.js';
 import { encodeLevel, encodePulse } from '../../statemachine/api/entries.js';
+import { nodeLimits } from '../limits.js';
 import type { LogClock } from '../time/log-clock.js';
 import type { AppliedState } from './applied-state.js';
 import type { RaftDriver } from './raft-driver.js';
@@ -14,8 +15,8 @@ export interface ConsensusOptions {
   readonly state: AppliedState;
   readonly logClock: Pick<LogClock, 'now' | 'isRunning'>;
   readonly randomU32: () => number;
-  /** Returns false if the disks can't even spare the space for pulses. */
-  readonly mayPulse: () => boolean;
+  /** Returns true if the disks don't even have space for deletions. */
+  readonly isDiskExhausted: () => boolean;
 }
 
 export class Consensus {
@@ -96,8 +97,18 @@ export class Consensus {
 
   /** Proposes a pulse, which is an entry that only advances the log's time. */
   pulse(): Proposal {
-    if (!this.options.mayPulse()) return { ok: false, reason: 'overloaded' };
+    if (this.isSavingSpace) return { ok: false, reason: 'overloaded' };
     return this.log(encodePulse, this.laterStamp());
+  }
+
+  /**
+   * True if a pulse must wait, because reads could otherwise fill the last of the disks with them.
+   * Background work doesn't wait, because it is finite, and shrinks the next snapshot.
+   */
+  private get isSavingSpace(): boolean {
+    const { state, logClock, isDiskExhausted } = this.options;
+    if (!isDiskExhausted() || state.machine.keyspace.workOwed) return false;
+    return logClock.now() - this.lastStampMs < nodeLimits.fullDiskPulseMs;
   }
 
   /**

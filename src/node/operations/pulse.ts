@@ -10,13 +10,12 @@
 import type { AppliedState } from '../consensus/applied-state.js';
 import type { Consensus } from '../consensus/consensus.js';
 import type { SpaceWatch } from '../health/space-watch.js';
+import { nodeLimits } from '../limits.js';
 import { tickMs } from '../time/ticker.js';
 import type { OperationQueue } from './operation-queue.js';
 
 /** Maximum age of the newest timestamp in an idle log while there are deadlines. */
 const staleMs = 10_000;
-/** While the disks are full, keys that nobody reads expire together, at most this often. */
-const fullDiskIntervalMs = 1000;
 
 export interface PulseOptions {
   readonly state: Pick<AppliedState, 'machine' | 'loading'>;
@@ -47,7 +46,7 @@ export class Pulse {
     const { keyspace } = state.machine;
     const dueMs = keyspace.nextDueMs();
     if (dueMs === 0 || !space.isMajorityFull) return dueMs;
-    return Math.max(dueMs, keyspace.nowMs + fullDiskIntervalMs);
+    return Math.max(dueMs, keyspace.nowMs + nodeLimits.fullDiskPulseMs);
   }
 
   /** Call it on every tick. */

@@ -1,9 +1,8 @@
 /**
- * Decides what a short supply of disk space means for snapshots. A snapshot needs its own size in
- * free space before it frees anything, so one that can't fit mustn't begin, and one that soon won't
- * fit must begin early.
+ * Decides when a short supply of disk space calls for a snapshot. A snapshot needs its own size in
+ * free space before it frees anything, so it must begin while it still fits.
  */
-import { MiB } from '../../limits.js';
+import { MiB, snapshotSpareBytes } from '../../limits.js';
 import type { LogStore } from '../../ports.js';
 import type { SpaceWatch } from '../health/space-watch.js';
 import { nodeLimits } from '../limits.js';
@@ -30,15 +29,6 @@ export class SnapshotSpace {
     return space.freeBytes - movingBytes - snapshotBytes();
   }
 
-  /** The store briefly holds a snapshot's newest chunks twice. */
-  private get marginBytes(): number {
-    return Math.min(this.options.snapshotBytes(), nodeLimits.snapshotMarginBytesMax);
-  }
-
-  get fits(): boolean {
-    return this.leftBytes >= this.marginBytes;
-  }
-
   /** True if the log can hardly grow before a snapshot no longer fits, or writes are refused. */
   get isTight(): boolean {
     const { reservedDiskBytesMax, tightDiskBytes } = nodeLimits;
@@ -50,13 +40,7 @@ export class SnapshotSpace {
   isDue(storedBytes: number): boolean {
     const { space, snapshotBytes } = this.options;
     const gainBytesMin = space.isFull ? fullDiskGainBytes : nodeLimits.earlySnapshotGainBytes;
-    return this.isTight && this.fits && storedBytes - snapshotBytes() >= gainBytesMin;
-  }
-
-  describeShortage(): string {
-    const { space, snapshotBytes } = this.options;
-    const mebibytes = (bytes: number) => `${Math.ceil(bytes / MiB)} MiB`;
-    const neededBytes = snapshotBytes() + this.marginBytes;
-    return `it needs ${mebibytes(neededBytes)} on disk, and ${mebibytes(space.freeBytes)} is free`;
+    const fits = this.leftBytes >= snapshotSpareBytes(snapshotBytes());
+    return this.isTight && fits && storedBytes - snapshotBytes() >= gainBytesMin;
   }
 }

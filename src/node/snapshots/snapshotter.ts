@@ -64,9 +64,8 @@ export interface SnapshotterOptions {
 
 /** Minimum interval between two attempts to send a snapshot to the same follower. */
 const retryMs = 500;
-/** Minimum interval between two snapshots that are taken for lack of disk space. */
+/** Minimum interval between attempts at a snapshot that would free the disk, if they fail. */
 const spaceRetryMs = 1000;
-const notSaved = 'a snapshot could not be saved';
 export const noSnapshots: SnapshotInfo = {
   lastAtMs: null,
   lastMs: -1,
@@ -198,7 +197,7 @@ export class Snapshotter {
     const tailBytes = hasTail ? nodeLimits.logTailBytes : 0;
     const logBytes = tailBytes + this.appliedBytes - this.bytesAtSnapshot;
     if (!this.space.isDue(this.lastSnapshotBytes + logBytes)) return;
-    if (clock.monotonicMs() < this.spaceDueMs) return;
+    if (this.lastFailed && clock.monotonicMs() < this.spaceDueMs) return;
     this.spaceDueMs = clock.monotonicMs() + spaceRetryMs;
     void this.start();
   }
@@ -211,7 +210,8 @@ export class Snapshotter {
   /** Assumes that the state other than the keys is as large as in the last snapshot. */
   private get nextSnapshotBytes(): number {
     const otherBytes = Math.max(0, this.lastSnapshotBytes - this.lastKeyspaceBytes);
-    return this.options.keyspace().stats.snapshotBytes + otherBytes;
+    const { keyspace, stateBytes } = this.options;
+    return Math.max(stateBytes(), keyspace().stats.snapshotBytes + otherBytes);
   }
 
   /** Returns the snapshot statistics for INFO persistence. */
@@ -446,11 +446,6 @@ export class Snapshotter {
   /** Resolves when the snapshot is written or has failed. */
   private start(isOverdue = false): Promise<void> {
     if (this.saving || this.stopped) return this.saved;
-    if (!this.space.fits) {
-      if (!this.lastFailed) this.options.onError(notSaved, this.space.describeShortage());
-      this.lastFailed = true;
-      return this.saved;
-    }
     this.saving = true;
     this.writtenBytes = 0;
     this.expectedBytes = this.nextSnapshotBytes;
@@ -472,7 +467,7 @@ export class Snapshotter {
       await this.save();
     } catch (error) {
       this.lastFailed = true;
-      this.options.onError(notSaved, error);
+      this.options.onError('a snapshot could not be saved', error);
     } finally {
       this.saving = false;
     }

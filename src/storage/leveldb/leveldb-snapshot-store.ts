@@ -13,6 +13,7 @@ import { decodeConfiguration, encodeConfiguration } from '../../codec/configurat
 import { seal, unseal } from '../../codec/sealed.js';
 import { readFailed, TgError } from '../../errors.js';
 import { firstLevel, Level } from '../../levels.js';
+import { snapshotSpareBytes } from '../../limits.js';
 import type { SnapshotSpool, SnapshotStore, SnapshotWriter } from '../../ports.js';
 import type { GroupId, SnapshotMeta } from '../../raft/types.js';
 import { missingSpace } from '../disk-space.js';
@@ -50,7 +51,7 @@ interface Stored {
  * LevelDB writes a table, its old log still exists and a new log is already growing.
  */
 const spareTables = 3;
-const spareBytesMin = 16 * 1024 * 1024;
+const largeSpareBytes = 16 * 1024 * 1024;
 
 /** The manifest version for snapshots in files. It makes older releases refuse the directory. */
 const filesVersion = 3;
@@ -97,7 +98,7 @@ export class LevelDbSnapshotStore implements SnapshotStore {
    */
   async stage(meta: SnapshotMeta, aboutBytes = 0, level = firstLevel): Promise<SnapshotWriter> {
     await this.accept();
-    await this.checkSpace(aboutBytes);
+    await this.checkSpace(aboutBytes, aboutBytes);
     const { database, group, fsync } = this;
     const id = this.nextId++;
     const chunks = this.usesFiles(level)
@@ -112,8 +113,8 @@ export class LevelDbSnapshotStore implements SnapshotStore {
       // disk in the meantime. Each check takes an event loop iteration, so there is at most one per
       // write.
       const writeBytes = chunksPerWrite * chunk.length;
-      if (bytes - checkedBytes >= Math.max(spareBytesMin / 4, writeBytes)) {
-        await this.checkSpace(writeBytes);
+      if (bytes - checkedBytes >= Math.max(largeSpareBytes / 4, writeBytes)) {
+        await this.checkSpace(writeBytes, Math.max(aboutBytes, bytes));
         checkedBytes = bytes;
       }
       await chunks.write(chunk, chunksPerWrite);
@@ -138,7 +139,7 @@ export class LevelDbSnapshotStore implements SnapshotStore {
    */
   async openSpool(aboutBytes: number): Promise<SnapshotSpool> {
     await this.accept();
-    await this.checkSpace(2 * aboutBytes);
+    await this.checkSpace(2 * aboutBytes, aboutBytes);
     return new SpoolFile(`${this.filesStart}spool`);
   }
 
@@ -200,10 +201,12 @@ export class LevelDbSnapshotStore implements SnapshotStore {
 
   /**
    * Checks for space before writing, because a failed write would stop the node. This way, only the
-   * snapshot fails, and the node continues with its log.
+   * snapshot fails, and the node continues with its log. A small snapshot needs little to spare,
+   * so that it can free a full disk after a flush.
    */
-  private async checkSpace(bytes: number): Promise<void> {
-    const spareBytes = Math.max(spareBytesMin, spareTables * this.database.tableBytes);
+  private async checkSpace(bytes: number, snapshotBytes: number): Promise<void> {
+    const spareBytesMax = Math.max(largeSpareBytes, spareTables * this.database.tableBytes);
+    const spareBytes = snapshotSpareBytes(snapshotBytes, spareBytesMax);
     const missing = await missingSpace(this.database.path, bytes + spareBytes);
     if (missing !== null) throw new Error(`no space left for a snapshot: ${missing}`);
   }

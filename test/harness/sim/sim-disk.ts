@@ -6,6 +6,7 @@
 
 import { decodeEntry, encodeEntry } from '../../../src/codec/log-record.js';
 import { TgError } from '../../../src/errors.js';
+import { snapshotSpareBytes } from '../../../src/limits.js';
 import type {
   LogStore,
   SnapshotSpool,
@@ -249,8 +250,11 @@ export class SimSnapshotStore implements SnapshotStore {
     this.inner = new MemorySnapshotStore(disk.memory);
   }
 
-  async stage(meta: SnapshotMeta): Promise<SnapshotWriter> {
+  async stage(meta: SnapshotMeta, aboutBytes = 0): Promise<SnapshotWriter> {
     const { disk, life } = this;
+    if (disk.memory.freeBytes < aboutBytes + snapshotSpareBytes(aboutBytes)) {
+      throw new Error('no space left for a snapshot');
+    }
     const writer = await disk.later(life, () => this.inner.stage(meta));
     return {
       write: (chunk) => {

@@ -2,7 +2,14 @@
 import { describe, expect, it } from 'vitest';
 import { KiB, MiB } from '../../../src/limits.js';
 import { nodeLimits } from '../../../src/node/limits.js';
-import { pass, startCluster, startNode, until, waitFor } from '../../harness/scenario/index.js';
+import {
+  now,
+  pass,
+  startCluster,
+  startNode,
+  until,
+  waitFor,
+} from '../../harness/scenario/index.js';
 import type { ScenarioNode } from '../../harness/scenario/scenario-node.js';
 import { beginMove, endOfMove, rangeOfKey, startShards } from '../../harness/scenario/shards.js';
 import { fillUp, freeUp, leaveFree } from './full-disks.js';
@@ -183,9 +190,27 @@ describe('while a majority of the disks is full', () => {
     expect(areRunning(cluster.nodes)).toBe(true);
   });
 
-  async function withKeysThatDontFitTwice() {
+  it('reads work while keys expire, even if no space is left for deletions', async () => {
+    const { cluster, n1 } = await withKeysThatDontFitTwice(async (leader) => {
+      for (let at = 0; at < 500; at++) await leader.command('SET', at, at, 'PX', 6000 + 15 * at);
+    });
+    await leaveFree(cluster.nodes, 11 * MiB);
+    await until(() => n1.machine.keyspace.size < 650);
+    const [fromMs, { lastLogIndex }] = [now(), n1.sim.core!];
+    for (let round = 0; round < 2; round++) {
+      for (const node of cluster.nodes) {
+        await pass(100);
+        expect(await ask(node, 'STRLEN', 'kept:0')).toBe(page.length);
+      }
+    }
+    expect(now() - fromMs).toBeLessThan(7000);
+    expect(n1.sim.core!.lastLogIndex - lastLogIndex).toBeLessThanOrEqual(8);
+  });
+
+  async function withKeysThatDontFitTwice(addMore?: (leader: ScenarioNode) => Promise<void>) {
     const nodes = await three();
     for (let at = 0; at < 150; at++) await nodes.n1.command('SET', `kept:${at}`, page);
+    await addMore?.(nodes.n1);
     await fillUp(nodes.cluster.nodes);
     return nodes;
   }

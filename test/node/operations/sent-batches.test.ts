@@ -32,6 +32,7 @@ class Leader {
   levelRefusal: 'older-member' | null = null;
   readonly raised: string[] = [];
   readonly group = {
+    spaceAdmission: { fits: () => true },
     isNewestLevel: true,
     raiseLevel: (spec: KeyspaceSpec) => this.raised.push(spec.name) > 0,
     nodes: () => [],

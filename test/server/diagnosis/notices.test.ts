@@ -33,7 +33,12 @@ async function followRemedy(node: ScenarioNode, check: string): Promise<void> {
 
 it('names a shared setting that is ignored, once for all nodes', async () => {
   const { leader, nodes } = await startCluster({
-    set: { maxmemory: 'auto', 'max-ttl': '1h', 'notify-keyspace-events': 'KEA' },
+    set: {
+      maxmemory: 'auto',
+      'memory-limit': '1gb',
+      'max-ttl': '1h',
+      'notify-keyspace-events': 'KEA',
+    },
   });
   expect(await noticesAt(leader)).toEqual([]);
   for (const node of nodes.slice(1)) await restart(node, { 'keep-prefixes': 'lock:' });

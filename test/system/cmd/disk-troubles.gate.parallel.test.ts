@@ -108,6 +108,9 @@ describe('a full disk', () => {
     }
     expect(await client.dbsize()).toBeGreaterThan(20);
     expect(await client.strlen('first')).toBe(value.length);
+    // Deletions use up most of the reserve too.
+    const remove = () => client.del(value).catch((error: Error) => error.message);
+    for (let at = 0; !String(await remove()).startsWith('OOM'); at++) expect(at).toBeLessThan(200);
     await client.flushall();
     for (let at = 0; at < 15; at++) {
       await waitFor('a write', async () => (await write(`k${at}`)) === 'OK' || null);
