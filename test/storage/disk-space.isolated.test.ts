@@ -141,6 +141,16 @@ describe('snapshots', () => {
     await directory.close();
   });
 
+  it('of a nearly empty cache fit into the reserve of a full disk', async () => {
+    const directory = await open();
+    const store = await directory.snapshotStore(1);
+    disk.freeBytes = 12 * MiB;
+    await (await store.stage(metaAt(1, 1), 3 * MiB)).abort();
+    await expect(store.stage(metaAt(1, 1), 4 * MiB)).rejects.toThrow(/^no space left/);
+    disk.freeBytes = Number.POSITIVE_INFINITY;
+    await directory.close();
+  });
+
   it('are not begun without room for them, and later ones are taken', async () => {
     const directory = await open();
     const store = await directory.snapshotStore(1);

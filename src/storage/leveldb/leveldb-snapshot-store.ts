@@ -96,9 +96,14 @@ export class LevelDbSnapshotStore implements SnapshotStore {
    * Begins a snapshot, which is invisible until its commit. `aboutBytes` is its expected size, and
    * `level` is the cluster's, which decides whether it may be stored in a file.
    */
-  async stage(meta: SnapshotMeta, aboutBytes = 0, level = firstLevel): Promise<SnapshotWriter> {
+  async stage(
+    meta: SnapshotMeta,
+    aboutBytes?: number,
+    level = firstLevel,
+  ): Promise<SnapshotWriter> {
     await this.accept();
-    await this.checkSpace(aboutBytes, aboutBytes);
+    const expectedBytes = aboutBytes ?? Number.POSITIVE_INFINITY;
+    await this.checkSpace(aboutBytes ?? 0, expectedBytes);
     const { database, group, fsync } = this;
     const id = this.nextId++;
     const chunks = this.usesFiles(level)
@@ -114,7 +119,7 @@ export class LevelDbSnapshotStore implements SnapshotStore {
       // write.
       const writeBytes = chunksPerWrite * chunk.length;
       if (bytes - checkedBytes >= Math.max(largeSpareBytes / 4, writeBytes)) {
-        await this.checkSpace(writeBytes, Math.max(aboutBytes, bytes));
+        await this.checkSpace(writeBytes, Math.max(expectedBytes, bytes));
         checkedBytes = bytes;
       }
       await chunks.write(chunk, chunksPerWrite);
