@@ -20,6 +20,7 @@ import { KeyLosses } from './consensus/key-losses.js';
 import { RaftDriver } from './consensus/raft-driver.js';
 import { SlowEntries } from './consensus/slow-entries.js';
 import { WallCorrection } from './consensus/wall-correction.js';
+import { BusyFollowers } from './health/busy-followers.js';
 import type { SpaceUse } from './health/space-watch.js';
 import { nodeLimits } from './limits.js';
 import { BacklogHandOver } from './members/backlog-hand-over.js';
@@ -109,6 +110,7 @@ export class LogRunner {
   /** Transfers leadership away from this node if it is unhealthy. */
   private readonly stepAside: StepAside;
   private readonly backlogHandOver: BacklogHandOver;
+  private readonly busyFollowers: BusyFollowers;
   /** Logs how much data the voters' memory can hold. */
   private readonly capacity: CapacityRecorder;
   /** Null unless the log begins with the first snapshot of a restored cluster. */
@@ -159,6 +161,7 @@ export class LogRunner {
     this.installer = this.makeInstaller();
     this.stepAside = new StepAside(this.handOverOptions());
     this.backlogHandOver = new BacklogHandOver(this.handOverOptions());
+    this.busyFollowers = new BusyFollowers({ ...options, health: parts.health });
     const { space } = parts.health;
     this.pulse = new Pulse({ state, consensus, queue, space, now: () => logClock.now() });
     this.correction = new WallCorrection({ state, consensus, clock, wallMs: options.wallMs });
@@ -323,6 +326,7 @@ export class LogRunner {
   tick(): void {
     const { parts } = this.options;
     const { group, proposer, received, sharedSettings } = parts;
+    this.busyFollowers.tick(this.driver.core);
     this.driver.tick();
     this.pulse.tick();
     group.tick();
@@ -405,6 +409,7 @@ export class LogRunner {
       this.options.reconciler.filterMessages(this.driver.core.configuration, from, messages),
     );
     this.options.parts.group.peerAnswered();
+    this.busyFollowers.heard(from);
     this.backlogHandOver.check();
   }
 

@@ -196,7 +196,7 @@ export class Health implements OwnHealth {
     if (this.ailment !== null) return false;
     if (this.readiness === 'ready' || core.hasSeenShorterLog) return true;
     // A leader that was cut off still appears to be connected and ready.
-    const isCandidate = (id: NodeId) => id !== core.lastLeader && this.sent.has(id);
+    const isCandidate = (id: NodeId) => id !== core.lastLeader && this.isConnected(id);
     return !core.configuration.voters.some((id) => isCandidate(id) && this.isFitToLead(id));
   }
 
@@ -221,6 +221,11 @@ export class Health implements OwnHealth {
       pausedPercent: pauses.percent,
       readiness: this.readiness,
     };
+  }
+
+  /** Returns true for a connected peer that exchanges health reports. */
+  isConnected(peer: NodeId): boolean {
+    return this.sent.has(peer);
   }
 
   /** Returns a peer's last health report. */
