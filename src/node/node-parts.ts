@@ -292,7 +292,8 @@ export class NodeParts {
       users,
       // Followers' batches wait instead of being refused while a new leader is still applying
       // earlier leaders' settings, because it will be ready soon. Its own clients wait too. They
-      // also wait out a brief gate, which is a feature's short pause of writes.
+      // also wait out a brief gate, which is a feature's short pause of writes, and a passing
+      // shortage of disk space.
       isHeld: () =>
         group.isHeld ||
         (group.isLeader &&

@@ -100,6 +100,8 @@ export class Snapshotter {
   /** The part of the log since the last snapshot that consists of large values. */
   private longValueBytes = 0;
   private bytesAtSnapshot = 0;
+  /** Where the stored log begins, in terms of `appliedBytes`, if its tail has the usual size. */
+  private bytesAtLogStart: number;
   private slowMsAtSnapshot = 0;
   /** The total size of the undo copies that had been written when the last snapshot began. */
   private copiedAtSnapshot = 0;
@@ -145,7 +147,7 @@ export class Snapshotter {
   private readonly space: SnapshotSpace;
   /** The expected size of the snapshot in progress. */
   private expectedBytes = 0;
-  /** True if the disk was short of space when the last snapshot began, so it keeps no tail. */
+  /** True if the disk was short of space when this snapshot began, so it keeps no tail. */
   private dropsTail = false;
   private spaceDueMs = Number.NEGATIVE_INFINITY;
 
@@ -153,6 +155,7 @@ export class Snapshotter {
     const { clock, stateBytes, loadedBytes } = options;
     this.lastSnapshotBytes = loadedBytes;
     this.lastKeyspaceBytes = loadedBytes;
+    this.bytesAtLogStart = loadedBytes > 0 ? -nodeLimits.logTailBytes : 0;
     this.space = new SnapshotSpace({ ...options, snapshotBytes: () => this.nextSnapshotBytes });
     this.scheduler = new SnapshotScheduler({
       clock,
@@ -193,9 +196,7 @@ export class Snapshotter {
   checkSpace(): void {
     const { clock, isLoading, keyspace } = this.options;
     if (this.saving || this.isReserved || isLoading() || keyspace().isReleased) return;
-    const hasTail = this.lastSnapshotBytes > 0 && !this.dropsTail;
-    const tailBytes = hasTail ? nodeLimits.logTailBytes : 0;
-    const logBytes = tailBytes + this.appliedBytes - this.bytesAtSnapshot;
+    const logBytes = this.appliedBytes - this.bytesAtLogStart;
     if (!this.space.isDue(this.lastSnapshotBytes + logBytes)) return;
     if (this.lastFailed && clock.monotonicMs() < this.spaceDueMs) return;
     this.spaceDueMs = clock.monotonicMs() + spaceRetryMs;
@@ -281,6 +282,7 @@ export class Snapshotter {
   installed(bytes: number): void {
     this.lastSnapshotBytes = bytes;
     this.lastKeyspaceBytes = bytes;
+    this.bytesAtLogStart = this.appliedBytes;
     this.resetCounts();
     this.changesAtSnapshot = this.options.changes();
   }
@@ -612,10 +614,12 @@ export class Snapshotter {
       : Math.max(this.tailStart(), this.blockingIndex);
     const kept = this.replacesLog ? [] : [tailStart, this.heldFrom()];
     const through = Math.min(meta.lastIncludedIndex, ...kept);
+    const hasTail = !this.replacesLog && !this.dropsTail;
     await logStore.compact(through, meta);
+    this.bytesAtLogStart = this.bytesAtSnapshot - (hasTail ? nodeLimits.logTailBytes : 0);
     driver.act((core) => core.snapshotSaved(meta, through + 1));
     // Remove the compacted entries from the files now, rather than when enough have built up.
-    if (this.replacesLog || this.dropsTail) await logStore.reclaim?.();
+    if (!hasTail) await logStore.reclaim?.();
   }
 
   /**

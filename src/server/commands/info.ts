@@ -488,7 +488,7 @@ function persistence(parts: InfoCommandParts): Fields {
   ];
 }
 
-/** Reports this process only, without I/O processes. The main thread isn't measured separately. */
+/** The I/O processes count as children. The main thread isn't measured separately. */
 function cpu({ ioCpuUsage }: InfoCommandParts): Fields {
   const { system, user } = process.cpuUsage();
   const children = ioCpuUsage() ?? { system: 0, user: 0 };

@@ -76,6 +76,14 @@ describe('three disks that clients fill up', () => {
     expect(areRunning(cluster.nodes)).toBe(true);
   });
 
+  it('are freed by a flush after snapshots have failed for lack of space', async () => {
+    const { cluster, n2 } = await filled();
+    for (const node of cluster.nodes) expect(await ask(node, 'SAVE')).toMatch(/^ERR/);
+    expect(await ask(n2, 'FLUSHALL')).toBe('OK');
+    await pass(5000);
+    for (const { disk } of cluster.nodes) expect(disk.memory.freeBytes).toBeGreaterThan(79 * MiB);
+  });
+
   it('take writes again once maxmemory is lower, and then never fill up', async () => {
     const { cluster, n3 } = await filled();
     expect(await ask(n3, 'CONFIG', 'SET', 'maxmemory', '10mb')).toBe('OK');
