@@ -73,7 +73,7 @@ const bugs: readonly Bug[] = [
   [3, 'a batch does not wait for its keys', 4, replace(BatchSource, 'preparing', doNothing)],
   [3, 'queued fills are dropped', 5, replace(FillQueue, 'add', doNothing)],
   [1, 'caughtUp does not wait', 76, replace(NearStore, 'caughtUp', doNothing)],
-  [1, 'failed invalidations are forgotten', 22, replace(PendingInvalidations, 'add', doNothing)],
+  [1, 'failed invalidations are forgotten', 23, replace(PendingInvalidations, 'add', doNothing)],
   [2, 'batches wait for each other', 18, replace(LoaderNode, 'canWaitFor', () => () => true)],
   [
     2,
