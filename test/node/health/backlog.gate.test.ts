@@ -177,6 +177,16 @@ describe('a follower with a backlog', () => {
     expect(now() - fromMs).toBeLessThan(1100);
   });
 
+  it("doesn't prolong a cut-off leader's local reads, even if it is needed", async () => {
+    const { cluster, n1, n3 } = await withSlowFollower({ 'read-consistency': 'local' });
+    n3.crash();
+    await pass(200);
+    const fromMs = now();
+    cluster.isolate(n1);
+    await until(() => !n1.group.isLeader);
+    expect(now() - fromMs).toBeLessThan(1100);
+  });
+
   it("doesn't help a node that was cut off from the leader to depose it", async () => {
     const { cluster, n1, n2, n3 } = await three();
     n2.sim.applyMs = 700;
