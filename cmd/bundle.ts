@@ -45,7 +45,7 @@ export class Bundle {
   /**
    * Rewrites a stack trace to name the compiled files and lines from which the bundle was created.
    * Parsing a source map blocks the thread for up to a few hundred milliseconds, so only call this
-   * for a trace that is about to be printed. `Error.prepareStackTrace` would be the wrong place,
+   * for a trace that is about to be printed. `Error.prepareStackTrace` can't be used for this,
    * because Node.js reads the trace of every socket error.
    */
   mapStack(stack: string): string {

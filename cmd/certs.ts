@@ -32,7 +32,6 @@ export async function certs(nodes: readonly string[], options: CertsOptions): Pr
     );
   }
   const given = [...nodes.map(parseNode), ...client.map(parseClient)];
-  // Add a new CA, trust `only` the newest one, or keep the CAs as they are.
   const authority = newCa ? 'new' : dropOldCa ? 'only' : 'keep';
   const request = { subjects: given, days, renewsAll: renew, authority } as const;
   const states = await updateCertificates(path.resolve(dir), request, new Date());

@@ -186,7 +186,6 @@ async function showStatus(options: StatusOptions): Promise<void> {
   const nodes = await withUnjoined(asked, login);
   const summary = summaryOf(nodes);
   print(options.json ? JSON.stringify(summary, null, 2) : withProblems(statusTable(nodes), nodes));
-  // If no local node is running, awake() throws an error that says how to start one.
   if (summary.leader === null) local?.awake();
   judgeStatus([summary], options.check);
 }
@@ -214,9 +213,7 @@ function localCluster(options: StatusOptions): LocalCluster {
 }
 
 /**
- * Compares the nodes' data. After a dispute, `clears` (--clear) also declares the current data
- * correct, and deletes the copies of the disputed data that nodes have saved. Throws CommandError
- * unless all nodes are confirmed to have the same data.
+ * Runs `cluster verify`. Throws CommandError unless all nodes are confirmed to have the same data.
  */
 async function verify(nodes: Nodes, clears?: boolean): Promise<void> {
   const rows = await verifyCluster(nodes, clears);

@@ -27,13 +27,11 @@ export async function startCluster(
   const { restore } = options;
   // Load the restore code only if it is needed, because it pulls in much of the server.
   const restoring = restore === undefined ? null : await import('./restore.js');
-  // `shards` has one local cluster per shard, or is null if the cluster isn't sharded.
   const shards = await (restoring?.restoreShards(restore!, options, print) ??
     prepareShards(options, print));
   const clusters = shards ?? [await prepareCluster(options, print)];
   const interrupt = new StopSignals();
-  // stopOnHangup() makes closing the terminal (SIGHUP) stop the cluster, as Ctrl-C does. With
-  // --detach, closing the terminal ends this process but must not stop the nodes.
+  // With --detach, closing the terminal ends this process but must not stop the nodes.
   if (!options.detach) interrupt.stopOnHangup();
   const beganMs = performance.now();
   // The callback runs once every cluster has a leader. It lets restored shards serve again, or
@@ -44,7 +42,6 @@ export async function startCluster(
   });
   const tookMs = performance.now() - beganMs;
   const { cluster, nodes } = started[0]!;
-  // This tells the shards each other's current addresses, and returns their status.
   const rows = shards && (await connectShards(shards));
   const table = rows ? shardsTable(rows) : statusTable(nodes);
   const { client, http } = cluster.places[0]!;

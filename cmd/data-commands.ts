@@ -66,8 +66,6 @@ const backupVerbs: readonly Verb<NodesOptions & HistoryOptions>[] = [
 
 export function addDataCommands(program: Command): void {
   const backup = program.command('backup').description('back up a cluster, or check a backup');
-  // The last argument supports the older syntax without a verb: `backup FILE` means `backup create
-  // FILE`, and `backup --check FILE` means `backup check FILE`.
   addVerbs(backup, backupVerbs, {
     options: [new Option('--check')],
     verbFor: (file, { check }: { check?: true }) => {

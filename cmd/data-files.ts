@@ -17,7 +17,7 @@ export function inputOf(file: string): Input {
   };
 }
 
-/** Returns a command's output. `canRepeat` means that writing can start over after a failure. */
+/** Returns a command's output. */
 export function outputOf(file: string): Output {
   if (file !== '-')
     return { name: file, canRepeat: true, write: (pieces) => writeBackupFile(file, pieces) };

@@ -11,7 +11,6 @@ export function describeState(machine: StateMachine): [name: string, value: stri
   const used = databases.filter((database) => keyspace.sizeOf(database) > 0);
   const keys = used.map((database) => `db${database}: ${keyspace.sizeOf(database)}`);
   const users = machine.clusterSettings(userPrefix).map(([name]) => userNameOf(name));
-  // `state` is null unless the cluster is a shard. `state.id` is the ID of that shard.
   const { state } = machine.shards;
   const own = state?.shards.filter(({ id }) => id === state.id) ?? [];
   return [

@@ -27,22 +27,18 @@ export interface ExportOptions extends NodesOptions {
 const marks = ['REDIS', 'VALKEY'].map((text) => Buffer.from(text));
 
 export async function exportFile(file: string, options: ExportOptions): Promise<void> {
-  // `-` means standard output, and checkOutput() throws if that is a terminal.
   if (file === '-') checkOutput();
   else await checkBackupTarget(file, 'an RDB file', marks);
   const target = options.for ?? 'redis7.0';
   if (options.allShards) return exportShards(file, options, target);
   const request = { nodes: nodesOf(options), operator: terminal(), target };
-  // The verdict lists what is left out of the export. Its check() throws if there was anything.
   const verdict = new Verdict(say);
   const { index, keys, indexes } = await readRdb(request, verdict, outputOf(file).write);
-  // An RDB file can't hold search indexes, so `indexes` has a message for each one left out.
   for (const line of indexes) verdict.lose({ kind: 'other', name: line }, line);
   say(`Exported ${keys} keys for ${target} (log index ${index})`);
   const shard = await shardNameAt(nodesOf(options));
   if (shard !== null)
     say(`This export only covers shard ${shard}. To export all shards, use --all-shards`);
-  // `isListed` keeps the error from repeating the losses, which have already been printed.
   verdict.check(`${lostKeysText(verdict) || 'indexes were left out'}; see the list above`, {
     isListed: true,
   });
@@ -65,7 +61,6 @@ export function serveKeys(listen: string, options: ExportOptions): Promise<void>
   const request = {
     nodes: nodesOf(options),
     operator: terminal(),
-    // With null, the format is chosen from what the replicas say they can read.
     target: options.for ?? null,
   };
   return exportLive({ ...options, ...request, listen }, () => new StopSignals().promise);

@@ -25,9 +25,6 @@ export async function extract(file: string, options: HistoryOptions): Promise<vo
   // This loads the whole server, which `log list` doesn't need.
   const { replayHost } = await import('../src/assembly/replay-host.js');
   await readHistory(options, async (history, directory) => {
-    // `pieces` are the backup's bytes, and `notes` are messages for the operator. Extracting
-    // replays the log, including its Lua scripts. `replayHost` supplies the ACL checks for the
-    // commands that those scripts call, so that they behave as they did on a running node.
     const { pieces, notes } = await extractBackup(history, before, await replayHost(directory));
     await outputOf(file).write(pieces);
     for (const note of notes) say(note);
@@ -39,6 +36,5 @@ async function readHistory(
   read: Parameters<typeof withHistory>[1],
 ): Promise<void> {
   const config = await offlineConfig(options, "a node's data directory");
-  // With --accept-shorter-log, `accept` lets it read a log that has lost its last entries.
   await withHistory(config, read, new ShorterLog(options).accept);
 }

@@ -28,12 +28,10 @@ async function requestFor(url: string, options: ImportOptions) {
   }
   const parsed = parseSource(url, options);
   const { database } = parsed;
-  // `db` holds the `--db` options as pairs of a source database and a target database. Without any,
-  // a database number in the URL selects that one database, and it keeps its number.
+  // Without --db options, a database number in the URL selects that one database, and it keeps its
+  // number.
   const db =
     database === null || options.db.length > 0 ? options.db : [[database, database] as const];
-  // `nodes` finds the cluster to import into. If that has shards, the options may point at any of
-  // them, and the others are discovered from there.
   const request = { ...options, db, nodes: anyShardOf(options), operator: terminal(options) };
   return { source: await reachSource(parsed), request };
 }

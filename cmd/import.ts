@@ -25,7 +25,6 @@ export async function importFromFile(name: string, options: ImportOptions): Prom
   if (isSource(name))
     throw new CommandError("to import from a running server, use 'import follow'", 2);
   checkInputFile(name);
-  // anyShardOf() finds the cluster's nodes. With shards, any one will do, as it knows the others.
   const request = { ...options, nodes: anyShardOf(options), operator: terminal(options) };
   await importKeys(inputOf(name), request);
 }
@@ -40,8 +39,6 @@ export async function checkFile(name: string, options: ImportOptions): Promise<v
   }
   checkInputFile(name);
   const file = inputOf(name);
-  // `choice` selects the keys by --match and --db. `verdict` lists what an import would skip, and
-  // its check() throws if there was anything.
   const choice = new Choice(options);
   const verdict = new Verdict(print);
   const content = await contentOf(file, choice, say, verdict);
@@ -49,15 +46,11 @@ export async function checkFile(name: string, options: ImportOptions): Promise<v
     throw new CommandError(`'import check' needs an RDB file, and ${file.name} is not one`, 2);
   }
   print(`The file is ${verdict.isEmpty ? 'complete and ' : ''}undamaged.`);
-  // `isAll` is true without --match and --db. Only then are functions imported.
   printContent(content, choice.isAll);
-  // `isListed` keeps the error from repeating the items, which have already been printed.
   verdict.check('an import would skip the items listed above', { isListed: true });
 }
 
 function printContent(content: RdbContent, takesFunctions: boolean): void {
-  // `lasting` counts the keys without a TTL, and `leftOut` the keys of unsupported types. `keysIn`
-  // has the number of keys per database, and `fields` the RDB file's metadata.
   const { bytes, expired, fields, keys, keysIn, leftOut, lasting, libraries, types } = content;
   const version = fields.get('valkey-ver') ?? fields.get('redis-ver');
   const name = fields.has('valkey-ver') ? 'Valkey' : 'Redis';

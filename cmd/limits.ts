@@ -10,9 +10,8 @@ export const processLimits = {
   filesKeptFromClients: 128,
 } as const;
 
-// `peerHandshakesMax` limits the peer connections that haven't completed their handshake, and
-// `httpSpareConnections` the HTTP connections that are accepted above `maxclients`. Even with both
-// at their limits, 48 descriptors must remain for the node's other files and sockets.
+// Even with the peers' handshakes and the spare HTTP connections at their limits, 48 descriptors
+// must remain for the node's other files and sockets.
 assert(
   processLimits.filesKeptFromClients >= limits.peerHandshakesMax + limits.httpSpareConnections + 48,
   "unauthenticated peer and HTTP connections must not use up the node's file descriptors",

@@ -121,9 +121,7 @@ async function add(given: string, options: JsonOptions & LinkOptions): Promise<v
     linkPassword: password,
   });
   if (options.json) return print(JSON.stringify(row));
-  // A link `waits` if it isn't connected or has an error. `server` is null unless it is connected.
   if (row.state === 'waits') {
-    // asTyped() replaces TGCACHE LINK's keywords, such as REPLACE, with the matching flags.
     const why = row.error === null ? '' : `: ${asTyped(row.error)}`;
     print(
       'the link was saved, but ' +
@@ -142,10 +140,7 @@ const activities: Readonly<Record<string, string>> = {
 
 const pendingText = (prefix: string) =>
   `'${prefix}' is pending: it can't be written here until a link finds its home`;
-/**
- * The warning for a prefix without a lineage. A lineage is a random ID that tells whether two
- * clusters' keys under a prefix have a common history.
- */
+/** The warning for a prefix without a lineage. */
 const withoutLine =
   'has no lineage, because it was linked below level 7. A new reader with a different home ' +
   "is refused, but don't add a link from such a cluster to this one";
@@ -154,7 +149,6 @@ function seconds(ms: number | null): string {
   return ms === null ? '-' : `${(ms / 1000).toFixed(1)} s`;
 }
 
-/** `share` is the fraction of the full copy that is done, and `copies` counts full copies. */
 const columns: Columns<LinkRow> = [
   ['from', ({ name }) => name],
   ['state', ({ state, share }) => (state === 'copies' ? `copies ${percent(share)}` : state)],
@@ -170,8 +164,6 @@ const percent = (share: number) => `${Math.floor(share * 100)} %`;
 async function list(options: JsonOptions): Promise<void> {
   const report = await listLinks(nodesOf(options));
   if (options.json) return print(JSON.stringify(report, null, 2));
-  // `readers` are the clusters that copy from this one, and `pending` are the prefixes whose home
-  // isn't known yet. `lines` maps each prefix to its lineage, or to null if it has none.
   const { name, links, homes, readers, lines = {}, pending = [] } = report;
   if (name === null) return print('this cluster has no links');
   print(`this cluster is '${name}'`);
@@ -190,7 +182,6 @@ async function list(options: JsonOptions): Promise<void> {
 
 async function compare(name: string, prefix: string, options: JsonOptions): Promise<void> {
   const comparison = await compareLink(nodesOf(options), name, prefix);
-  // The key counts and digests in this cluster and in the linked one.
   const { here, there } = comparison;
   const isEqual = here.digest === there.digest;
   if (options.json) print(JSON.stringify({ equal: isEqual, ...comparison }));

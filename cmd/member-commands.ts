@@ -55,10 +55,6 @@ async function change(options: JsonOptions, words: readonly string[]): Promise<v
   print(options.json ? JSON.stringify({ ok: true, message }) : message);
 }
 
-/**
- * `promotion` is how a learner becomes a voter: `automatic`, `manual` or as a `spare`. `lag` is the
- * number of log entries that the member is missing.
- */
 const columns: Columns<MemberRow> = [
   ['node', ({ id }) => id],
   ['role', ({ role }) => role],

@@ -186,8 +186,6 @@ export function addMoveCommands(program: Command): void {
   const importing = program
     .command('import')
     .description('import keys from a file or from a running Redis or Valkey server');
-  // The last argument supports the older syntax without a verb, such as `import FILE --check`.
-  // `verbFor` returns the equivalent verb and its argument, or null to show the help.
   addVerbs(importing, importVerbs, {
     options: [new Option('--check'), new Option('--compare')],
     verbFor: (argument, { check, compare }: { check?: true; compare?: true }) => {

@@ -40,7 +40,6 @@ export function commandErrorOf(error: TgError, config: NodeConfig): CommandError
     case 'INVARIANT':
       if (isFailedAllocation(error.cause))
         return say('The system ran out of memory: give the node more, then start it again.');
-      // An EntryError means that applying the log entry at `error.index` failed.
       if (error instanceof EntryError) {
         return say(
           `This is a bug: keep the log and ${dataDir} for the report. If the other nodes ` +

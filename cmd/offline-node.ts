@@ -63,7 +63,6 @@ export async function offlineConfig(
   const found = dir === '' ? null : await nodeIn(path.resolve(dir));
   if (dir !== '' && found === null) throw new CommandError(`${dir} is not ${expects}`, 2);
   // If no directory was given, use a dummy ID so that the error is about the missing directory.
-  // `from` is the value's origin, for error messages.
   const own: Given[] = [{ name: 'id', value: found ?? 'n1', from: dir }];
   return nodeConfig([...own, ...given], machineAddresses());
 }

@@ -80,7 +80,6 @@ function report(error: unknown): number {
     say(error.message);
     return error.exitCode;
   }
-  // An EntryError means that applying the log entry at `index` threw an exception.
   if (error instanceof EntryError) {
     say(`${error.message}. This is a bug: ${adviceForEntry(error.index)}`);
     return 1;

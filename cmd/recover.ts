@@ -17,9 +17,6 @@ import { say } from './terminal.js';
 export async function recover(options: OfflineOptions): Promise<void> {
   const config = await offlineConfig(options, "a node's data directory");
   const shorterLog = new ShorterLog(options);
-  // Opening the directory replays its log, including any Lua scripts in it. `replayHost` gives
-  // those the same ACL checks as on a running node. With --accept-shorter-log, `accept` allows a
-  // log that has lost its last entries.
   const survivor = await openSurvivor(config, replayHost, shorterLog.accept);
   try {
     const others = survivor.members.filter(({ id }) => id !== config.id);
@@ -32,8 +29,6 @@ export async function recover(options: OfflineOptions): Promise<void> {
     await refuseLiving(survivor, config);
     await survivor.recover();
     say(nextSteps(config, options.config));
-    // `shards.state` is null unless the cluster is a shard. A recovered shard serves nothing until
-    // `shard repair` has decided which slots it owns, and `repairNote` tells the operator so.
     if (survivor.machine.shards.state !== null) say(repairNote);
     if (names !== '') {
       say(`Delete the data directories of the former members (${names}) before they start again`);
@@ -45,7 +40,6 @@ export async function recover(options: OfflineOptions): Promise<void> {
 
 /** Throws CommandError if any other member of the old cluster may still be running. */
 async function refuseLiving(survivor: OpenSurvivor, config: NodeConfig): Promise<void> {
-  // This tries the other members' peer ports, and returns a message for each one that may be alive.
   const living = await survivor.living(await loneTransport(config));
   if (living.length === 0) return;
   throw new CommandError(
@@ -62,7 +56,6 @@ function whatWillHappen(
   hasLostEntries: boolean,
 ): string {
   const { appliedIndex, keyspace, nowMs } = machine;
-  // `nowMs` is the log's own clock, and `wallAheadMs` converts it to Unix time.
   const time = new Date(nowMs + keyspace.wallAheadMs).toISOString();
   const ifAlone = hasLostEntries ? 'no other node has the lost entries' : 'nothing is missing';
   const lost =

@@ -33,7 +33,6 @@ export interface RestoreOptions extends OfflineOptions {
 
 export async function restore(name: string, options: RestoreOptions): Promise<void> {
   const file = backupAt(name);
-  // Null means that the data directory doesn't have to contain a node yet.
   const config = await offlineConfig(options, null);
   // A `shard backup` directory holds a set of backups, and `part` is the one for this node's shard.
   const isSet = isDirectory(file) || options.shard !== undefined;
@@ -47,7 +46,6 @@ export async function restore(name: string, options: RestoreOptions): Promise<vo
   // Nothing is deleted until the whole backup has been read and verified.
   const input = inputOf(part === null ? file : path.join(file, part.entry.file));
   const backup = await readBackup(input.name, input.open(), progress('read', say));
-  // This throws unless the file is the one that the directory's manifest lists for the shard.
   if (part !== null) checkEntry(part.entry, backup.head.index, backup.digest);
   const address = formatHostPort(config.peerAdvertise);
   const pausedLinks = await restoreInto(directoryToRestore(config), backup, address);
@@ -55,7 +53,6 @@ export async function restore(name: string, options: RestoreOptions): Promise<vo
   const time = new Date(takenAtMs).toISOString();
   say(`Restored the backup from ${time} to ${dataDir} (${sizeText(bytes)}, log index ${index})`);
   say(nextSteps(config, options.config));
-  // `shards.state` is null unless the backup is of a shard, which needs a repair before it serves.
   if (part !== null) say(afterAllNote(part.manifest, part.entry));
   else if (backup.machine.shards.state !== null) say(repairNote);
   if (pausedLinks.length > 0) {
@@ -86,7 +83,6 @@ export function nextSteps(
   { id, dataDir }: Pick<NodeConfig, 'id' | 'dataDir'>,
   file?: string,
 ): string {
-  // This returns the local cluster's directory, or null if the node doesn't belong to one.
   const dir = letOthersJoin(dataDir);
   if (dir !== null) {
     return (

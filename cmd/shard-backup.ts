@@ -21,13 +21,11 @@ const columns: Columns<ShardEntry> = [
   ['slots', ({ slots }) => String(eachSlot(slots).length)],
   ['size', ({ bytes }) => decimalSize(bytes)],
   ['log index', ({ index }) => String(index)],
-  // This shows the first four slot ranges, followed by the number of others.
   ['ranges', ({ slots }) => slotsText(slots, 4)],
 ];
 
 export async function backUpShards(dir: string, options: JsonOptions): Promise<void> {
   const isNew = await prepareDirectory(dir);
-  // `outputOf` provides the writer for each file that the backup creates in the directory.
   const directory = outputDirectory(dir, outputOf);
   const backup = await takeShardBackup(anyShardOf(options), directory, terminal()).catch(
     async (error: unknown) => {
@@ -46,6 +44,5 @@ export async function checkShardBackup(dir: string): Promise<void> {
   const manifest = await readManifest(dir);
   await checkFiles(dir, manifest, say);
   print(`The backup is complete and undamaged. It contains all shards as of ${manifest.takenAt}.`);
-  // The two listed columns are left-aligned, and `() => null` leaves every row uncolored.
   print(layTable(columns, manifest.shards, ['shard', 'ranges'], () => null));
 }

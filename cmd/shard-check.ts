@@ -33,7 +33,6 @@ export function addCheckCommand(command: Command): void {
       print(options.json ? JSON.stringify(report, null, 2) : reportText(report));
       // Remarks are about commands that keep working with shards, so they don't fail the check.
       const count = report.findings.filter((finding) => !isRemark(finding)).length;
-      // `isCut` means that a node reached its limit and dropped some of what it observed.
       const problems = [
         count > 0 && `${count} of the findings would stop working with shards`,
         report.isCut &&
@@ -59,7 +58,6 @@ function reportText(report: CheckReport & { readonly seconds: number }): string 
   return [...texts, `Commands in ${report.seconds} s: ${report.commands}`].join('\n');
 }
 
-/** `what` is the command, script, user, index or setting that the finding is about. */
 function findingText({ kind, what, client, count, example }: Finding): string {
   // Only findings from observed commands have a useful count. For the others, it is omitted.
   const isCounted = client !== '' || kind === 'script';

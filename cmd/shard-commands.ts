@@ -100,7 +100,6 @@ export function addShardCommands(program: Command): void {
     'disable',
     'turn the last shard, or a removed or restored one, into an ordinary cluster',
   ).action(async (options: JsonOptions) => {
-    // This sends TGCACHE SHARD DISABLE.
     await shardOrder(nodesOf(options), 'DISABLE');
     report(options, {}, 'This cluster is no longer a shard');
   });
@@ -114,7 +113,6 @@ function report(options: JsonOptions, result: object, text: string): void {
 async function status(options: JsonOptions): Promise<void> {
   const found = await shardStatus(anyShardOf(options));
   print(options.json ? JSON.stringify(found, null, 2) : shardsTable(found.shards));
-  // These lines describe shared users, nodes that lack `shard-name`, and settings that differ.
   const remarks = [
     ...sharingLines(found),
     ...missingNames(found.shards),
@@ -136,12 +134,10 @@ async function add(given: string, options: JsonOptions): Promise<void> {
   const name = await addShard(anyShardOf(options), servers, wanted);
   report(options, { name }, `Added shard ${name}. Run 'shard rebalance' to give it slots`);
   const { shards } = await shardStatus(anyShardOf(options));
-  // Warn about nodes that lack the `shard-name` setting, and if the new shard has no `maxmemory`.
   for (const line of [...missingNames(shards), ...missingLimit(shards, name)]) say(line);
 }
 
 async function rebalance(options: MoveOptions & { dryRun?: true }): Promise<void> {
-  // With null instead of the name of a shard to empty, this plans to balance all shards.
   const moves = await planMoves(anyShardOf(options), null, say, options.evict);
   if (!options.dryRun) await runMoves(anyShardOf(options), moves, say, options.evict);
   const verb = options.dryRun ? 'Would move' : 'Moved';
@@ -172,8 +168,6 @@ async function repair(options: JsonOptions & RepairOptions): Promise<void> {
         if (slots.length > 0) print(`${name} ${what}: ${slotsText(slots)}`);
       }
     }
-    // `hasOldUsers` means that no shard survived, so the ACL users that all shards share came from
-    // a backup. The warning says that access which was revoked since then must be revoked again.
     if (shards.some(({ hasOldUsers }) => hasOldUsers)) print(oldUsersText);
     print(
       `Shards that were asked: ${shards

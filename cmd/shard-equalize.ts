@@ -25,7 +25,6 @@ export function addShardEqualize(shard: Command): void {
 
 async function run(options: EqualizeOptions): Promise<void> {
   const { from, dryRun, yes, json } = options;
-  // The planned changes are only applied if the callback returns true.
   const adjustments = await equalize(anyShardOf(options), from, async (planned) => {
     for (const line of planned.flatMap(adjustmentLines)) (json ? say : print)(line);
     if (dryRun) return false;

@@ -4,7 +4,6 @@ import { findProblem, runningMoves, type ShardRow } from '../src/admin/shards/sh
 import { eachSlot, slotsText } from '../src/admin/shards/slot-lists.js';
 import { type Columns, decimalSize, layTable } from './table.js';
 
-/** A row's `report` is what the shard says about itself, or null if it couldn't be asked. */
 const columns: Columns<ShardRow> = [
   ['shard', ({ name }) => name],
   ['state', stateOf],
@@ -15,7 +14,6 @@ const columns: Columns<ShardRow> = [
   ['nodes', ({ nodes }) => String(nodes.length)],
   // A shard lists its leader first.
   ['leader', ({ nodes }) => nodes[0]!.address],
-  // This shows at most four ranges.
   ['ranges', ({ slots }) => slotsText(slots, 4)],
 ];
 

@@ -42,8 +42,6 @@ export function addSharingCommands(verb: (name: string, text: string) => Command
       .action(async (user: string, options: JsonOptions) => {
         const outcome = await changeBlock(anyShardOf(options), action, user);
         const reached = outcome.missing.length > 0 ? 'the shards that responded' : 'all shards';
-        // `isAlone` means that the shard didn't contact the others, because it was restored from a
-        // backup or has been removed from the set of shards.
         const where = outcome.isAlone
           ? 'this shard only, because it was restored or removed'
           : reached;
@@ -52,7 +50,6 @@ export function addSharingCommands(verb: (name: string, text: string) => Command
   }
 }
 
-/** `missing` lists the shards that haven't confirmed the change yet. */
 function report({ json }: JsonOptions, outcome: { readonly missing: Missing }, text: string): void {
   if (json) return print(JSON.stringify({ ok: true, ...outcome }));
   print(text);

@@ -112,8 +112,6 @@ async function run(config: NodeConfig, configFile: string | null): Promise<void>
 
 /** Runs the node until a stop is requested. Rejects with the error if it is unsafe to continue. */
 async function serve(config: NodeConfig, logger: Logger, configFile: string | null): Promise<void> {
-  // This lets V8's heap grow further between garbage collections while the node loads its data.
-  // tuneForServing() lowers that allowance once the data is loaded.
   tuneForLoading();
   const stop = new StopSignals(sameSignalMs, (why) =>
     logger.info(`${why}: draining, then stopping; send a second signal to stop immediately`),
@@ -138,11 +136,9 @@ async function serve(config: NodeConfig, logger: Logger, configFile: string | nu
   // Log the settings only now, so that they don't bury a start-up error.
   const settings = config.settings.describe();
   if (Object.keys(settings).length > 0) logger.info({ settings }, 'non-default settings');
-  // With `true`, this returns the settings that the whole cluster shares.
   const shared = config.settings.describe(true);
   if (Object.keys(shared).length > 0)
     logger.info({ settings: shared }, 'shared settings, which apply only to a new cluster');
-  // `failed` resolves with the error that makes the node stop.
   const fault = await Promise.race([node.failed, stop.promise]);
   // A node that was removed from the cluster can still answer its pending requests, so it stops
   // gracefully too. After any other error, the node isn't drained.
@@ -160,7 +156,6 @@ function warnWhenOpen(config: NodeConfig, log: Logger) {
   const isCertified = isTlsOnly && settings.get('tls-auth-clients') === 'yes';
   const isPlain = settings.get('requirepass') === '' && !isCertified;
   // Without a cluster secret or TLS, peers don't have to prove that they belong to the cluster.
-  // clusterSecrets() lists the secrets that this node accepts, where '' stands for no secret.
   const hasNoProof =
     clusterSecrets(settings).includes('') && settings.get('tls-replication') !== 'yes';
   const tell = (address: HostPort, applies: boolean, what: string) => {
@@ -182,7 +177,6 @@ function fitClients(settings: Settings, log: Logger): void {
   const files = openFilesMax();
   const most = Math.max(1, files - processLimits.filesKeptFromClients);
   const wanted = settings.get('maxclients');
-  // This caps the setting, also for later CONFIG SET calls, and returns true if it had to lower it.
   if (!settings.hold('maxclients', most)) return;
   log.warn(
     `maxclients is ${most} instead of ${wanted}, because this process can only open ` +

@@ -2,11 +2,6 @@
 import type { NodeStatus } from '../src/admin/client/status.js';
 import { type Colour, type Columns, hasColours, layTable } from './table.js';
 
-/**
- * `commit` and `applied` are log indexes, and `lag` counts the committed entries that the node
- * hasn't applied. `loading` is the progress in percent while a node loads its data, and otherwise
- * null.
- */
 const columns: Columns<NodeStatus> = [
   ['node', (node) => node.node],
   ['role', ({ role, loading }) => (loading === null ? role : `loading ${Math.floor(loading)} %`)],
@@ -19,7 +14,6 @@ const columns: Columns<NodeStatus> = [
   ['clients', (node) => count(node.clients)],
   ['address', (node) => node.address || '-'],
   ['http', (node) => node.http ?? '-'],
-  // `term` is null if the node didn't report its status at all.
   ['version', ({ version, term }) => version ?? (term === null ? '-' : 'unknown')],
 ];
 /** These columns are aligned left, and numbers right. */

@@ -33,7 +33,6 @@ export class CommandSender {
   readonly identity: ClusterIdentity;
   private readonly router: Router | null;
 
-  /** `nodes.given` has the application's own addresses, which define which cluster is ours. */
   constructor(
     private readonly driver: Driver,
     nodes: KnownNodes,
@@ -44,7 +43,7 @@ export class CommandSender {
     };
     this.identity =
       (driver.identity as ClusterIdentity | undefined) ?? identityAt(() => nodes.given, access);
-    // A safe driver is a `connect()` client, which already executes each write once.
+    // A safe driver already executes each write once.
     this.router = driver.isSafe ? null : routerOver(driver, nodes, access, this.identity);
     const ask = async () => shardsIn(await driver.send(listShards));
     this.directory = this.router?.directory ?? new ShardDirectory(ask);
@@ -71,13 +70,9 @@ export class CommandSender {
     const { driver, router } = this;
     // A closed client rejects the command with its own error.
     if (router === null || !driver.isOpen) return driver.send(command);
-    // `repeat` says how to resend the command after a failure. A read is simply sent `again`. A
-    // write (`once`) gets a sequence number, by which the cluster recognizes and skips a duplicate.
     const kind = { name: String(command[0]).toLowerCase(), repeat, mayBlock: false };
     const deadlineMs = monotonicMs() + timeoutMsOf(driver);
-    // Calls back once, or once per shard for a cluster-wide command such as DBSIZE.
     const reply = router.spread(command, (words, to) => {
-      // For a write, `attempt` is the `TGCACHE ONCE` prefix with its session and number.
       const send: Operation['send'] = (connection, attempt) =>
         connection.send([...attempt, ...words]);
       return new Promise((resolve, reject) => {
@@ -103,7 +98,6 @@ function routerOver(
     ...access,
     identity,
     notify: () => {},
-    // Give each write a sequence number, so that it is safe to resend.
     numbersWrites: true,
     queueMax: null,
     timeoutMs: timeoutMsOf(driver),
@@ -136,7 +130,6 @@ function nodeClientOf(connection: OwnConnection): NodeClient {
         throw error;
       }
     },
-    // These connections never keep the process alive.
     ref: () => {},
     unref: () => {},
   };

@@ -60,8 +60,6 @@ export function unpack(
     let bits = 0;
     for (let each = start; each < end; each++) bits |= changes[each]!;
     const key = bits < 128 ? text.slice(start, end) : changes.toString('utf8', start, end);
-    // `nth` combines two numbers: the change's number within its log entry times `logs` (1000),
-    // plus an ID of the cluster's log. That ID is the same as in the packed entry's own position.
     const position = {
       index: index + changes.readUInt32LE(at),
       nth: changes.readUInt32LE(at + 4) * logs + (nth % logs),

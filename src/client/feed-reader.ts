@@ -60,7 +60,6 @@ export interface FeedOptions {
   readonly identity: ClusterIdentity;
   /** The id of the shard whose changes are read. It is undefined without shards. */
   readonly shard?: string;
-  /** The addresses to try. `learn` updates them by asking a connected node for the other nodes. */
   readonly nodes: Pick<KnownNodes, 'addresses' | 'learn'>;
   /** The stream that XREAD reads, including the prefix. */
   readonly stream: Buffer;
@@ -251,10 +250,7 @@ export class FeedReader {
     }
   }
 
-  /**
-   * Requests the next entries on the second connection, without blocking. After a failure, it
-   * pauses with a timer that doesn't keep the process alive.
-   */
+  /** Requests the next entries on the second connection, without blocking. */
   private async readAtOnce(): Promise<void> {
     const { address } = this;
     try {
@@ -279,7 +275,6 @@ export class FeedReader {
     const { driver, identity, silenceMs } = this.options;
     this.second = driver.open(address, Math.ceil(silenceMs));
     const node = await identityIn(this.ask(this.second, identityCommand));
-    // This rejects if the node isn't part of our cluster.
     await identity.admit(address, node);
     return node.startedAtMs > this.knownAtMs ? null : this.second;
   }
@@ -351,8 +346,8 @@ export class FeedReader {
 
   /**
    * Advances past a reply's entries and returns them, or returns null if the reply is discarded. A
-   * mark that can't follow the previous one in the same log (`isOfOtherLog`), such as one with a
-   * lower index, shows that the log was replaced.
+   * mark that can't follow the previous one in the same log, such as one with a lower index, shows
+   * that the log was replaced.
    */
   private accept(
     { id, sentAtMs }: Request,

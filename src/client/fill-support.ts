@@ -11,8 +11,7 @@ import { isPermissionDenied, isTooNew } from './connect/outcome.js';
 import { slotOf } from './shards/hash-slots.js';
 
 /**
- * How long a refusal is cached. `tooOld` applies if the command is too new for the cluster, and
- * `denied` if the user lacks permission. Denials are kept longer, as each one adds to the ACL log.
+ * How long a refusal is cached, by its cause. Denials are kept longer, as each adds to the ACL log.
  */
 const askAgainMs = { tooOld: 5000, denied: 600_000 };
 

@@ -6,8 +6,8 @@ export interface LogPosition {
   readonly index: number;
   /**
    * Orders the changes within the entry. In a feed's positions, it is the change's number (starting
-   * at 1) times 1000, plus a number that identifies the log (see `logs`). 0 comes before all of the
-   * entry's changes, and Infinity means after the whole entry.
+   * at 1) times `logs`, plus the log number. 0 comes before all of the entry's changes, and
+   * Infinity means after the whole entry.
    */
   readonly nth: number;
   /** The id of the shard whose log is meant. It is undefined without shards. */
@@ -25,8 +25,7 @@ export const logStart: LogPosition = { index: 0, nth: 0 };
 const nthDigits = 10;
 /**
  * The number of possible log numbers. A log number is derived from the cluster's ID, so that a
- * position from another cluster can be detected. In a feed's positions, `nth` is the change's
- * number times 1000, plus the log number.
+ * position from another cluster can be detected.
  */
 export const logs = 1000;
 

@@ -13,8 +13,6 @@ export class Script {
   /** Runs the script once. `keys` is a key followed by its library keys, all without the prefix. */
   run(keyspace: Keyspace, keys: readonly string[], args: readonly Argument[]): Promise<Reply> {
     const [key, ...own] = keys;
-    // adapting() retries if the cluster turns out to have shards, and beside() puts a library key
-    // in the same hash slot as `key`.
     return keyspace.adapting(() => {
       const fullKeys = [keyspace.fullKey(key!), ...own.map((each) => keyspace.beside(key!, each))];
       return this.send(keyspace, [String(keys.length), ...fullKeys, ...args]);

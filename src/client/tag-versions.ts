@@ -120,8 +120,6 @@ export class TagVersions {
     const found = await keyspace
       .write(['SET', keyspace.fullKey(key), made, ...expiry, ...protection, 'NX', 'GET'])
       .catch((error: unknown) => {
-        // `fills` remembers whether NOEVICT and guarded fills are available. If the error says that
-        // the user may not use them or the cluster is too old, this makes it check again.
         if (protection.length > 0) keyspace.fills.failed(error);
         throw error;
       });

@@ -69,7 +69,6 @@ export class Writes<T> {
         this.forgetMiss(key),
         keyspace.write(['SET', fullKey, withTags(bytes, versions), ...expiryArguments(ttlMs)]),
       ]);
-    // `order` runs a key's writes one after another. Calling `pass` lets the next one begin.
     const written = { keys: [key], tags, overwrites: true };
     if (tags.length > 0) return this.order.run(written, this.taggedWrite(tags, ttlMs, send));
     return this.order.run(written, async ({ pass }) => {
@@ -91,7 +90,6 @@ export class Writes<T> {
     // Avoid an unhandled rejection. If the write never gets its turn, it fails with its own error.
     first.catch(() => {});
     return async (turn) => {
-      // `isSure` is true if the versions were just read from the cluster, so they need no check.
       let { versions, isSure } = await first;
       // They may have changed while this write was waiting for earlier ones.
       isSure &&= !turn.hasWaited;
@@ -101,7 +99,6 @@ export class Writes<T> {
         // A later write that overwrites the key may begin now. If one does, this one isn't retried.
         turn.offer();
         if ((await sent)[1]) return;
-        // `overwrittenBy` is the promise of that later write, or null if none has begun.
         if (turn.overwrittenBy === null) ({ versions, isSure } = await this.tags.of(tags, ttlMs));
         if (turn.overwrittenBy !== null) break;
       }
@@ -154,7 +151,6 @@ export class Writes<T> {
    * with each batch of deleted keys.
    */
   async clear(start: string, deleted: (keys: readonly string[]) => void): Promise<void> {
-    // Waits for this process's earlier writes to those keys first.
     await this.order.runAfterKeys(start, () => this.clearShards(start, deleted));
   }
 
@@ -185,7 +181,6 @@ export class Writes<T> {
     const hashTags = directory.shards.flatMap(({ slots }) =>
       slots.slice(0, 1).map((slot) => hashTagFor(slot)),
     );
-    // isAvailableFor() checks whether a key's shard allows guarded fills, and so also fences.
     const answers = ['', ...hashTags].map((tag) => fills.isAvailableFor(prefix + guardKeys + tag));
     if ((await Promise.all(answers)).includes(false)) return false;
     // Fence these keys' leases and miss notes too. With shards, their names may start with a NUL
@@ -211,7 +206,6 @@ export class Writes<T> {
     const literal = (text: string) => text.replace(/[\\*?[\]]/g, '\\$&');
     const leases = literal(loadKey(start));
     const own = [
-      // Without a fence, stop running loads by deleting their guards, which start with `guardKeys`.
       ...(isFenced ? [] : [guardKeys]),
       leases,
       ...(directory.isSharded ? [`\0{*}${leases}`] : []),
@@ -231,7 +225,7 @@ export class Writes<T> {
       do {
         const reply = await keyspace.read(['SCAN', cursor, 'MATCH', pattern, 'COUNT', scanCount]);
         const [next, found] = reply as readonly [Reply, readonly Buffer[]];
-        // Keys that contain `sourceKeys` hold a relay's proofs, which `clear` leaves alone.
+        // `clear` leaves a relay's proofs alone.
         const keys = found.filter((key) => !key.includes(sourceKeys) && isOwn(keyspace.keyOf(key)));
         cursor = String(next);
         if (keys.length > 0) await keyspace.delete(keys);

@@ -106,12 +106,7 @@ export function decodeClockResponse(reader: ByteReader): ClockResponse {
 const ailments = [null, 'hung-disk', 'slow-disk', 'pauses', 'wrong-data'] as const;
 const readinesses = ['ready', 'loading', 'behind'] as const;
 
-/**
- * Encodes a node's health. `isStuck` means that it is turning clients away, and `isResting` that it
- * recently gave up leadership. `diskMs` and `worstDiskMs` are the typical and the longest duration
- * of its recent log writes, and `pausedPercent` is how much of the recent time its process was
- * paused.
- */
+/** Encodes a node's health report. */
 export function encodeHealth(health: ReturnType<typeof decodeHealth>): Uint8Array {
   const message = begin('health');
   message.u8(ailments.indexOf(health.ailment));

@@ -218,7 +218,6 @@ export class EntryMemory implements MessageMemory {
 
   private reuse({ bytes, usedBytes, isKept }: Page): void {
     if (isKept) return;
-    // `entryPoisonBytes` is 0 except in tests.
     bytes.fill(poison, 0, Math.min(usedBytes, codecLimits.entryPoisonBytes));
     this.spare.give(bytes);
   }

@@ -48,7 +48,6 @@ export function encodeForwardBatch(head: BatchHead, commands: Uint8Array): Uint8
   const writer = new ByteWriter(1 + batchHead.fixedBytes + (isLong ? 0 : commands.length));
   writer.u8(ApplicationKind.forwardBatch);
   batchHead.put(writer, head);
-  // since(0) returns everything that has been written.
   if (isLong) return [writer.since(0), commands];
   writer.raw(commands);
   return [writer.since(0)];
@@ -56,7 +55,6 @@ export function encodeForwardBatch(head: BatchHead, commands: Uint8Array): Uint8
 
 /** The commands are the rest of the message. */
 export function readBatchHead(reader: ByteReader): BatchHead {
-  // take() reads the fields into the given object, and returns it.
   return batchHead.take(reader, {});
 }
 

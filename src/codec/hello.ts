@@ -7,9 +7,9 @@
  * The layout is: magic u32, protocol version u16, purpose u8, sequence u32, and the fields of
  * PeerHello. The magic and the version must never move, so that a mismatch gives a clear error.
  *
- * To stay readable by older releases, newer fields are appended to the location string, which this
- * file calls `place`: "LAT,LON;name=value;...". Readers ignore unknown names in it, and any bytes
- * after the last field that they know.
+ * To stay readable by older releases, newer fields are appended to the location string:
+ * "LAT,LON;name=value;...". Readers ignore unknown names in it, and any bytes after the last field
+ * that they know.
  *
  * A node that wants to join without a vote says so in that string instead of setting `joining`.
  * Otherwise, an older leader that doesn't understand the request would make it a voter.
@@ -42,14 +42,7 @@ const peerProtocolVersion = 1;
 const purposes: readonly HelloPurpose[] = ['peer', 'snapshot', 'introduction'];
 
 const headBytes = 4 + 2 + 1 + 4;
-/**
- * The fields in the `place` string. `restores` means that the node has the setting `restore-from`,
- * which names a backup from which empty nodes form their cluster. `isFilling` means that it is
- * storing or loading such a restored cluster's first snapshot. `isSpare` marks a non-voting node
- * that can replace a lost member, and `messageKinds` is the newest kind in application.ts that the
- * node knows. `level` is the node's level and `clusterLevel` the cluster's. `isPortClosed` means
- * that its client ports aren't open yet.
- */
+/** The fields that are appended to the location string. */
 type HelloExtensions = Pick<
   PeerHello,
   | 'location'
@@ -80,9 +73,7 @@ const fields = new Layout<
   httpAddress: 'textOrNull',
   zone: 'textOrNull',
   place: 'textOrNull',
-  // How long the node promises not to vote against its leader. Releases after 0.4.0 send 0.
   leaseMs: 'u32',
-  // The log index at which the configuration was committed, or 0 if it isn't known to be committed.
   configurationIndex: 'integer',
   joining: 'flag',
 });
@@ -120,11 +111,7 @@ function encodeExtensions(
   return `${location ?? ''};${numbers}${flags}${memoryOf(hello)}`;
 }
 
-/**
- * Encodes the node's memory limit. `isSet` means that the operator set it, and `ioProcesses` is the
- * number of helper processes that share it. `hardBytes` is the lowest limit among the node's cgroup
- * and its parents, and `heapBytes` is the limit of V8's heap.
- */
+/** Encodes the node's memory limit. */
 function memoryOf({ memory }: HelloExtensions): string {
   if (memory === undefined) return '';
   const { limitBytes, isSet, ioProcesses, hardBytes, heapBytes } = memory;

@@ -56,20 +56,15 @@ const appendBytes = 3 * 8;
 /** The fields after the envelope. */
 const fields: { readonly [K in Rare]: Fields<Own<K>> } = {
   'vote-request': {
-    // `transfer` means that the leader asked for this election.
     preVote: 'flag',
     transfer: 'flag',
     lastLogIndex: 'integer',
     lastLogTerm: 'integer',
   },
   'vote-response': { preVote: 'flag', granted: 'flag', requestTerm: 'integer' },
-  // `token` matches a response to its request.
   'read-index-request': { token: 'integer' },
   'read-index-response': { token: 'integer', index: 'integerOrNone' },
   'timeout-now': {},
-  // These messages are about read leases, which let a node serve reads without asking the leader.
-  // `holder` identifies the requesting process, and `askedMs` is the time on its clock. `logMs` is
-  // the timestamp that the leader would write into an entry now, by which keys expire.
   'lease-request': { holder: 'integer', askedMs: 'integer' },
   'lease-grant': { holder: 'integer', askedMs: 'integer', index: 'integer', logMs: 'integer' },
   'lease-return': { holder: 'integer' },
@@ -190,16 +185,11 @@ function putFields(out: PartWriter, message: Message): void {
     case 'append-response':
       bytes.flag(message.success);
       bytes.integer(message.index);
-      // After a rejection, the hint says where the leader should continue to look for a match.
       bytes.integer(message.hintIndex);
       bytes.integer(message.hintTerm);
       return;
     case 'heartbeat-request':
       bytes.integer(message.leaderCommit);
-      // `leaderCommit` is capped at what this follower's log is known to match, whereas `committed`
-      // is an upper bound on the cluster's commit index, which shows the follower how far it lags.
-      // `round` numbers the heartbeat, and `answered` is the newest round that this follower has
-      // answered.
       bytes.integer(message.committed);
       bytes.integer(message.round);
       bytes.integer(message.answered);

@@ -40,7 +40,6 @@ export function encodeSnapshotStart({ group, term, meta }: SnapshotStart): Uint8
 /** @throws TgError PROTOCOL if the frame is damaged, like all decoders in this file. */
 export function decodeSnapshotStart(bytes: Uint8Array): SnapshotStart {
   const reader = new ByteReader(bytes);
-  // take() decodes the fields into the given object, and returns it.
   const { group, term, ...meta } = start.take(reader, {});
   return { group, term, meta: { ...meta, configuration: takeConfiguration(reader.rest()) } };
 }

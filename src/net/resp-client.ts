@@ -68,7 +68,6 @@ export class RespClient {
     this.ended = new Promise((resolve) => {
       this.onEnd = resolve;
     });
-    // With null instead of a shared read buffer, the socket emits ordinary `data` events.
     this.socket = dial(dialed, null, options.connect);
     this.socket.on('data', (chunk: Buffer) => this.receive(chunk));
     this.socket.on('error', (error) => this.close(error));
@@ -106,7 +105,6 @@ export class RespClient {
   /** Ends the connection after this time, unless the returned function is called before. */
   closeAfter(ms: number, text = `no answer in ${ms} ms`): () => void {
     return this.clock.after(ms, () => {
-      // If a slow DNS lookup is holding up the connection, delayOf() returns a message saying so.
       const delay = this.socket.connecting ? nameLookups.delayOf(this.dialed.host) : null;
       this.close(new Error(delay ?? text));
     });

@@ -225,7 +225,6 @@ export class Listener {
    */
   private noteTls(socket: Socket): void {
     if (isEncrypted(socket)) return;
-    // withoutMapping() turns an address such as ::ffff:192.0.2.1 into plain IPv4.
     this.options.refusals?.refused(tlsAtPlainPort, withoutMapping(socket.remoteAddress ?? ''));
   }
 }

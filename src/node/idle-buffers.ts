@@ -8,11 +8,7 @@ import type { Clock } from '../ports.js';
 import type { RaftCore } from '../raft/raft.js';
 import { nodeLimits } from './limits.js';
 
-/**
- * Returns a function that stops the checks. `core` returns null while the node has no log. Each
- * check calls a buffer's `trim` to drop the memory that it hasn't needed lately, and `shrink` to
- * release the rest if the log hasn't grown.
- */
+/** Returns a function that stops the checks. `core` returns null while the node has no log. */
 export function releaseIdleBuffers(
   clock: Pick<Clock, 'every'>,
   core: () => Pick<RaftCore, 'lastLogIndex' | 'shrinkWindow'> | null,

@@ -59,7 +59,6 @@ export class LogOpener {
   constructor(private readonly options: LogOpenerOptions) {
     const { config, directory } = options;
     const { incarnation } = directory.identity;
-    // `restores` is true if this node was started with a backup to restore.
     const self = { id: config.id, incarnation, restores: hasRestoreFrom(config) };
     this.formation = new Formation(self, config.initialCluster);
     this.restorer = new Restorer(options);
@@ -86,7 +85,6 @@ export class LogOpener {
       // This is a restored cluster's first snapshot. Store its term, and derive the ID from it.
       await logStore.write(firstTerm(snapshot));
       await directory.setClusterId(restoredIdOf(snapshot));
-      // Reload the log to pick up that term. The argument limits how much of it stays in memory.
       recovered = { ...recovered, log: await logStore.load(nodeLimits.logWindowBytesMax) };
     }
     await this.moveSnapshot(recovered.machine.level);
@@ -172,11 +170,7 @@ export class LogOpener {
     await this.forming;
   }
 
-  /**
-   * Acts on the decision of how to get a cluster. `wait` means that initial members are missing,
-   * and `expect` that a peer already has a cluster and this node must wait for its data. `restore`
-   * and `bootstrap` create a cluster with or without a backup, and `adopt` joins an existing one.
-   */
+  /** Acts on the decision of how to get a cluster. */
   private form(verdict: FormationVerdict): void {
     const { config, isStopped } = this.options;
     if (this.forming !== null || isStopped()) return;

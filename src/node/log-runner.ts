@@ -56,13 +56,11 @@ export interface LogRunnerOptions
   readonly snapshotStore: SnapshotStore;
   readonly transport: Transport & { refreshHello(): void };
   readonly logClock: LogClock;
-  /** Finds the log's time after this process starts, and starts `logClock` from it. */
   readonly clockStarter: ClockStarter;
   /**
    * Returns the Unix time in ms according to the cluster's wall clocks, or null if it is unknown.
    */
   readonly wallMs: () => number | null;
-  /** Decides on automatic membership changes, such as promoting a learner that has caught up. */
   readonly reconciler: MemberReconciler;
   readonly spares: Pick<Spares, 'reconcile'>;
   readonly level: ClusterLevel;
@@ -98,24 +96,19 @@ export class LogRunner {
   readonly installer: SnapshotInstaller;
   readonly verifier: Verifier;
   private readonly snapshotter: Snapshotter;
-  /** Reads the snapshot and the log in the background, to find damaged files. */
   private readonly scrubber: Scrubber;
   private readonly undo: UndoKeeper;
   private readonly slowEntries: SlowEntries;
   private readonly pulse: Pulse;
-  /** Logs a new offset between the wall clock and the log's time when the old one is wrong. */
   private readonly correction: WallCorrection;
   private readonly touches: Touches;
   private readonly recorder: LeadershipRecorder;
-  /** Transfers leadership away from this node if it is unhealthy. */
   private readonly stepAside: StepAside;
   private readonly backlogHandOver: BacklogHandOver;
   private readonly busyFollowers: BusyFollowers;
-  /** Logs how much data the voters' memory can hold. */
   private readonly capacity: CapacityRecorder;
   /** Null unless the log begins with the first snapshot of a restored cluster. */
   private readonly firstSnapshot: FirstSnapshotSender | null;
-  /** Records when each entry arrived at this node, which shows how old its stamp is. */
   private readonly arrivals = new Arrivals();
   private ticks = 0;
   /** True once this node has proposed a new cluster's first settings. */
@@ -126,8 +119,7 @@ export class LogRunner {
     const { recovered, parts, clock, logClock, logStore, transport, groupId } = options;
     const { state, consensus, queue } = parts;
     const { log } = recovered;
-    // Entries up to `replayThrough` were on disk at startup. The node counts as loading until it
-    // has applied the committed ones, up to `loadedThrough`.
+    // The node counts as loading until it has applied the committed entries that were on disk.
     const replayThrough = log.beforeIndex + log.entries.length;
     const loadedThrough = Math.min(log.hardState.commit, replayThrough);
     const { arrivals } = this;
@@ -143,7 +135,6 @@ export class LogRunner {
       applier: this.makeApplier(replayThrough, loadedThrough),
       arrivals,
       configuration: log.snapshot?.configuration ?? emptyConfiguration,
-      // The lowest index that a new read must wait for, so that it can't see an expired key.
       readFloor: () => parts.readTime.floor(),
       wake: options.wake,
       onRole: (change) => this.roleChanged(change),
@@ -176,8 +167,7 @@ export class LogRunner {
     });
     this.announceLevels(replayThrough);
     parts.sharedSettings.onSettings(() => options.level.settingsChanged(state.machine));
-    // `lost` counts the writes that were answered with UNCERTAIN, per term. The previous process's
-    // counts are gone, so they are only complete for terms after the stored one.
+    // The previous process's counts are gone, so they are only complete for later terms.
     parts.lost.afterTerm = log.hardState.term;
     this.recorder = this.makeRecorder();
     parts.snapshotter = this.snapshotter;
@@ -221,17 +211,14 @@ export class LogRunner {
       snapshotStore: options.snapshotStore,
       undo: this.undo,
       space: options.parts.health.space,
-      // This is the time spent on entries that were slow for their size, such as scripts.
       slowMs: () => this.slowEntries.totalMs,
       transport,
       clock,
       openView: () => state.machine.openSnapshot(),
       stateBytes: () => state.machine.keyspace.usedBytes,
       keyspace: () => state.machine.keyspace,
-      // The most memory that a snapshot's copy-on-write view may use.
       cowBytesMax: () => memory.cowBytesMax,
       level: () => state.machine.level,
-      // This counts the writes that have changed a key since the process started.
       changes: () => state.changingWrites,
       thresholdBytes: options.snapshotThresholdBytes,
       loadedBytes: recovered.snapshotBytes,
@@ -339,7 +326,6 @@ export class LogRunner {
     if (!this.driver.core.peersMayBeBusy) sharedSettings.changes.tick();
     // Retry the followers' batches that had to wait.
     received.resume();
-    // `lags` means that the applied state may be more than an election timeout old.
     proposer.tick(parts.lags || this.driver.core.peersMayBeBusy);
     this.writeFirstSettings();
     this.ticks++;
@@ -378,7 +364,6 @@ export class LogRunner {
   private releaseEntries(): void {
     const { parts, logStore, clock } = this.options;
     const { firstIndexInMemory, lastApplied } = this.driver.core;
-    // The store no longer refers to the memory of entries up to `copiedThrough`.
     const through = Math.min(firstIndexInMemory - 1, lastApplied, logStore.copiedThrough);
     if (this.isReleasing || !parts.entryMemory.canRelease(through)) return;
     this.isReleasing = true;
@@ -516,7 +501,6 @@ export class LogRunner {
       });
     // The level is logged directly after the settings, before any client's write is accepted
     // (operations/admission.ts).
-    // `lowest` is the highest level that all members support.
     parts.consensus.raiseLevel(level.lowest);
   }
 

@@ -5,10 +5,7 @@ import type { NodeId, PeerStatus, RaftStatus } from '../raft/types.js';
 import { votesOf } from './shared-settings/leadership-recorder.js';
 import { tickMs } from './time/ticker.js';
 
-/**
- * `behindMs` is the maximum age of the applied state, or Infinity if it is not known. In the
- * result, `heard` says which leader this node last heard from, and how long ago.
- */
+/** `behindMs` is the maximum age of the applied state, or Infinity if it is not known. */
 export function memberStatusOf(
   status: RaftStatus,
   behindMs: number,
@@ -49,7 +46,6 @@ function followerOf(
   peer: PeerStatus,
   roundTrips: ReadonlyMap<NodeId, number>,
 ): Follower {
-  // `entryBytes` is the average size of an entry, so `lacksBytes` is an estimate.
   const lacksEntries = lastLogIndex - peer.matchIndex;
   return {
     node: peer.id,

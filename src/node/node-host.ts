@@ -73,7 +73,6 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
   private readonly clock: Clock;
   private readonly wallClocks: WallClocks;
   private readonly logClock: LogClock;
-  /** Finds the log's time after a start, by asking the peers for their clocks. */
   private readonly clockStarter: ClockStarter;
   private readonly directory: NodeAdapters['directory'];
   private readonly transport: NodeAdapters['transport'];
@@ -112,7 +111,6 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     this.directory = directory;
     this.transport = adapters.transport;
     this.loadBackup = adapters.loadBackup;
-    // `hardBytes` is the memory that the container or the machine really allows this node.
     this.realLimit = new RealLimit(adapters.detectedMemory.hardBytes, settings, hooks.logger);
     this.wallClocks = new WallClocks(this.clockOptions());
     this.logClock = this.makeLogClock();
@@ -125,10 +123,8 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     const clusterId = () => directory.identity.clusterId;
     this.reconciler = new MemberReconciler({
       self: id,
-      // `known` is this node's address in the member list. Returning null leaves it unchanged.
       ownAddress: (known) =>
         isConfiguredAddress(config, known) ? null : formatHostPort(peerAdvertise),
-      // introduce() exchanges hellos with an address, to find out which node is listening there.
       moved: new MovedMembers({ introduce: (address) => this.transport.introduce(address), clock }),
       wasReplaced: (peer) => this.spares.wasReplaced(peer),
       storing: this.storing,
@@ -152,7 +148,6 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       clock,
       logger: hooks.logger,
       peerRpc: this.peerRpc,
-      // The peer has reported that its process keeps being paused.
       isPausing: (peer) => this.parts.health.of(peer).ailment === 'pauses',
       peers: () => this.peerManager.peers().flatMap((peer) => (peer.id === id ? [] : [peer.id])),
       send: sendApplication,
@@ -193,7 +188,6 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       sendApplication,
       readFreeBytes: () => this.directory.freeBytes(),
       plainTextPeers: () => this.transport.plainTextPeers ?? 0,
-      // The peers that were only accepted because of `second-cluster-secret`.
       secondSecretPeers: () => this.transport.secondSecretPeers ?? [],
       clockAheadMs: () => this.wallClocks.aheadMs,
     });
@@ -271,9 +265,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     return new Ticker({
       clock: this.clock,
       tick: () => this.tick(),
-      // Returns the number of ticks until one has work to do.
       nextWork: () => this.runner?.nextWork() ?? 1,
-      // Reports the ticks that were missed because the process was paused or busy.
       paused: (ticks) => this.driver?.act((core) => core.paused(ticks)),
     });
   }
@@ -315,8 +307,6 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       const nowMs = this.wallClocks.nowMs(elapsedMs);
       return nowMs === null ? null : nowMs - keyspace().wallAheadMs;
     };
-    // The log's time gradually drifts toward the wall clock, but only while their difference is
-    // within clockSlewMaxMs(). A larger difference is corrected with a log entry instead.
     return new LogClock(this.clock, wallMs, () => clockSlewMaxMs(keyspace().level));
   }
 
@@ -402,7 +392,6 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     const { clock, hooks, server } = this;
     const { memory, state } = this.parts;
     const { logger, heap = null } = hooks;
-    // The size of data that is derived from the keys, such as search indexes.
     const derivedBytes = () => server.derivedBytes();
     const { entryMemory } = this.parts;
     return new Governor({ clock, logger, memory, entryMemory, state, heap, derivedBytes });
@@ -582,7 +571,6 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
         settings.get('read-consistency') === 'local' || settings.get('replica-reads') === 'local',
       firstSettings: () => clusterSettings(config),
       onConfiguration: (configuration, index) => {
-        // The result is false for a configuration that is older than the known one.
         if (this.peerManager.committed(configuration, index)) this.configured();
       },
       onRole: (change) => roleLog.changed(change, this.runner!.driver),

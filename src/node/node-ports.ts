@@ -76,12 +76,7 @@ export interface NodeAdapters<Server extends ClientServer = ClientServer> {
   readonly level: number;
   /** Peers of a lower level are refused. */
   readonly oldestPeer: Release;
-  /**
-   * The data directory. A 0.4.0 process may have left a file there with a promise not to vote
-   * against its leader. `leasePromiseMs` returns that promise's duration, and `endLeasePromise`
-   * deletes the file. `recordLeader` notes that the node has a leader now, and `lastLeaderMs`
-   * returns when the previous process last did so.
-   */
+  /** The node's data directory. */
   readonly directory: Pick<
     DataDirectory,
     | 'identity'
@@ -103,10 +98,7 @@ export interface NodeAdapters<Server extends ClientServer = ClientServer> {
     refreshHello(): void;
     /** The number of connected peers without TLS. Absent if the network is simulated. */
     readonly plainTextPeers?: number;
-    /**
-     * The IDs of the peers that use `second-cluster-secret`, the additional secret that this node
-     * accepts during a rotation. Absent if the network is simulated.
-     */
+    /** The peers that use `second-cluster-secret`. Absent if the network is simulated. */
     readonly secondSecretPeers?: readonly string[];
     /** Connects to an address and returns the hello of the node there. */
     introduce(address: string): Promise<PeerHello>;

@@ -30,10 +30,8 @@ export interface PeerEventsOptions {
   readonly broadcast: Broadcast;
   readonly peerRpc: RpcEndpoint;
   readonly wallClocks: WallClocks;
-  /** Finds the log's time after a start, by asking the peers for their clocks. */
   readonly clockStarter: ClockStarter;
   readonly health: Health;
-  /** Tells waiting components to check their conditions again. */
   readonly signal: ChangeSignal;
   readonly server: Pick<ClientServer, 'deliver' | 'isPortClosed'>;
   /** Returns null until the node has a log. */
@@ -55,10 +53,6 @@ export class PeerEvents implements TransportHandler {
     return this.options.entryMemory;
   }
 
-  /**
-   * `isFilling` tells peers that this node is storing or loading a restored cluster's first
-   * snapshot, and `isPortClosed` that its client ports aren't open yet.
-   */
   hello(): PeerHello {
     const { peerManager, opener, server } = this.options;
     return {
@@ -125,7 +119,6 @@ export class PeerEvents implements TransportHandler {
     switch (kind) {
       case ApplicationKind.publish:
         return server.deliver(from, broadcast.decode(reader));
-      // The peer reports which channels have subscribers there.
       case ApplicationKind.listeners:
         return broadcast.exchange.received(from, reader);
       case ApplicationKind.rpcRequest:

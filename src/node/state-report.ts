@@ -45,22 +45,14 @@ export interface StateReportOptions {
   readonly self: NodeId;
   readonly clusterId: () => string | null;
   readonly clock: Clock;
-  /** `freshAtMs` is the latest time at which the applied state is known to have been up to date. */
   readonly freshness: Pick<Freshness, 'freshAtMs'>;
-  /** `heldMs` is how long the current or last leadership transfer paused clients. */
   readonly holds: Pick<Holds, 'heldMs'>;
-  /**
-   * Counts the writes whose outcome became unknown when a leader was lost. `afterTerm` is the term
-   * in which this process started, and the counts are only complete for later terms.
-   */
   readonly lost: UncertainCounts;
-  /** `lostAtMs` is the Unix time at which this node last had a leader before the current one. */
   readonly lastLeader: Pick<LastLeader, 'lostAtMs'>;
   readonly state: AppliedState;
   readonly consensus: Consensus;
   readonly level: ClusterLevel;
   readonly view: Pick<ClusterView, 'emptiedMajority' | 'ownHttpAddress' | 'peerHttpAddresses'>;
-  /** Keeps facts about entries that the log itself doesn't record. */
   readonly logWatch: LogWatch;
   readonly memory: MemoryReport;
   readonly leases: () => LeaseReport;
@@ -70,10 +62,7 @@ export interface StateReportOptions {
   readonly snapshotter: () => Snapshotter | null;
   /** Returns the number of connected peers without TLS. */
   readonly plainTextPeers: () => number;
-  /**
-   * Returns the connected peers that authenticated with `second-cluster-secret`, which a node also
-   * accepts while `cluster-secret` is being rotated.
-   */
+  /** Returns the connected peers that authenticated with `second-cluster-secret`. */
   readonly secondSecretPeers: () => readonly NodeId[];
   /** Returns how far this node's wall clock is ahead of most other nodes' clocks. */
   readonly clockAheadMs: () => number;
@@ -165,12 +154,6 @@ export class StateReport implements GroupReport {
     return consensus.core === null ? null : logWatch;
   }
 
-  /**
-   * `unfreedBytes` counts deleted values that haven't been freed yet, and `untouchedBytes` is
-   * buffer capacity that has no physical memory yet. Protected keys are never evicted. Members are
-   * hash fields, and `activelyExpired` counts keys that expired in the background rather than in a
-   * command.
-   */
   keyspaceInfo(): KeyspaceInfo {
     const { machine } = this.options.state;
     const { keyspace } = machine;
@@ -219,9 +202,6 @@ export class StateReport implements GroupReport {
     this.options.state.machine.resetHitCounts();
   }
 
-  /**
-   * Reports on TGCACHE ONCE, whose sessions store replies so that a retried write only runs once.
-   */
   onceInfo(): OnceInfo {
     const { count: sessions, bytes } = this.options.state.machine.sessions;
     return { sessions, bytes };
@@ -317,7 +297,7 @@ const states: Readonly<Record<Role, string>> = {
 
 const withoutLog = { term: 0, commitIndex: 0, lastApplied: 0, lastLogIndex: 0, snapshotIndex: 0 };
 
-/** Returns the databases that contain keys. `timedValues` counts hashes with expiring fields. */
+/** Returns the databases that contain keys. */
 function databasesOf(keyspace: Keyspace): DatabaseInfo[] {
   const found: DatabaseInfo[] = [];
   for (let database = 0; database < DATABASES_MAX; database++) {

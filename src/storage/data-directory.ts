@@ -85,7 +85,6 @@ async function lock(
   const [logDirectory, snapshotDirectory] = databaseDirectories(dir);
   // Take the database's lock first, so that nothing is written while another process is using the
   // directory.
-  // The second argument says whether the database may be created.
   const log = await LevelDb.open(logDirectory, isNew, onChecked);
   let snapshots: LevelDb | null = null;
   try {
@@ -133,8 +132,6 @@ export class DataDirectory {
     await mkdir(dir, { recursive: true, mode: 0o700 }).catch((error: unknown) => {
       throw writeFailed(dir, error);
     });
-    // Remove other users' access. A restore or recovery leaves a root-owned directory alone if
-    // others can write to it, because the node may run as one of them.
     const isPrivate = await makePrivate(dir, options.rebuilds);
     if (options.rebuilds !== true) await refuseUnfinished(dir);
     for (const directoryPath of databaseDirectories(dir))
@@ -212,11 +209,7 @@ export class DataDirectory {
     return LevelDbSnapshotStore.open(this.opened.snapshots, group, this.fsync, this.layout);
   }
 
-  /**
-   * Reads the `trust` file, unless it is from another incarnation, as it is after a recovery. It
-   * holds the index and sender of the last snapshot that this node received, and the index of the
-   * last consistency check that it failed.
-   */
+  /** Reads the `trust` file, unless it is from another incarnation, as it is after a recovery. */
   async readTrust(): Promise<Trust> {
     const fields = await readSealedFile(path.join(this.dir, 'trust'));
     const isOwn = fields?.[0] === this.identity.incarnation;

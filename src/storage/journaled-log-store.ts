@@ -52,13 +52,11 @@ export class JournaledLogStore implements LogStore {
   private waiting: Promise<void> = Promise.resolve();
   private waitingCount = 0;
   private lastAppend: Promise<void> = Promise.resolve();
-  /** True with the `leveldb` layout, where the journal is only a buffer in front of LevelDB. */
   private readonly isBuffer: boolean;
   /** False until accept() has finished. A log that is only inspected isn't modified. */
   private isAccepted = false;
   /** True if entries may move to LevelDB in unsynced batches, followed by one flush. */
   private mayFlush = false;
-  /** The disk space that the rest of the node may need, which the journal mustn't borrow. */
   private reservedBytes = 0;
   private spaceBlocked: (through: LogIndex) => void = () => {};
   /** The most recent background deletion of compacted entries. */
@@ -119,7 +117,7 @@ export class JournaledLogStore implements LogStore {
     await this.options.database.endTrial();
     await this.options.identity.saveLayout();
     // The previous process may have left the journal file extended beyond its normal length. Keep
-    // it that long if the records that we still need (`keptBytes`) don't fit in the normal ring.
+    // it that long if the records that we still need don't fit in the normal ring.
     this.journal!.size.holdBacklog(this.journal!.keptBytes);
     await this.journal!.size.accept();
     await this.log.removeAfterGap();
@@ -149,17 +147,14 @@ export class JournaledLogStore implements LogStore {
     return this.mover?.backlog ?? null;
   }
 
-  /** The slow entry that the previous process was applying when it died, or 0. */
   get applying(): LogIndex {
     return this.options.durableIndex.applying;
   }
 
-  /** Records that an entry that may take long is being applied. Pass 0 when it is done. */
   recordApplying(index: LogIndex): void {
     this.options.durableIndex.recordApplying(index);
   }
 
-  /** The index up to which the store no longer refers to the entries' memory. */
   get copiedThrough(): LogIndex {
     return this.mover!.copiedThrough;
   }
@@ -354,7 +349,6 @@ export class JournaledLogStore implements LogStore {
       fsync: this.options.fsync,
       storedThrough: () => this.log.lastFlushed,
     };
-    // `true` leaves the file's length as it is until accept().
     this.journal = await Journal.open(options, true);
     this.mover = new JournalMover({
       journal: this.journal,
@@ -391,7 +385,6 @@ export class JournaledLogStore implements LogStore {
     const { durableIndex } = this.options;
     const end = this.journal!.last ?? this.log.last;
     if (end === 0) await this.log.addMissingHardState();
-    // writeMarks() stores the new list of generations in a synced batch of its own.
     await this.beginGeneration(end, this.outline!.termsWith(end, []), (named) =>
       this.log.writeMarks(named),
     );

@@ -67,7 +67,6 @@ export async function beginRebuild(
   });
   // A restore deletes the old state first and can reuse its space. A recovery deletes it last.
   await refuseFullDisk(dir, stateBytes + spareBytes - (by === 'restore' ? await ownBytes(dir) : 0));
-  // `true` syncs the marker to the disk.
   await writeSealedFile(markerPath(dir), [by, members], true);
 }
 

@@ -23,7 +23,6 @@ export class SpoolFile implements SnapshotSpool {
   }
 
   async *read(): AsyncGenerator<Uint8Array> {
-    // `true` reuses the buffers, so each chunk is only valid until the next one is requested.
     for await (const chunk of readSnapshotFile(this.file, encodeTable(this.table), true)) {
       if (chunk === null) throw new Error(`${this.file} is damaged: check the disk`);
       yield chunk;

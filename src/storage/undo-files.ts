@@ -17,12 +17,6 @@ import { writeBackupFile } from './backup-file.js';
 import { BackupReader, encodePart } from './backup-format.js';
 import { exists, freeBytes, syncDirectory } from './files.js';
 
-/**
- * `lostKeys` is the most keys that one of the entries removed. `replaced` is set if the copy was
- * made because another node's snapshot replaced this node's differing state, and gives the reason.
- * That is `outvoted` if a consistency check found this node's state wrong, and `disputed` if it
- * couldn't tell which node was right.
- */
 function nameOf({ from, through, lostKeys, replaced }: UndoSpan): string {
   const numbers = [from.index, through.index, from.unixMs, through.unixMs, lostKeys].join('-');
   return replaced === undefined ? numbers : `${numbers}.${replaced}`;
@@ -112,7 +106,7 @@ export async function openUndo(store: UndoStore, span: UndoSpan) {
     wallAheadMs,
     async *entries(): AsyncGenerator<readonly Entry[]> {
       for (let part = await reader.part(); part.length > 0; part = await reader.part()) {
-        // `false` skips the entry's checksum, because the part's checksum covers the same bytes.
+        // The part's checksum covers the same bytes as the entry's.
         yield [decodeEntry(part, false)];
       }
     },

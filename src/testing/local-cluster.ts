@@ -46,7 +46,6 @@ export class LocalCluster implements AsyncDisposable {
   private async flushShard(shard: string): Promise<void> {
     const answer = await this.until('an answer to FLUSHALL', async () => {
       for (const node of this.active(shard)) {
-        // ask() sends the command over HTTP, and resolves to null if the node doesn't answer.
         const response = await node.ask('/', this.password, ['FLUSHALL']);
         if (response !== null && response.status < 500) return response;
       }

@@ -97,7 +97,6 @@ async function launch(nodes: number, shards: number, options: LocalOptions) {
   const ports = await freePorts(count * portsPerNode);
   const dir = mkdtempSync(path.join(tmpdir(), 'tgcache-local-'));
   const keeper = spawnKeeper(nodeJs, dir);
-  // Tells the keeper which processes to stop. A negative ID means that the process has exited.
   const reportProcess = (pid: number): void => void keeper.stdin!.write(`${pid}\n`);
   const names = Array.from({ length: count }, (_, at) => `n${at + 1}`);
   const portOf = (at: number, kind: number): number => ports[at * portsPerNode + kind]!;

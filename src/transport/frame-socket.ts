@@ -67,8 +67,7 @@ export class FrameSocket {
     this.#reader = new FrameReader({
       frameBytesMax: helloBytesMax,
       messageBytesMax: helloBytesMax,
-      // Returns the payload size that its first bytes (`begin`) announce, or 0 if it isn't known.
-      // Raft messages that start with one large entry reveal their size this way.
+      // Raft messages that start with one large entry reveal their size in their first bytes.
       announced: (type, begin) =>
         type === frameType.messages || type === frameType.bulk ? announcedBytes(begin) : 0,
       memoryFor: (type, bytes, isWhole) => this.#memoryFor(type, bytes, isWhole),
@@ -169,7 +168,6 @@ export class FrameSocket {
   #sendCollected(): void {
     const parts = this.#collected;
     if (parts.length === 0) return;
-    // This sends as much as the kernel accepts, or nothing with TLS or behind queued bytes.
     const sent = writeNow(this.#socket, parts);
     const isAll = sent === this.#collectedBytes;
     this.#bytesSentNow += sent;

@@ -64,10 +64,7 @@ export interface PeerConnectionOptions {
    * string admits peers without a proof.
    */
   readonly secrets: readonly string[];
-  /**
-   * Checks the certificates of peers. Null if all connections are plain text. `shouldRetry` decides
-   * whether to redial with TLS after reaching a peer in plain text.
-   */
+  /** Checks the certificates of peers. Null if all connections are plain text. */
   readonly tls: Pick<PeerTls, 'refusalOf' | 'shouldRetry'> | null;
   readonly events: PeerConnectionEvents;
 }
@@ -148,10 +145,7 @@ export class PeerConnection {
     return isEncrypted(this.#options.socket);
   }
 
-  /**
-   * Whether the peer was accepted only because of `second-cluster-secret`, which a node also
-   * accepts while the cluster secret is being rotated.
-   */
+  /** Whether the peer was accepted only because of `second-cluster-secret`. */
   get usesSecondSecret(): boolean {
     const hasOwn = this.#options.secrets[0] !== '';
     return this.#proof?.proven ? !hasOwn || this.#proof.isBySecondSecret : hasOwn;
@@ -215,13 +209,11 @@ export class PeerConnection {
     const proof = this.#proof;
     if (proof === null) return this.frames.refuse(hasNoSecret);
     if (this.dialed) {
-      // The result is this node's proof, or null if the acceptor doesn't know the secret.
       const own = proof.conclude(payload);
       if (own === null) return this.frames.refuse(otherSecret);
       this.frames.write(frameType.proof, [own]);
       this.#sayHello();
     } else {
-      // The result is this node's nonce and proof, or null if the challenge is malformed.
       const answer = proof.answer(payload);
       if (answer === null) return this.frames.refuse(otherSecret);
       this.frames.write(frameType.challenge, answer);

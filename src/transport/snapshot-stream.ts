@@ -95,7 +95,6 @@ export class SnapshotSender {
     let chunks = 0;
     let bytes = 0;
     let checksum = 0;
-    // writeSlowly() waits for the socket to drain after each frame.
     await frames.writeSlowly(frameType.snapshotStart, encodeSnapshotStart(this.#start));
     for await (const chunk of this.#chunks) {
       if (this.#settled) return;
@@ -123,10 +122,6 @@ export class SnapshotSender {
 export interface SnapshotReceiverOptions {
   readonly from: NodeId;
   readonly handler: TransportHandler;
-  /**
-   * Allows only one snapshot per group to be installed at a time. A snapshot from a later term
-   * aborts the running installation, and any other is refused.
-   */
   readonly gate: SnapshotGate;
   readonly clock: Clock;
   readonly idleMs: number;

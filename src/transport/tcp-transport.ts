@@ -104,12 +104,8 @@ export class TcpTransport implements Transport {
   readonly #established = new WeakSet<PeerConnection>();
   readonly #refusals: RefusalLog;
   readonly #receivers = new Map<PeerConnection, SnapshotReceiver>();
-  /** Allows only one snapshot per group to be installed at a time. */
   readonly #gate = new SnapshotGate();
-  /**
-   * The buffer into which all peers' data is read. Frames copy what they keep. `pass` delivers one
-   * read, and promptly() runs the resulting work immediately unless other work is waiting.
-   */
+  /** The buffer into which all peers' data is read. Frames copy what they keep. */
   readonly #buffer = new ReadBuffer(peerReadBytes, (pass) => this.#settings.clock.promptly(pass));
   readonly #peerEvents: PeerConnectionEvents;
   #handler: TransportHandler | null = null;
@@ -149,10 +145,7 @@ export class TcpTransport implements Transport {
     return [...this.#peers.values()].filter((peer) => peer.usesPlainText).length;
   }
 
-  /**
-   * The connected peers that were only accepted because of `second-cluster-secret`, the additional
-   * secret that this node accepts while the cluster's secret is being changed.
-   */
+  /** The connected peers that were only accepted because of `second-cluster-secret`. */
   get secondSecretPeers(): readonly NodeId[] {
     return [...this.#peers].flatMap(([id, peer]) => (peer.usesSecondSecret ? [id] : [])).sort();
   }
@@ -347,7 +340,6 @@ export class TcpTransport implements Transport {
   #setLink(peer: PeerState, link: PeerLink | null): void {
     peer.setLink(link);
     if (this.#handler !== null) link?.dial();
-    // An idle peer has neither a link nor a connection.
     if (peer.idle) this.#peers.delete(peer.id);
   }
 

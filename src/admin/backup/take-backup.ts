@@ -7,14 +7,12 @@ import type { BackupSource } from './backup-source.js';
 import { progress, readCluster } from './read-cluster.js';
 
 export function takeBackup(nodes: NodeFinder, output: Output, operator: Operator): Promise<void> {
-  // The copy can only be retried if the output can start over, as a file can but a pipe can't.
   return readCluster(nodes, operator, output.canRepeat, (source) => copy(source, output, operator));
 }
 
 async function copy(source: BackupSource, output: Output, { say }: Operator): Promise<void> {
   const { index, bytes } = (await writeChecked(source, output, say)).head;
   say(`Saved backup to ${output.name} (${sizeText(bytes)}, log index ${index})`);
-  // Tell the cluster that the backup is stored, so that it can report its latest backup's age.
   await source.done().catch((error: Error) => {
     say(`The backup is complete, but the cluster could not record its time: ${error.message}`);
   });

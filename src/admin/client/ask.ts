@@ -51,7 +51,6 @@ export async function converse(options: AskOptions): Promise<Conversation> {
   const before = extraTimeMs === 0 ? [] : [['PING'], ...auth];
   const commands = [...before, ...options.commands];
   const session = new RespSession(address, tls);
-  // The 1 is the number of commands in the buffer.
   const sent = commands.map((command) => session.send(encodeCommand(command), 1));
   // Avoid unhandled rejections. If the connection closes, the loop throws the first error.
   void Promise.allSettled(sent);
@@ -64,7 +63,6 @@ export async function converse(options: AskOptions): Promise<Conversation> {
       cancel();
       cancel = session.closeAfter(timeoutMs + extraTimeMs);
     }
-    // leave() stops sending, and resolves once the connection is closed.
     if (options.awaitsClose) await session.leave();
     return { replies: answersIn(replies, before.length), requiresPassword: isLocked(replies[0]) };
   } catch (error) {

@@ -16,11 +16,7 @@ export interface LeaderRequest extends Nodes {
   readonly command: readonly string[];
   /** How long to keep retrying. */
   readonly withinMs: number;
-  /**
-   * Extra time for a slow command's reply, which is passed on to ask(). If this is set, a PING is
-   * sent first, and the timeout is only extended once the node has answered it. That way, a dead
-   * node doesn't get the extra time.
-   */
+  /** Extra time for a slow command's reply (see `AskOptions`). */
   readonly extraTimeMs?: number;
 }
 
@@ -102,7 +98,6 @@ export function failure(error: Error, { isGuess }: NodeFinder): CommandError {
   return new CommandError(text + hintFor(error, isGuess), 1, { cause: error });
 }
 
-/** `isGuess` is true if the operator gave no address, so the default one was tried. */
 function hintFor(error: Error, isGuess: boolean): string {
   if (error instanceof Unreachable && error.message.endsWith('closed')) {
     return '; check that this is the client port';

@@ -47,7 +47,6 @@ export class RespSession extends RespClient {
   /** Stops sending, and resolves when the connection is closed. The caller must limit the time. */
   async leave(): Promise<void> {
     this.socket.end();
-    // `ended` resolves when the connection has closed.
     await this.ended;
   }
 

@@ -15,7 +15,6 @@ export async function askProgress(
   const signal = AbortSignal.timeout(timeoutMs);
   // HTTP may use plain text even if the client port uses TLS.
   for (const options of tls ? [tls, null] : [null]) {
-    // This opens a TLS or plain socket. `null` means that it has no custom read buffer.
     const createConnection = () => dial(http, null, connectOf(options));
     const header = await new Promise<string | null>((resolve) => {
       get({ ...http, path: '/readyz', signal, createConnection }, (response) => {

@@ -12,9 +12,9 @@ export function findingsIn(nodes: readonly NodeStatus[]): Finding[] {
   const isBlind = nodes.every(({ term }) => term === null);
   const seen = nodes.flatMap((node) => findingsAbout(node, isBlind));
   const leadership = leadershipIn(nodes);
-  // mergeFindings() adds a `no-leader` finding if `mayHaveLeader` is false. In the state
-  // `unreachable`, the nodes that responded have no leader, but the silent ones may have elected
-  // one behind a network partition. So the finding is added, and reworded below to say so.
+  // In the state `unreachable`, the nodes that responded have no leader, but the silent ones may
+  // have elected one behind a network partition. So a `no-leader` finding is added, and reworded
+  // below to say so.
   const mayHaveLeader = leadership.state === 'elected' || leadership.state === 'unknown';
   const merged = mergeFindings([...reported, ...seen], mayHaveLeader);
   if (leadership.state !== 'unreachable') return merged;
@@ -40,7 +40,6 @@ function findingsAbout(status: NodeStatus, isBlind: boolean): Finding[] {
     return [{ ...finding('unreachable', node, cause), remedy }];
   }
   const isLost = role === 'down' || role === 'paused' || role === 'no answer';
-  // Null means that we don't know how long the node has been unreachable.
   return isLost ? [unreachable(node, null)] : [];
 }
 

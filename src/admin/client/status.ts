@@ -32,8 +32,8 @@ export type NodeRole = 'leader' | 'follower' | 'candidate' | 'learner' | 'spare'
 /**
  * `refused` means that the node answers but refuses the request, for example because of a password,
  * a permission or too many clients. `removed` means that it is down and no longer a member of the
- * cluster, and `replaced` that a spare has taken its place until it returns. A `starting` node
- * hasn't opened its client port yet. An `unjoined` member was added but has never connected.
+ * cluster, and `replaced` that a spare stands in for it until it returns. A `starting` node hasn't
+ * opened its client port yet. An `unjoined` member was added but has never connected.
  */
 export type UnknownRole =
   | 'down'

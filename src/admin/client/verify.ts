@@ -22,7 +22,6 @@ export async function verifyCluster(
   { addresses, ...login }: Nodes,
   clears = false,
 ): Promise<NodeResult[]> {
-  // Ask a healthy follower if there is one.
   const [address] = await rankedNodes(addresses, login, followersFirst);
   const commands = [['TGCACHE', 'VERIFY', ...(clears ? ['CLEAR'] : [])]];
   const request = {

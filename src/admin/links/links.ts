@@ -171,6 +171,5 @@ async function ask(nodes: NodeFinder, words: readonly string[]): Promise<string>
   const asked = leaderRequest(nodes, ['LINK', ...words]);
   const reply = await askLeader(extraTimeMs === undefined ? asked : { ...asked, extraTimeMs });
   if (!(reply instanceof Error)) return String(reply);
-  // asTyped() replaces the command's keywords in the error with the matching command-line flags.
   throw failure(reply instanceof Unreachable ? reply : new Error(asTyped(reply.message)), nodes);
 }

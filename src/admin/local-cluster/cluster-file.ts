@@ -87,7 +87,6 @@ export function readClusterFile(dir: string): ClusterFile | null {
 export function clusterIn(dir: string): ClusterFile {
   const cluster = readClusterFile(dir);
   if (cluster !== null) return cluster;
-  // If `dir` holds several shards, this throws an error that asks the operator to choose one.
   refuseShards(dir);
   throw new CommandError(
     `${dir} contains no cluster; to start one: ${clusterCommand(dir, 'start')}`,

@@ -22,11 +22,9 @@ export function tlsFileIn(dir: string, name: string): string {
 export async function prepareCertificates(dir: string, places: readonly NodeName[]) {
   // Load this lazily, because most commands don't need it.
   const { updateCertificates } = await import('../certificates/certificate-files.js');
-  // Only the nodes are listed, because updateCertificates() adds a client if there is none.
   const subjects = places.map(({ id, client }) => {
     return { kind: 'node', name: id, hosts: [client.host] } as const;
   });
-  // Keep the existing CA, and don't renew certificates that are still good.
   const order = { subjects, days: 365, renewsAll: false, authority: 'keep' } as const;
   await updateCertificates(path.join(dir, 'tls'), order, new Date());
 }

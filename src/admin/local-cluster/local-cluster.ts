@@ -159,7 +159,6 @@ export class LocalCluster {
   /** The running nodes, for commands that talk to them. */
   get nodes(): NodeFinder {
     const find = () => ({ addresses: this.awake().map(({ client }) => client), ...this.login });
-    // `isGuess` would mean that no node was specified, and we are trying the default address.
     return { find, isGuess: false };
   }
 
@@ -250,7 +249,7 @@ export class LocalCluster {
     await Promise.all(this.places.map((place) => this.killNode(place)));
   }
 
-  /** Deletes a node's data and PID file. If it was marked as removed, it also leaves `places`. */
+  /** Deletes a node's data and PID file. If it was marked as removed, it is also forgotten. */
   deleteData(place: NodeLocation): void {
     rmSync(place.dataDir, { recursive: true, force: true });
     forgetNode(place);

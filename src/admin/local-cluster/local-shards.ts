@@ -140,7 +140,6 @@ export async function formShards(
       names[at + 1],
     );
   }
-  // With null instead of the name of a shard to empty, planMoves() balances all shards.
   await runMoves(nodes, await planMoves(nodes, null, say), say);
   writeShardsFile(dir, { names, isFormed: true });
 }
@@ -161,7 +160,6 @@ export async function connectShards(
       return null;
     });
     if (status === null) continue;
-    // This is the row of the shard that answered. A row's `report` is null if its shard was silent.
     const own = askedShard(status);
     if (!own.isRemoved) running.push({ nodes, own, shards: status.shards });
   }

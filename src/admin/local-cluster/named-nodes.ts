@@ -44,7 +44,6 @@ export class NamedNodes implements NodeFinder {
     const { options, say } = this;
     const dir = path.resolve(options.dir);
     if (options.connect !== undefined) return null;
-    // refuseShards() throws if the directory holds several shards.
     if (!this.takesAnyShard) refuseShards(dir);
     const dirs = shardDirs(dir) ?? (readClusterFile(dir) === null ? [] : [dir]);
     const clusters = dirs.map((each) => LocalCluster.open(each, { login: options, say }));
@@ -64,7 +63,6 @@ export async function localShardAddresses(
   for (const dir of options.connect === undefined ? (shardDirs(options.dir) ?? []) : []) {
     const cluster = LocalCluster.open(dir, { login: options, say });
     const [place] = cluster.running();
-    // The name is null if the cluster isn't a shard, or if none of its nodes responds.
     if (place === undefined || (await shardNameAt(cluster.nodes)) === null) continue;
     addresses.push(formatHostPort(place.client));
   }

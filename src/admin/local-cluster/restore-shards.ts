@@ -41,7 +41,6 @@ export async function restoreShards(
   try {
     for (const [nth, entry] of shards.entries()) {
       const cluster = clusters[nth]!;
-      // `hasGrown` makes the other nodes join the restored one instead of forming a new cluster.
       cluster.update(() => ({ hasGrown: true }));
       const file = path.join(directory, entry.file);
       const backup = await readBackup(file, createReadStream(file), progress('read', cluster.say));
@@ -87,7 +86,6 @@ function checkPlace({ dir, shards, shared }: ShardsOptions, names: readonly stri
 async function refuseOldData(dir: string, clusters: readonly LocalCluster[]): Promise<void> {
   for (const { dataDir } of clusters.flatMap(({ places }) => places)) {
     if (!(await hasDataToLose(dataDir))) continue;
-    // discard() deletes the cluster's own files, but keeps the data directories.
     for (const cluster of clusters) cluster.discard();
     rmSync(shardsFileIn(dir));
     throw new CommandError(
@@ -100,14 +98,10 @@ async function refuseOldData(dir: string, clusters: readonly LocalCluster[]): Pr
 /** Runs the repair that lets restored shards serve. Call it once their nodes are running. */
 export async function resumeShards(clusters: readonly LocalCluster[], say: Say): Promise<void> {
   const via = clusters.map(({ places }) => formatHostPort(places[0]!.client));
-  // `lost` would name shards that will never run again, and `via` has an address for each shard.
   await repairShards(clusters[0]!.nodes, { lost: [], via }, (shards) => {
-    // `hasOldUsers` means that the ACL users that all shards share came from a backup. The warning
-    // tells the operator to revoke again any access that was revoked after that backup.
     if (shards.some(({ hasOldUsers }) => hasOldUsers)) say(oldUsersText);
   });
   for (const cluster of clusters) {
-    // With `true`, this also waits until the node has become a voter.
     for (const place of cluster.places.slice(1)) await cluster.becomeCaughtUp(place, true);
   }
 }

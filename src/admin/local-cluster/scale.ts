@@ -24,7 +24,6 @@ const withinMs = 30_000;
 const endMsMax = 10_000;
 
 export async function scaleCluster(cluster: LocalCluster, wanted: number): Promise<void> {
-  // This throws if no node is running.
   cluster.awake();
   await finishRemovals(cluster);
   const members = await memberIds(cluster);
@@ -61,12 +60,10 @@ async function grow(
   members: readonly string[],
   wanted: number,
 ): Promise<void> {
-  // This throws if any member isn't running.
   cluster.refuseDown(cluster.places.filter(({ id }) => members.includes(id)));
   // Finish adding any nodes that an interrupted run recorded in cluster.json, but that aren't
-  // members yet. With `true`, becomeCaughtUp() also waits until the node is a voter.
+  // members yet.
   for (const place of cluster.places.filter(({ id }) => !members.includes(id))) {
-    // This creates or renews the certificates, if the cluster uses TLS.
     await cluster.prepare();
     if (processState(place) !== 'running') cluster.startNode(place);
     await cluster.becomeCaughtUp(place, true);
@@ -82,7 +79,6 @@ async function grow(
 /** Adds a node with a fresh ID to cluster.json. */
 async function addPlace(cluster: LocalCluster): Promise<NodeLocation> {
   const { file, dir } = cluster;
-  // `file.nodes` counts all nodes that the cluster has ever had, including removed ones.
   const nodes = file.nodes + 1;
   const highest = file.basePort + nodes - 1 + peerPortOffset;
   if (nodes > nodesMax || highest > 65535) {
@@ -92,7 +88,6 @@ async function addPlace(cluster: LocalCluster): Promise<NodeLocation> {
     );
   }
   const next: ClusterFile = { ...file, nodes };
-  // placesEver() lists all nodes that the cluster has ever had, so the last one is the new node.
   const place = placesEver(dir, next).at(-1)!;
   await refuseUsedPorts([place], 'start a new cluster with another --dir and --base-port');
   const httpPorts = Array.from(
@@ -100,7 +95,6 @@ async function addPlace(cluster: LocalCluster): Promise<NodeLocation> {
     (_, at) => file.httpPorts?.[at] ?? file.basePort + at + httpPortOffset,
   );
   httpPorts[nodes - 1] = await freeHttpPort(next, nodes - 1);
-  // `hasGrown` makes new nodes join the existing cluster instead of forming one.
   cluster.update(() => ({ nodes, hasGrown: true, httpPorts }));
   return cluster.places.at(-1)!;
 }

@@ -27,7 +27,6 @@ export class StartProgress {
       if (node.refusal?.startsWith('LOADING')) this.movedAtMs = nowMs;
       // Skip nodes that didn't respond. If they've made progress, their next reply will show it.
       if (node.applied === null || (leader !== null && isCaughtUp(node, leader))) continue;
-      // `read` is the number of bytes loaded so far, and `applied` is the last applied log index.
       const position = `${node.read} ${node.applied}`;
       if (this.positions.get(node.node) !== position) this.movedAtMs = nowMs;
       this.positions.set(node.node, position);

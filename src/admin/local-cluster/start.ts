@@ -54,7 +54,6 @@ export async function prepareCluster(
       ? `choose another --base-port (peer ports are ${peerPortOffset} higher)`
       : 'start another cluster with --dir and --base-port';
   await refuseUsedPorts(cluster.places, otherwise);
-  // This creates or renews the certificates, if the cluster uses TLS.
   await cluster.prepare();
   writeClusterFile(dir, file);
   const count = cluster.places.length;

@@ -37,9 +37,7 @@ export function resumeNode(cluster: LocalCluster, place: NodeLocation): void {
 }
 
 export async function restartNode(cluster: LocalCluster, place: NodeLocation): Promise<void> {
-  // removed() returns the error for a node that is no longer a member.
   if (!(await cluster.members()).includes(place)) throw cluster.removed(place);
-  // This creates or renews the certificates, if the cluster uses TLS.
   await cluster.prepare();
   await cluster.stopNode(place);
   cluster.startNode(place);
@@ -70,7 +68,6 @@ export async function restartAll(cluster: LocalCluster): Promise<void> {
  */
 export async function restartRolling(cluster: LocalCluster): Promise<void> {
   const members = await cluster.members();
-  // This throws if any member isn't running.
   cluster.refuseDown(members);
   const leader = leaderOf(await cluster.allReady())?.node;
   const followers = members.filter(({ id }) => id !== leader);

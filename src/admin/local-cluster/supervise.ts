@@ -46,7 +46,6 @@ export async function startNodes(
     return started;
   } catch (error) {
     for (const cluster of clusters) {
-      // This records in cluster.json that the nodes are being stopped on purpose.
       cluster.markState('stopped');
       await cluster.stopAll();
     }

@@ -44,20 +44,14 @@ export async function hasDataToLose(dir: string): Promise<boolean> {
   return (await unfinishedRebuild(dir))?.by !== 'restore';
 }
 
-/**
- * Returns the steps of a restore on disk. A "rebuild" is a restore or a recovery. While one is
- * unfinished, a marker in the directory keeps nodes from starting on it.
- */
+/** Returns the steps of a restore on disk. */
 export function directoryToRestore(
   config: Pick<NodeConfig, 'id' | 'dataDir' | 'settings'>,
 ): RestoredDirectory {
   const { id: nodeId, dataDir } = config;
   let owner: Owner | undefined;
-  // The layout is the storage format that the `storage` setting selects. If that isn't set, the
-  // directory keeps the format that it has.
   let layout = wantedLayout(config.settings);
   return {
-    // `stateBytes` is the new state's size. beginRebuild() rejects if that won't fit on the disk.
     begin: async (rebuild, stateBytes) => {
       // Check first, so that we don't touch the marker of another restore that is still running.
       await refuseRunning(dataDir);
@@ -76,7 +70,6 @@ export function directoryToRestore(
       owner = await ownerOf(dataDir);
       await deleteContents(dataDir);
     },
-    // `rebuilds` allows opening the directory although the marker is there.
     open: () =>
       DataDirectory.open(dataDir, { nodeId, durability: 'fsync', layout, rebuilds: true }),
     end: async () => {
@@ -115,18 +108,14 @@ export async function openSurvivor(
     await directory.close();
     await giveToOwner(dataDir);
   };
-  // These two steps set and clear the marker.
   const marks = {
     begin: async (rebuild: Rebuild, stateBytes: number) => {
-      // This throws if another process has used the directory since we opened it.
       await directory.refuseChanged();
       await beginRebuild(dataDir, rebuild, stateBytes);
     },
     end: () => endRebuild(dataDir),
   };
   try {
-    // `groupId` identifies the node's only Raft group. If given, `onShorterLog` accepts a log that
-    // has lost its last entries.
     const log = directory.logStore(groupId, onShorterLog);
     const snapshots = await directory.snapshotStore(groupId);
     const found = await readSurvivor(log, snapshots, await makeHost(directory));
@@ -134,8 +123,6 @@ export async function openSurvivor(
     const survivor = { ...found, members: unfinished?.members ?? found.members };
     if (survivor.members.length === 0) throw noData(dataDir);
     const peerAddress = formatHostPort(config.peerAdvertise);
-    // The `trust` file records the last consistency check that this node failed. outWarning()
-    // returns a warning if such a check found this data to differ from the majority's.
     const trust = await directory.readTrust();
     return {
       ...survivor,
@@ -166,7 +153,6 @@ export function withHistory(
   read: (history: History, directory: DataDirectory) => Promise<void>,
   onShorterLog?: OnShorterLog,
 ): Promise<void> {
-  // The shadow is a stand-in for the directory, so opening it leaves the real one unchanged.
   return withShadow(dataDir, async (shadow) => {
     const directory = await DataDirectory.open(shadow, { nodeId: node, durability: 'fsync' });
     try {
@@ -175,8 +161,6 @@ export function withHistory(
       const log = directory.logStore(groupId, onShorterLog);
       const snapshots = await directory.snapshotStore(groupId);
       const trust = await directory.readTrust();
-      // `trust` records the last consistency check that this node failed, and `undo` has its undo
-      // copies.
       const undo = directory.undoStore();
       await read({ node, clusterId, incarnation, trust, log, snapshots, undo }, directory);
     } finally {

@@ -47,10 +47,6 @@ export async function extractBackup(
   { by, value }: Before,
   host: ScriptHost,
 ): Promise<Extracted> {
-  // Each span is an undo copy: a snapshot at `from` and the entries up to `through`. If `replaced`
-  // is set, it holds data that another node's snapshot replaced, rather than data before a flush.
-  // Its value is `outvoted` if a consistency check found that data wrong, and `disputed` if the
-  // check couldn't tell which node was right.
   const spans = await history.undo.list();
   // Replaced data can only be extracted whole, by specifying the index right after its last entry.
   const span =
@@ -62,7 +58,6 @@ export async function extractBackup(
     );
   // Replay the undo copy that covers the point, or else the node's current snapshot and log.
   const replay = await (span === undefined ? openCurrent(history) : openKept(history, span));
-  // `commit` is the last index that the node knew to be committed.
   const { machine, commit } = replay;
   const base = momentOf(machine);
   if (base[by] >= value) throw refuse(describeReach(spans, base));
@@ -83,7 +78,6 @@ export async function extractBackup(
         `the whole log, use --before ${index + 1}`,
     );
   }
-  // This is false until the first leader has written its settings to the log.
   if (!machine.settingsInitialised) throw refuse('the cluster did not exist yet at that point');
   const notes = [`The backup has ${machine.keyspace.size} keys, and ends with ${end}`];
   if (index > commit) {
@@ -96,7 +90,6 @@ export async function extractBackup(
     notes.push(
       `It contains the ${span.replaced} data, which a snapshot from the leader later replaced`,
     );
-  // There is a warning if a consistency check found that this data differs from the majority's.
   const warning = outWarning(machine, history);
   if (warning !== null) notes.push(warning);
   let bytes = 0;

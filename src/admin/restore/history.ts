@@ -14,7 +14,7 @@ import type { OpenStores } from './new-cluster.js';
 import type { CheckedDirectory } from './out-warning.js';
 import { readBackup } from './restore.js';
 
-/** A stopped node's stores. `CheckedDirectory` adds its record of consistency checks. */
+/** A stopped node's stores. */
 export interface History extends Pick<OpenStores, 'log' | 'snapshots'>, CheckedDirectory {
   readonly undo: UndoStore;
   /** The node's ID. */
@@ -43,10 +43,7 @@ export interface Replay {
 
 /** Opens the node's current snapshot and the log that follows it. */
 export async function openCurrent({ log, snapshots }: History): Promise<Replay> {
-  // inspect() reads and checks the stores without changing them, and `Loading` tracks its progress.
   const { log: found, machine, replacing } = await inspect(log, snapshots, new Loading(Date.now()));
-  // `replacing` is set if the snapshot replaces the whole log, so there is nothing to replay.
-  // Otherwise, the log ends with `entries`, which follow the index `beforeIndex`.
   const last = replacing === null ? found.beforeIndex + found.entries.length : 0;
   return {
     machine,
@@ -89,7 +86,6 @@ async function* addTimes(
     if (kind !== 'command') return null;
     reader.open(data);
     if (reader.kind === PayloadKind.wallClock) aheadMs = decodeWallClock(reader.rest());
-    // `stampMs` is the entry's time on the log's clock. A `wallClock` entry updates `aheadMs`.
     return Math.floor(reader.stampMs + aheadMs);
   };
   for await (const entries of batches) {

@@ -34,7 +34,6 @@ export async function livingMembers(
       others.map(async (member) => {
         const { id, peerAddress } = member;
         if (!(await accepts(peerAddress))) return [];
-        // introduce() exchanges hellos, the first messages in which two nodes identify themselves.
         const hello = await transport.introduce(peerAddress).catch(String);
         const problem = findProblem(member, self, hello);
         return problem === null ? [] : [`${id} at ${peerAddress} ${problem}`];
@@ -54,8 +53,8 @@ function findProblem(member: Member, self: Identity, answer: PeerHello | string)
   }
   const { nodeId, incarnation, clusterId } = answer;
   // The member counts as running if the answer has its node ID and our cluster ID, or comes from
-  // its data directory (`incarnation`). Otherwise, the address may belong to another node now, or
-  // the member may have lost its data and be waiting to rejoin.
+  // its data directory. Otherwise, the address may belong to another node now, or the member may
+  // have lost its data and be waiting to rejoin.
   const isMember = nodeId === member.id && clusterId === self.clusterId;
   return isMember || incarnation === member.incarnation ? 'answers' : null;
 }

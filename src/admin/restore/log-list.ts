@@ -26,8 +26,6 @@ export async function* listLog(
   filter: LogFilter,
   say: (line: string) => void,
 ): AsyncGenerator<LogRow[]> {
-  // `history` gives access to the node's log, snapshots and undo copies. `entries` is the log after
-  // the current snapshot.
   const { entries, commit } = await openCurrent(history);
   const isWanted = makeFilter(filter);
   let next = filter.from ?? 1;

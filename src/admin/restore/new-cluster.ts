@@ -33,8 +33,7 @@ export interface FirstState {
 
 /**
  * Returns a random ID whose log number differs from the old cluster's, so that clients can't
- * confuse the two clusters' positions in the change feed. The log number is a small number that is
- * derived from the cluster ID, and is part of each such position.
+ * confuse the two clusters' positions in the change feed.
  */
 export function newClusterId(old: string | null): string {
   for (;;) {
@@ -56,11 +55,9 @@ export async function writeNewCluster(
 ): Promise<void> {
   const { directory, log, snapshots } = stores;
   const { machine, peerAddress } = state;
-  // This stores the new cluster ID, and gives the directory a new incarnation.
   await directory.beginCluster(newId);
   const { nodeId: id, incarnation } = directory.identity;
-  // This moves the state to the new log's start index, and ends the TGCACHE ONCE sessions with
-  // which the old cluster's clients retried their writes.
+  // Ending the old TGCACHE ONCE sessions keeps the old cluster's clients from retrying writes here.
   machine.beginLog(newLogStartIndex(machine.appliedIndex, nowMs));
   const term = state.term + 1;
   const meta: SnapshotMeta = {
@@ -70,7 +67,6 @@ export async function writeNewCluster(
   };
   await writeState(snapshots, meta, machine);
   // Open the log, store the new term without a vote, and replace all entries with the snapshot.
-  // `logWindowBytesMax` limits the size of the entries that are kept in memory.
   await log.load(nodeLimits.logWindowBytesMax);
   await log.write(firstTerm(meta));
   await log.reset(meta);

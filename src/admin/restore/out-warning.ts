@@ -13,7 +13,6 @@ export interface CheckedDirectory {
 /** Returns a warning if a check found this state, or a later one, to be wrong. Otherwise null. */
 export function outWarning(machine: StateMachine, directory: CheckedDirectory): string | null {
   const last = parseVerification(machine.clusterSetting(verificationSetting), directory.clusterId);
-  // A node is "out" if a check found that its data differs from the majority's.
   if (!isNodeOut(last, directory.incarnation, directory.trust.wrongIndex)) return null;
   return (
     "Warning: a consistency check found that this node's data differed from the majority's, " +

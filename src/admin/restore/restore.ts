@@ -78,7 +78,6 @@ export async function restoreInto(
     throw new TgError('INVARIANT', 'the state of a backup was changed before it was restored');
   }
   const paused = pauseLinks(machine);
-  // `members` is only for `recover`, which records the cluster's former members in the marker.
   await directory.begin({ by: 'restore', members: [] }, machine.keyspace.usedBytes);
   await directory.deleteContents();
   const opened = await directory.open();

@@ -27,14 +27,10 @@ export async function readSurvivor(
   snapshots: SnapshotStore,
   host: ScriptHost,
 ): Promise<Survivor> {
-  // inspect() reads and checks the stores without changing them, and `loading` tracks its progress.
   const loading = new Loading(Date.now());
   const { log: restored, machine, replacing } = await inspect(log, snapshots, loading);
   const { term } = restored.hardState;
-  // `replacing` is the snapshot's metadata if that snapshot supersedes the whole stored log, which
-  // a starting node would discard. There are no entries to apply in that case.
   if (replacing !== null) return { machine, term, members: replacing.configuration.members };
-  // The log ends with `entries`, which follow the index `beforeIndex`.
   await applyLog(machine, log, restored.beforeIndex + restored.entries.length, host);
   return { machine, term, members: newestMembers(restored) };
 }
@@ -63,8 +59,6 @@ export function applyEntry(
   if (kind !== 'command') return machine.skipEntry(index);
   machine.scripts.host = host;
   try {
-    // An entry holds a batch of commands, and this returns their number. `nullSink` discards
-    // replies.
     const commands = machine.beginEntry(index, data);
     for (let nth = 0; nth < commands; nth++) machine.applyNext(nullSink);
     machine.endEntry();

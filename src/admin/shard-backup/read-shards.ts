@@ -52,8 +52,6 @@ export async function readShards(
 ): Promise<void> {
   let isCancelled = false;
   for (let tries = 1; ; tries++) {
-    // Here a link is the pair of connections to one shard: to its leader, and to the "producer",
-    // the node that streams its backup. `Interrupted` is an error after which a retry may succeed.
     const links = await openLinks(await listShards(nodes), nodes.find(), tries).catch(interruption);
     const failure = links instanceof Interrupted ? links : await attempt(links);
     if (failure === null) return;

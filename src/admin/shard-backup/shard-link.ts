@@ -79,7 +79,6 @@ export class ShardLink {
    * needed.
    */
   askProducer(step: 'PREPARE' | 'FIX' | 'KEEP'): Promise<string> {
-    // `answerMs` is the longer timeout that also applies to the requests that download a backup.
     return this.ask(this.producer, step, step === 'KEEP' ? answerMs : stepMs);
   }
 

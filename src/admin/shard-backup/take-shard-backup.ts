@@ -25,8 +25,6 @@ export async function takeShardBackup(
   operator: Operator,
 ): Promise<ShardBackup> {
   let result!: ShardBackup;
-  // `moment` has every shard's state at one point in time. With `true`, readShards() starts over
-  // and calls this function again if a node fails while the files are being written.
   await readShards(nodes, operator, true, async (moment) => {
     const manifest = await directory.whileClaimed(() => writeAll(moment, directory, operator));
     result = { ...manifest, heldMs: Math.ceil(moment.heldMs) };
@@ -34,8 +32,6 @@ export async function takeShardBackup(
       const { name: path } = directory.output(file);
       operator.say(`Saved shard ${name} to ${path} (${sizeText(bytes)}, log index ${index})`);
     }
-    // done() tells a shard that its backup is stored, so that it can report the backup's age. A
-    // `FixedShard` has an open snapshot, which `source` downloads.
     const record = ({ name, source }: FixedShard) =>
       source.done().catch(({ message }: Error) => {
         operator.say(`The backup is complete, but ${name} could not record its time: ${message}`);

@@ -43,7 +43,7 @@ interface Setup {
 const answerMs = 30_000;
 /** This setting is compared, but can't be changed after a cluster is created. */
 const fixedSetting = 'databases';
-/** `commonSettings` are the settings that all shards should agree on, such as `default-ttl`. */
+/** The settings that the shards are compared by. */
 const comparedSettings = [...commonSettings, 'command-memory-limit', 'command-work-limit'];
 
 /** Passes the planned changes to `approve`, and only applies them if it resolves to true. */
@@ -122,8 +122,7 @@ function textsIn(reply: Reply): Texts {
 }
 
 function adjustmentOf(shard: string, found: Setup, wanted: Setup): Adjustment {
-  // Releases before 0.8.0 lack some of these settings. comparable() sorts the values that are
-  // lists, so that their order doesn't count as a difference.
+  // Releases before 0.8.0 lack some of these settings.
   const settings = comparedSettings
     .filter((name) => found.settings.has(name) && wanted.settings.has(name))
     .map((name) => ({ name, from: found.settings.get(name)!, to: wanted.settings.get(name)! }))

@@ -24,8 +24,8 @@ interface Place {
 }
 
 /**
- * A cluster that isn't a shard, and will take the place of the missing shard `id`. It may be empty,
- * or still hold old keys.
+ * A cluster that isn't a shard, and will replace the missing shard `id`. It may be empty, or still
+ * hold old keys.
  */
 export interface Returning extends Place, NameReport {
   readonly id: string;
@@ -68,7 +68,6 @@ export async function findShards(
   if (running.length === 0) throw noPlaceFor(outsiders[0]!.name, running);
   for (const { shard, inviter } of silent) {
     const { id, name, error } = shard;
-    // An outsider `isUnassigned` if it has a `shard-name` but isn't a shard, so it can replace one.
     const outsider = returning.has(id) ? null : await outsiderAt(nodes, shard);
     if (outsider?.isUnassigned && outsider.name === name)
       returning.set(id, { ...outsider, id, inviter });

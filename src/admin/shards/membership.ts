@@ -33,8 +33,6 @@ export async function enableShards(
   await enabled.catch(async (error) => {
     const status = isShardAlready(error) ? await shardStatus(nodes) : null;
     if (status === null || askedShard(status).name !== name) throw error;
-    // If the shards share their users, one of them decides the order of all changes to users.
-    // `orderingShard` identifies that shard, so if it is set, sharing is already on.
     if (!isShared || status.orderingShard) return;
     if (status.shards.length > 1) {
       throw new CommandError(`${error.message}: use 'tgcache-node shard share --from ${name}'`);
@@ -65,7 +63,6 @@ export async function addShard(nodes: NodeFinder, servers: string, name?: string
     const hint = shard.isRemoved ? ": run 'tgcache-node shard disable' there first" : '';
     throw new CommandError(`that cluster is already shard ${shard.name}${hint}`);
   }
-  // This polls until the callback returns null, and throws its last message after a timeout.
   await statusWhen(added, ({ shards }) => {
     const late = shards.find(
       ({ id, report }) => ![id, ...(report?.knows ?? [])].includes(shard.id),

@@ -43,7 +43,6 @@ export function moveText({ from, to, slots }: Wanted): string {
 }
 
 export function progressText(move: MoveRow): string {
-  // `left` holds the slots that haven't moved yet.
   const { left, bytes, copiedBytes, message } = move;
   const done = `${sizeText(copiedBytes)} of ${sizeText(bytes)}, ${countSlots(left)} slots left`;
   return `${moveText(move)}: ${done}${message && `; ${message}`}`;
@@ -60,8 +59,6 @@ export async function moveSlots(
   say: Say,
   mayEvict = false,
 ) {
-  // statusWhen() polls until the callback returns null instead of a problem. On a timeout, it
-  // throws the last problem.
   const status = await statusWhen(nodes, (found) => {
     const owners = found.shards.filter((shard) => overlaps(shard.slots, slots));
     const unowned = subtract(slots, unite(...owners.map((shard) => shard.slots)));
@@ -105,8 +102,6 @@ export async function planMoves(
 async function measure(nodes: NodeFinder, shard: ShardRow): Promise<SizedShard> {
   const sizes = JSON.parse(await shardOrder(nodesOfShards(nodes, shard), 'SIZES'));
   const { bytes, protectedBytes = bytes.map(() => 0) } = sizes;
-  // `protectedBytes` is the size of each slot's keys that can't be evicted. `indexBytes` is the
-  // memory reserved for search indexes, which the reported `maxmemory` excludes.
   const { maxmemory, indexBytes = 0, usedBytes, freeBytes, isEvicting = false } = shard.report!;
   return {
     ...shard,

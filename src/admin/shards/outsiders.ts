@@ -25,7 +25,6 @@ export async function outsiderOrder(
   for (const login of [...own, nodes.find(), { password: '' }]) {
     try {
       return await shardOrder(
-        // `isGuess` would mean that the operator gave no address, so that we're trying the default.
         { isGuess: false, find: () => ({ ...login, addresses, tls }) },
         ...words,
       );

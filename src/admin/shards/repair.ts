@@ -102,7 +102,6 @@ export async function repairShards(
     let waiting: string | null = null;
     for (const [at, result] of results.entries()) {
       const reply = await shardOrder(nodesOfShards(nodes, shards[at]!), 'REPAIR', ...words);
-      // `waitsFor` says what the shard still needs before it can finish, or is null.
       const { emptySlots, droppedSlots, waitsFor } = JSON.parse(reply);
       result.emptySlots = unite(result.emptySlots, emptySlots);
       result.droppedSlots = unite(result.droppedSlots, droppedSlots);
@@ -163,7 +162,6 @@ async function checkedPlan(
   { running, returning }: FoundShards,
   options: readonly string[],
 ): Promise<Repaired[] | null> {
-  // `returning` lists the empty or outdated clusters that will replace missing shards.
   const assumed = returning.flatMap(({ id, keys }) => [keys > 0 ? 'OLDER' : 'EMPTY', id]);
   const words = ['PLAN', ...options, ...viaOptions(nodes, running), ...assumed];
   let plan: Repaired[] | null = null;
@@ -183,7 +181,6 @@ async function rejoin(
   { id, inviter, nodes, servers }: Returning,
   ...options: string[]
 ) {
-  // `inviter` is a running shard that knows the missing one, and invites its replacement.
   // A restored or removed shard refuses to do that unless we add REPAIR.
   const invite =
     inviter.report?.isRestored || inviter.isRemoved ? ['INVITE', 'REPAIR'] : ['INVITE'];

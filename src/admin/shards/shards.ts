@@ -193,7 +193,6 @@ export const isNoShard = ({ message }: Error) => message.startsWith(noShard);
 /** Returns a NodeFinder for other addresses, with the same login. */
 export function nodesAt(nodes: NodeFinder, addresses: readonly HostPort[]): NodeFinder {
   const found = { ...nodes.find(), addresses };
-  // `isGuess` would mean that we're trying the default address because none was specified.
   return { find: () => found, isGuess: false };
 }
 

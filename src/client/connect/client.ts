@@ -52,12 +52,7 @@ interface Work extends Pick<Operation, 'kind' | 'send' | 'commands'> {
   readonly database: number;
   readonly to: CommandPipeline | null;
   readonly blockTime?: BlockTime | null;
-  /** Called if the operation times out after it may have been executed. */
   readonly onAbandoned?: Operation['onAbandoned'];
-  /**
-   * Returns true if `send` may first ask the node about a job that was kept from a pop that timed
-   * out. Later operations must then wait, or they could overtake this one.
-   */
   readonly asksFirst?: Operation['asksFirst'];
 }
 
@@ -166,8 +161,8 @@ class SafeClient {
     const close = () => this.close();
     const destroy = () => this.destroy(this.closedError('DisconnectsClientError'));
     return {
-      // These tell near caches and replicas that this client executes each write once by itself,
-      // and let them share its decision about which nodes belong to the cluster.
+      // These let near caches and replicas rely on this client's retries, and share its decision
+      // about which nodes belong to the cluster.
       [isSafe]: true,
       [identityOfClient]: this.parts.identity,
       connect: () => this.connect(),
@@ -292,8 +287,6 @@ class SafeClient {
       const work = { kind, send, commands: [words], database, to, blockTime };
       if (!kind.mayBlock && kind.name !== 'xreadgroup') return work;
       const pop = { name: kind.name, args, database, reading, blockTime };
-      // protect() adds the hooks that recover the job if this pop times out with an unknown
-      // outcome.
       return { ...work, ...this.jobs.protect(pop, send) };
     };
     switch (kind.name) {
@@ -305,7 +298,6 @@ class SafeClient {
         if (router.directory.isSharded) this.watchedOn?.unwatch();
         this.setWatchedOn(null);
     }
-    // Cluster-wide commands such as DBSIZE are submitted to every shard, and others only once.
     return router.spread(args, (words, to) => this.submit(router, workFor(words, to), options));
   }
 
@@ -325,8 +317,8 @@ class SafeClient {
     this.checkWatchedSlot(work.commands);
     this.watches = work.commands;
     const send: Send = async (connection, attempt) => {
-      // If MULTI was refused before, check whether that is still so. tryMulti() runs an empty
-      // transaction, which would clear any WATCH, so it has to come first.
+      // If MULTI was refused before, check whether that is still so. The check would clear any
+      // WATCH, so it has to come first.
       if (connection.refusesMulti !== null && !connection.isWatching) await connection.tryMulti();
       connection.isWatching = true;
       const answer = await work.send(connection, attempt);
@@ -377,8 +369,6 @@ class SafeClient {
       const { repeat, mayBlock } = kinds.of(args);
       return repeat !== 'never' || mayBlock;
     });
-    // With `needsConnection`, a new connection may only fetch the reply to an earlier attempt, and
-    // never executes the transaction.
     const kind = { ...execKind, needsConnection: !mayRepeat || watchedOn !== null };
     const send = transaction({
       commands,

@@ -137,8 +137,8 @@ export class ClusterMap {
   }
 
   /**
-   * Returns all candidate addresses, best first. The `current` node only loses its place to a node
-   * of equal preference if that node is clearly faster.
+   * Returns all candidate addresses, best first. The `current` node is only overtaken by a node of
+   * equal preference if that node is clearly faster.
    */
   inOrder(current: Address | null = null): readonly Address[] {
     const nodes = new Map(this.nodes.map((node) => [nameOf(node.address), node]));

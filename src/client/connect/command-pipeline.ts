@@ -97,7 +97,7 @@ export class CommandPipeline implements Traffic {
   /** While it is true, only the commands of ask() are sent. */
   isStarting = false;
   private readonly silence: SilenceDetector;
-  /** The number of operations submitted so far. Each stores its position in that order as `at`. */
+  /** The number of operations submitted so far. */
   private count = 0;
   /** The operation that must be answered before others are sent. Null if there is none. */
   private alone: Operation | null = null;
@@ -351,9 +351,6 @@ export class CommandPipeline implements Traffic {
       return this.answerLost(operation, connection.lostBy);
     }
     if (!this.parts.isErrorReply(error)) return operation.fail(error);
-    // The error is either the command's own reply (`answered`), or says that the command may have
-    // run (`open`), that its earlier attempts are no longer known (`forgotten`), that it didn't run
-    // (`undone`), or that it didn't run and should go to another node (`elsewhere`).
     switch (outcomeOf(error)) {
       case 'answered':
         return this.failWithReply(operation, error);

@@ -194,7 +194,6 @@ function clientFor(makers: Makers, options: ConnectOptions): AnyClient {
         router.pipelines.subscriber = subscriptions.route;
         return subscriptions;
       };
-      // `kinds` classifies commands by whether they can be resent.
       const kinds = await (waitForCluster ? start : startInBackground)(router, exactlyOnce);
       return { router, kinds, newSubscriptions };
     },

@@ -175,7 +175,6 @@ export class Connection {
       this.refusesMulti = null;
       this.isWatching = false;
     } catch (error) {
-      // This recognizes errors such as NOPERM, NOAUTH, EXECABORT and an unknown command.
       if (!isRejectedBeforeLookup(error as Error)) throw error;
       this.refusesMulti = error as Error;
     }

@@ -11,10 +11,7 @@ export class InFlight {
     return this.all.length;
   }
 
-  /**
-   * The operation that was submitted first, which has the lowest sequence number `at`. The
-   * library's own commands have an `at` of 0, and count as the newest.
-   */
+  /** The operation that was submitted first. The library's own commands count as the newest. */
   get oldest(): Operation | null {
     let oldest: Operation | null = null;
     for (const each of this.all) {
@@ -32,7 +29,7 @@ export class InFlight {
     this.all.push(operation);
   }
 
-  /** Removes an operation, and moves the last one into its place. */
+  /** Removes an operation, and moves the last one to its index. */
   delete(operation: Operation): void {
     const { inFlightIndex: index } = operation;
     if (index === null) return;

@@ -29,7 +29,6 @@ export interface Pop {
   readonly database: number;
   /** How the caller wants the reply to be decoded. */
   readonly reading: DecodeOptions;
-  /** Tracks a blocking pop's timeout. Its `command` is the pop with only the remaining timeout. */
   readonly blockTime: BlockTime | null;
 }
 
@@ -105,7 +104,6 @@ export class JobRecovery {
       const send: Send = (connection, attempt) => connection.send([...attempt, ...undo]);
       const failed = (error: unknown) => (isDefinite(error) ? keep() : warnOfLoss(pop, error));
       const step = newStep(pop, undo, send, () => {}, failed);
-      // Lower ranks are sent first.
       step.rank = -nth;
       submit(step);
     };
@@ -159,7 +157,6 @@ function lookUp({ args, blockTime, reading }: Pop, { noOp }: JobCommand): Send {
         // The user may be allowed to run nothing but the pop itself.
         return connection.send([...attempt, ...(blockTime?.command ?? args)], decoding);
       });
-    // `exactReading` decodes the reply without loss, so that the job can be put back unchanged.
     const exact = await ask(exactReading);
     return hasJobs(exact) ? { exact, reply: await ask(reading) } : null;
   };

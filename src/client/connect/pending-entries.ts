@@ -23,7 +23,6 @@ export async function dropHandledEntries(
   reply: unknown,
 ): Promise<unknown> {
   const read = parseGroupRead(args);
-  // `leavesPending` is false with NOACK. A stream `isNew` if it is read with the ID `>`.
   if (read === null || !read.leavesPending) return reply;
   const check = async ([name, entries]: Stream) => {
     const { key, isNew } = read.streams.find((each) => isSameKey(each.key, name))!;

@@ -39,16 +39,14 @@ export class Prober {
 
   /**
    * Checks a silent connection's node over a spare connection, and records the result on the silent
-   * one, where silence.ts acts on it. `aliveAtMs` is when the node last answered a ping. If the
-   * connection appears to be dead, the node is also sent a read, and `servesAtMs` is when it first
-   * answered one. That shows that a new connection to the same node would work.
+   * one, where silence.ts acts on it. If the connection appears to be dead, the node is also sent a
+   * read. An answer shows that a new connection to the same node would work.
    *
    * A connection is *fragile* if closing it would fail commands that can't be resent. It gets its
    * own probe, so that it isn't closed because another client's probe failed.
    */
   async probe(connection: Connection, suspicion: Suspicion, isFragile: boolean): Promise<void> {
     if (this.probed !== null) return;
-    // An exclusive probe serves one connection, instead of all of the node's clients.
     if (this.shared?.isExclusive !== isFragile) this.reset();
     this.probed = connection;
     clearTimeout(this.unused);

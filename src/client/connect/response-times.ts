@@ -37,7 +37,6 @@ export class ResponseTimes {
   async update(current: Connection): Promise<void> {
     const { bestNodes: equals } = this.map;
     const [first] = equals;
-    // Round trips of up to `sameTimeMs` are too short for another node to be noticeably faster.
     const isNearLeader =
       first?.isLeader === true &&
       nameOf(first.address) === nameOf(current.address) &&
@@ -97,7 +96,6 @@ export class ResponseTimes {
     try {
       for (let count = 0; count < reads; count++) {
         const sentMs = monotonicMs();
-        // This sends DBSIZE, a read that needs no key.
         await connection.read();
         bestMs = Math.min(bestMs, monotonicMs() - sentMs);
       }

@@ -33,9 +33,7 @@ const refreshEveryMs = 5000;
 
 /** What a route needs from its user, which is a command pipeline or the subscriptions. */
 export interface Traffic {
-  /** Stops sending until the returned function is called. */
   hold(): () => void;
-  /** Resolves with true once nothing is in flight, or with false after `msMax`. */
   drained(msMax: number): Promise<boolean>;
   /** True if the route must not switch to a better node, as during WATCH or a blocking command. */
   readonly mustStay: boolean;
@@ -45,7 +43,7 @@ export interface Traffic {
   replaced?(): void;
 }
 
-/** A route's dependencies. `traffic` is whatever sends commands over its connection. */
+/** A route's dependencies. */
 export interface RouteParts extends ConnectionSettings {
   readonly map: ClusterMap;
   readonly identity: ClusterIdentity;
@@ -150,7 +148,6 @@ export class Route {
     const { traffic } = this.parts;
     if (connection === null || traffic.mustStay) return;
     try {
-      // timed() sends the command and records the node's response time.
       map.learn(await connection.timed(['CLUSTER', 'SHARDS']));
     } catch (error) {
       this.problem = error;

@@ -27,10 +27,7 @@ const slowMemoryMs = 30_000;
 /** The slowest upload rate that is tolerated, unless the node reports a stalled upload. */
 const uploadBytesPerMs = 20;
 
-/**
- * Returns true if a blocking command isn't expected to have a reply yet. `blockTime` is its
- * timeout, or null if it has none.
- */
+/** Returns true if a blocking command isn't expected to have a reply yet. */
 function isWaiting({ kind, blockTime }: Operation): boolean {
   return kind.mayBlock && (blockTime === null || blockTime.leftMs > 0);
 }
@@ -64,10 +61,7 @@ export class SilenceDetector {
     return monotonicMs() - this.inputAtMs < probeAfterMs;
   }
 
-  /**
-   * Records a reply. `silences` is the number of silent connections that were replaced while its
-   * operation was in flight.
-   */
+  /** Records the reply to an operation. */
   answered(connection: Connection, { silences, kind }: Operation): void {
     const sinceMs = connection.lastReplyMs;
     this.begin(connection);
@@ -87,8 +81,6 @@ export class SilenceDetector {
     const nowMs = monotonicMs();
     connection.lastReplyMs = Math.min(connection.lastReplyMs + lostMs, nowMs);
     const silentMs = nowMs - Math.max(connection.lastReplyMs, this.inputAtMs);
-    // `servesAtMs` is when the node first served a read on the spare connection during this
-    // silence, and `aliveAtMs` is when it last answered a probe there.
     if (silentMs < probeAfterMs || lostMs > 0) connection.servesAtMs = null;
     if (nowMs - connection.lastReplyMs < probeAfterMs) return;
     const open = [...inFlight].filter(({ isSettled }) => !isSettled);
@@ -121,11 +113,7 @@ export class SilenceDetector {
     }
   }
 
-  /**
-   * Decides whether this much silence is suspicious, given the oldest operation in flight. Returns
-   * `none` if it isn't, and `dead` if the connection seems to be broken. An object describes a
-   * large command that may still be uploading, which the probe then asks the node about.
-   */
+  /** Decides whether this much silence is suspicious, given the oldest operation in flight. */
   private judge(operation: Operation, silentMs: number): Suspicion {
     const { silences } = operation;
     // Without a byte count, a large reply can't be told from silence.
@@ -135,8 +123,6 @@ export class SilenceDetector {
     if (silentMs < Math.max(probeAfterMs * backOff ** silences, 2 * slowMs)) return 'none';
     const { bytes, deadlineMs } = operation;
     if (silentMs >= bytes / uploadBytesPerMs) return 'dead';
-    // `handle` is the ID with which a probe can ask the node about this connection, and `reopenMs`
-    // is how long opening a new one would take.
     const { handle, reopenMs } = this.route.connection!;
     if (handle === null) return 'none';
     return { bytes, elapsedMs: silentMs, leftMs: deadlineMs - monotonicMs() - reopenMs };

@@ -20,7 +20,6 @@ const notExactlyOnce =
 
 /** Resolves when a node has answered. */
 export async function start(router: Router, exactlyOnce: boolean): Promise<CommandKinds> {
-  // `home` is the default pipeline, which is the only one until shards are found.
   const pipeline = router.pipelines.home;
   const warning = warnLater(pipeline);
   try {
@@ -55,7 +54,6 @@ export function startInBackground(router: Router, exactlyOnce: boolean): Command
 async function learnKinds(router: Router, kinds: CommandKinds): Promise<void> {
   const pipeline = router.pipelines.home;
   const { route } = pipeline;
-  // While it is starting, the pipeline only sends the library's own commands.
   pipeline.isStarting = true;
   const warning = warnLater(pipeline);
   await route.connect();
@@ -70,7 +68,6 @@ async function learnKinds(router: Router, kinds: CommandKinds): Promise<void> {
       pipeline.isStarting = false;
     } catch (error) {
       route.problem = error;
-      // With `false`, the timer doesn't keep the process alive.
       await pause(retryMs, false);
     }
   }

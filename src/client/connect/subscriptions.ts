@@ -35,7 +35,6 @@ function clientOf(connection: Connection): redis.RedisClientType {
 }
 
 export class Subscriptions implements Traffic {
-  /** Tells the route not to switch to a better node, because messages could be lost in between. */
   readonly mustStay = true;
   readonly route: Route;
   private readonly pinger: Timer;

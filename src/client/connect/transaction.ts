@@ -21,10 +21,7 @@ export interface TransactionParts {
   readonly watchError: (text?: string) => Error;
 }
 
-/**
- * Returns the function that sends the transaction, which is called again for each retry. Its
- * `attempt` is the `TGCACHE ONCE` prefix with the session and number, or empty if there is none.
- */
+/** Returns the function that sends the transaction, which is called again for each retry. */
 export function transaction(parts: TransactionParts): Send {
   const { mayRepeat, watchedOn, watchError } = parts;
   /** True after the first attempt. EXEC ends all watches, even if it is refused. */
@@ -52,7 +49,6 @@ export function transaction(parts: TransactionParts): Send {
       mayHaveExecuted = wasOpen;
       // An earlier attempt may have been executed before the cause of this refusal arose, such as a
       // lack of memory or a revoked permission.
-      // `answered` means that the error is a final reply, unlike MOVED or TRYAGAIN.
       const isAnswer = wasOpen && outcomeOf(refusal) === 'answered';
       const earlier = isAnswer ? await earlierAnswer(connection, attempt, parts) : null;
       if (earlier === null) throw refusal;

@@ -34,13 +34,11 @@ interface Cluster extends Commander {
 export function ioredisClient(redis: Redis): Driver {
   return {
     ...sender(redis),
-    // `isSafe` would promise that each write is executed once, but ioredis may resend a write after
-    // it reconnects.
+    // ioredis may resend a write after it reconnects.
     isSafe: false,
     get isOpen() {
       return redis.status !== 'end';
     },
-    // Only a cluster client knows the nodes' addresses.
     addresses: () => [],
     open: (address, connectTimeoutMs) =>
       new ClientConnection(async () => singleConnection(redis, address, connectTimeoutMs)),
@@ -93,7 +91,6 @@ function singleConnection(
   connectTimeout: number,
 ): SingleConnectionClient {
   const redis = pattern.duplicate({
-    // `ownNode` is a placeholder that means: keep the address of the application's client.
     ...(address !== ownNode && { ...address, path: undefined, sentinels: undefined }),
     db: pattern.condition?.select ?? pattern.options.db,
     connectTimeout,

@@ -14,7 +14,6 @@ export class KnownNodes {
    */
   get given(): readonly Address[] {
     const known = this.driver.addresses();
-    // `ownNode` is a placeholder for whichever address the application's client connects to.
     return known.length > 0 ? known : [ownNode];
   }
 

@@ -25,16 +25,13 @@ const sendOptions = { typeMapping: { 36: Buffer, 61: Buffer, 37: Array } };
 /** The options that node-redis sends commands with, which are not public. */
 interface HasCommandOptions {
   readonly _commandOptions?: { readonly timeout?: number };
-  /** The client's `keyPrefix` option, which the library only applies with `useClientPrefix`. */
   readonly _keyPrefix?: Driver['ignoredKeyPrefix'];
-  /** On a `connect()` client, the object that decides which nodes belong to its cluster. */
   readonly [identityOfClient]?: Driver['identity'];
 }
 
 interface Client extends HasCommandOptions {
   readonly options: { readonly socket?: object } | undefined;
   readonly isOpen: boolean;
-  /** Set on `connect()` clients, which fail over by themselves and never execute a write twice. */
   readonly [isSafe]?: true;
   sendCommand(args: Command, options: object): Promise<Reply>;
   duplicate(overrides: object): Client;
@@ -163,7 +160,7 @@ function driver(
 
 /**
  * Creates a client like `pattern`, but one that does not reconnect and sends no commands of its
- * own. If `address` is the placeholder `ownNode`, it connects to the same address as `pattern`.
+ * own.
  */
 function singleConnection(
   pattern: Client,

@@ -64,8 +64,8 @@ export class PlainAccess implements Access {
   async read(key: string): Promise<string | undefined> {
     if (!this.isFailFast) return this.cache.get(key);
     const { store, counts, staleWhileDisconnected } = this.inner;
-    // Use the entry in memory if it is within `maxStaleness`. The option `whenDisconnected: {
-    // staleFor }` also allows an older entry while the cluster is unreachable.
+    // Use the entry in memory if it is fresh enough. `whenDisconnected` may also allow an older
+    // one.
     const fresh = store.fresh(key);
     if (fresh !== undefined) counts.hits++;
     const entry = fresh ?? staleWhileDisconnected(key);

@@ -36,13 +36,9 @@ export class GuardedAccess implements Access {
   constructor(private readonly plain: PlainAccess) {}
 
   async get(key: string): Promise<string | undefined> {
-    // `inner` has the near cache's internal parts. staleWhileDisconnected() returns an outdated
-    // entry during an outage, if `whenDisconnected` allows it.
     const { store, counts, staleWhileDisconnected } = this.plain.inner;
     const fresh = store.fresh(key);
     const text = (fresh ?? staleWhileDisconnected(key))?.value as string | undefined;
-    // Keyv stores a value and its expiry time as JSON. hasValue() is false if Keyv would treat that
-    // text as a miss, for example because it has expired.
     if (hasValue(text)) {
       if (fresh !== undefined) counts.hits++;
       return text;
@@ -71,7 +67,6 @@ export class GuardedAccess implements Access {
     }
     if (hasOverflow) this.dropTicket(key);
     const held = this.takeTicket(key);
-    // Count this `set` against one of the key's open misses.
     misses.answer();
     if (misses.count === 0) this.forget(key);
     if (held !== undefined) {
@@ -82,8 +77,7 @@ export class GuardedAccess implements Access {
     } else await misses.fill;
     // A `set` this long after the miss is probably the application changing the value, rather than
     // storing what it loaded. So delete the key even if it is absent, which keeps other processes'
-    // running loads from storing an older value. Otherwise, `wasRefused` records whether this `set`
-    // left the key without a value.
+    // running loads from storing an older value.
     if (misses.ageMs >= ticketMsMax) await this.delete(key);
     else if (!(await this.deleteIfDifferent(key, text))) misses.wasRefused = true;
   }
@@ -146,7 +140,6 @@ export class GuardedAccess implements Access {
   }
 
   private missesOf(key: string): Misses {
-    // Misses `areOld` after `missMsMax`, when their `set` calls are no longer expected.
     const misses = this.misses.get(key) ?? new Misses();
     // Keep the map ordered by latest miss, so that a busy key isn't dropped in an overflow.
     this.misses.delete(key);

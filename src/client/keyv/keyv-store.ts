@@ -77,8 +77,6 @@ export class KeyvStore extends EventEmitter {
   private readonly cache: NearCache<string>;
   /** Null until Keyv has set the namespace. */
   private name: string | null = null;
-  // `names` maps Keyv's keys to the cache's keys for the current namespace. `namesFor` creates that
-  // mapping, whose format depends on the Keyv version.
   private namesFor = namesForKeyv5;
   private names = namesForKeyv5('');
   /** True once the store has been used, after which its namespace can't change. */
@@ -141,7 +139,6 @@ export class KeyvStore extends EventEmitter {
     }
     this.newCache = () => {
       const cache = nearCache(client, { ...others, prefix, codec });
-      // Restricts `clear` to the keys of this store's namespace.
       NearCache.internalsOf(cache).writes.mayClear = (name) => this.names.owns(name);
       return cache;
     };

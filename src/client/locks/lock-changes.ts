@@ -48,10 +48,7 @@ export class Waiter {
   }
 }
 
-/**
- * The feed's timing. The server replies at least every `idleMs`, a connection is closed after a
- * further `silenceMs` without a reply, and `restMs` is the pause between requests.
- */
+/** The timing of the feed. */
 const times = { idleMs: 1000, silenceMs: 2000, restMs: 0 };
 /** The polling interval without a feed. It is random, so that processes don't poll in step. */
 const retryMs = { min: 20, range: 60 };
@@ -122,7 +119,6 @@ export class LockChanges {
         take: (received, _, shard) => this.take(received, shard),
         restart: interrupted,
         onError: (_, shard) => interrupted(shard),
-        // A feed can report its reader's statistics to the cluster, but locks have none.
         stats: () => null,
       },
     );
@@ -141,7 +137,6 @@ export class LockChanges {
     if (this.waiting.size === 0) return;
     for (const { event, key, value } of received) {
       if (event === 'mark') continue;
-      // A null key means that all keys were deleted, and a null value that this lock is now free.
       if (key === null) this.wakeAll();
       else if (value === null) this.wakeFirst(key.toString());
       else this.wakeHolder(key.toString(), value.toString());

@@ -158,7 +158,6 @@ export class LockLine {
       return Number(await script.run(this.keyspace, keys, [this.id, ...args])) === 1;
     } catch (error) {
       if (!isPermissionDenied(error) && !isRefusedInScript(error)) throw error;
-      // NOEVICT protects the lock from eviction. It is available wherever guarded fills are.
       const protects = alone[0] === 'SET' && (await this.keyspace.fills.isAvailableFor(this.key));
       // SET replies null and DELEX replies 0 if the condition is not met.
       const reply = await this.keyspace.write(protects ? [...alone, 'NOEVICT'] : alone);

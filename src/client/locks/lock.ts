@@ -48,10 +48,9 @@ export class Lock implements AsyncDisposable {
     if (this.lost.signal.aborted) return;
     commands.watch?.({
       replaced: () => this.lose('was lost, because its cluster was replaced'),
-      // This is called for each new connection to a node of the cluster.
       admitted: ({ startedAtMs }) => {
-        // `startedAtMs` is when that node started. If that was after our last renewal, all nodes
-        // may have restarted from older disks that lack the lock, so renew it now to find out.
+        // If this node started after our last renewal, all nodes may have restarted from older
+        // disks that lack the lock, so renew it now to find out.
         if (startedAtMs > this.sentAtMs && !this.isReleased) void this.renew(elapsedMs());
       },
     });

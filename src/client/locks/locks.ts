@@ -212,8 +212,6 @@ export class Locks implements AsyncDisposable {
         do {
           const leftMs = endMs - monotonicMs();
           if (leftMs <= 0) return null;
-          // `changes.waitMs` is the polling interval, and `dueInMs` the time until this waiter must
-          // renew its place in line.
           const ms = Math.min(this.changes.waitMs, leftMs, Math.max(0, line.dueInMs));
           isTurn = await bounded(waiter.next(ms), { signal });
           // If the feed didn't wake this waiter, poll with a read, which is cheaper than another
@@ -314,7 +312,7 @@ export class Locks implements AsyncDisposable {
     const reply = await this.keyspace.read(['TGCACHE', 'GET', key, key]);
     const [text, holder] = reply as readonly Reply[];
     const { position, epoch } = parseReadPosition(String(text));
-    // A slot's epoch starts at 1, and increases whenever the slot moves to another shard.
+    // An epoch starts at 1, so a slot that has never moved adds nothing to the token.
     const token = (BigInt(epoch - 1) << indexBits) + BigInt(position.index);
     return { holder: holder === null ? null : String(holder), token, shard: position.shard };
   }

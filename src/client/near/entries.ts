@@ -59,10 +59,7 @@ export class Entries {
     return this.byKey.values();
   }
 
-  /**
-   * Adds or replaces an entry. Returns false if its `charge`, which is its estimated size in bytes,
-   * exceeds the limit for all entries.
-   */
+  /** Adds or replaces an entry. Returns false if it alone exceeds the limit for all entries. */
   put(entry: Entry): boolean {
     const before = this.byKey.get(entry.key);
     if (before !== undefined) this.replace(before, entry);
@@ -99,13 +96,11 @@ export class Entries {
   private insert(entry: Entry): void {
     const { entriesMax, bytesMax } = this.bounds;
     if (this.size > entriesMax * fullShare || this.bytes > bytesMax * fullShare) {
-      // `entryBytes` is the smallest possible size of an entry.
+      // No entry is smaller than `entryBytes`, which bounds their number.
       this.ghosts ??= new Ghosts(Math.min(entriesMax, bytesMax / entryBytes));
     }
     const hash = this.ghosts === null ? 0 : hashOf(entry.key);
     const isLooping = this.ghosts !== null && this.duel.countInsert(hash);
-    // A ghost is `hot` if its key was useful until it was invalidated, and `cold` if it was
-    // evicted.
     const ghost = this.ghosts?.take(hash) ?? null;
     entry.uses = Math.max(this.firstUses(entry), ghost === 'hot' ? 1 : 0);
     entry.isMain = ghost !== null || (isLooping && this.duel.shouldAdmitToMain());

@@ -122,7 +122,6 @@ export interface CacheInternals<T> {
   readonly store: NearStore<T>;
   readonly settings: CacheSettings<T>;
   readonly counts: { hits: number; misses: number };
-  /** `mayClear` limits which keys `clear` deletes, because Keyv stores can share a prefix. */
   readonly writes: Pick<Writes<T>, 'encode' | 'mayClear'>;
   /** Returns a stale entry if there is an outage and `whenDisconnected` allows it, or null. */
   readonly staleWhileDisconnected: (key: string) => Entry | null;
@@ -284,7 +283,6 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
       entry?.value !== undefined &&
       (options === undefined ||
         (entry.hasCheckedCaller && options.staleFor === undefined && !options.signal?.aborted));
-    // isAnswer() is true if the entry can be returned as it is, without loading it again.
     if (!isPlainHit || !isAnswer(entry, this.settings.loads))
       return this.loadOne(key, load, entry, options);
     this.counts.hits++;
@@ -349,8 +347,6 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     const ttlMs = storedMsFor(expiry, this.settings.loads.staleMs, value);
     checkName(key, 'key');
     const write = () => this.orRetry('keys', [key], this.writes.set(key, bytes, ttlMs, tags));
-    // writeOwn() also caches the value, without reading it back. A `ttlMs` of 0 means that the
-    // value must not be stored.
     if (tags.length === 0 && ttlMs !== 0) return this.store.writeOwn(key, bytes, ttlMs, write);
     try {
       await write();
@@ -407,7 +403,6 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
   async clear(start = ''): Promise<void> {
     this.checkOpen();
     checkName(start, 'key');
-    // `ignoredKeyPrefix` is set if the client has a `keyPrefix` that this cache doesn't apply.
     if (this.driver.ignoredKeyPrefix !== undefined && this.store.keyspace.prefix === '') {
       throw new TypeError(
         'clear() would delete keys outside the keyPrefix of the client: give the cache a prefix, ' +
@@ -447,7 +442,6 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     this.closedBy = new TgcacheError('CLOSED', 'the cache was closed');
     const lastWork = Promise.all([
       this.loads.close(this.closedBy),
-      // Resolves when this cache's unfinished writes have completed.
       this.writes.order.ended(),
       this.pending.close(),
       this.store.agreement?.close(),
@@ -476,8 +470,6 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
   /**
    * Returns the write's result. If the write fails, it also queues an invalidation for
    * `retryInvalidations`, unless the user lacks permission, in which case a retry wouldn't help.
-   * Depending on `kind`, the names are `keys` to delete, `tags` to invalidate, or key prefixes to
-   * clear (`starts`).
    */
   private orRetry<Result>(
     kind: InvalidationKind,
@@ -558,7 +550,6 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     const { whenDisconnected } = this.settings;
     if (typeof whenDisconnected !== 'number') return null;
     if (!this.store.reachability.isLost && !this.store.agreement?.hasLapsed) return null;
-    // any() returns the entry in memory, however stale it is.
     const old = this.store.any(key);
     if (old === null || old.ageMs > whenDisconnected) return null;
     this.counts.stale++;

@@ -193,7 +193,6 @@ export class NearStore<T> implements FeedsUser {
       identity,
       stream,
       from: '$',
-      // The node may report fills and evictions late, together with the next other change.
       delaysFills: true,
       ...times,
     } as const;
@@ -249,7 +248,6 @@ export class NearStore<T> implements FeedsUser {
         const text = 'the cluster is unreachable, so the cache cannot catch up';
         throw new TgcacheError('UNREACHABLE', text);
       }
-      // hurry() polls the feeds right away instead of waiting for their next reply.
       await bounded(this.feeds.hurry(sinceMs), { ms: catchUpCheckMs, keepsProcess: true });
     }
     this.caughtUpAtMs = Math.max(this.caughtUpAtMs, sinceMs);
@@ -327,8 +325,6 @@ export class NearStore<T> implements FeedsUser {
     for (;;) {
       const keys = [key, ...Array.from(asked, tagKey), ...notes, ...(wanted.libraryKeys ?? [])];
       watch.add(keys);
-      // This counts the retried invalidations that have succeeded. If it changes during the read,
-      // the value may be outdated.
       const { acknowledged } = pending;
       const reading = this.reads.read(keys);
       const [answer, dueMs] = wanted.withExpiry
@@ -343,7 +339,6 @@ export class NearStore<T> implements FeedsUser {
         for (const tag of others) asked.add(tag);
         continue;
       }
-      // covers() is true if a failed invalidation of this key or its tags is waiting for a retry.
       const isValid = stored !== null && haveTagsOf(answer, tags) && !pending.covers(key, tags);
       if (
         stored !== null &&
@@ -368,9 +363,8 @@ export class NearStore<T> implements FeedsUser {
   }
 
   /**
-   * Caches a value that a guarded fill has stored. `fill.position` is the start of the fill's log
-   * entry, so the feed reports the fill itself at a slightly later position. isFillAt() recognizes
-   * that change, so that it doesn't invalidate the value.
+   * Caches a value that a guarded fill has stored. The feed reports that fill at a slightly later
+   * position, which doesn't invalidate the value (see isFillAt()).
    */
   filled(key: string, fill: Kept<T>, watch: Watch): void {
     const change = watch.onlyChangeAfter(key, fill.position);
@@ -402,7 +396,6 @@ export class NearStore<T> implements FeedsUser {
     const charge = this.chargeOf(key, value, withTags(bytes, noTags), []);
     const entry = new Entry({ key, value, position: logStart, readAtMs: own.sentAtMs, charge });
     entry.dueMs = own.sentAtMs + (ttlMs ?? Number.POSITIVE_INFINITY);
-    // done() returns false if the key may already have changed again.
     if (unreadable === null && this.own.done(own, entry)) this.entries.put(entry);
     else this.own.forget(key);
   }
@@ -425,7 +418,6 @@ export class NearStore<T> implements FeedsUser {
   /** Called after this process has invalidated tags. Removes all entries with these tags. */
   tagsWritten(tags: readonly string[]): void {
     for (const tag of tags) {
-      // Sets `isWritten` on every watch that includes this tag's key.
       this.watches.writtenForAll(tagKey(tag));
       this.tags.forget(tag);
       for (const entry of this.tagged.with(tag)) this.entries.delete(entry);
@@ -536,8 +528,8 @@ export class NearStore<T> implements FeedsUser {
     this.errors.recovered();
     for (const each of received) {
       const { event, key, position } = each;
-      // A `packed` entry holds several fills and evictions. An entry without a key means that the
-      // whole database was flushed, unless it is a `place`, which only advances the feed's ID.
+      // An entry without a key means that the whole database was flushed, except for a `place`
+      // event, which only advances the feed's ID.
       if (event === 'mark') this.settle(position, sentAtMs);
       else if (event === 'packed') unpack(each, this.keyspace.prefixBytes, this.takePacked);
       else if (key !== null) this.takeChange(this.keyspace.keyOf(key), event, position);
@@ -558,7 +550,7 @@ export class NearStore<T> implements FeedsUser {
   }
 
   readonly onError = (error: Error): void => {
-    // `unproven` means that the cache may lag behind its database, which just counts as a miss.
+    // A missing proof just counts as a miss.
     if (!this.isClosed && error !== unproven) this.errors.report(error);
   };
 
@@ -596,12 +588,10 @@ export class NearStore<T> implements FeedsUser {
     this.takeChange(this.keyspace.bareKey(key), event, position);
 
   private takeChange(key: string, event: string, position: LogPosition): void {
-    // An eviction tells the shield that the cluster is full.
     if (event === 'evicted') this.shield.evicted();
     if (isLibraryKey(key)) return this.takeLibraryChange(key, event, position);
     this.watches.changed(key, position);
     const entry = this.entries.get(key);
-    // own.changed() is true if the change is this process's own write, or an older one.
     if (this.own.changed(key, position, entry) || entry === undefined) return;
     if (isFillAt(entry.position, position)) entry.position = position;
     else this.removeIfOlder(entry, position);
@@ -611,7 +601,6 @@ export class NearStore<T> implements FeedsUser {
     // Changing a version key's TTL doesn't change the version.
     if (isVersionKey(key) && (event === 'expire' || event === 'persist')) return;
     this.watches.changed(key, position);
-    // If this is a lease or a miss note, `loaded` is the application's key that it belongs to.
     const loaded = loadedKeyOf(key);
     const noted = loaded === null ? undefined : this.entries.get(loaded);
     if (noted?.isMissing) this.removeIfOlder(noted, position);

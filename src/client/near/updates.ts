@@ -70,7 +70,6 @@ export class Updates<T> {
       } finally {
         clearTimeout(timer);
       }
-      // False if another client has changed the key since it was read.
       const isDone =
         value === undefined
           ? await this.deleteFound(key, found)
@@ -92,7 +91,6 @@ export class Updates<T> {
     // If the key was absent, DELEX compares it with random bytes, so it deletes nothing. The
     // command still makes the cluster refuse the fills of loads that began earlier.
     const [, count] = await Promise.all([
-      // Deletes the key's lease and miss note.
       this.writes.forgetLoads([key]),
       keyspace.write(['DELEX', keyspace.fullKey(key), 'IFEQ', raw ?? randomBytes(16)]),
     ]);
@@ -111,7 +109,6 @@ export class Updates<T> {
     const { keyspace } = this.store;
     const expiry = { ttl: ttl ?? (isThere ? null : defaults.ttl), jitter };
     const newTtlMs = storedMsFor(expiry, defaults.staleMs, value);
-    // A TTL of 0 means that the value must not be stored.
     if (newTtlMs === 0) return this.deleteFound(key, found);
     const keepsTtl = isThere && newTtlMs === null;
     const leftMs = Number.isFinite(dueMs) ? Math.max(1, Math.ceil(dueMs - elapsedMs())) : null;
@@ -123,7 +120,6 @@ export class Updates<T> {
         : await this.currentVersions(newTags, keepsTtl ? leftMs : newTtlMs),
     );
     const [, , reply] = await Promise.all([
-      // Deletes the key's miss note.
       this.writes.forgetMiss(key),
       newTags === null && !keepsTtl ? this.tags.extendAll(versions, newTtlMs) : null,
       keyspace.write([
@@ -139,7 +135,6 @@ export class Updates<T> {
 
   private async currentVersions(tags: readonly string[], ttlMs: number | null): Promise<Versions> {
     for (;;) {
-      // `isSure` is false if the versions may be outdated, so that they need checking.
       const { versions, isSure } = await this.tags.of(tags, ttlMs);
       if (isSure || (await this.tags.areCurrent(versions))) return versions;
     }

@@ -34,10 +34,7 @@ export class PostgresCheck implements DatabaseCheck {
     void this.parts.queue.remove(this.ask);
   }
 
-  /**
-   * Queries the database. In the result, `database` identifies it, `watches` changes whenever one
-   * of the prefix's watches does, and `missing` describes a watch that lacks a requested template.
-   */
+  /** Queries the database. */
   private readonly ask: Check = async (target) => {
     const { prefix, requested, onVersion } = this.parts;
     const { database, version } = await queryRow<{ database: string; version: string }>(

@@ -22,10 +22,8 @@ export function hashOfRows(seed: string): string {
 const isOwnTrigger = '(left(tgname, 32) IN (SELECT unnest(names))) IS TRUE';
 
 /**
- * `tableOf('w')` looks up the oid of the table that the watch `w` refers to. A watch's name is
- * `tgcache_` plus hex digits, so all our triggers sort between `tgcache_0` and `tgcache_g`. The
- * table `tgcache.incarnation` holds a random ID that changes after a crash, promotion or recovery,
- * any of which may have lost transactions. `OFFSET 0` keeps the planner from inlining a subquery.
+ * A watch's name is `tgcache_` plus hex digits, so all our triggers sort between `tgcache_0` and
+ * `tgcache_g`. `OFFSET 0` keeps the planner from inlining a subquery.
  */
 export const inspectionFunctions = `
 CREATE OR REPLACE FUNCTION tgcache.digest(words text) RETURNS text

@@ -64,10 +64,9 @@ const invalidationList = `json_agg(CASE
 /**
  * In this SQL, `tgcache.prefixes` has a row per prefix with its cursor (`applied`), its receipt and
  * the position in the outbox at which deletion resumes (`deleted_xid`, `deleted_id`). A `late`
- * transaction is one that was still running at the previous cursor. `check_restored()` raises an
- * error while a dump is being restored. `tgcache.incarnation` holds a random ID that is part of the
- * identity. That table is unlogged, so a crash or a promotion empties it and changes the identity.
- * It is therefore safe to commit asynchronously: if a commit is lost, the prefix is cleared anyway.
+ * transaction is one that was still running at the previous cursor. It is safe to commit
+ * asynchronously, because a crash that loses a commit also empties `tgcache.incarnation`
+ * (tables-sql.ts), so the prefix is cleared anyway.
  */
 export const relayFunctions = `
 -- This function is STABLE, so all its queries share one snapshot, which it returns as the cursor.

@@ -17,7 +17,6 @@ import { originColumns } from './origin-sql.js';
 import { literal, type SqlValue } from './sql-text.js';
 
 export class PostgresOutbox implements Outbox {
-  /** Identifies the database and the state of its watches, as of the last claim or proof. */
   origin: Origin | null = null;
   /**
    * True if the next proof must look for triggers whose row in `tgcache.watches` is missing (see
@@ -32,10 +31,6 @@ export class PostgresOutbox implements Outbox {
     readonly check: DatabaseCheck,
   ) {}
 
-  /**
-   * Reads the invalidations that follow `after`. Returns null if the outbox may be missing some
-   * changes. With `isForProof`, it also checks for a restore and for broken triggers.
-   */
   async read({ after, rowsMax, isForProof }: ReadRequest): Promise<Batch | null> {
     const args = [after?.receipt, after?.cursor, rowsMax, isForProof];
     const { lost, text } = await this.connection.run('read', async (client) => {
@@ -46,11 +41,6 @@ export class PostgresOutbox implements Outbox {
     return text === null ? null : JSON.parse(text);
   }
 
-  /**
-   * Claims the prefix, and returns a cursor that skips all committed rows. It fails if another
-   * cluster has recently stored a receipt for an overlapping prefix. Only those in `ownReceipts`
-   * count as ours. `holder` describes this cluster in the error that other clusters' claims get.
-   */
   async claim({ receipt, ownReceipts, holder }: Claim): Promise<string> {
     this.mayHaveLostWatches = true;
     const { cursor, lost } = await this.connection.run('claim', async (client) => ({
@@ -61,10 +51,6 @@ export class PostgresOutbox implements Outbox {
     return cursor;
   }
 
-  /**
-   * Stores the progress if the database still has the receipt `before`, and deletes some of the
-   * outbox rows that have been applied.
-   */
   settle(before: string, { receipt, cursor }: Progress): ReturnType<Outbox['settle']> {
     return this.connection.run('settle', (client) =>
       this.call(client, 'settle', [before, receipt, cursor], false),
@@ -80,10 +66,9 @@ export class PostgresOutbox implements Outbox {
   private async findLostTable(client: Queryable): Promise<string | null> {
     const text = `${limitLockWaits} SET LOCAL jit = off; ${findLostWatches(this.prefix)}`;
     const { exists, example } = await queryRow<LostWatches>(client, text);
-    // `exists` means that a watch's trigger function has no row in `tgcache.watches`, and `example`
-    // is a table whose trigger calls such a function. Restoring a dump creates the functions first
-    // and the triggers last, so there may be no such table yet. The next proof must therefore look
-    // again for as long as the function lacks its row.
+    // Restoring a dump creates the functions first and the triggers last, so no table may have the
+    // trigger yet. The next proof must therefore look again for as long as the function lacks its
+    // row.
     this.mayHaveLostWatches = exists === 'true';
     return example;
   }

@@ -20,11 +20,9 @@ const canShareFunction = `has_schema_privilege(pronamespace, 'USAGE')
     AND has_function_privilege(oid, 'EXECUTE WITH GRANT OPTION')`;
 
 /**
- * Creates `tgcache.allow`, which grants a role everything that it needs. That includes writing to
- * `tgcache.prefixes`, which has each prefix's cursor and receipt, and `tgcache.incarnation`, whose
- * random ID changes if the database may have lost transactions. The `publicFunctions` are outside
- * the `tgcache` schema, and every role can normally call them. So privileges on them and their
- * schema are only granted if the role lacks them, because they were revoked from PUBLIC.
+ * Creates `tgcache.allow`, which grants a role everything that it needs. The `publicFunctions` are
+ * outside the `tgcache` schema, and every role can normally call them. So privileges on them and
+ * their schema are only granted if the role lacks them, because they were revoked from PUBLIC.
  */
 export const allowFunction = `
 -- Lets a role run the relay, invalidate, watch its own tables and dump ours.

@@ -57,12 +57,11 @@ interface PoolState {
   readonly warned: Set<'schema' | 'publications'>;
 }
 
-/** All sources for one pool share their state, so `postgres(pool)` can be called in many places. */
+/** All sources for one pool share their state, so `postgres(pool)` can be called repeatedly. */
 const stateByPool = new WeakMap<PostgresPool, PoolState>();
 
 function createState(pool: PoolInternals): PoolState {
   const newClient = () => new pool.Client(pool.options);
-  // The string identifies the connection's user in error messages.
   const checks = new CheckQueue(pool, new Connection(newClient, 'this process'));
   return { newClient, requested: new RequestedWatches(), checks, warned: new Set() };
 }

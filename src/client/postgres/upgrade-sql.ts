@@ -61,8 +61,8 @@ const lockAttempts = 3;
 
 /**
  * In version 1, the outbox's `id` is an identity column, whose sequence changes the application's
- * `lastval()`. This gives it the default `newRowId` instead, an expression that needs no sequence.
- * This must be the last step, because it blocks writers until the commit.
+ * `lastval()`. This gives it the default `newRowId` instead. This must be the last step, because it
+ * blocks writers until the commit.
  */
 export const upgradeOutbox = `
 IF pg_get_serial_sequence('tgcache.outbox', 'id') IS NOT NULL THEN

@@ -32,11 +32,8 @@ export function searchedSchemas(parts: string): string {
  * a trigger of the same name, which would conflict when it is attached as a partition.
  * `add_triggers` drops that trigger first.
  *
- * The following functions are defined in other files. `tgcache.allow` lets a role watch its own
- * tables, among other things. `tgcache.family` returns a table and its partitions.
- * `tgcache.templates_of` extracts the key and tag templates from a trigger function's code.
- * `tgcache.find_fault` returns why a watch may miss changes, or NULL. `tgcache.check_restored`
- * keeps us from adding rows to our tables while a dump is being restored.
+ * The other `tgcache` functions that this calls are in inspection-sql.ts, permissions-sql.ts,
+ * tables-sql.ts and triggers-sql.ts.
  */
 export const watchFunctions = `
 CREATE OR REPLACE FUNCTION tgcache.watch_name(target regclass, prefix text) RETURNS text

@@ -40,20 +40,17 @@ export class CatchUp {
   private async requestChanges(): Promise<void> {
     const { state, stream, keyspace, take } = this.parts;
     for (let isProven = false; !isProven; ) {
-      // Wait until the replica has loaded all keys. `generation` increases each time the feed
-      // starts over, and `id` is the feed ID that the replica has reached.
       await state.whole();
       const { generation, id } = state;
       const sentAtMs = elapsedMs();
-      // The null leaves out the BLOCK option, so the node replies without waiting for a change.
       const reply = await keyspace
         .read(FeedReader.command(stream, id, null))
         .catch((error: unknown) => {
           if (codeOf(error) === 'TOOOLD') return null;
           throw error;
         });
-      // TOOOLD means that the node no longer has the changes after `id`. The replica's own feed
-      // gets the same error and reloads all keys, so wait for that.
+      // The node no longer has the changes after `id`. The replica's own feed gets the same error
+      // and reloads all keys, so wait for that.
       if (reply === null) await state.whole(generation + 1);
       else if (state.generation === generation) {
         const received = parseFeedEntries(reply);

@@ -68,7 +68,7 @@ export class Copy<T> {
     return this.byKey.keys();
   }
 
-  /** Decodes stored bytes. parseStored() separates the value from any tags at its end. */
+  /** Decodes stored bytes, ignoring any tags. */
   decode(key: string, raw: string): T {
     try {
       return frozen(this.codec.decode(parseStored(Buffer.from(raw, 'latin1')).value));

@@ -104,7 +104,6 @@ export class Replica<T>
       unreadable: (error) => this.errors.report(error),
       changed: (change) => notifySafely(() => this.emit('change', change)),
     });
-    // `whole()` resolves once all keys have been loaded.
     this.ready = this.state.whole();
     // Avoids an unhandled rejection. Callers that do not await it get the error when they read.
     this.ready.catch(() => {});
@@ -128,7 +127,6 @@ export class Replica<T>
 
   /** The number of keys. */
   get size(): number {
-    // `shown` has the keys and values. It throws if they aren't loaded, or the replica has stopped.
     return this.state.shown.size;
   }
 
@@ -200,7 +198,6 @@ export class Replica<T>
     await this.writes.set(
       key,
       this.writes.encode(value),
-      // This is the TTL in the cluster. The 0 adds no extra time for serving the value stale.
       storedMsFor(expiry, 0, value),
       expiry.tags,
     );
@@ -252,7 +249,6 @@ export class Replica<T>
       },
       restart: () => this.state.restart(),
       onError: (error) => this.feedFailed(error),
-      // The reader sends these to its node as the arguments of TGCACHE NEAR, for operators to see.
       stats: () => {
         const { state, reads } = this;
         const held = { KEYS: state.size, BYTES: state.bytes };
@@ -279,7 +275,6 @@ export class Replica<T>
     this.errors.report(error);
     // Callers are waiting for the initial load, so fail it if a retry can't help.
     const isPermanent = isPermissionDenied(error) || refusesLogin(error) || isUnsupported(error);
-    // `wasWhole` is true once the initial load has completed.
     if (!isPermanent || this.state.wasWhole) return;
     this.reader.close();
     this.state.fail(error);

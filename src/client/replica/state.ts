@@ -140,7 +140,7 @@ export class ReplicaState<T> {
 
   /**
    * Applies feed entries. An entry without a key means that all keys were deleted, unless it is a
-   * mark or a `place` entry.
+   * mark or a `place` event.
    */
   take(received: readonly FeedEntry[]): void {
     for (const each of received) {

@@ -64,7 +64,6 @@ export class Router {
   /** Calls `run` once, or for each shard if the command concerns all of them. */
   spread(command: Command, run: Run): Promise<unknown> {
     const { directory, pipelines } = this;
-    // forAllShards() returns null unless the command concerns all shards.
     const runAtAll = directory.isSharded || !directory.wasAnswered ? forAllShards(command) : null;
     if (runAtAll === null) return run(command, null);
     if (!directory.isSharded) return this.spreadLater(command, run);
@@ -179,10 +178,7 @@ export class Router {
     if (isDue && this.directory.isSharded) void this.directory.refresh();
   }
 
-  /**
-   * Handles MOVED. Returns `taken` if the operation has been passed to another shard, `leader` to
-   * resend it to this shard's leader, or `again` to resend it to the same node.
-   */
+  /** Handles MOVED. */
   private redirect(redirect: Redirect): 'taken' | 'leader' | 'again' {
     const { operation, pipeline, slot, address } = redirect;
     const { map } = pipeline.route;
@@ -193,8 +189,7 @@ export class Router {
       return 'again';
     }
     this.moved.set(slot, owner.id);
-    // Repeated redirects suggest that two shards point at each other, so delay the retry. hold()
-    // pauses the pipeline, and returns the function that resumes it.
+    // Repeated redirects suggest that two shards point at each other, so delay the retry.
     if (++operation.redirects > 2) setTimeout(this.pipelines.of(owner.id).hold(), retryMs);
     this.lanes!.takeBack(operation, slot);
     void this.directory.refresh();

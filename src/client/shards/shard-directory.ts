@@ -55,7 +55,6 @@ export class ShardDirectory {
       this.version++;
       this.owners = new Array(slotCount);
       for (const { id, slots } of shards) {
-        // `slots` lists the first and last slot of each range.
         for (let at = 0; at < slots.length; at += 2) {
           this.owners.fill(id, slots[at], slots[at + 1]! + 1);
         }

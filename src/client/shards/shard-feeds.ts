@@ -15,10 +15,7 @@ export type ShardId = LogPosition['shard'];
 export interface FeedsUser extends Pick<FeedUser, 'stats'> {
   /** Receives one shard's entries in log order. `sentAtMs` is when their request was sent. */
   take(received: readonly FeedEntry[], sentAtMs: number, shard: ShardId): void;
-  /**
-   * Called when a shard's feed starts over or is removed, so changes may be missed until the next
-   * mark. If `mayBeOtherLog` is true, new positions can't be compared with earlier ones.
-   */
+  /** Like FeedUser.restart(), for one shard's feed. It is also called when the shard is removed. */
   restart(shard: ShardId, mayBeOtherLog: boolean): void;
   onError(error: Error, shard: ShardId): void;
 }

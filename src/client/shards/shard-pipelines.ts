@@ -95,7 +95,6 @@ export class ShardPipelines {
       const known = byShard.get(shard.id);
       const pipeline = known ?? this.create();
       byShard.set(shard.id, pipeline);
-      // bind() limits the route's map of nodes to this shard.
       if (pipeline.route.connection === null) pipeline.route.map.bind(shard);
       if (known === undefined) void pipeline.route.connect();
     }
@@ -144,7 +143,6 @@ export class ShardPipelines {
     for (const shard of asked) {
       const pipeline = this.of(shard.id);
       const { connection } = pipeline.route;
-      // A blocked pipeline has a blocking command in flight, which would delay the reply.
       if (connection === null || pipeline.isBlocked) continue;
       const shards = await askAt(connection);
       if (shards?.length) return shards;

@@ -72,7 +72,6 @@ export class SlotLanes {
   private advance(lane: Lane): void {
     const pipeline = this.pipelineFor(lane.slot);
     if (lane.sent === 0 && (lane.hasReturns || lane.pipeline !== pipeline)) {
-      // `sequence` is the order in which the operations were submitted.
       lane.waiting.sort((one, other) => one.sequence - other.sequence);
       Object.assign(lane, { pipeline, isConfirmed: false, hasReturns: false });
     }

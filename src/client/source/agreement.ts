@@ -143,8 +143,7 @@ export class Agreement {
 
   /**
    * Returns `proof`. If a feed has just started, it first waits for a proof until `graceMs` is
-   * over, unless less than 5 ms of that is left. `proofs.until` checks its condition at each
-   * `proofs.wake()`, and its last argument keeps the process alive during the wait.
+   * over, unless less than 5 ms of that is left.
    */
   async expectedProof(): Promise<Proof | null> {
     const leftMs = this.startedAtMs + graceMs - elapsedMs();
@@ -195,7 +194,6 @@ export class Agreement {
 
   /** True if the feeds that carry the relay's messages have replied recently. */
   private get isFollowing(): boolean {
-    // `echoMsMax` is how long a relay waits for its own message to appear in the feeds.
     return elapsedMs() - this.proofs.followedAtMs < echoMsMax;
   }
 

@@ -21,8 +21,6 @@ export class ProvenReads {
 
   async read(keys: readonly string[]): Promise<Answer> {
     const { reads, agreement } = this;
-    // For each shard, `proof` has the `key` of the relay's record and the `text` to look for in it.
-    // If there is no current proof, expectedProof() may wait for one.
     const proof = agreement.proof ?? (await agreement.expectedProof());
     if (proof === null) throw unproven;
     const only = proof.get(onlyShard);

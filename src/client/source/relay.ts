@@ -75,7 +75,6 @@ export class Relay {
       const isDue = this.isAsked || hasMoved || startMs - this.passedAtMs >= renewMs;
       if (isDue || this.applied === null) await this.pass();
       else await this.poll(this.applied);
-      // Here and below, `false` means that the wait doesn't keep the Node.js process alive.
       await pause(Math.max(1, startMs + stepMsMin - elapsedMs()), false);
       const leftMs = startMs + pollMs - elapsedMs();
       if (leftMs >= 5) await proofs.until(() => this.isAsked, leftMs, false);
@@ -90,7 +89,6 @@ export class Relay {
   async keepLease(): Promise<void> {
     if (elapsedMs() - this.leasedAtMs < 0.6 * this.parts.records.leaseMs) return;
     this.leasedAtMs = elapsedMs();
-    // hold() renews the lease.
     await this.parts.records.hold();
   }
 
@@ -104,10 +102,7 @@ export class Relay {
     if (this.hasRowsToDelete) await this.settle(after.receipt, this.settled!);
   }
 
-  /**
-   * Applies all rows and proves it. If it returns early, the next step is another pass. It first
-   * waits until the feeds have reported a mark, which makes `proofs.followedAtMs` finite.
-   */
+  /** Applies all rows and proves it. If it returns early, the next step is another pass. */
   private async pass(): Promise<void> {
     const { keyspace, records, proofs, outbox } = this.parts;
     const after = proofs.breaks === this.breaks ? this.applied : null;
@@ -164,7 +159,6 @@ export class Relay {
     const cluster = node === undefined ? '' : `cluster at ${nameOf(node)}, `;
     const holder = `${cluster}begun by process ${process.pid}`;
     const cursor = await this.outbox.claim({ receipt, ownReceipts, holder });
-    // Records that the proofs are now about this database, and revokes those about any other.
     if (outbox.origin) await records.adopt(placesIn(keyspace), pass, outbox.origin.database);
     await this.apply([['clear', '']]);
     return { receipt, cursor };

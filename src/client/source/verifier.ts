@@ -91,16 +91,12 @@ export class Verifier {
   /**
    * Accepts the proof, or rejects with the reason for refusing it. If the check doesn't cover this
    * proof, it does neither, and a later proof has to decide. `canDelay` is false once the random
-   * delay has been taken. The candidate's `pass` is the ID of its pass, which queried the database
-   * after `atMs`. Its `origin` is null if the relay runs 0.10.0.
+   * delay has been taken.
    */
   private async judge(candidate: Candidate, canDelay: boolean): Promise<void> {
     const { pass, atMs, origin, accept } = candidate;
-    // True if this process has called `watch()`.
     const hasRequests = this.check.revision > 0;
     if (origin === null && !hasRequests) return accept();
-    // A subject identifies what a check applies to: the proof's origin, or its series of passes if
-    // it has none.
     const subject = origin === null ? await this.findSeries(pass) : this.subjectOf(origin);
     if (!this.isChecked(subject)) await this.running;
     if (!this.isChecked(subject)) {
@@ -122,7 +118,6 @@ export class Verifier {
     this.isRefusing = true;
     if (finding === null) throw this.checkError;
     if (origin !== null && origin.database !== finding.database) throw new Error(otherDatabase);
-    // `missing` describes a watch whose templates aren't installed.
     if (finding.missing !== null) throw new Error(missingTemplates(finding.missing));
     // The check found the templates, but they may still have been missing during this pass. Rows
     // that changed in that time caused no invalidations, so their stale values would stay cached

@@ -36,7 +36,6 @@ export async function compareKeys(given: Source, options: ImportOptions): Promis
     const scope = await scopeOf(writer, readers[0]!, options);
     const common = { cluster, scope, verdict, match: options.match ?? null };
     for (const source of readers) {
-      // `hasExpireTime` is true if the source supports PEXPIRETIME.
       const comparison = new Comparison({ ...common, source, hasExpireTime: server.hasExpireTime });
       await comparison.run();
       keys += comparison.keys;

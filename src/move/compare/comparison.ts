@@ -29,10 +29,7 @@ interface Found {
   readonly type: string;
   /** The Unix time in ms at which the key expires, or a negative number if it doesn't. */
   readonly dueMs: number;
-  /**
-   * The text of each part of the value, keyed by the message to print if that part differs, such as
-   * "has different consumer groups". It is an error if the value can't be read.
-   */
+  /** The value's parts, or an error if it can't be read. */
   readonly parts: Parts | Error;
 }
 
@@ -144,7 +141,6 @@ export class Comparison {
     });
     const type = String(head[0]);
     // The cluster caps expiry times in the far future, so cap the source's as well.
-    // `FAR_DUE_MAX_MS` is the latest expiry time that it stores.
     const ms = Math.min(Number(head[1]), FAR_DUE_MAX_MS);
     const parts = await readerOf(type)?.(ask, key).catch((error: Error) =>
       // The key's type may have just changed, so an error reply only counts as a difference.

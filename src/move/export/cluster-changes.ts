@@ -110,10 +110,7 @@ export class ClusterChanges implements KeysAndChanges {
     void this.run(session);
   }
 
-  /**
-   * Passes a snapshot to `save`, and calls `place` at the moment when the sink has received exactly
-   * the changes that the snapshot contains.
-   */
+  /** Implements KeysAndChanges.copy(), by holding back the changes while it reads a snapshot. */
   async copy(save: SaveCopy, place: () => void): Promise<void> {
     while (this.held !== null) await sleep(checkMs);
     const held: Held = { edits: [], bytes: 0, failure: null };
@@ -244,10 +241,7 @@ export class ClusterChanges implements KeysAndChanges {
       const isWanted = () => this.provenAtMs < this.wantedAtMs;
       const hasFunctions = isWanted() || sentAtMs - this.functionsReadAtMs > functionsEveryMs;
       if (hasFunctions) await this.writeFunctions(session);
-      // `wanted` lists the keys whose full state the followers need, since an edit couldn't be
-      // sent.
       const hasAll = this.held === null && this.commands!.wanted.length === 0;
-      // A batch is complete if it reaches the last change that was acknowledged before the request.
       if (batch.isComplete && hasAll && hasFunctions) this.provenAtMs = sentAtMs;
       if (batch.isComplete) await sleep(isWanted() && this.held === null ? checkMs : idleMs);
     }

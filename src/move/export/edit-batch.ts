@@ -29,7 +29,7 @@ export interface EditBatch {
 export function readBatch(reply: Reply): EditBatch {
   const [next, complete, ...items] = reply as readonly Reply[];
   const position = String(next);
-  // The position ends with a log index. If `-place` follows, that entry was only partly read.
+  // The position ends with a log index. If `-NUMBER` follows, that entry was only partly read.
   const [, index, place] = /:(\d+)(-\d+)?$/.exec(position)!;
   const edits = (items as readonly (readonly Reply[])[]).map(([line, key, value]): Edit => {
     const [form, at, database, due] = String(line).split(' ');

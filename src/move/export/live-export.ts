@@ -58,7 +58,6 @@ export async function exportLive(
   clearInterval(timer);
   changes.close();
   await server.close();
-  // This throws if any data couldn't be sent to the followers.
   changes.checkVerdict();
 }
 
@@ -81,7 +80,6 @@ function report(
   }
 }
 
-/** `copyBytes` is the snapshot's size, and `behindBytes` the size of the unacknowledged changes. */
 function describe({ state, behindBytes, copyBytes, sentBytes }: FollowerStatus): string {
   if (state === 'waiting') return 'is waiting for the keys';
   if (state === 'copying') return `has received ${sizeText(sentBytes)} of ${sizeText(copyBytes)}`;

@@ -65,7 +65,6 @@ export async function readRdb(
   save: (pieces: AsyncIterable<Uint8Array>) => Promise<void>,
 ): Promise<{ readonly index: number; readonly keys: number; readonly indexes: string[] }> {
   let result = { index: 0, keys: 0, indexes: [] as string[] };
-  // `true` allows the callback to be repeated with another node.
   await readCluster(nodes, operator, true, async ({ address, pieces }) => {
     const name = `the state of ${address}`;
     const { head, machine } = await readBackup(name, pieces, progress('read', operator.say));

@@ -28,11 +28,8 @@ export async function readShardsRdb(
   output: Output,
 ): Promise<ShardsExport> {
   let result!: ShardsExport;
-  // `canRepeat` is true if the output can be written again from the start after a failure.
   await readShards(nodes, operator, output.canRepeat, async ({ shards, atMs }) => {
     const verdict = new Verdict(operator.say);
-    // The first callback reports a key that the target can't read. The second reports a key that is
-    // written without some of its parts, such as newer stream features.
     const file = new RdbFile(
       target,
       (database, key, line) => verdict.lose(keyIn(database, key), line, laterVersionAdvice),

@@ -58,8 +58,6 @@ export class TargetCommands {
   }
 
   commandsFor(edit: Edit): readonly Command[] {
-    // `form` is a flush, `edit` for commands that modify the key, or the key's full state:
-    // `string`, `dump`, or `gone` if it was deleted.
     const { form, database, key, due, value } = edit;
     if (form === 'flushall' || form === 'flushdb') {
       this.forgetLosses(form === 'flushdb' ? database : undefined);
@@ -67,8 +65,6 @@ export class TargetCommands {
     }
     if (form === 'edit') return this.edited(edit);
     if (this.needed.size > 0) this.needed.delete(idOf(edit));
-    // `payload` is null if the target can't read the value. `lost` lists any parts that were
-    // dropped.
     const { payload, lost = [] } = form === 'dump' ? payloadOf(this.target, value as Buffer) : {};
     if (lost.length > 0) loseParts(this.verdict, database, key, lost);
     else this.verdict.resolve(partsOfKey(database, key));
@@ -105,7 +101,6 @@ export class TargetCommands {
   /** Rewrites a command for the target. Returns null if the target has no equivalent. */
   private readable(database: number, words: readonly Buffer[]): readonly Command[] | null {
     const name = String(words[0]);
-    // `kindMax` is the highest RDB value type code that the target can read.
     const { isValkey, kindMax } = targetNamed(this.target)!;
     if (name === 'hsetex') {
       // The cluster always sends `hsetex key PXAT time FIELDS 1 field value`.
@@ -125,7 +120,6 @@ export class TargetCommands {
     }
     // Valkey's JSON module interprets paths differently.
     if (isValkey && name.startsWith('json.')) return null;
-    // This set has the commands that have the same effect when they're replayed on another server.
     return repeatableAsReplicated.has(name) ? [words] : null;
   }
 }

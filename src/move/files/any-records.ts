@@ -83,7 +83,6 @@ export class AnyRecords implements RecordReader {
   /** Holds back errors until the first valid object, and then yields them and all later records. */
   private *objects(records: Iterable<FileRecord>): Generator<FileRecord> {
     for (const record of records) {
-      // For an invalid record, `fields` is the error message.
       if (this.reader === null && typeof record.fields === 'string') this.above.push(record);
       else {
         if (this.reader === null) yield* this.above;

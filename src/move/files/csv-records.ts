@@ -24,7 +24,6 @@ interface Header {
 
 /** Parses a row as a header. Returns null unless it has both a key column and a value column. */
 function headerIn({ line, cells }: Row): Header | null {
-  // For a malformed row, `cells` is an error message instead of an array.
   if (typeof cells === 'string') return null;
   const columns = cells.flatMap((cell, at) => {
     const name = knownName(cell);
@@ -129,7 +128,6 @@ export class CsvRecords implements RecordReader {
    * more could be a record, which must not be dropped silently.
    */
   private *recordsAbove(rows: readonly Row[]): Generator<FileRecord> {
-    // An invalid record has an error message in place of its fields.
     const fields = 'it comes before the header row';
     for (const { line, cells } of rows) {
       if (typeof cells === 'string') yield { line, fields: cells };

@@ -192,7 +192,6 @@ export class JsonRecords implements RecordReader {
     }
   }
 
-  /** Returns the record for malformed input, which has the error message in place of its fields. */
   private refuse(why: string): FileRecord {
     this.place = 'between';
     return { line: this.startLine, fields: why };

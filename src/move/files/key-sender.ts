@@ -94,7 +94,7 @@ export class KeySender {
     this.sent.push(sent);
     this.bytes += sent.bytes;
     const { keysAtOnce } = this.options;
-    // Keep at most about one log entry's worth of bytes (`batchBytesMax`) in flight.
+    // Keep at most about one log entry's worth of bytes in flight.
     while (this.sent.length >= keysAtOnce || this.bytes > limits.batchBytesMax) await this.settle();
   }
 

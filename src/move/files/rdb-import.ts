@@ -65,7 +65,6 @@ export class RdbImport implements FileImport {
     if (this.refusal !== null) {
       return sender.refuse(source, `is in database ${target}: ${this.refusal}`);
     }
-    // `keepsKnown` means that existing keys must not be overwritten.
     const replace = sender.keepsKnown ? [] : ['REPLACE'];
     // Cap the expiry time. As a double, Redis's maximum rounds up to a time that RESTORE rejects.
     const due = String(Math.min(dueMs, FAR_DUE_MAX_MS));

@@ -57,7 +57,6 @@ function typeIn({ type }: Fields): string {
  */
 function payloadIn(type: string, { value, base64 }: Fields): Uint8Array {
   if (value === undefined) return bytesIn(base64);
-  // `isText` means that the type's value is a single text, which is passed on without parsing.
   if (typeof value !== 'string' || typeNamed(type)!.json!.isText) return dumpOfJson(type, value);
   try {
     return dumpOfJson(type, JSON.parse(value));
@@ -71,7 +70,6 @@ function payloadIn(type: string, { value, base64 }: Fields): Uint8Array {
  * with the record. With `keepsKnown`, the command doesn't overwrite an existing key.
  */
 export function commandIn(given: Fields, keepsKnown: boolean): readonly Word[] {
-  // This gives the fields their canonical names, and drops unknown ones.
   const fields = withKnownNames(given);
   const [key, type, ttlMs] = [keyIn(fields), typeIn(fields), ttlMsIn(fields)];
   if (type !== 'string') {

@@ -27,7 +27,6 @@ export class TextImport implements FileImport {
     private readonly sender: KeySender,
     private readonly options: ImportOptions,
   ) {
-    // `onGrow` must be told how many more bytes are about to be allocated.
     const { databaseOf, onGrow, valueBytesMax } = options;
     if (databaseOf(0) === null) {
       throw new FileError('only RDB files can have keys outside database 0');
@@ -53,7 +52,6 @@ export class TextImport implements FileImport {
     if (typeof fields === 'string') return sender.refuse({ line }, fields);
     let command: ReturnType<typeof commandIn>;
     try {
-      // `keepsKnown` means that existing keys must not be overwritten.
       command = commandIn(fields, sender.keepsKnown);
     } catch (error) {
       return sender.refuse({ line }, (error as Error).message);

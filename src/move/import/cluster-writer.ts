@@ -18,7 +18,6 @@ export class ClusterWriter {
   /** Throws CommandError unless each shard lets the user write. */
   static async open(destination: Destination, options: WriterOptions = {}): Promise<ClusterWriter> {
     const shards: OnceWriter[] = [];
-    // After a MOVED reply, checkUnchanged() throws if slots have migrated or a shard was added.
     const own = { ...options, onMoved: destination.checkUnchanged };
     try {
       for (const { nodes } of destination.shards) {

@@ -86,8 +86,6 @@ export class Destination {
 
   private async isUnchanged(): Promise<boolean> {
     if (!this.isSharded) return (await shardNameAt(this.nodes)) === null;
-    // A shard's `report` is null if it didn't respond. `moves` lists its slot migrations, oldest
-    // first.
     const newestMove = ({ report }: ShardRow) => report!.moves.at(-1)?.name;
     const { shards } = await shardStatus(this.nodes);
     return shards.every((shard) => {

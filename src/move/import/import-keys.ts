@@ -31,8 +31,6 @@ const evictionAdvice =
 /** Throws CommandError unless everything that was selected from the file reached the cluster. */
 export async function importKeys(file: Input, options: ImportOptions): Promise<void> {
   const { confirm, print, say } = options.operator;
-  // The choice says which keys and databases to import. `isAll` means that nothing is filtered or
-  // remapped.
   const choice = new Choice(options);
   // A pipe has no size.
   const content = file.size() === null ? null : await contentOf(file, choice, say, null);
@@ -47,7 +45,6 @@ export async function importKeys(file: Input, options: ImportOptions): Promise<v
       const reply = await writer.select(String(database));
       if (reply instanceof Error) throw new CommandError(`database ${database}: ${reply.message}`);
     }
-    // This returns warnings if the cluster's settings would affect the imported keys.
     const changes = await changesBySettings(writer, content);
     if (changes !== null) await confirm(changes);
     const verdict = new Verdict(print);
@@ -63,10 +60,7 @@ export async function importKeys(file: Input, options: ImportOptions): Promise<v
   }
 }
 
-/**
- * Returns a summary of the import, or throws it as a CommandError if anything is missing.
- * `notKnown` counts the keys whose write had an uncertain outcome.
- */
+/** Returns a summary of the import, or throws it as a CommandError if anything is missing. */
 function summaryOf({ set, kept, expired, refused, notKnown }: ImportResult, verdict: Verdict) {
   const keptText = `${kept} already existed and were kept (use --replace to overwrite them)`;
   const unknownText = `${notKnown} may not have been imported (import again with --replace)`;
@@ -93,7 +87,6 @@ export async function contentOf(
   file: Input,
   choice: Choice,
   say: Operator['say'],
-  /** Records the keys that can't be imported. Null if the import itself will report them. */
   verdict: Verdict | null,
 ): Promise<RdbContent | null> {
   const isWanted = (database: number, key: Uint8Array) =>
@@ -163,7 +156,6 @@ async function send(
     const { message } = error as Error;
     // If a node was lost, it may never answer for the keys that were sent last.
     const isSure = isOfFile && (await sender.end().then(Boolean, () => false));
-    // `settled` is the number of keys that are known to have been written or kept.
     if (isSure && sender.settled === 0) {
       throw new CommandError(`${place}${message}; no keys were imported`);
     }

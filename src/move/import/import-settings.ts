@@ -65,10 +65,7 @@ function keysIn(info: ReadonlyMap<string, string>): number {
   return keys;
 }
 
-/**
- * Yields the warnings about TTLs. `content.lasting` is the number of keys without a TTL, and
- * `content.lastDueMs` the time at which the last key expires.
- */
+/** Yields the warnings about TTLs. */
 function* ttlChanges(defaultTtl: number, maxTtl: number, content: RdbContent | null) {
   if (defaultTtl > 0 && content?.lasting !== 0) {
     yield `default-ttl is ${defaultTtl}: keys without a TTL would expire after that many seconds.`;

@@ -65,14 +65,11 @@ export class Audit {
     const { request, sources, verdict, writer } = options;
     this.isWhole = new Choice(request).isAll;
     const { shards } = writer;
-    // `user` is the import's own login at the source, which isn't copied. With `replaces`, the
-    // libraries that the cluster had before the import are deleted.
     const [{ user }, replaces] = [sources[0]!.login, request.replace === true];
     this.users = shards.map((shard) => new UserCopier(shard, verdict.part(), user));
     this.functions = shards.map((shard) => new FunctionCopier(shard, verdict.part(), replaces));
     this.indexes = shards.map((shard, at) => {
       const isOwn = (name: Buffer) => writer.destination.ownerOf(name) === at;
-      // another() opens a separate connection to the same shard.
       return new IndexCopier(() => shard.another(), verdict.part(), isOwn);
     });
     this.evictions = new Evictions(shards, verdict, `Raise maxmemory and maxkeys, ${again}`);
@@ -146,7 +143,6 @@ export class Audit {
       }
       await Promise.all([this.checkDatabases(), this.checkSlots(), this.evictions.check()]);
       const { destination } = this.options.writer;
-      // This throws if the destination's slots have migrated, or a shard was added to it.
       if (destination.isSharded) await destination.checkUnchanged();
     });
   }

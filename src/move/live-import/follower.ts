@@ -47,7 +47,6 @@ export interface FollowerOptions {
   /** Determines which keys a replicated command changes. */
   readonly keys: CommandKeys;
   readonly copier: KeyCopier;
-  /** Tracks the large values, whose commands are replayed instead of copying the value again. */
   readonly large: LargeValues;
   /** Sends one of the commands that load the full copy into the cluster. */
   readonly send: Send;
@@ -78,7 +77,6 @@ export interface FollowerOptions {
   readonly check: ((content: RdbContent | null) => Promise<void>) | null;
   /** Whether the cluster may have keys that the source lacks. */
   readonly hasOthers: boolean;
-  /** Records what couldn't be copied from this source. */
   readonly verdict: Verdict;
   readonly onWarning: (message: string) => void;
 }
@@ -132,7 +130,6 @@ export class Follower {
   /** Describes how far the cluster is behind the source, for progress messages. */
   get behind(): string {
     const { changes, round } = this;
-    // `isUnknown` means that any key may have changed.
     if (changes?.isUnknown || round?.isUnknown) return 'comparing all keys';
     return `${(changes?.count ?? 0) + (round?.count ?? 0)} keys behind`;
   }
@@ -297,7 +294,6 @@ export class Follower {
 
   private changesFrom(position: Position): Changes {
     const { keys, large, scope } = this.options;
-    // `large.has` tells it which keys are large, so that it keeps their commands for replay.
     const changes = new Changes(position, keys, scope, () => this.wake(), large.has);
     changes.haveFunctionsChanged = true;
     return changes;
@@ -309,7 +305,6 @@ export class Follower {
     this.state = 'waiting for the snapshot';
     const isWanted = (database: number, key: Uint8Array) =>
       scope.databaseOf(database) !== null && scope.isWanted(key);
-    // Pass null as the verdict, because load() records the keys that can't be imported.
     const content = new RdbContent(isWanted, Date.now(), null);
     // Note which values are large, so that later commands on them are kept for replay.
     content.onKey = ({ database, key, valueBytes }) => large.expect(database, key, valueBytes);
@@ -397,7 +392,6 @@ export class Follower {
     for (const kind of ['key', 'other'] as const) verdict.resolveAll(kind);
     for (const name of content.modules) if (!isAboutIndexes(name)) loseModuleData(verdict, name);
     const sender = new KeySender(this.sendCopy(offset), {
-      // Overwrite existing keys.
       keepsKnown: false,
       keysAtOnce,
       onRefusal: ({ why }, { database, key }) => {
@@ -442,8 +436,6 @@ export class Follower {
       if (words[0] !== 'RESTORE') return reply;
       const name = Buffer.from(words[1]!).toString('latin1');
       if (!(reply instanceof Error)) {
-        // `offsets` are the source's replication offsets between which the value was read, and so
-        // show which replicated commands it already includes. For a snapshot, both are the same.
         large.copied(database, name, { payload: words[3] as Buffer, offsets: [offset, offset] });
       } else if (reply.message.startsWith('OOM ')) {
         this.changes!.note(database, name);

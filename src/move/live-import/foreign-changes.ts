@@ -70,8 +70,8 @@ export class ForeignChanges {
       for (let isComplete = false; !isComplete; ) {
         const entries = await this.read(id);
         // The import replays the source's commands on large values, and those look like client
-        // writes. So it sets a marker key (`repeatMark`) before them and deletes it afterwards, and
-        // we skip everything in between.
+        // writes. So it sets a marker key before them and deletes it afterwards, and we skip
+        // everything in between.
         const others = entries.filter(({ event, key }) => {
           const isMark = key?.toString('latin1', 0, repeatMark.length) === repeatMark;
           if (isMark) isRepeated = event === 'set';
@@ -80,8 +80,7 @@ export class ForeignChanges {
         const found = newestOf(others).find(isForeign);
         if (found !== undefined) return found;
         id = entries.at(-1)!.id;
-        // A `mark` event means that we have everything that was acknowledged before the request. It
-        // is unrelated to `repeatMark`.
+        // This event is unrelated to `repeatMark`.
         isComplete = entries.at(-1)!.event === 'mark';
       }
       // The IDs are the same in all databases.

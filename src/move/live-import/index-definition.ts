@@ -39,8 +39,8 @@ function optionOf([name, value]: readonly [string, Reply | undefined]): string[]
 function fieldOf(attribute: Reply): string[] {
   const [, path = '', , name = '', , type = '', ...rest] = listOf(attribute).map(textOf);
   if (type !== 'VECTOR') return [path, 'AS', name, type, ...rest];
-  // If the algorithm is missing, this phrase is passed in its place, so that the cluster rejects
-  // the index as it does for any unknown algorithm.
+  // If the algorithm is missing, this phrase is passed instead, so that the cluster rejects the
+  // index as it does for any unknown algorithm.
   const [, algorithm = 'that FT.INFO does not report', ...others] = rest;
   const options = pairsOf(others).flatMap(optionOf);
   const flags = others.slice(options.length);

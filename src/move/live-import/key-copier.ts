@@ -34,7 +34,6 @@ export interface CopierOptions {
   readonly writer: Pick<OnceWriter, 'select' | 'write'> & {
     readonly shards: readonly Pick<OnceWriter, 'ask'>[];
   };
-  /** Tracks the large values, whose commands are replayed instead of copying the value again. */
   readonly large: LargeValues;
   readonly scope: Scope;
   /** The pattern of --match, or null. */
@@ -75,10 +74,7 @@ export class KeyCopier {
     }
   }
 
-  /**
-   * Copies one database's changes. `isEmptied` means that it was flushed, and `isUnknown` that any
-   * key may have changed. `names` are the changed keys, and `steps` the commands to replay.
-   */
+  /** Copies one database's changes. */
   private async copyDatabase(
     database: number,
     { isEmptied, isUnknown, names, steps }: DatabaseChanges,

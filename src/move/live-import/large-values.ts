@@ -139,7 +139,6 @@ export class LargeValues {
     const [from, to] = value.offsets;
     const lacking = steps.filter(({ offset }) => offset > from);
     // The copy may already include a command between `from` and `to`, so replaying it isn't safe.
-    // `words` is null for a change that can't be replayed.
     if (!lacking.every(({ offset, words }) => offset > to && words !== null)) return false;
     const key = Buffer.from(name, 'latin1');
     const commands = lacking.map(({ words }) => words!);

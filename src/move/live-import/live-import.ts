@@ -193,7 +193,6 @@ class LiveImport {
     const known = await Promise.all(this.parts.map((part) => part.resume()));
     const isKnown = known.includes(true);
     if (isKnown) this.say(`Continuing the import from ${this.name}`);
-    // Whether the cluster may have keys that the source lacks.
     const hasOthers = isKnown || (await this.hasKeys(scope));
     if (hasOthers && !isKnown && options.replace !== true) {
       throw new CommandError(
@@ -203,7 +202,6 @@ class LiveImport {
       );
     }
     await this.checkClients();
-    // This throws if a source has keys in a database that the cluster doesn't have.
     if (!isKnown && options.acceptLoss !== true) await audit.refuseOtherDatabases();
     for (const line of await differentSettings(readers, cluster)) this.say(line);
     for (const part of this.parts) {
@@ -212,7 +210,6 @@ class LiveImport {
       const undo = replicates ? null : await enableEvents(part.reader, part.source, this.say);
       if (undo !== null) this.undo.push(undo);
       part.begin(keys, {
-        // `announce` returns the address that the source should connect to at FAILOVER.
         announce: replicates ? (local) => this.nextMaster().addressFor(local) : null,
         check: isKnown ? null : (content) => this.check(content),
         hasOthers,
@@ -270,7 +267,6 @@ class LiveImport {
       target: this.server.target,
       address: listen === undefined ? null : listenAddress(listen),
       listenPassword,
-      // `prepare` starts the stream of the cluster's changes that the old server will follow.
       takeOver: canSwitch
         ? (id, offset, prepare) =>
             part!.follower!.takeOver(id, offset, () => this.approve().then(prepare))
@@ -309,7 +305,6 @@ class LiveImport {
       );
       if (leftOut > 0) this.say(`${leftOut} keys are left out:`);
     }
-    // This returns warnings if the cluster's settings would affect the imported keys.
     const changes = await changesBySettings(this.cluster!, content);
     if (changes !== null) await this.options.operator.confirm(changes);
   }
@@ -355,7 +350,6 @@ class LiveImport {
   }
 
   private get canAnnounce(): boolean {
-    // A follower is undecided while it is copying or comparing all keys.
     const isUndecided = this.parts.some(({ follower }) => follower!.isUndecided);
     return !isUndecided && !this.isStopping && !this.isEnded;
   }
@@ -431,9 +425,8 @@ class LiveImport {
   private async switchSteps(): Promise<readonly string[]> {
     const [part] = this.parts;
     const { address } = part!.follower!;
-    // `address` is null if the import follows keyspace events instead of replicating. If those may
-    // be disabled, Ctrl-C copies all keys again, which could outlast a CLIENT PAUSE. So the
-    // operator has to stop the writers instead.
+    // If the import follows keyspace events and those may be disabled, Ctrl-C copies all keys
+    // again, which could outlast a CLIENT PAUSE. So the operator has to stop the writers instead.
     if (address === null && (await Promise.all(this.readers.map(hasEvents))).includes(false)) {
       return stopSteps;
     }

@@ -46,7 +46,6 @@ export class NextMaster {
 
   /** Opens the port if necessary, and returns the address that the source should connect to. */
   async addressFor(localAddress: string): Promise<HostPort> {
-    // This turns an IPv4-mapped address, such as ::ffff:192.0.2.1, into plain IPv4.
     const local = withoutMapping(localAddress);
     this.listening ??= this.listen(this.options.address ?? { host: local, port: 0 });
     const address = await this.listening;

@@ -36,7 +36,6 @@ export interface SourceImportOptions {
   readonly replaces: boolean;
   /** Returns true if the import can resume, because no client has changed the cluster's keys. */
   readonly mayContinue: (saved: Saved) => Promise<boolean>;
-  /** Records what couldn't be copied from this source. */
   readonly verdict: Verdict;
   readonly audit: Audit;
   readonly onWarning: (message: string) => void;
@@ -50,8 +49,7 @@ export class SourceImport {
   readonly progress: SavedProgress;
   follower: Follower | null = null;
   /**
-   * The names of the `OnceWriter` sessions that the import opened, one per shard. A later run
-   * checks that the cluster still knows them, to be sure that it is the same cluster.
+   * The cluster's fingerprint (ClusterWriter.newSessions()), by which a later run recognizes it.
    */
   private cluster = '';
   private position: Position | null = null;
@@ -76,8 +74,7 @@ export class SourceImport {
       saved !== null && (await writer.knows(saved.cluster)) && (await mayContinue(saved));
     this.cluster = isKnown ? saved.cluster : await writer.newSessions();
     this.position = isKnown && this.restore(saved) ? saved.position : null;
-    // `saved.source` is the source's last `run_id`, which reveals a restart that may have lost
-    // data. With --replace, we leave it unset to skip that check.
+    // With --replace, we leave the source unset, which skips the check for a restart.
     if (isKnown && !replaces) this.progress.source = saved.source;
     return isKnown;
   }
@@ -100,7 +97,6 @@ export class SourceImport {
   begin(keys: CommandKeys, options: FollowingOptions): Follower {
     const { cluster, position, progress, reader, source } = this;
     const { audit, isOnlySource, match, onWarning, scope, server, verdict, writer } = this.options;
-    // `large` replays the commands that change large values, to avoid copying those values again.
     const large = new LargeValues(reader, writer, server.isValkey, writer.destination.hashTagFor);
     const common = { source, scope, onWarning, verdict, large };
     const copyFunctions = () => audit.copyFunctions(source.name, reader);
@@ -121,12 +117,10 @@ export class SourceImport {
         isOnlySource,
         copyFunctions,
       }),
-      // This finds the changes for which the source sends no keyspace events.
       unreported: new UnreportedChanges({ reader, keys, scope, match, canScanTypes }),
       send: (words) => writer.run(words),
       latestOffset: () => reader.offset(),
-      // This throws if the source may have lost changes, for example in a restart. Skip it for a
-      // Redis Cluster, which replaces a failed master by itself.
+      // A Redis Cluster replaces a failed master by itself, so its history isn't checked.
       checkHistory: async (known) => (isOnlySource ? history.check(known) : undefined),
     });
     return this.follower;

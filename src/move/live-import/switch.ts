@@ -59,7 +59,7 @@ export async function rightsFor(
 
 /**
  * Guides a switch that uses Redis's FAILOVER command. The import listens at `address` and poses as
- * the source's new master. `master.password` is the password that the source needs to log in there.
+ * the source's new master.
  */
 export class Failover {
   private readonly cli: string;

@@ -92,7 +92,6 @@ export class FollowerServer {
   }
 
   private refusal({ remoteAddress }: Socket): string | null {
-    // withoutMapping() turns an IPv4-mapped address, such as ::ffff:127.0.0.1, into plain IPv4.
     const isLocal = isLoopback(withoutMapping(remoteAddress ?? '127.0.0.1'));
     if (this.options.login.password === '' && !isLocal) return protectedText;
     return this.followers.size < moveLimits.followersMax
@@ -126,7 +125,6 @@ export class FollowerServer {
 
   /** Tells the source which formats the replicas can read, including this new one. */
   private admit(follower: Follower): void {
-    // `status` is null for a connection that doesn't replicate, and `reads` is a follower's format.
     const all = [...this.followers].filter((each) => each === follower || each.status !== null);
     this.options.source.admit(all.flatMap(({ reads }) => reads ?? []));
   }

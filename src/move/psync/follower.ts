@@ -45,18 +45,8 @@ export interface FollowerParts {
   readonly silenceMsMax: number;
   /** Called before anything is sent to a follower, to tell the source which format it `reads`. */
   readonly admit: () => void;
-  /**
-   * Starts following the source's changes if necessary, and returns a snapshot taken after that.
-   */
   readonly copy: () => Promise<FullCopy>;
-  /**
-   * Called when a Redis master hands over its role with `PSYNC id offset FAILOVER`. Resolves once
-   * it can continue as a follower from that offset, and throws if that isn't possible.
-   */
   readonly takeOver: (id: string, offset: number) => Promise<void>;
-  /**
-   * Implements WAIT. Returns how many followers have caught up, or a message if data is missing.
-   */
   readonly wait: (followers: number, isOver: () => boolean) => Promise<number | string>;
   readonly info: () => string;
   readonly note: (line: string) => void;
@@ -131,7 +121,7 @@ export class Follower {
     parser.feed(bytes);
     while (parser.next()) this.run(parser.args);
     if (parser.error !== null) this.reply(`-ERR Protocol error: ${parser.error}\r\n`);
-    // keep() copies any incomplete command, because the buffer of `bytes` is about to be reused.
+    // The buffer of `bytes` is about to be reused, so an incomplete command must be copied.
     if (parser.failed) this.socket.destroySoon();
     else parser.keep();
   }

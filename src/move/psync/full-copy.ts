@@ -23,7 +23,6 @@ export class FullCopy {
 
   constructor(log: ChangeLog, source: Pick<KeysAndChanges, 'copy'>) {
     this.written = this.write(source, () => {
-      // begin() returns the log's current end, from which a new follower can start reading.
       this.from = log.begin();
       this.logId = log.id;
     });
@@ -62,10 +61,7 @@ export class FullCopy {
     return buffer.subarray(0, bytesRead);
   }
 
-  /**
-   * Writes the file. The source calls `place` when the log has exactly the snapshot's changes.
-   * Before that, it may call the first callback again to start the file over.
-   */
+  /** Writes the file. */
   private async write(source: Pick<KeysAndChanges, 'copy'>, place: () => void): Promise<void> {
     const file = await openUnnamed(tmpdir());
     this.file = file;

@@ -39,8 +39,8 @@ export interface KeysAndChanges {
   follow(sink: ChangeSink): Promise<void>;
   /**
    * Passes `save` an RDB snapshot that is taken after this call. It may call `save` again to start
-   * over. It then calls `place` at the moment when the sink has received exactly the changes that
-   * the snapshot contains.
+   * over. It then calls `onAligned` at the moment when the sink has received exactly the changes
+   * that the snapshot contains.
    */
   copy(save: SaveCopy, place: () => void): Promise<void>;
   /**

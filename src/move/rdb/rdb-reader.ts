@@ -49,13 +49,7 @@ export type RdbRecord = RdbKey | RdbOther;
 /** The file is damaged, truncated or in a newer format. The message gives the position. */
 export class RdbError extends FileError {}
 
-/**
- * The opcodes and layouts of records that only matter to Redis's internals, and are skipped.
- *
- * A `Shape` lists a layout's parts. `string` is an RDB string, `length` a length-encoded number,
- * and `module` a module value's fields. A number stands for that many raw bytes, and a nested list
- * for a count followed by that many repetitions of the list.
- */
+/** The opcodes and layouts of records that only matter to Redis's internals, and are skipped. */
 const ignored: ReadonlyMap<number, Shape> = new Map<number, Shape>([
   // A database's size hint, a key's LFU frequency and LRU idle time, and a hash slot's size.
   [251, ['length', 'length']],
@@ -111,7 +105,7 @@ export class RdbReader {
   /** Contains the part of the file that was not read yet, and the value that is being read. */
   private buffer = new Uint8Array(noBytes);
   private end = 0;
-  /** Decodes lengths and strings from the buffer. The 0 is a type code, which isn't used here. */
+  /** Decodes lengths and strings from the buffer. */
   private input = new DumpReader(0, noBytes);
   /** Position of the buffer in the file. */
   private bufferAt = 0;
@@ -327,8 +321,6 @@ export class RdbReader {
     const { input } = this;
     if (this.left < headBytesMax) return null;
     const from = input.at;
-    // openString() moves past a string's header, and returns its stored size, or -1 if it's
-    // damaged. It sets `openedLength` to the size after decompression.
     const bytes = input.openString();
     const isWhole = bytes >= 0 && bytes <= this.left && bytes <= KEY_BYTES_MAX;
     input.at = from;

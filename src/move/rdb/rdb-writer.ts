@@ -137,7 +137,6 @@ function* keyParts(
       }
       const dueMs = keyspace.dueMs(slot);
       if (dueMs !== 0) {
-        // `wallAheadMs` converts the expiry from the cluster's clock to Unix time.
         yield* [Uint8Array.of(Code.dueMs), dumpedTime(dueMs + keyspace.wallAheadMs)];
       }
       // A DUMP payload is a type code, the value and a footer. The file has the key after the code,
@@ -177,7 +176,6 @@ function readableBy(target: Target, payload: Uint8Array): Readable {
   const written = changed ?? payload;
   if (written[0]! <= target.kindMax) return { payload: written, lost: [] };
   const lost = new Set<string>();
-  // olderDump() converts the value to an older format, and reports each part that it has to drop.
   const older = type?.olderDump?.(openDump(payload), (part) => lost.add(part));
   return { payload: older ?? null, lost: [...lost] };
 }

@@ -37,7 +37,7 @@ export async function findSources(
     );
   }
   const sources = server.isCluster ? await mastersOf(reader, source) : [source];
-  // `offset` throws if the source is a replica, which is fine to compare with but not to import.
+  // A replica is fine to compare with, but not to import, so this throws for one.
   if (!server.isCluster && purpose === 'import') await reader.offset();
   reader.close();
   return { sources, server };

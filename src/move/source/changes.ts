@@ -41,10 +41,7 @@ export interface DatabaseChanges {
   isUnknown: boolean;
   /** The names of changed keys, with one character for each byte. */
   readonly names: Set<string>;
-  /**
-   * For the changed keys that have large values, all the commands to replay. Each `Step` is one
-   * command with its replication offset.
-   */
+  /** For the changed keys that have large values, all the commands to replay. */
   readonly steps: Map<string, Step[]>;
 }
 

@@ -17,7 +17,6 @@ export async function scopeOf(
   const settings = writer.shards.map((shard) => shard.ask(['CONFIG', 'GET', 'databases']));
   const replies = (await Promise.all(settings)) as readonly (readonly Reply[])[];
   const count = Math.min(...replies.map((reply) => Number(String(reply[1]))));
-  // `db` has the pairs of source and destination databases from --db. Empty means all databases.
   const chosen = options.db.map(([from]) => from);
   const wanted = chosen.length > 0 ? chosen : Array.from({ length: count }, (_, at) => at);
   const databases = await source.existing(wanted);

@@ -69,7 +69,6 @@ export class EventLink {
     const [kind, , name] = Array.isArray(reply) ? (reply as readonly Buffer[]) : [];
     if (String(kind) !== 'pmessage') return false;
     const [, database, key] = channel.exec(name!.toString('latin1')) ?? [];
-    // takeKey() records that the key has changed.
     if (key !== undefined) this.changes?.().takeKey(Number(database), key);
     return true;
   }

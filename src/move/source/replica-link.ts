@@ -164,7 +164,6 @@ export class ReplicaLink {
     for (let received = this.position.offset; ; this.rest = await this.next()) {
       parser.feed(this.rest);
       received += this.rest.length;
-      // `buffered` counts the bytes after the command, so this passes the offset at which it ends.
       while (parser.next()) changes().take(parser.args, received - parser.buffered);
       // Don't retry, because a new connection would receive the same bytes.
       if (parser.failed) {

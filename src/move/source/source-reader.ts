@@ -158,8 +158,7 @@ export class SourceReader {
 
   /**
    * Returns a reply for each command. Error replies are Error objects. Throws CommandError if the
-   * source refuses the login, or was never reached. aboutSource() makes TLS errors mention the
-   * source's flags, such as --source-cacert.
+   * source refuses the login, or was never reached.
    */
   async ask(database: number, commands: readonly (readonly Word[])[]): Promise<Reply[]> {
     for (;;) {

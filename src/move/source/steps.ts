@@ -60,7 +60,6 @@ function wordsFor(name: string, args: Args, key: string): readonly Word[] | null
     if (!isFirst) return null;
     return [name === 'lmove' && args.is(3, 'LEFT') ? 'lpop' : 'rpop', copyOf(args, 1)];
   }
-  // This set has the commands that have the same effect when they're replayed on another server.
   if (!isMove && !repeatableAsReplicated.has(name)) return null;
   if (differsBetweenServers(name, args)) return null;
   for (let at = 1; at < args.count; at++) words.push(copyOf(args, at));
@@ -79,7 +78,6 @@ const copyOf = (args: Args, at: number) => Buffer.from(args.view(at));
 
 /** Returns the number of arguments of this option of XADD or XTRIM, or 0 if it is the ID. */
 function optionLength(args: Args, at: number): number {
-  // The second argument of args.text() limits how many bytes it reads.
   if (args.is(at, 'MAXLEN') || args.is(at, 'MINID'))
     return /^[=~]$/.test(args.text(at + 1, 2)) ? 3 : 2;
   if (args.is(at, 'LIMIT') || args.is(at, 'IDMPAUTO')) return 2;

@@ -52,7 +52,6 @@ export class UnreportedChanges {
     const [calls, areEventsOn] = await Promise.all([this.readCalls(), hasEvents(reader)]);
     const before = this.calls;
     this.calls = calls;
-    // To "suspect" something is to mark it as possibly changed, so that it is copied again.
     changes().suspectFunctions();
     // Our own INFO calls increase this count, so if it hasn't grown, the statistics were reset.
     const isCounted = (calls?.get('info') ?? 0) > (before?.get('info') ?? 0);
@@ -60,11 +59,10 @@ export class UnreportedChanges {
     if (calls === null || before === null) return;
     for (const [name, count] of calls) {
       if (count === (before.get(name) ?? 0)) continue;
-      // Normally, suspectAll() means that events were missed, and the import then refuses to empty
-      // a database to match an empty source. Here a flush or swap explains that, so allow it.
+      // After missed events, the import refuses to empty a database to match an empty source. Here
+      // a flush or swap explains that, so allow it.
       if (ofDatabases.has(name)) changes().suspectAll({ areSomeMissed: false });
-      // CONFIG SET may have turned events off for a while. A "foreign" write is a command from a
-      // module, or one that tgcache doesn't implement, and may not send any events.
+      // CONFIG SET may have turned events off for a while, and a foreign write may not send any.
       else if (name === 'config|set' || keys.isForeignWrite(name)) this.isAnyKeySuspected = true;
       // Most commands of consumer groups cause no events.
       else if (/^x(?!add$)/.test(name) && keys.isWrite(name)) this.areStreamsSuspected = true;

@@ -118,10 +118,7 @@ class Connection {
     if (this.unsent === 0) this.isAsked = false;
   }
 
-  /**
-   * Handles a control signal from the node. `sent` asks how much output has been sent. The last
-   * case is `signals.read`, which allows us to read `credit` more bytes from the client.
-   */
+  /** Handles a control signal from the node. */
   signal(signal: number, credit: number): void {
     const { socket } = this;
     if (signal === signals.end) socket.end();
@@ -151,7 +148,6 @@ let current: Connection | undefined;
 const reader = new FrameReader({
   begin(id, size, credit) {
     current = connections.get(id);
-    // Values from `signals.end` up are control signals, and smaller ones are lengths of data.
     if (size < signals.end) return;
     if (current !== undefined) current.signal(size, credit);
     else if (starting.has(id)) starting.get(id)!.destroy();

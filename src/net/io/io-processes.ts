@@ -57,9 +57,7 @@ class IoProcess {
     const reader = new FrameReader({
       begin: (id, size, sent) => {
         current = this.sockets.get(id);
-        // `sent` counts the bytes that the process has written to the client since its last report.
         if (sent > 0) current?.sent(sent);
-        // Values from `signals.end` up are control signals, and smaller ones are lengths of data.
         if (size >= signals.end) current?.signal(size);
       },
       data: (bytes) => current?.received(bytes),
@@ -70,7 +68,6 @@ class IoProcess {
       if (channel.writableLength > netLimits.ioWaitingBytesMax) channel.pause();
     };
     const pipe = child.stdio[4] as Socket;
-    // Make the pipe to the process read into one reused buffer. `false` is for `allowHalfOpen`.
     const channel = intoBuffer(pipe, new ReadBuffer(netLimits.ioFramesBytes), receive, false);
     channel.on('drain', () => channel.resume());
     channel.on('error', () => channel.destroy());

@@ -46,8 +46,7 @@ export class IoTls {
       onChange: (run) => {
         own.onChange = run;
       },
-      // Track the socket, so that it is closed if its certificate stops being trusted. `version`
-      // counts the renewals before its handshake began.
+      // Track the socket, so that it is closed if its certificate stops being trusted.
       guard: (socket, version) => own.certified.add(socket, version),
     };
   }
@@ -57,7 +56,6 @@ export class IoTls {
     this.server = server;
     this.version++;
     this.onChange();
-    // trust() takes the new CA certificates, and closes the connections that they no longer cover.
     void this.certified.trust(parseCertificates(String(server.ca ?? '')), this.version);
   }
 

@@ -114,7 +114,6 @@ export class RemoteSocket extends EventEmitter {
   write(data: Buffer | string, onSent?: () => void): void {
     const { own } = this;
     const bytes = typeof data === 'string' ? Buffer.from(data) : data;
-    // A reply is long from the size at which values are streamed, `streamedValueBytesMin`.
     const isLong = bytes.length >= agreedLimits.streamedValueBytesMin && !this.encrypted;
     if (own.writableLength > 0 || (isLong && this.unreported === 0)) {
       own.write(bytes, onSent);
@@ -136,7 +135,6 @@ export class RemoteSocket extends EventEmitter {
       return;
     }
     this.awaited.push({ bytes: this.reported + this.unreported, done });
-    // Ask the process to report what it has sent as soon as possible.
     this.frames.signal(this.id, signals.sent);
   }
 

@@ -23,8 +23,6 @@ export function connectWithTls(options: ConnectionOptions, credentials?: Credent
       if (keepAlive) socket.setKeepAlive(true, keepAliveInitialDelay);
     });
     const version = credentials?.version ?? 0;
-    // guard() closes the connection if the server's certificate ever stops being trusted. `version`
-    // lets it notice a renewal during the handshake.
     socket.once('secureConnect', () => credentials?.guard(socket, version));
     return socket;
   };

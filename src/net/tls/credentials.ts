@@ -174,15 +174,11 @@ export class Credentials {
     const expires = this.loaded.own?.certificate.validTo;
     logger.info({ expires }, 'reloaded the TLS files for new connections');
     for (const run of this.watchers) run();
-    // Close the open connections whose certificates the new CAs don't cover.
     void this.certified.trust(this.trusted, this.version);
     return null;
   }
 
-  /**
-   * Closes the connection if its certificate ever stops being trusted. `version` is the
-   * credentials' version when the handshake began, because the trusted CAs may have changed since.
-   */
+  /** Closes the connection if its certificate ever stops being trusted. */
   guard(socket: TLSSocket, version: number): void {
     this.certified.add(socket, version);
   }

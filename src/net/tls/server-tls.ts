@@ -90,7 +90,6 @@ export class ServerTls {
       raw.destroy();
       return;
     }
-    // Turn an IPv4-mapped address, such as ::ffff:192.0.2.1, into plain IPv4.
     const address = withoutMapping(raw.remoteAddress!);
     const start: Starting = { raw, address, onReady, speaksTls: false };
     this.starting.set(key, start);
@@ -170,7 +169,6 @@ export class ServerTls {
       rejectUnauthorized: false,
       handshakeTimeout: netLimits.tlsHandshakeMsMax,
     });
-    // `version` increases with each renewal, so it identifies the credentials of this server.
     const { version } = this.options.credentials;
     this.server.on('secureConnection', (socket) => this.secured(socket, mode, version));
     this.server.on('tlsClientError', (error, socket) => this.failed(error, socket));
@@ -184,7 +182,6 @@ export class ServerTls {
     if (!hasPeerCertificate(socket)) socket.authorized = false;
     const problem = mode === 'no' ? null : certificateProblem(socket, mode === 'yes');
     if (problem !== null) return this.refuse(socket, problem, start.address);
-    // This closes the connection, now or later, if its certificate stops being trusted.
     if (mode !== 'no') this.options.credentials.guard(socket, version);
     if (!socket.destroyed) start.onReady(socket, null);
   }

@@ -79,9 +79,8 @@ export class Consensus {
   }
 
   /**
-   * Proposes an entry. `room` is the number of free bytes before `data` in its buffer, where a
-   * header can be written without a copy. A refused entry's timestamp isn't recorded, because
-   * `isAhead` would then stay true, and the leader doesn't log another pulse while it is.
+   * Proposes an entry. A refused entry's timestamp isn't recorded, because `isAhead` would then
+   * stay true, and the leader doesn't log another pulse while it is.
    */
   propose(data: Uint8Array, stampMs: number, room = 0): Proposal {
     if (!this.hasTime) return { ok: false, reason: 'overloaded' };

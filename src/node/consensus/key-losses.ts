@@ -11,7 +11,6 @@ import type { AppliedState } from './applied-state.js';
 
 export interface KeyLossesOptions {
   readonly state: Pick<AppliedState, 'machine' | 'onReplaced'>;
-  /** `applyingOrigin` sent the current command. It is null unless that is a client of this node. */
   readonly hooks: { readonly applyingOrigin: Origin | null };
   /** Entries up to this index are being replayed after a restart, so they aren't logged again. */
   readonly replayThrough: LogIndex;

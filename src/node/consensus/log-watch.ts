@@ -122,10 +122,7 @@ export class LogWatch implements LogReport {
     this.notes?.committed(entries, this.options.clock.elapsedMs());
   }
 
-  /**
-   * `isReplay` is true if the entry was already on disk when this node started. `cameMs` is when it
-   * arrived (time/arrivals.ts).
-   */
+  /** `isReplay` is true if the entry was already on disk when this node started. */
   applied(entry: Entry, cameMs: number | undefined, isReplay: boolean): void {
     if (entry.kind !== 'command') this.remember(entry, isReplay);
     else if (this.untimed > 0) this.timeMilestones();
@@ -194,7 +191,6 @@ export class LogWatch implements LogReport {
     this.untimed = 0;
   }
 
-  // The members below implement LogReport.
 
   private get core(): RaftCore {
     return this.options.consensus.driver!.core;
@@ -242,7 +238,6 @@ export class LogWatch implements LogReport {
   }
 
   get slowestMs(): number | null {
-    // `logLatelyMs` is the period that the report covers.
     const sinceMs = this.options.clock.elapsedMs() - limits.logLatelyMs;
     return this.notes?.slowestMs(sinceMs) ?? null;
   }

@@ -12,7 +12,6 @@ import type { DiskWatch } from '../health/disk-watch.js';
 export interface LogWritesOptions {
   readonly logStore: Pick<LogStore, 'write'>;
   readonly clock: Pick<Clock, 'monotonicMs' | 'promptly'>;
-  /** Times the writes, to detect a slow or hung disk. */
   readonly disk: Pick<DiskWatch, 'begin' | 'end'>;
   /** Runs any ticks that an idle node has skipped, because disk latency is measured in ticks. */
   readonly wake: () => void;
@@ -49,7 +48,6 @@ export class LogWrites {
     logStore.write(write).then(
       () => {
         this.end();
-        // promptly() lets the resulting work run now, instead of at the end of the iteration.
         clock.promptly(() => {
           wake();
           disk.end(begun, write.sync, bytes);

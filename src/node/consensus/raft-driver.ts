@@ -62,10 +62,8 @@ export interface RaftDriverOptions {
   readonly logStore: LogStore;
   readonly transport: Pick<Transport, 'send'>;
   readonly clock: Clock;
-  /** Times disk writes, to detect a slow or hung disk. */
   readonly disk: DiskWatch;
   readonly applier: EntryApplier;
-  /** Records when entries arrive at this node. */
   readonly arrivals: Arrivals;
   /** Configuration at the index from which the state machine starts. */
   readonly configuration: Configuration;
@@ -103,10 +101,7 @@ const restCheckMs = 1;
 
 export class RaftDriver {
   readonly core: RaftCore;
-  /**
-   * Measures latencies, and counts leader changes (`follows`). It times one entry's commit at a
-   * time: `commitWaitMs` is how long that entry has waited, and `forgetEntry` stops timing it.
-   */
+  /** Measures latencies, and counts leader changes. */
   readonly times: RaftStopwatch;
   /** The size of the entries that this process has added to its log. */
   loggedBytes = 0;
@@ -238,7 +233,6 @@ export class RaftDriver {
     this.schedule();
   }
 
-  /** Starts a ReadIndex request. The token comes back in Effects.reads. */
   requestRead(token: number): void {
     this.act((core) => {
       this.setReadFloor();
@@ -316,8 +310,7 @@ export class RaftDriver {
     try {
       const verdict = this.core.snapshotReceived(from, term, meta);
       if (verdict.action === 'ignore') return false;
-      // The log is kept if it already contains the snapshot's last entry. during() watches the
-      // write for a hung disk.
+      // The log is kept if it already contains the snapshot's last entry.
       if (!verdict.keepsLog) await this.options.disk.during(this.options.logStore.reset(meta));
       this.dropCommitted();
       return true;
@@ -367,8 +360,6 @@ export class RaftDriver {
     const last = effects.committed.at(-1);
     if (last !== undefined) this.times.committed(last.index);
     this.takeCommitted(effects);
-    // `oldEntries` are entries that a follower needs, and `committedWanted` are entries that this
-    // node must apply. Both have left memory, so they are read from the disk.
     for (const wanted of effects.oldEntries) this.readOld(wanted.to, wanted.from, wanted.maxBytes);
     for (const to of effects.snapshots) this.options.sendSnapshot(to);
     if (effects.committedWanted !== null) this.readCommitted(effects.committedWanted);

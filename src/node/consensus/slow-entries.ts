@@ -68,12 +68,11 @@ export class SlowEntries {
   endEntry(): void {
     if (this.begunMs === null) return;
     const tookMs = this.options.clock.monotonicMs() - this.begunMs;
-    // An entry is allowed one ms per `usualEntryBytesPerMs` of its size, and any more counts as
-    // slow. The allowed time only counts with the weight `usualTimeWeight`.
+    // An entry is allowed a time in proportion to its size, and any more counts as slow.
     const leftMs = this.spareMs + this.entryBytes / nodeLimits.usualEntryBytesPerMs - tookMs;
     const slowMs = Math.max(0, -leftMs);
     this.totalMs += slowMs + (tookMs - slowMs) * nodeLimits.usualTimeWeight;
-    // The spare time is capped at `slowLogMsMin`, the least time that can trigger a snapshot.
+    // The spare time is capped at the least time that can trigger a snapshot.
     this.spareMs = Math.min(Math.max(0, leftMs), nodeLimits.slowLogMsMin);
     this.begunMs = null;
     this.record(0);

@@ -29,9 +29,8 @@ export interface WallCorrectionOptions {
 const stableOffsetMs = 20_000;
 
 /**
- * LogClock is the clock from which the leader stamps entries. This returns the largest difference
- * that it corrects by slewing, that is, by running slightly fast or slow. There is no limit while
- * the cluster's level is too low for logged corrections.
+ * Returns the largest difference that LogClock corrects by slewing, that is, by running slightly
+ * fast or slow. There is no limit while the cluster's level is too low for logged corrections.
  */
 export function clockSlewMaxMs(level: number): number {
   return level < Level.wallClockDeadlines ? Number.POSITIVE_INFINITY : clockToleranceMs;
@@ -56,11 +55,9 @@ export class WallCorrection {
       this.wanted = { aheadMs, sinceMs: nowMs };
     }
     if (nowMs - this.wanted.sinceMs < stableOffsetMs) return;
-    // `isAhead` is true while this leader has proposed entries that it hasn't applied yet. Wait for
-    // those, so that only one correction is in flight.
+    // Wait for earlier proposals, so that only one correction is in flight.
     if (consensus.isAhead) return;
-    // `isAhead` compares the newest proposed stamp with the newest applied one. laterStamp() is
-    // later than all applied stamps, so `isAhead` stays true until this entry has been applied.
+    // The later stamp keeps `isAhead` true until this entry has been applied.
     consensus.log((stamp, seed) => encodeWallClock(stamp, seed, aheadMs), consensus.laterStamp());
   }
 
@@ -74,7 +71,6 @@ export class WallCorrection {
     if (!consensus.isLeader || state.loading || keyspace.level < Level.wallClockDeadlines)
       return null;
     const wall = wallMs();
-    // `isCorrecting` is true while the last correction is still moving the keys' deadlines.
     if (wall === null || keyspace.isCorrecting) return null;
     const aheadMs = Math.round(wall - consensus.stamp());
     if (Math.abs(aheadMs - keyspace.wallAheadMs) <= clockToleranceMs) return null;

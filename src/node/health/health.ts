@@ -29,9 +29,7 @@ import type { SpaceWatch } from './space-watch.js';
 export interface HealthOptions {
   readonly clock: Pick<Clock, 'monotonicMs' | 'cpuMs'>;
   readonly electionTimeoutMs: number;
-  /** `isWrong` is true if a consistency check found that this node's data differs. */
   readonly state: { readonly isWrong: boolean };
-  /** `isKeepingUp` returns true if the applied state is at most `ms` behind the leader's. */
   readonly freshness: { readonly freshAtMs: number; isKeepingUp(ms: number): boolean };
   readonly space: SpaceWatch;
   readonly status: () => NodeStatus;
@@ -208,14 +206,12 @@ export class Health implements OwnHealth {
 
   get own(): NodeHealth {
     const { ailment, disk, pauses } = this;
-    // `closes` says which client connections the node is closing.
     const isStuck = this.options.status().closes !== 'none';
     const isResting = this.options.clock.monotonicMs() < this.restsUntilMs;
     return {
       ailment,
       isStuck,
       isResting,
-      // The median and the longest duration of recent log writes.
       diskMs: disk.usualMs,
       worstDiskMs: disk.worstMs,
       pausedPercent: pauses.percent,
@@ -290,8 +286,6 @@ export class Health implements OwnHealth {
   /** Returns the bits of the conditions that limit this node's service, such as `hungDisk`. */
   private judgeService(core: RaftCore): number {
     const { hangMs, timeoutMs, behindMs } = this;
-    // `waitedMs` is how long writes have been in flight without any completing. `hungMs` is the
-    // part of that time that neither their size nor other disk activity explains.
     const { waitedMs, hungMs } = this.disk;
     // `stuck` and `lagging` only clear once the node has caught up, so that one successful write
     // doesn't bring clients back.
@@ -307,7 +301,6 @@ export class Health implements OwnHealth {
     if (waitedMs >= longHangTimeouts * timeoutMs) bits |= bit.stuck;
     const lagMs = Math.max(this.staleMs, this.isLeaderAhead(core) ? this.backlog.ms : 0);
     if (lagMs >= Math.max(lagTimeouts * timeoutMs, hangMs)) bits |= bit.lagging;
-    // `stalled` means that entries are waiting but none is being applied.
     if (this.stalledMs >= hangMs) bits |= bit.stalled;
     return bits;
   }
@@ -386,7 +379,6 @@ export class Health implements OwnHealth {
   }
 
   peerUp({ nodeId, messageKinds }: Pick<PeerHello, 'nodeId' | 'messageKinds'>): void {
-    // `messageKinds` is the newest kind of message that the peer's release understands.
     if (messageKinds >= ApplicationKind.health) this.sent.set(nodeId, null);
     else this.reports.delete(nodeId);
     // If this node has restarted, the peer still has the previous process's report.

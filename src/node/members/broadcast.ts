@@ -35,7 +35,7 @@ const confirmEveryMs = 100;
 const warnEveryMs = 10_000;
 
 export class Broadcast implements MessageBroadcast {
-  /** Exchanges subscriptions with the peers. Its `listeners` holds what they have reported. */
+  /** Exchanges subscriptions with the peers. */
   readonly exchange: SubscriberExchange;
   isCongested = false;
   dropped = 0;
@@ -92,12 +92,10 @@ export class Broadcast implements MessageBroadcast {
     const bytes = encodePublished({ isShard: kind === 'shard', channel, payload });
     let reached = 0;
     for (const peer of peers) {
-      // The number of that peer's clients that would receive the message.
       const subscribers = this.exchange.listeners.reachedAt(peer, message);
       const backlog = this.backlogs.get(peer);
       if (subscribers === 0 && this.maySkip(peer, backlog, channel)) continue;
       if (this.options.send(peer, bytes)) {
-        // The cost is the message's size plus a fixed overhead.
         backlog?.sent(messageCost(message), subscribers > 0);
         reached += subscribers;
       } else if (subscribers > 0) this.drop(peer, 1);
@@ -118,8 +116,8 @@ export class Broadcast implements MessageBroadcast {
    * Returns whether a message can be skipped for a peer with no known subscribers to it. A peer
    * normally gets every message, because notice of a new subscription may be on its way. But
    * publishers never wait for messages without subscribers, so under a backlog those messages must
-   * not crowd out the others. Skipping only applies once the peer has reported its subscribers
-   * (`knows`), and not to channels whose names are too long to be reported.
+   * not crowd out the others. Skipping only applies once the peer has reported its subscribers, and
+   * not to channels whose names are too long to be reported.
    */
   private maySkip(peer: NodeId, backlog: MessageBacklog | undefined, channel: string): boolean {
     return (

@@ -152,7 +152,6 @@ export class ClusterView {
       self,
       hasNoCluster: self && !this.hasCluster(),
       connected: this.isConnected(id),
-      // With `listen-when-ready`, a peer keeps its client ports closed until it is ready.
       isPortClosed: this.peers.get(id)?.hello.isPortClosed === true,
       lostAt: this.peers.get(id)?.lostAt ?? null,
       level: this.level(id),

@@ -62,7 +62,6 @@ export class FirstSnapshotSender {
     for (const id of awaited) {
       const peer = this.connected(id);
       const isDue = clock.monotonicMs() >= (this.dueMs.get(id) ?? Number.NEGATIVE_INFINITY);
-      // A peer that `isFilling` is already storing or loading the snapshot.
       if (peer?.clusterId === null && !peer.isFilling && isDue) void this.sendTo(id);
     }
   }

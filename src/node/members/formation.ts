@@ -77,7 +77,6 @@ export function firstWrite(configuration: Configuration): LogWrite {
     truncateFrom: null,
     entries: [{ term: 1, index: 1, kind: 'config', data, configuration }],
     sync: true,
-    // This write does more than append, and no messages wait for it (`afterwards`).
     appends: false,
     afterwards: [],
   };

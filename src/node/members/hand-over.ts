@@ -19,9 +19,7 @@ export interface HandOverOptions {
   /** The client operations, which are paused during the transfer. */
   readonly operations: Holdable;
   readonly clock: Clock;
-  /** `rankOf` rates a peer as a leader. Lower is better, and infinity rules it out. */
   readonly health: Pick<Health, 'rankOf'>;
-  /** `isStalled` means that entries aren't being applied, so it's no use waiting for operations. */
   readonly group: { readonly status: Pick<NodeStatus, 'isStalled'> };
   /**
    * Returns true if the node is connected with the data directory that the configuration records.

@@ -45,7 +45,6 @@ export class LeaderZone {
     const self = nodes.find((node) => node.self);
     if (self === undefined || self.zone === zone) return;
     const nowMs = clock.monotonicMs();
-    // A node's `offset` is the last log index that it is known to have.
     const isFit = (node: ClusterNode) =>
       node.zone === zone &&
       node.role === 'follower' &&

@@ -282,7 +282,6 @@ export class MemberChanges implements Membership {
     this.options.pulse();
     const index = core.lastLogIndex;
     const stored = () => {
-      // `stableIndex` is the last entry that is durable on this node.
       const all = [{ id: core.id, matchIndex: core.stableIndex }, ...core.status().peers];
       return new Set(all.filter(({ matchIndex }) => matchIndex >= index).map(({ id }) => id));
     };

@@ -42,7 +42,6 @@ export class RemovalDetector {
     const heard = [...this.peers()].map(committedOf);
     this.wasAdmitted ||= heard.some((each) => this.incarnationIn(each) === this.self.incarnation);
     // A node that was never a member is still waiting to join.
-    // `wasMember` is true if any configuration in this node's log has listed it.
     if (!core.wasMember && !this.wasAdmitted) return false;
     const newest = heard.reduce((best, each) => (each.index >= best.index ? each : best), own);
     if (this.isNamed(newest)) return false;

@@ -18,8 +18,7 @@ import { restoredIdOf } from './formation.js';
 
 /**
  * Reads and checks the backup that `restore-from` specifies. Rejects with BAD_CONFIG if it is
- * unusable. `onProgress` can abort the load by throwing. `head` describes the backup: its cluster,
- * log position, size and time.
+ * unusable. `onProgress` can abort the load by throwing.
  */
 export type BackupLoader = (
   onProgress: (head: BackupHead, readBytes: number) => void,
@@ -92,9 +91,7 @@ export class Restorer {
     const failed = (error: unknown): never => {
       throw storageFault(error, 'the restored data could not be written');
     };
-    // A staged snapshot is invisible until it is committed.
     const writer = await this.options.snapshotStore.stage(meta).catch(failed);
-    // In `check` mode, the chunks are verified without loading the keys.
     const checker = new StateMachineRestorer('check');
     try {
       for await (const chunk of chunks) {

@@ -50,8 +50,6 @@ export class StepAside {
     const { core } = driver;
     const { ailment } = health;
     if (ailment === null || core.role !== 'leader' || core.transferring) return;
-    // `leftBehind` means that the disk hangs while a majority continues without it. `wrongData`
-    // means that a consistency check found this node's data to differ.
     const hangs = ailment === 'hung-disk';
     const { conditions } = this.options.group.status;
     const isWrong = conditions.includes('wrongData');

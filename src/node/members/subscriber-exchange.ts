@@ -47,7 +47,6 @@ export class SubscriberExchange {
 
   /** Called when a peer connects, and again whenever it sends a new hello. */
   peerUp(nodeId: NodeId): void {
-    // `own` holds this node's subscriptions, and is null if it doesn't serve clients.
     if (this.listeners.own === null) return;
     this.peers.add(nodeId);
     if (!this.sent.has(nodeId)) this.sendAll(nodeId);
@@ -74,7 +73,6 @@ export class SubscriberExchange {
   /** Handles a peer's message. @throws TgError PROTOCOL if it is damaged. */
   received(from: NodeId, reader: ByteReader): void {
     const { listeners } = this;
-    // `says` is the message's type, and each `table` is a position in `subscriptionKinds`.
     const { says, all } = decodeSubscribers(reader);
     if (says === what.ask) return this.sendAll(from);
     if (says === what.all) listeners.begin(from);

@@ -53,24 +53,20 @@ export class Admission {
 
   /**
    * Checks memory before the command is logged. Once logged, it is only refused for lack of memory
-   * if it can't be stored at all. `capacity.isTooLarge()` is true for a command that is too large
-   * for some voter's remaining memory.
+   * if it can't be stored at all.
    */
   memory(spec: SpecBase, args: Args, database: number): Refusal | null {
     const { keyspace, sessions } = this.options.state.machine;
     if (keyspace.capacity.isTooLarge(args.byteLength)) {
-      // `attempt` is set for TGCACHE ONCE, which stores replies so that a retried write only runs
-      // once. An earlier attempt at this same write may have taken the space. So only refuse the
-      // write if its session has no reply for it yet (`isOpen`), and otherwise let it fetch that
-      // reply.
+      // An earlier attempt at this TGCACHE ONCE write may have taken the space. So only refuse the
+      // write if its session has no reply for it yet, and otherwise let it fetch that reply.
       if (args.attempt === null || sessions.isOpen(args.attempt)) return 'too-large';
     }
     // A TGCACHE ONCE write may be a retry of one that succeeded. It then needs no memory, and
     // refusing it would wrongly report that nothing happened. Only applying it can tell.
     if (args.attempt !== null) return null;
-    // A node has built-in limits, such as on its number of keys, and `earlyRefusal` is set when it
-    // has reached one. Below `Level.nodeCapacities`, members don't check those limits when they
-    // apply a write, so the leader must refuse it before logging it.
+    // Below `Level.nodeCapacities`, members don't check their built-in limits when they apply a
+    // write, so the leader must refuse it before logging it.
     const isFull =
       !keyspace.canMakeRoom() ||
       (keyspace.level < Level.nodeCapacities && keyspace.capacity.earlyRefusal !== null);
@@ -85,12 +81,10 @@ export class Admission {
   /** Checks the result's size, because a short command can create a value that is too large. */
   private resultFits(spec: SpecBase, args: Args, database: number): boolean {
     const { machine } = this.options.state;
-    // presentContext() inspects the current state without counting as a use of its keys.
     if (spec !== execSpec) return resultFits(machine.presentContext(database), spec, args);
     // Only decode a transaction if a command in it can create a value larger than its arguments.
     if (!hasQueued(args, (opcode) => mayExceedArguments(specByOpcode(opcode)))) return true;
     let fits = true;
-    // `of` is the database in which the queued command runs.
     forEachQueued(args, (opcode, queued, of) => {
       fits &&= resultFits(machine.presentContext(of), specByOpcode(opcode), queued);
     });

@@ -44,16 +44,12 @@ export interface ApplierOptions {
   readonly reads: Pick<WaitingReads, 'ready' | 'appliedThrough'>;
   readonly sent: Pick<SentBatches, 'search'>;
   readonly proposer: Pick<Proposer, 'scheduleIterationEnd'>;
-  /** `check` notifies the watchers of any shared settings that the last entry has changed. */
   readonly sharedSettings: Pick<ReplicatedSettings, 'check' | 'settingsKnown'>;
   readonly logClock: LogClock;
   readonly clockStarter: Pick<ClockStarter, 'isLeaderOlder'>;
   readonly logWatch: Pick<LogWatch, 'committed' | 'applied'>;
-  /** Tracks entries that can take far more work than their size suggests, such as scripts. */
   readonly slowEntries: SlowEntries;
-  /** Detects entries that remove many keys at once, such as a flush. */
   readonly keyLosses: KeyLosses;
-  /** Knows when each entry arrived at this node, which shows how old its stamp is. */
   readonly arrivals: Pick<Arrivals, 'take'>;
   /** Called with each applied entry's size in the log, and whether it consists of large values. */
   readonly onApplied: (index: LogIndex, bytes: number, hasLongValues: boolean) => void;
@@ -112,12 +108,10 @@ export class Applier implements EntryApplier {
     return this.options.queue.runBefore(entry.index, entry.term);
   }
 
-  /** Returns true if other nodes may think that this leader is down while it applies the entry. */
   mayTakeLong({ index, term }: Entry): boolean {
     return this.options.queue.mayTakeLong(index, term);
   }
 
-  /** Returns the amount of work done, or null if the entry must wait for a later iteration. */
   apply(entry: Entry): number | null {
     const { state, clock } = this.options;
     const { longValueBytesMin, longValueBytesPerMsMin } = nodeLimits;
@@ -131,8 +125,7 @@ export class Applier implements EntryApplier {
     this.observeTime(entry);
     // Large values count for less toward the next snapshot, because they are quick to replay. So
     // the entry must have been quick to apply, too. That rules out JSON documents and RESTORE
-    // payloads, which are large but take far longer than a plain copy. `work` is roughly the number
-    // of commands, so the first test checks their average size.
+    // payloads, which are large but take far longer than a plain copy.
     const hasLongValues =
       bytes >= longValueBytesMin * Math.max(1, work) &&
       bytes >= longValueBytesPerMsMin * (clock.monotonicMs() - begunMs);
@@ -143,7 +136,6 @@ export class Applier implements EntryApplier {
   private applyPayload(entry: Entry): number | null {
     const { state, slowEntries, keyLosses, isHeld } = this.options;
     try {
-      // prepare() faults in memory for large values a little at a time, and returns true when done.
       if (isHeld() || !state.machine.prepare(entry.data)) return null;
       slowEntries.beginEntry(entry);
       keyLosses.beginEntry(entry);
@@ -166,8 +158,7 @@ export class Applier implements EntryApplier {
     const commands = machine.beginEntry(index, data);
     let at = 0;
     // One entry may contain several batches that this node forwarded, with other nodes' commands
-    // before, between and after them. `batch.first` is the position of a batch's first command in
-    // the entry, and walk() calls applyNext() with each of its commands' origins.
+    // before, between and after them.
     for (; batch !== null; batch = queue.takeBatch(index, term)) {
       assert(at <= batch.first, 'two batches overlap in their entry');
       assert(batch.first + batch.commands <= commands, 'a batch has more commands than its entry');
@@ -207,18 +198,16 @@ export class Applier implements EntryApplier {
     const cameMs = arrivals.take(entry.index);
     logWatch.applied(entry, cameMs, isReplay);
     if (entry.kind !== 'command') return;
-    // replayed() takes a stamp as a lower bound for the current time, while led() and observed()
-    // take it as the current time.
     if (!this.hasFreshStamp(entry)) logClock.replayed(nowMs, cameMs);
     else if (consensus.isLeader) logClock.led(nowMs, cameMs);
     else if (entry.index > this.observedThrough) logClock.observed(nowMs, cameMs);
   }
 
   /**
-   * A stamp is fresh if this node has caught up with a leader since it started (`settingsKnown`),
-   * and the entry is from the current term. But a process that doesn't know the log's time yet
-   * (`!isRunning`) asks the leader for it, because a stamp may have been delayed. It only relies on
-   * stamps if the leader's release is too old to answer.
+   * A stamp is fresh if this node has caught up with a leader since it started, and the entry is
+   * from the current term. But a process that doesn't know the log's time yet asks the leader for
+   * it, because a stamp may have been delayed. It only relies on stamps if the leader's release is
+   * too old to answer.
    */
   private hasFreshStamp({ index, term }: Entry): boolean {
     const { consensus, sharedSettings, logClock, clockStarter, replayThrough } = this.options;

@@ -9,16 +9,13 @@ export interface CurrentStatusOptions {
   readonly state: Pick<AppliedState, 'loading' | 'isWrong' | 'machine'>;
   readonly consensus: Pick<Consensus, 'core'>;
   readonly health: Pick<Health, 'conditions'>;
-  /** `freshAtMs` is -Infinity until the applied state has been up to date for the first time. */
   readonly freshness: { readonly freshAtMs: number };
   readonly leader: {
-    /** True once this leader has applied earlier leaders' settings, and knows the log's time. */
     readonly hasAppliedSettings: boolean;
     /**
      * True while this leader's operations must wait, such as during a transfer or after a pause.
      */
     readonly isHeld: boolean;
-    /** Like `isHeld`, but doesn't look for a new pause. */
     readonly wasHeld: boolean;
   };
 }

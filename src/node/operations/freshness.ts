@@ -87,8 +87,6 @@ export class Freshness {
       quick.restart();
     }
     const lastApplied = options.lastApplied();
-    // `acknowledged` is the newest round that the leader has seen both this node and a majority
-    // answer. `confirmed` also requires that a majority followed the leader after our response.
     full.advance(contact.confirmed, contact.committed, lastApplied);
     quick.advance(contact.acknowledged, contact.committed, lastApplied);
     const nowMs = options.clock.elapsedMs();

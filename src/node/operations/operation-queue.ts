@@ -47,10 +47,7 @@ const sparesMax = 4;
 
 export interface ReadSegment {
   readonly kind: 'reads';
-  /**
-   * The waiting reads and ready-made replies. A reply has a null spec, and its bytes are its only
-   * argument. Each is pushed with the number of the batch that must settle first, or 0 for none.
-   */
+  /** The waiting reads and ready-made replies. */
   readonly ops: DeferredOps;
   /** Identifies the ReadIndex round for these reads. It is 0 until their iteration ends. */
   token: number;
@@ -244,7 +241,6 @@ export class OperationQueue {
   get batchIsFull(): boolean {
     const { batchBytesMax } = limits;
     const { batchCommandsMax } = nodeLimits;
-    // `isTaken` means that a large command's own buffer has become the entry.
     const { isTaken, byteLength } = this.writer;
     return isTaken || byteLength >= batchBytesMax || this.formingCommands >= batchCommandsMax;
   }

@@ -36,9 +36,7 @@ export interface ProposerOptions {
   readonly queue: OperationQueue;
   readonly reads: WaitingReads;
   readonly sent: SentBatches;
-  /** Counts the writes whose outcome became unknown when a leader was lost. */
   readonly lost: Pick<UncertainCounts, 'note'>;
-  /** `floor` logs a pulse if a key has expired since the last entry's stamp. */
   readonly readTime: Pick<ReadTime, 'floor'>;
 }
 
@@ -115,7 +113,6 @@ export class Proposer {
   sendWrite(origin: Origin, spec: KeyspaceSpec, args: Args, raisesLevel: boolean): void {
     if ((raisesLevel || isLarge(args)) && this.queue.hasUnsent) this.sendBatch();
     if (!this.queue.hasUnsent) this.unsentUsers = this.sent.users;
-    // The flags are `mayTakeLong`, which the leader determines for itself, and `isForwarded`.
     this.queue.pushWrite(origin, spec, args, false, true);
     if (raisesLevel || this.queue.batchIsFull) this.sendBatch(raisesLevel);
     this.scheduleIterationEnd();
@@ -177,16 +174,10 @@ export class Proposer {
     if (!this.queue.hasUnlogged) return;
     const data = this.queue.finishBatch(stamp, randomU32(), entryMemory);
     const proposal = consensus.propose(data, stamp, batchRoomBytes);
-    // Hand the entry's memory to the log, or with index 0, back to the pool.
     entryMemory.place(data, proposal.ok ? proposal.index : 0);
-    // If the log has refused the batch, its writes get the error reply `lostReplies.unlogged`.
     this.queue.batchLogged(proposal.ok ? proposal : null, lostReplies.unlogged);
   }
 
-  /**
-   * `inGracePeriod` is true while the leader may be busy with a slow entry or this node lags.
-   * Forwarded batches don't time out then.
-   */
   tick(inGracePeriod: boolean): void {
     this.reads.tick();
     if (this.queue.hasUnsent) this.scheduleIterationEnd();

@@ -52,8 +52,6 @@ export class Pulse {
   /** Call it on every tick. */
   tick(): void {
     const { state, consensus, queue } = this.options;
-    // `hasUnlogged` means that a batch of writes is about to be logged, which also advances the
-    // time.
     if (!consensus.isLeader || state.loading || queue.hasUnlogged) return;
     // Wait until earlier proposals are applied, so that only one pulse is in flight.
     if (consensus.isAhead) return;

@@ -48,7 +48,6 @@ export class ReadBatch {
    */
   push(origin: Origin, spec: KeyspaceSpec, args: Args): boolean {
     if (args.byteLength > nodeLimits.iterationReadBytesMax) return false;
-    // The 0, here and in run(), means that the read doesn't wait for any write to be applied.
     this.ops.push(origin, spec, args, 0);
     origin.pending++;
     this.last = origin;

@@ -51,8 +51,7 @@ export class ReadExecutor {
     // may have failed a consistency check or been released for a snapshot.
     const { keyspace } = this.options.state.machine;
     if (this.options.state.isWrong) return origin.reply.error(wrongDataError);
-    // `readText` is a TRYAGAIN error. A shard also refuses keys in hash slots that it doesn't
-    // serve.
+    // A shard also refuses keys in hash slots that it doesn't serve.
     const refusal = keyspace.isReleased ? readText : slotRefusal(keyspace, spec, args);
     if (refusal !== null) return origin.reply.error(refusal);
     const { hooks } = this.options;

@@ -62,7 +62,6 @@ export class CurrentReadFacts implements ReadFacts {
   }
 
   get acceptsStale(): boolean {
-    // `stale` is true after the client has sent READONLY.
     if (!this.origin.stale || this.isAlwaysConfirmed) return false;
     return this.options.replicaReads() === 'local';
   }
@@ -76,7 +75,6 @@ export class CurrentReadFacts implements ReadFacts {
     return this.options.freshness.isWithin(Number(this.options.maxStalenessMs()));
   }
 
-  /** True for WATCH, because a write that depends on it will follow. */
   get precedesWrite(): boolean {
     return this.spec.kind === 'session-read' && this.spec.beforeWrite === true;
   }
@@ -85,13 +83,11 @@ export class CurrentReadFacts implements ReadFacts {
     return this.options.forwards(this.origin);
   }
 
-  /** The refusal if some member's release may not know the command, otherwise null. */
   get levelRefusal(): Refusal | null {
     const { state, level } = this.options;
     return state.machine.level === level.own ? null : level.refusal(this.spec, this.args);
   }
 
-  /** True if earlier operations of this client are still waiting at this node. */
   get isBehindOthers(): boolean {
     return this.options.readBatch.isBehind(this.origin);
   }
@@ -100,7 +96,6 @@ export class CurrentReadFacts implements ReadFacts {
     return this.origin.seenIndex <= this.options.state.machine.appliedIndex;
   }
 
-  /** True if no more reads may wait in the queue. */
   get isFull(): boolean {
     return this.options.queue.isFull;
   }

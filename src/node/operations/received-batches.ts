@@ -37,7 +37,6 @@ export interface ReceivedBatchesOptions {
     Pick<ReplicatedGroup, 'isNewestLevel' | 'raiseLevel' | 'spaceAdmission'>;
   readonly level: Pick<ClusterLevel, 'writeRefusal'>;
   readonly state: Pick<AppliedState, 'machine'>;
-  /** The users as they are applied here (current-users.ts). */
   readonly users: Pick<CurrentUsers, 'mark'>;
   /** Returns true while batches must wait, such as on a new leader or during a transfer. */
   readonly isHeld: () => boolean;
@@ -97,8 +96,7 @@ export class ReceivedBatches {
     const { error, ...examined } = this.examine(bytes);
     if (error !== null) return refuse(error);
     const { sender, message } = head;
-    // The follower's clients are waiting for this entry. awaitedBy() makes the core send it the
-    // entry and the new commit index immediately, instead of with the next tick.
+    // The follower's clients are waiting for this entry, so it mustn't wait for the next tick.
     const logged = (index: LogIndex) =>
       consensus.driver!.act((core) => core.awaitedBy(from, index));
     const refused = () => refuse(isInTerm() ? overloadedText : null);
@@ -116,8 +114,8 @@ export class ReceivedBatches {
     const isUpgrading = !group.isNewestLevel;
     const isShortOfSpace = !group.spaceAdmission.fits(bytes.length);
     const examined = { count: 0, mayTakeLong: false, error: null as string | null };
-    // Returns whether to decode a command, or null if its opcode is unknown. `count` excludes the
-    // command's name, which isAlwaysQuick() counts as an argument.
+    // The result is null for an unknown opcode. `count` excludes the command's name, which
+    // isAlwaysQuick() counts as an argument.
     const wants = (opcode: number, count: number) => {
       const spec = findSpec(opcode);
       if (spec === undefined) return null;

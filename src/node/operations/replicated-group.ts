@@ -47,7 +47,6 @@ export interface ReplicatedGroupOptions {
   readonly state: AppliedState;
   readonly consensus: Consensus;
   readonly signal: ChangeSignal;
-  /** Active while operations are paused for a leadership transfer. */
   readonly holds: Pick<Holds, 'isActive'>;
   readonly hooks: Hooks;
   readonly freshness: Freshness;
@@ -73,7 +72,6 @@ export class ReplicatedGroup implements Group {
   private readonly currentStatus: CurrentStatus;
   private readonly admission: Admission;
   private readonly facts: CurrentReadFacts;
-  /** Detects a pause of this leader's process. `isUnsure` is then true until a majority answers. */
   private readonly afterPause: PauseGuard;
   private readonly memoryRefusals: MemoryRefusals;
   /** After this long without contact, another node may have become the leader. */
@@ -93,7 +91,6 @@ export class ReplicatedGroup implements Group {
     this.afterPause = new PauseGuard({
       clock,
       pauseMs: this.pauseMsMax,
-      // The age, in ticks, of the newest heartbeat round that a majority has answered.
       answeredTicks: () => consensus.core!.answeredAgeTicks,
       onSure: () => signal.changed(),
     });
@@ -119,7 +116,6 @@ export class ReplicatedGroup implements Group {
   }
 
   get status(): NodeStatus {
-    // `false` skips the check for a process pause since the last tick, which only commands need.
     return this.currentStatus.get(false);
   }
 
@@ -128,9 +124,8 @@ export class ReplicatedGroup implements Group {
     if (refusal === 'not-leader' && this.forwardsWrite(origin, spec))
       return this.forward(origin, spec, args);
     if (refusal !== null) return refusal;
-    // False means that the write filled its batch, which has been proposed. The triggers, which add
-    // commands to a write's batch, then don't run: nothing more can join that batch, and the log
-    // entry may have taken over the buffer of `args`.
+    // If the write filled its batch, the triggers don't run: nothing more can join that batch, and
+    // the log entry may have taken over the buffer of `args`.
     if (!this.options.proposer.write(origin, spec, args)) return null;
     const { triggers } = this.hooks;
     for (let at = 0; at < triggers.length; at++)
@@ -228,7 +223,6 @@ export class ReplicatedGroup implements Group {
     // The command needs a higher cluster level, and a leader that runs another release may not be
     // able to raise it. Send the client to the leader instead.
     if (raisesLevel && view.level(leader) !== level.own) return 'not-leader';
-    // The reason why this node can't forward writes now, or null.
     const { forwarding } = this.status;
     if (forwarding !== null) return forwarding;
     // Check the level here, or the leader would refuse the whole batch, including others' commands.
@@ -275,8 +269,6 @@ export class ReplicatedGroup implements Group {
   /** True if a lease proves that every acknowledged change of users or settings is applied here. */
   get hasLeasedSettings(): boolean {
     if (!allowsLease(this.readConsistency(), this.isLeader)) return false;
-    // `reads` and `localReads` are null unless the node refuses such reads. Logins are `confirmed`
-    // while it can check them against the leader's users.
     const { reads, localReads, logins } = this.currentStatus.get();
     const isServing = reads === null && localReads === null && logins === 'confirmed';
     return isServing && this.options.leaseReads.coversSettings();

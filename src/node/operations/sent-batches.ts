@@ -64,7 +64,6 @@ export interface SentBatchesOptions {
   readonly users: Pick<CurrentUsers, 'mark'>;
   readonly clock: Pick<Clock, 'endOfIteration'>;
   readonly randomU32: () => number;
-  /** `giveBack` returns a batch's buffer to its pool. */
   readonly memory: Pick<CommandMemory, 'giveBack'>;
   readonly isConnected: (node: NodeId) => boolean;
   /** Returns false if the message was certainly not sent. */
@@ -78,7 +77,6 @@ export interface SentBatchesOptions {
    * no batches left, because its clients' later writes wait for that.
    */
   readonly signal: Pick<ChangeSignal, 'changed'>;
-  /** Counts the writes whose outcome became unknown when a leader was lost. */
   readonly lost: Pick<UncertainCounts, 'note'>;
 }
 
@@ -166,10 +164,7 @@ export class SentBatches {
     return { mark: users.mark, index: state.machine.appliedIndex };
   }
 
-  /**
-   * Sends a batch as soon as possible. `payload` is its encoded entry, and `users` is the version
-   * against which its commands were authorized.
-   */
+  /** Sends a batch as soon as possible. */
   add(segment: Batch, payload: Uint8Array, users: UsersVersion, raisesLevel = false): void {
     if (this.isEmpty) this.waitedTicks = 0;
     const state = { message: 0, hasWaited: false, isRefused: false, raisesLevel };
@@ -185,7 +180,6 @@ export class SentBatches {
   private send(): void {
     const { consensus, state, isConnected } = this.options;
     const { core, leader } = consensus;
-    // `receivedBytes` is null unless a snapshot is being received.
     if (this.isEmpty || core === null || leader === null || state.receivedBytes !== null) return;
     if (!this.hasSent) this.endDoubt();
     if (this.isInDoubt || (this.hasSent && this.term !== core.term)) return;
@@ -213,7 +207,6 @@ export class SentBatches {
     const waiting = this.batches.filter(({ message, hasWaited }) => message === 0 && hasWaited);
     for (const batch of waiting) {
       const origins = batch.segment.origins.filter((origin) => origin !== null);
-      // `isGone` means that the client has closed its connection.
       const gone = origins.filter(({ isGone }) => isGone === true);
       if (batch.raisesLevel || gone.length === origins.length) {
         this.options.queue.batchFailed(batch.segment, unsent);
@@ -232,7 +225,6 @@ export class SentBatches {
     if (mark === users.mark) return;
     this.refuseWrites(
       batch,
-      // Returns an error if the write is no longer allowed after the user changes since `index`.
       (origin, spec, args) => origin.deniedSince?.(index, spec, args) ?? null,
     );
     batch.users = users;
@@ -264,8 +256,7 @@ export class SentBatches {
   private logHere(): void {
     const { consensus, randomU32, mayLog } = this.options;
     if (this.hasSent || this.isLogging || !mayLog()) return;
-    // consensus.stamp() first runs any ticks that this node skipped while it was idle. They may
-    // reenter this method through tick(), which `isLogging` guards against.
+    // Taking a stamp first runs any skipped ticks, which may reenter this method.
     this.isLogging = true;
     this.dropAbandoned();
     const { batches } = this;
@@ -354,8 +345,6 @@ export class SentBatches {
     const at = this.batches.findIndex((batch) => batch.message === message);
     const isProbe = message === this.probe;
     if (at < 0 && !isProbe) return;
-    // A null error means that the node can no longer log anything in this term, so the commands may
-    // be sent to the next leader.
     if (error === null) this.endedTerm = this.term;
     if (isProbe) this.probe = 0;
     else if (error === null) this.sendAgain(at);

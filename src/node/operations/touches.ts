@@ -102,7 +102,6 @@ export class Touches {
   /** Records that a read of this node missed the key in argument `index`. */
   readonly noteMiss = (args: Args, index: number, database: number): void => {
     const { keyspace } = this.options.state.machine;
-    // `keyspace.misses` is null while the eviction policy has no use for misses.
     if (keyspace.misses === null || !this.missChecks.take()) return;
     this.misses.note(keyspace, keyspace.hashOf(args, index, database));
   };
@@ -123,8 +122,6 @@ export class Touches {
     const records = this.collector.drain(keyspace);
     const missed = this.misses.drain(keyspace);
     if (records.length + missed.length === 0) return;
-    // `validAt` is the keyspace's modification count right now. When the touches are applied, it
-    // shows which records have changed since, and their touches are skipped.
     const touches = encodeTouches({ validAt: keyspace.changes, records, missed });
     if (consensus.isLeader) return this.log(touches);
     this.options.sendToLeader(encodeTouchesMessage(touches));

@@ -88,7 +88,6 @@ export class UnappliedKeys {
       if (this.isNamed(args, at)) return false;
       if (!mayExpire) continue;
       const record = keyspace.find(args.bytes, args.start(at), args.end(at), database);
-      // firstDueMs() is the earliest deadline of the key or any of its fields.
       if (record !== ABSENT && keyspace.firstDueMs(record) <= untilMs) return false;
     }
     return true;
@@ -150,7 +149,6 @@ export class UnappliedKeys {
 /** Returns false if the command may read or change keys that keyPositions() does not find. */
 function hasKnownKeys({ name, keys, group, container }: SpecBase): boolean {
   if (group === 'scripting' || name === 'exec' || container === 'tgcache') return false;
-  // `patternAt` is set for commands that read other keys through a pattern, as in SORT ... BY.
   return keys.first !== 0 && keys.patternAt === undefined;
 }
 

@@ -122,7 +122,6 @@ export class WaitingReads {
       database: 0,
       answered: () => answered(!this.givesUp),
     };
-    // With `true`, the empty reply waits for a ReadIndex round.
     this.options.queue.pushReply(origin, nothing, true);
     this.options.scheduleIterationEnd();
   }
@@ -135,10 +134,7 @@ export class WaitingReads {
     this.neededIndex = Math.max(this.neededIndex, origin.seenIndex);
   }
 
-  /**
-   * Requests one round for all new reads, and for those whose earlier round was lost. assignToken()
-   * returns false if the new reads need no round, because they are all local.
-   */
+  /** Requests one round for all new reads, and for those whose earlier round was lost. */
   endIteration(): void {
     const { queue, consensus } = this.options;
     const asksAgain = this.mustAskAgain && consensus.leader !== null;

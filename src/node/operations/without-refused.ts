@@ -19,8 +19,7 @@ export type WriteCheck = (origin: Origin, spec: SpecBase, args: Args) => string 
 
 /**
  * Returns the entry without the writes that fail the check. `refuse` is called for each of them,
- * with its position in the batch and the error. The entry keeps its stamp and its `seed`, the
- * number that makes random commands give the same result on all nodes.
+ * with its position in the batch and the error.
  */
 export function withoutRefused(
   { marks, origins }: Batch,
@@ -35,8 +34,6 @@ export function withoutRefused(
   reader.open(payload);
   writer.begin();
   for (const [at, mark] of marks.entries()) {
-    // `marks` gives the kind of each operation in the batch. Only those with `commandMark` are
-    // writes from this node's clients. Others, such as reads, aren't in the payload.
     if (mark !== commandMark) continue;
     const code = reader.next(args);
     const error = check(origins[at]!, specByOpcode(opcodeOf(code)), args);

@@ -60,7 +60,6 @@ export class CurrentUsers {
       this.sum = 0;
       this.earlierMark = null;
     }
-    // Each user is a setting with `userPrefix`, and `blockedUsersSetting` lists locked-out users.
     const names = changed ?? [
       ...machine.clusterSettings(userPrefix).map(([name]) => name),
       blockedUsersSetting,

@@ -23,7 +23,6 @@ import { tickMs } from '../time/ticker.js';
 import type { ReplicatedSettings } from './replicated-settings.js';
 
 export interface LeadershipRecorderOptions {
-  /** `of` returns a peer's last health report, whose `ailment` says why it is unhealthy. */
   readonly health: Pick<Health, 'of'>;
   readonly clock: Pick<Clock, 'wallMs'>;
   readonly state: Pick<AppliedState, 'machine'>;
@@ -114,7 +113,6 @@ export class LeadershipRecorder {
       why,
       votes: votesOf(configuration.voters, election),
       withoutWritesMs: this.withoutWritesMs(core, why),
-      // The number of the previous leader's writes whose clients weren't told the outcome.
       notKnown:
         before === undefined
           ? null
@@ -125,7 +123,6 @@ export class LeadershipRecorder {
   private withoutWritesMs(core: RaftCore, why: LeaderReason): number | null {
     if (why.kind === 'handed-over') return this.heldBy(why.node);
     if (why.kind === 'restarted') return this.downMs(core);
-    // `leaderlessTicks` runs from the last contact with the old leader to the first new commit.
     const ticks = core.status().election?.leaderlessTicks ?? null;
     return ticks === null ? null : ticks * tickMs;
   }
@@ -145,7 +142,6 @@ export class LeadershipRecorder {
    */
   private heldBy(node: NodeId): number | null {
     const heldMs = this.answers.get(node)?.heldMs;
-    // `worstDiskMs` is the duration of that node's slowest recent log write.
     const hungMs = this.previous?.ailment === 'hung-disk' ? this.previous.worstDiskMs : 0;
     return typeof heldMs === 'number' ? Math.round(heldMs + hungMs) : null;
   }
@@ -161,8 +157,6 @@ export class LeadershipRecorder {
   ): LeaderReason {
     if (before === undefined && this.options.isFirst()) return { kind: 'first' };
     if (election === null) return { kind: 'unknown' };
-    // `election.before` is the previous leader, and `silentTicks` is how long it had been silent
-    // when the election began. `isHandOver` means that it asked for the election.
     const { before: node, silentTicks, isHandOver } = election;
     if (node === null || silentTicks === null) return { kind: 'restarted' };
     if (isHandOver) {

@@ -25,14 +25,8 @@ export interface ReplicatedSettingsOptions {
   readonly clock: Clock;
   readonly state: AppliedState;
   readonly consensus: Consensus;
-  /** Tells waiting components that the node's state has changed, so that they check again. */
   readonly signal: ChangeSignal;
-  /** Maintains the users' mark. Its check() updates the mark after settings have changed. */
   readonly users: CurrentUsers;
-  /**
-   * `freshAtMs` is the latest time at which the applied state is known to have been up to date, or
-   * -Infinity if it hasn't been since the start.
-   */
   readonly freshness: { readonly freshAtMs: number };
   readonly holds: Pick<Holds, 'isActive'>;
   /** Proposes the client writes batched so far, so that they precede the next proposal. */
@@ -106,10 +100,7 @@ export class ReplicatedSettings implements SharedSettings {
     return this.waiting.size === 0;
   }
 
-  /**
-   * Proposes a change on the leader and resolves when it is applied. Like other entries, it carries
-   * a timestamp (`stamp`) and a random number (`seed`) that the leader chooses.
-   */
+  /** Proposes a change on the leader and resolves when it is applied. */
   propose(pairs: SettingPairs): Promise<SettingOutcome> {
     const { consensus, state, proposeFormingBatch } = this.options;
     if (consensus.leader === null) return Promise.resolve('no-leader');

@@ -22,7 +22,6 @@ import type { CurrentUsers } from './current-users.js';
 export interface SharedChangesOptions {
   readonly clock: Pick<Clock, 'monotonicMs' | 'after'>;
   readonly consensus: Pick<Consensus, 'leader' | 'isLeader'>;
-  /** Active during a leadership transfer, when this leader refuses forwarded changes. */
   readonly holds: Pick<Holds, 'isActive'>;
   /**
    * Resolves to true once everything that was acknowledged before the call is applied here, or to
@@ -72,7 +71,6 @@ export class SharedChanges {
   async change(pairs: SettingPairs, fromKnown: boolean): Promise<SettingOutcome> {
     const { clock } = this.options;
     const basis = fromKnown ? pairs.map(([name]) => this.textOf(name)) : null;
-    // `waitMsMax` is how long any command may wait before it is refused.
     const untilMs = clock.monotonicMs() + limits.waitMsMax;
     for (;;) {
       const outcome = await this.attempt(pairs, basis);

@@ -37,7 +37,6 @@ export function pauseLinks(machine: StateMachine): readonly string[] {
 export function firstTerm(meta: SnapshotMeta): LogWrite {
   const hardState = { term: meta.lastIncludedTerm, votedFor: null, commit: meta.lastIncludedIndex };
   const write = { seq: 0, hardState, truncateFrom: null, entries: [], sync: true };
-  // The write does more than append, and no messages wait for it (`afterwards`).
   return { ...write, appends: false, afterwards: [] };
 }
 

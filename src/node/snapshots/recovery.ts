@@ -35,8 +35,7 @@ export async function recover(
   onSizes?: OnSizes,
 ): Promise<Recovered> {
   const found = await inspect(logStore, snapshots, loading, onSizes);
-  // accept() allows a store to change its files, and deletes what a crash has left. The snapshot
-  // store goes first, because that may free disk space that the log needs.
+  // The snapshot store goes first, because that may free disk space that the log needs.
   await snapshots.accept?.();
   await logStore.accept?.();
   if (found.replacing === null) return found;
@@ -53,11 +52,9 @@ export async function inspect(
 ): Promise<Inspected> {
   const latest = await snapshots.latest();
   const snapshotBytes = latest === null ? 0 : await snapshots.byteLength(latest);
-  // `loading` tracks progress. expect() adds to the total, and addLoaded() to the finished part.
   loading.expect(snapshotBytes);
   const read = (logStore.inspect ?? logStore.load).bind(logStore);
   let logBytes = 0;
-  // Only the newest `logWindowBytesMax` bytes of entries stay in memory.
   let log = await read(nodeLimits.logWindowBytesMax, (index, bytes) => {
     const isApplied = index > (latest?.lastIncludedIndex ?? 0);
     if (isApplied) logBytes += bytes;
@@ -93,8 +90,6 @@ function checkBase(log: RestoredLog, latest: SnapshotMeta | null): void {
 /** Returns true if the log contains the last entry of the snapshot or starts right after it. */
 function matches(log: RestoredLog, snapshot: SnapshotMeta): boolean {
   const { lastIncludedIndex: index, lastIncludedTerm: term } = snapshot;
-  // `log.entries` only holds the newest entries. `beforeIndex` and `beforeTerm` describe the one
-  // just before them, and `firstIndex` is the oldest on disk.
   if (index === log.beforeIndex) return log.beforeTerm === term;
   const entry = log.entries[index - log.beforeIndex - 1];
   if (entry !== undefined) return entry.term === term;
@@ -110,7 +105,6 @@ export async function restoreMachine(
   onChunk: (bytes: number) => void,
 ): Promise<StateMachine> {
   if (meta === null) return new StateMachine();
-  // 'load' skips the restorer's checksum, because the store verifies each chunk with a faster one.
   const restorer = new StateMachineRestorer('load');
   for await (const chunk of snapshots.read(meta, true)) {
     restorer.chunk(chunk);

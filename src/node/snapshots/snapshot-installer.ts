@@ -18,17 +18,11 @@ import type { Snapshotter } from './snapshotter.js';
 import type { UndoKeeper } from './undo-keeper.js';
 
 export interface SnapshotInstallerOptions {
-  /** `during` watches a write, to detect a hung disk. */
   readonly disk: Pick<DiskWatch, 'during'>;
   readonly state: AppliedState;
   readonly driver: RaftDriver;
-  /**
-   * Writes this node's own snapshots. `received` abandons one that is in progress, and resolves
-   * when it has stopped.
-   */
   readonly snapshotter: Snapshotter;
   readonly snapshotStore: SnapshotStore;
-  /** The arrival times of unapplied entries, which a snapshot makes obsolete. */
   readonly arrivals: Arrivals;
   readonly clock: Pick<Clock, 'nextIteration' | 'monotonicMs'>;
   readonly undo: Pick<UndoKeeper, 'stage' | 'snapshotLoaded'>;
@@ -73,10 +67,8 @@ export class SnapshotInstaller {
 
   private async store(meta: SnapshotMeta, chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const { state, driver, undo, disk } = this.options;
-    // undo.stage() stages a snapshot whose commit first waits for any undo copy of the old data.
-    // The snapshot's size isn't known in advance, so pass 0 as its expected size.
+    // The snapshot's size isn't known in advance.
     const writer = await disk.during(undo.stage(meta, 0, state.machine.level));
-    // In `check` mode, the chunks are verified without loading the keys.
     const checker = new StateMachineRestorer('check');
     let bytes = 0;
     try {

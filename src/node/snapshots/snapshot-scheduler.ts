@@ -84,7 +84,6 @@ export class SnapshotScheduler {
 
   private wait(): void {
     const { clock, place, stateBytes } = this.options;
-    // `snapshotTurnBytesPerMs` is the speed at which the other members are assumed to write.
     const delayMs = Math.ceil((place() * stateBytes()) / limits.snapshotTurnBytesPerMs);
     if (delayMs === 0) return this.take();
     this.stopWaiting = clock.after(delayMs, () => this.take());

@@ -224,12 +224,10 @@ export class Snapshotter {
       taken: this.snapshotsTaken,
       changes: this.options.changes() - this.changesAtSnapshot,
       failed: this.lastFailed,
-      // The last index of each disputed state that has a copy, and the oldest point in the log that
-      // can be recovered.
       disputedIndexes: this.options.undo.disputedIndexes,
       earliest: this.options.undo.earliest,
-      // While this is true, the server holds back commands larger than `movedEntryBytesMax`, whose
-      // entries would stay in the journal file until a snapshot covers them.
+      // While this is true, the server holds back very large commands, whose entries would stay in
+      // the journal until a snapshot covers them.
       isOvertaken: this.saving && this.appliedBytes - this.bytesAtSnapshot > this.leadBytesMax,
     };
   }
@@ -257,9 +255,8 @@ export class Snapshotter {
    */
   applied(index: LogIndex, bytes: number, hasLongValues: boolean): void {
     this.appliedBytes += bytes;
-    // Large values count less toward the next snapshot (`weightedLogBytes`). Entries above
-    // `movedEntryBytesMax` get no such discount, because they stay in the journal, the file to
-    // which the log is written first, until a snapshot covers them.
+    // Entries that are too large to move get no discount, because they stay in the journal until a
+    // snapshot covers them.
     if (hasLongValues && bytes <= limits.movedEntryBytesMax) this.longValueBytes += bytes;
     const last = this.marks[this.marks.length - 1];
     if (last === undefined || this.appliedBytes - last.bytes >= nodeLimits.logMarkBytes) {
@@ -303,7 +300,6 @@ export class Snapshotter {
    * The log's size since the last snapshot. Large values count less, because they replay quickly.
    */
   private get weightedLogBytes(): number {
-    // Large values count with `longValueWeight`, and `uncountedLogBytesMax` caps the discount.
     const { longValueWeight, uncountedLogBytesMax } = nodeLimits;
     const most = Math.min(2 * this.lastSnapshotBytes, uncountedLogBytesMax);
     const uncounted = Math.min(most, this.longValueBytes * (1 - longValueWeight));
@@ -487,8 +483,6 @@ export class Snapshotter {
     let compacted: Promise<void> | null = null;
     try {
       const { stateBytes, level } = this.options;
-      // This stages the snapshot in the store, but its commit first waits for any undo copy of the
-      // data that it replaces.
       const writer = await undo.stage(meta, stateBytes(), level());
       try {
         for await (const chunk of view.chunks()) {
@@ -652,7 +646,6 @@ export class Snapshotter {
   private heldFrom(): LogIndex {
     const status = this.options.driver.core.status();
     const { logHeldBytesMin, logHeldSnapshots } = nodeLimits;
-    // Keep at most a multiple of the snapshot's size, or `logHeldBytesMin` if that is more.
     const heldBytesMax = Math.max(logHeldBytesMin, logHeldSnapshots * this.lastSnapshotBytes);
     let from = Number.POSITIVE_INFINITY;
     for (const [to, hold] of this.holds) {

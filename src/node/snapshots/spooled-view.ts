@@ -48,7 +48,6 @@ export class SpooledView {
 
   /** True while data has changed faster than the spool could follow. */
   get isBehind(): boolean {
-    // The spool may lag by `spoolLeadBytesMax` of changed data.
     return this.speed > 0 && this.owedBytes > this.speed * nodeLimits.spoolLeadBytesMax;
   }
 
@@ -145,6 +144,5 @@ export async function closeView(
   clock: Pick<Clock, 'nextIteration'>,
 ): Promise<void> {
   view.close();
-  // Each call frees some of the copied pages, and returns true while more are left.
   while (view.giveBack()) await new Promise<void>((resolve) => clock.nextIteration(resolve));
 }

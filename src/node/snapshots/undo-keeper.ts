@@ -37,17 +37,13 @@ export interface UndoKeeperOptions {
   readonly logStore: Pick<LogStore, 'read'>;
   readonly snapshotStore: SnapshotStore;
   readonly undoStore: UndoStore;
-  /** `progressed` reports a finished write, so that a busy disk isn't mistaken for a hung one. */
   readonly disk: Pick<DiskWatch, 'progressed'>;
   readonly clock: Pick<Clock, 'wallMs' | 'every' | 'after'>;
   readonly logger: Pick<Logger, 'info' | 'warn'>;
   readonly undoWindowMs: () => number;
 }
 
-/**
- * A loss at the entry `through`. `replaced` is set if the cause is another node's snapshot. It then
- * says whether this node's state was `outvoted` or `disputed`.
- */
+/** A loss at the entry `through`. */
 type Loss = Omit<UndoSpan, 'from'>;
 
 /** An error that an immediate retry of the copy wouldn't fix. */
@@ -318,8 +314,7 @@ export class UndoKeeper {
   }
 
   private get reservedBytes(): number {
-    // The next snapshot and its spool may each be as large as the data. `undoSpareBytes` is a fixed
-    // margin of free disk space.
+    // The next snapshot and its spool may each be as large as the data.
     return 2 * this.options.state.machine.keyspace.usedBytes + nodeLimits.undoSpareBytes;
   }
 

@@ -19,7 +19,6 @@ export class Arrivals {
 
   /** Records a log write. `atMs` is a value of Clock.elapsedMs(). */
   came({ truncateFrom, entries }: LogWrite, atMs: number): void {
-    // The write removes the entries from this index on.
     if (truncateFrom !== null) {
       this.waiting = this.waiting.filter(({ lastIndex }) => lastIndex < truncateFrom);
     }

@@ -25,7 +25,6 @@ import {
 
 export interface ClockStarterOptions extends WallClocksOptions {
   readonly logClock: LogClock;
-  /** `offsetOf` gives a node's last reported wall clock, and `needed` is the size of a majority. */
   readonly wallClocks: Pick<WallClocks, 'offsetOf' | 'needed'>;
   readonly leader: () => NodeId | null;
   readonly electionTimeoutMs: number;
@@ -216,7 +215,6 @@ export class ClockStarter {
   private readingOf(id: NodeId): Reading | null {
     const { self, wallClocks } = this.options;
     const answer = this.answers.get(id);
-    // An answer expires after `reportValidMs`, like the peers' periodic clock reports.
     if (answer !== undefined && this.askingMs - answer.askingMs <= reportValidMs) return answer;
     const wall = wallClocks.offsetOf(id);
     // An older release doesn't answer clock requests, so its periodic reports have to be trusted.

@@ -82,7 +82,6 @@ export class SystemClock implements Clock {
     return this.load.isHigh;
   }
 
-  /** Queues `run`. push() returns true for the iteration's first callback. */
   endOfIteration(run: () => void, stage: IterationStage = 'work'): void {
     if (this.queue.push(run, stage)) setImmediate(this.runIteration);
   }

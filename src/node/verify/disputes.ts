@@ -24,12 +24,9 @@ export function trackDispute(
     if (disputedIndex === 0) return false;
     const report = reports.find((each) => isSame(each, node));
     if (report === undefined) return true;
-    // `found` is a string if the node couldn't compute a digest. Otherwise, the node has lost its
-    // disputed data if it has received a snapshot since the dispute.
+    // The node has lost its disputed data if it has received a snapshot since the dispute.
     return typeof report.found !== 'string' && report.found.copiedIndex > disputedIndex;
   };
-  // `overwritten` lists the nodes whose disputed data has been replaced. `clearedIndex` is the
-  // check with which an operator last ended a dispute.
   const lost = last?.nodes.filter(hasLostData).map(({ id }) => id) ?? [];
   const overwritten = [...new Set([...(last?.overwritten ?? []), ...lost])].slice(
     0,

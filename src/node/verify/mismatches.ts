@@ -33,7 +33,7 @@ export function needsCheck(
 ): boolean {
   if (intervalMs === 0) return false;
   if (last === null) return true;
-  // `last` is the latest check. If it came after the mismatch, another check isn't needed.
+  // If the latest check came after the mismatch, another one isn't needed.
   if (last.index > through || last.nodes.some((node) => openDisputeOf(last, node) > 0))
     return false;
   return !last.nodes.some(

@@ -46,7 +46,6 @@ export class Repair {
   check(isNeeded: boolean): void {
     const { consensus, state, clock } = this.options;
     if (!isNeeded || consensus.isLeader || consensus.leader === null) return this.end();
-    // `receivedBytes` is null unless a snapshot from the leader is arriving.
     const isWaiting = this.isAsking || state.receivedBytes !== null;
     if (!isWaiting && clock.monotonicMs() >= this.askAtMs) void this.ask();
   }
@@ -54,8 +53,6 @@ export class Repair {
   private async ask(): Promise<void> {
     const { consensus, peerRpc, clock, electionTimeoutMs } = this.options;
     const { id: node, commitIndex } = consensus.core!;
-    // While this is on, the core applies no more entries, and accepts a snapshot even if it is at
-    // or below the commit index.
     consensus.driver!.act((core) => core.awaitRepair(true));
     this.attempt ??= {
       after: commitIndex,
@@ -83,7 +80,6 @@ export class Repair {
   serve({ node, after }: RepairRequest): boolean {
     const { consensus, snapshotter } = this.options;
     const { lastApplied, snapshotIndex } = consensus.core!.status();
-    // takeNow() starts a snapshot, and returns null if one is already being written.
     if (lastApplied <= after) consensus.pulse();
     else if (snapshotIndex > after) snapshotter.send(node);
     else return snapshotter.takeNow() === null || !snapshotter.info().failed;

@@ -14,7 +14,6 @@ import { readLog } from '../snapshots/stored-log.js';
 
 export interface ScrubberOptions {
   readonly driver: RaftDriver;
-  /** `replaceFiles` writes a new snapshot, and deletes all of the log before it. */
   readonly snapshotter: Pick<Snapshotter, 'replaceFiles' | 'isSaving'>;
   readonly logStore: LogStore;
   readonly snapshotStore: SnapshotStore;
@@ -88,7 +87,6 @@ export class Scrubber {
         this.damage = { ...this.damage, isRepaired: true };
     } catch (error) {
       if (driver.stopped || this.isRepairDue) return;
-      // A `device` error is a failure of the disk itself, such as EIO.
       if (isCorruption(error) || diskErrorKind(error) === 'device') this.found(error as Error);
       else logger.warn({ error: String(error) }, "failed to check this node's files");
     }
@@ -105,7 +103,6 @@ export class Scrubber {
     const isOutdated = () => snapshotter.isSaving || core.status().snapshotIndex !== snapshotIndex;
     try {
       const meta = await snapshotStore.latest();
-      // `true` lets the store reuse each chunk's memory.
       for await (const { length } of meta === null ? [] : snapshotStore.read(meta, true)) {
         if (isOutdated()) return false;
         await this.rest(length);

@@ -41,10 +41,7 @@ export interface SummaryComparerOptions {
 }
 
 export class SummaryComparer {
-  /**
-   * The summaries of recent entries, up to the index `through`. summarize() narrows a range to the
-   * entries that the ring has, and returns it with their `sum`, which is null if none is left.
-   */
+  /** The summaries of recent entries. */
   private readonly ring = new SummaryRing();
   private comparedThrough: LogIndex = 0;
   /** Infinite while a comparison is running. */

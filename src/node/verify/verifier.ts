@@ -60,10 +60,6 @@ export interface VerifierHost {
   readonly electionTimeoutMs: number;
   /** 0 means that checks are made only on request. */
   readonly verifyIntervalMs: () => number;
-  /**
-   * The contents of the `trust` file: the index and sender of the last snapshot that this node
-   * received (`copiedIndex`, `copiedFrom`), and the last check that it failed (`wrongIndex`).
-   */
   readonly trust: Trust;
   readonly saveTrust: (trust: Trust) => Promise<void>;
 }
@@ -119,7 +115,6 @@ export class Verifier {
     this.trust = options.trust;
     this.startedMs = clock.monotonicMs();
     sharedSettings.onSettings((changed) => {
-      // `changed` has the names of the changed settings, or is null if they came with a snapshot.
       if (changed?.has(verificationSetting) !== false) this.takeResult(changed !== null);
     });
     state.onReplaced(() => {
@@ -161,8 +156,6 @@ export class Verifier {
       return own !== undefined && openDisputeOf(result!, own) > copiedIndex;
     };
     if (!state.machine.settingsInitialised) return;
-    // Save a copy on disk, labeled with the reason. `outvoted` means that the state was found
-    // wrong.
     if (isDisputed(this.result) || isDisputed(newest)) await undo.keepReplaced('disputed');
     else if (state.isWrong || isNodeOut(newest, incarnation, wrongIndex))
       await undo.keepReplaced('outvoted');
@@ -328,7 +321,6 @@ export class Verifier {
     const isWanted = this.requested.other >= checkedIndex || this.isMismatchDue;
     if (isWanted && nowMs >= this.restsUntilMs) return true;
     const intervalMs = verifyIntervalMs();
-    // A process that has just started waits up to `firstCheckMs` before a periodic check.
     const isSettled = nowMs - this.startedMs >= Math.min(intervalMs, nodeLimits.firstCheckMs);
     const ageMs = Math.abs(clock.wallMs() - (this.result?.atMs ?? 0));
     return intervalMs > 0 && isSettled && ageMs >= intervalMs;

@@ -203,8 +203,6 @@ export class JournalMover {
     if (this.mode !== 'normal' || this.options.isBuffer) {
       return this.isMoveDue() ? this.moveWhile(() => this.isMoveDue()) : null;
     }
-    // `usedShare` is the used fraction of the ring. `beginsLong` means that its oldest record is so
-    // large that we'd rather not move it.
     if (journal.usedShare < (journal.canGrow ? growsFrom : movesFrom)) return null;
     if (journal.canGrow) return journal.size.grow();
     return this.moveWhile(
@@ -219,7 +217,6 @@ export class JournalMover {
   }
 
   private get wantedLength(): number {
-    // `holdStepBytes` is the step in which the journal is extended.
     return this.journal.keptBytes * slack + storageLimits.holdStepBytes;
   }
 
@@ -349,8 +346,7 @@ export class JournalMover {
   private async readSpace(): Promise<Space> {
     const full = { freeBytes: 0, totalBytes: 0 };
     const space = await diskSpace(path.dirname(this.options.journalFile)).catch(() => full);
-    // `space` is null if the file system answers but doesn't report its size. We then assume that
-    // there is no limit.
+    // If the file system doesn't report its size, we assume that there is no limit.
     const unknown = { freeBytes: Number.POSITIVE_INFINITY, totalBytes: 0 };
     return { ...(space ?? unknown), reservedBytes: this.options.reservedBytes() };
   }

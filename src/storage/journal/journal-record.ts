@@ -250,7 +250,6 @@ export function recordEntries(file: Buffer, at: number, salt: Uint8Array): Entry
 
 function wholeEntry(bytes: Uint8Array, checksum: number): Entry | null {
   try {
-    // `true` verifies the entry's own checksum, which must also match the one in the header.
     const entry = decodeEntry(bytes, true);
     return checksumOf(bytes) === checksum ? entry : null;
   } catch (error) {

@@ -51,7 +51,6 @@ export function hasSpaceToDrain(
 }
 
 function spareBytes({ freeBytes, totalBytes, reservedBytes }: Space): number {
-  // Below `freeDiskPercentMin` of free space, the node's health checks report `full-disk`.
   const healthyBytes = (totalBytes * (limits.freeDiskPercentMin + marginPercent)) / 100;
   return freeBytes - Math.max(healthyBytes, reservedBytes);
 }

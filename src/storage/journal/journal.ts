@@ -118,7 +118,6 @@ export class Journal {
       for (const span of spans) found.push(...within(span, through, record.lastIndex));
       through = record.lastIndex;
     }
-    // This restores the ring's normal length, unless the extension is still needed.
     this.size.endExtension();
     return found;
   }
@@ -503,7 +502,7 @@ function within(span: EntrySpan, after: LogIndex, through: LogIndex): EntrySpan[
 
 /**
  * Copies a small entry, because a view would keep the whole buffer in memory. Its record's checksum
- * has already been verified, so `false` tells decodeEntry() to skip that check.
+ * has already been verified.
  */
 function withoutBuffer(entry: Entry, buffer: Buffer): Entry {
   const bytes = encodeEntry(entry);

@@ -47,7 +47,6 @@ export class EvictionShield {
 
   /**
    * Returns the guard's TTL. The guard is never evicted, so without a TTL it would stay forever.
-   * `staleMs` is the `staleFor` option.
    */
   guardMsFor({ ttl, staleMs }: LoadSettings): number {
     return Math.max(versionMsMin, typeof ttl === 'number' ? ttl + staleMs : 0);

@@ -30,7 +30,6 @@ export class GuardedFill<T> implements Fill<T> {
   async confirm(): Promise<boolean> {
     const { key } = this.read.target;
     const [isSame, position, notePosition] = await Promise.all([
-      // This checks that the guard and the tags still have the values that were read.
       this.read.isSame(),
       this.renew(key, this.position),
       this.notePosition === null ? null : this.renew(loadKey(key), this.notePosition),
@@ -50,7 +49,6 @@ export class GuardedFill<T> implements Fill<T> {
     const reply = await store.keyspace.write(['SET', store.keyspace.fullKey(key), raw, ...options]);
     if (reply === null) return false;
     const { answer } = found;
-    // `index` identifies the log entry, and `nth` orders the changes within it.
     const { index, nth } = parseReadPosition(String(reply)).position;
     const position = { index, nth, shard: answer.positionOf(key).shard };
     store.filled(key, { value, raw, versions, dueMs, isMissing: false, answer, position }, watch);
@@ -80,7 +78,6 @@ export class GuardedFill<T> implements Fill<T> {
     const { read } = this;
     const { fullKey, directory } = read.target.store.keyspace;
     const ownerOf = (key: string) => directory.ownerOf(slotOf(fullKey(key)));
-    // `tokenOf` returns the value that the guard or tag had when the key was read.
     const guard = (key: string) => ['GUARD', fullKey(key), read.tokenOf(key)];
     const args = ['IFUNCHANGED', position, ...guard(read.guardKey)];
     for (const key of read.tagKeys) {

@@ -28,7 +28,7 @@ export class KeyRead<T> {
   constructor(
     readonly target: Target<T>,
     readonly watch: Watch,
-    /** The read's result. Its `versions` are the tag versions that the value was stored with. */
+    /** The read's result. */
     readonly found: ReadValue<T>,
     readonly guardKey: string,
   ) {

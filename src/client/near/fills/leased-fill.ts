@@ -24,10 +24,6 @@ if ARGV[3] == '0' then redis.call('SET', KEYS[1], ARGV[2])
 else redis.call('SET', KEYS[1], ARGV[2], 'PX', ARGV[3]) end
 return 1`);
 
-/**
- * `read` is the lookup that preceded the load. Its `target` has the key and the load's settings,
- * `found` is what the cluster returned, and `versions` are the tags' versions.
- */
 export class LeasedFill<T> implements Fill<T> {
   constructor(private readonly read: KeyRead<T>) {}
 

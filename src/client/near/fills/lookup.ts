@@ -108,10 +108,8 @@ export class Lookup<T> {
     const { store, key, settings } = target;
     const { keyspace } = store;
     if (!keyspace.directory.wasAnswered) await keyspace.directory.known();
-    // The guard that all loads without a lease share.
     const common = keyspace.guardKeyOf(key);
     const isGuarded = await keyspace.fills.isAvailableFor(keyspace.fullKey(common));
-    // `keepsLeases` is the `leases` option, with which every load takes a lease.
     if (!isGuarded || settings.keepsLeases) this.lease ??= new Lease(keyspace, key);
     const guardKey = this.lease === null ? common : loadKey(key);
     const [tags, withExpiry] = [settings.tags, settings.staleMs > 0];
@@ -139,7 +137,6 @@ export class Lookup<T> {
     if (read.lacksVersions) return this.write(() => read.createVersions());
     if (lease === null) return 'ready';
     const holder = read.textOf(loadKey(this.target.key));
-    // The lease's key holds `noValueMarker` if it is a miss note, which take(true) replaces.
     if (holder === null || holder === noValueMarker) {
       return this.write(() => lease.take(holder !== null));
     }
@@ -161,9 +158,7 @@ export class Lookup<T> {
   private ticketFor(read: KeyRead<T>, isGuarded: boolean): Ticket<T> {
     const { lease } = this;
     if (!isGuarded) return new Ticket(read, new LeasedFill(read), lease);
-    // The second argument lets the fill store a miss note if the loader finds no value.
     const fill = new GuardedFill(read, lease === null && this.target.settings.missMs !== null);
-    // withLease() makes the fill release the lease as it stores the value.
     return new Ticket(read, lease === null ? fill : withLease(fill, read, lease), lease);
   }
 

@@ -20,7 +20,6 @@ export async function writeMissNote<T>(
   const { write, fullKey } = target.store.keyspace;
   const tags = withTags(Buffer.from(noValueMarker), versions);
   const expiry = expiryArguments(ttlMs);
-  // missKey() names the key for the tags, and loadKey() the key for the note itself.
   const [, reply] = await Promise.all([
     write(['SET', fullKey(missKey(target.key)), tags, ...expiry, ...conditions.ofTags]),
     write(['SET', fullKey(loadKey(target.key)), noValueMarker, ...expiry, ...conditions.ofNote]),

@@ -33,7 +33,6 @@ class Batch<T> {
 }
 
 export class BatchSource<T> implements LoaderSource<T> {
-  /** Represents the loader in the wait-for graph that prevents deadlocks (wait-graph.ts). */
   readonly node = new LoaderNode();
   private next = new Batch<T>();
   /** The loads that may still join the next batch. */
@@ -45,12 +44,10 @@ export class BatchSource<T> implements LoaderSource<T> {
     private readonly counts: LoaderCounts,
   ) {}
 
-  /** Called for each new load. The loader isn't called until each of them is `prepared`. */
   preparing(load: object): void {
     this.expected.add(load);
   }
 
-  /** Called when a load needs the loader, waits for another process, or finishes. */
   prepared(load: object): void {
     if (this.expected.delete(load)) this.schedule();
   }

@@ -51,10 +51,7 @@ export interface LoadParts<T> {
   readonly hasJustFailed: (key: string) => boolean;
 }
 
-/**
- * One caller's request for a key. Several calls can share a load. The `source` field runs the
- * application's loader, and is unrelated to the cache's source database.
- */
+/** One caller's request for a key. Several calls can share a load. */
 export interface Call<T> {
   readonly key: string;
   readonly source: LoaderSource<T>;
@@ -109,7 +106,6 @@ export class Load<T> {
   constructor(
     private readonly parts: LoadParts<T>,
     { key, source, settings }: Call<T>,
-    // Runs the lookup, and with `singleFlight: 'cluster'` waits for other processes' loaders.
     flight: Flight,
   ) {
     this.key = key;
@@ -120,7 +116,6 @@ export class Load<T> {
       return isAnswer(found, settings) || (found.value !== undefined && parts.hasJustFailed(key));
     };
     this.lookup = new Lookup({ store: parts.store, key, settings }, { accepts, stop: this.stop });
-    // A batch loader isn't called until each load that is `preparing` has reported `prepared`.
     source.preparing?.(this);
     this.result = this.run(flight);
     const release = () => this.lookup.close();
@@ -164,8 +159,8 @@ export class Load<T> {
       const found = isReplaced ? null : this.lookup.found;
       if (!isRefresh && found?.value !== undefined && this.isProven(sinceMs)) {
         if (isAnswer(found, settings)) return found.value;
-        // `dueMs` is NaN if the load was started without `staleFor`, and so didn't read the value's
-        // TTL. We then can't tell whether the value is stale, and wait for the result instead.
+        // A load that was started without `staleFor` didn't read the value's TTL. We then can't
+        // tell whether the value is stale, and wait for the result instead.
         if (!Number.isNaN(found.dueMs)) return await onStale(found.value);
       }
       const value = await bounded(this.resultInTime(call), bounds);
@@ -269,9 +264,8 @@ export class Load<T> {
       return undefined;
     }
     const ttlMs = isMiss(given, settings) ? missMs : storedMsFor(settings, settings.staleMs, given);
-    // A full cluster may evict the keys that expire soonest, so the shield gives a running load's
-    // tags the TTL that its value is expected to get. A `ttl` function's result isn't known until
-    // the load ends, so the shield estimates it from recent results.
+    // A `ttl` function's result isn't known until a load ends, so the shield estimates it from
+    // recent results.
     if (typeof settings.ttl === 'function') parts.store.shield.computed(ttlMs);
     let bytes: Buffer;
     try {

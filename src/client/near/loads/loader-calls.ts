@@ -39,7 +39,6 @@ export function singleSource<T>(loader: Loader<T>, counts: LoaderCounts): Loader
     node,
     load: (_, stop, onCall) => {
       onCall();
-      // The 1 is the number of keys that this call loads.
       return node.run(1, () => callLoader(loader, stop, counts));
     },
   };

@@ -69,15 +69,9 @@ export class Loads<T> {
     checkName(key, 'key');
     const nowMs = elapsedMs();
     const { maxStalenessMs, caughtUpAtMs, agreement } = this.parts.store;
-    // The result must reflect all invalidations that were acknowledged by `sinceMs`. A load that
-    // couldn't read from the cluster has to meet `directSinceMs` instead.
     const sinceMs = Math.max(nowMs - maxStalenessMs, caughtUpAtMs);
-    // A cache with a database source may lag behind it by `maxLag`. While the relay's proof is
-    // overdue, loads bypass the cluster, and a call may share any loader that began within
-    // `maxLag`. `agreement.sharedSinceMs` is the start of that period, and otherwise infinity.
     const sharedSinceMs = Math.max(agreement?.sharedSinceMs ?? sinceMs, caughtUpAtMs);
     const directSinceMs = Math.min(sinceMs, sharedSinceMs);
-    // The loader that is making this call, if any. It is tracked to prevent deadlocks.
     const caller = LoaderNode.current();
     const call = {
       key,
@@ -87,7 +81,6 @@ export class Loads<T> {
       sinceMs,
       directSinceMs,
       isRefresh: false,
-      // The deadline for `hardTimeout`, which is set once the call waits for a loader.
       dueMs: null,
     };
     const isStale = near?.value !== undefined && nowMs < near.dueMs;
@@ -119,7 +112,6 @@ export class Loads<T> {
     if (shared !== undefined) return shared;
     this.storeNow(key);
     // A second load of the key must not wait for the first one's lease, which could deadlock.
-    // `clusterFlight` waits for another process's loader, and `processFlight` doesn't.
     const flight = settings.isClusterWide && running.length === 0 ? clusterFlight : processFlight;
     const load = new Load(this.loadParts, call, flight);
     this.ticker ??= setInterval(() => this.tick(), tickMs).unref();
@@ -177,7 +169,7 @@ export class Loads<T> {
 
   /**
    * Waits for the new value. Returns `timedOut` after an error too, so that the caller serves the
-   * stale value. `source.isReported` keeps a loader's error from being emitted twice.
+   * stale value.
    */
   private async refresh(call: Call<T>, load: Load<T>): Promise<T | undefined | typeof timedOut> {
     try {
