@@ -54,7 +54,7 @@ export class ShorterLog {
  */
 export async function offlineConfig(
   { id, dataDir, config, set }: OfflineOptions,
-  expects: string | null,
+  expects: string | null = null,
 ): Promise<NodeConfig> {
   const options = Object.entries({ id, dataDir, config, set });
   const given = gatherOptions(Object.fromEntries(options.filter(([, value]) => value != null)));

@@ -33,7 +33,7 @@ export interface RestoreOptions extends OfflineOptions {
 
 export async function restore(name: string, options: RestoreOptions): Promise<void> {
   const file = backupAt(name);
-  const config = await offlineConfig(options, null);
+  const config = await offlineConfig(options);
   // A `shard backup` directory holds a set of backups, and `part` is the one for this node's shard.
   const isSet = isDirectory(file) || options.shard !== undefined;
   const part = isSet ? await partFor(file, options.shard, config.settings.get('shard-name')) : null;

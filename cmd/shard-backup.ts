@@ -21,7 +21,7 @@ const columns: Columns<ShardEntry> = [
   ['slots', ({ slots }) => String(eachSlot(slots).length)],
   ['size', ({ bytes }) => decimalSize(bytes)],
   ['log index', ({ index }) => String(index)],
-  ['ranges', ({ slots }) => slotsText(slots, 4)],
+  ['ranges', ({ slots }) => slotsText(slots, { rangesMax: 4 })],
 ];
 
 export async function backUpShards(dir: string, options: JsonOptions): Promise<void> {
@@ -44,5 +44,6 @@ export async function checkShardBackup(dir: string): Promise<void> {
   const manifest = await readManifest(dir);
   await checkFiles(dir, manifest, say);
   print(`The backup is complete and undamaged. It contains all shards as of ${manifest.takenAt}.`);
-  print(layTable(columns, manifest.shards, ['shard', 'ranges'], () => null));
+  const leftColumns = ['shard', 'ranges'];
+  print(layTable(columns, manifest.shards, leftColumns));
 }

@@ -138,7 +138,7 @@ async function add(given: string, options: JsonOptions): Promise<void> {
 }
 
 async function rebalance(options: MoveOptions & { dryRun?: true }): Promise<void> {
-  const moves = await planMoves(anyShardOf(options), null, say, options.evict);
+  const moves = await planMoves(anyShardOf(options), say, { mayEvict: options.evict });
   if (!options.dryRun) await runMoves(anyShardOf(options), moves, say, options.evict);
   const verb = options.dryRun ? 'Would move' : 'Moved';
   const lines = moves.map((move) => `${verb} ${moveText(move)}, ${sizeText(move.bytes)}`);

@@ -14,7 +14,7 @@ const columns: Columns<ShardRow> = [
   ['nodes', ({ nodes }) => String(nodes.length)],
   // A shard lists its leader first.
   ['leader', ({ nodes }) => nodes[0]!.address],
-  ['ranges', ({ slots }) => slotsText(slots, 4)],
+  ['ranges', ({ slots }) => slotsText(slots, { rangesMax: 4 })],
 ];
 
 /**

@@ -25,7 +25,7 @@ export function layTable<Row>(
   columns: Columns<Row>,
   rows: readonly Row[],
   left: readonly string[],
-  colourOf: (row: Row) => Colour | null,
+  colourOf: (row: Row) => Colour | null = () => null,
   colours = hasColours(),
 ): string {
   const cells = rows.map((row) => columns.map(([, cell]) => cell(row)));

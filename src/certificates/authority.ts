@@ -43,11 +43,15 @@ const dayMs = 86_400_000;
 const authorityDays = 3650;
 /** Certificates are backdated by this much, in case another machine's clock is behind. */
 const clockDifferenceMs = 3_600_000;
+/** A verifier must reject a certificate if it doesn't understand a critical extension. */
+const isCritical = true;
 /** These names always belong to the machine itself, so local tools can connect by them. */
 const loopbackHosts = ['localhost', '127.0.0.1', '::1'];
 
 /** Creates a new CA. Its name is unique, so that the old and the new one can be distinguished. */
 export async function createAuthority(now: Date): Promise<Credentials> {
+  const isAuthority = true;
+  const intermediatesMax = 0;
   const keys = await newKeys();
   const name = `tgcache CA ${now.toISOString().slice(0, 10)} ${randomBytes(4).toString('hex')}`;
   const { keyCertSign, cRLSign } = x509.KeyUsageFlags;
@@ -58,10 +62,8 @@ export async function createAuthority(now: Date): Promise<Credentials> {
     signingAlgorithm: algorithm,
     keys,
     extensions: [
-      // This is a CA that allows no intermediate CAs. A final `true` marks an extension as
-      // critical.
-      new x509.BasicConstraintsExtension(true, 0, true),
-      new x509.KeyUsagesExtension(keyCertSign | cRLSign, true),
+      new x509.BasicConstraintsExtension(isAuthority, intermediatesMax, isCritical),
+      new x509.KeyUsagesExtension(keyCertSign | cRLSign, isCritical),
       await x509.SubjectKeyIdentifierExtension.create(keys.publicKey),
     ],
   });
@@ -87,8 +89,8 @@ export async function issueCertificate(
     publicKey: keys.publicKey,
     signingKey: await signingKeyOf(authority.privateKey),
     extensions: [
-      new x509.BasicConstraintsExtension(false, undefined, true),
-      new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
+      new x509.BasicConstraintsExtension(false, undefined, isCritical),
+      new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, isCritical),
       new x509.ExtendedKeyUsageExtension(usesOf(subject)),
       await x509.SubjectKeyIdentifierExtension.create(keys.publicKey),
       await x509.AuthorityKeyIdentifierExtension.create(issuer.publicKey),

@@ -25,7 +25,7 @@ import { type FeedEntry, parseFeedEntries } from './feed-entries.js';
 import { isOfOtherLog } from './log-position.js';
 import { noRequest } from './no-request.js';
 import { clearTimeout, setImmediate, setTimeout } from './timers.js';
-import { bounded, pause, timedOut } from './waiting.js';
+import { bounded, pauseInBackground, timedOut } from './waiting.js';
 
 /** The consumer of a feed, such as a near cache or a replica. */
 export interface FeedUser {
@@ -199,7 +199,12 @@ export class FeedReader {
    * Builds the request for the entries after `id`. `blockMs` is how long the server may wait for a
    * change, or null to answer at once.
    */
-  static command(stream: Buffer, id: string, blockMs: number | null, delaysFills = false): Command {
+  static command(
+    stream: Buffer,
+    id: string,
+    blockMs: number | null = null,
+    delaysFills = false,
+  ): Command {
     // DELAYFILLS lets the node postpone reporting fills and evictions, and PACKED makes it combine
     // each consecutive run of them into a single entry.
     const delay = delaysFills && blockMs !== null ? ['DELAYFILLS', 'PACKED'] : [];
@@ -267,7 +272,7 @@ export class FeedReader {
       // error.
     }
     this.closeSecond();
-    await pause(secondRetryMs, false);
+    await pauseInBackground(secondRetryMs);
   }
 
   /** Returns null if the node may not have the log that the first connection has read. */

@@ -25,6 +25,7 @@ export class FillSupport {
 
   constructor(private readonly sender: CommandSender) {}
 
+  /** Resolves to whether this key's shard allows guarded fills, and so also NOEVICT and fences. */
   isAvailableFor(fullKey: string): Promise<boolean> {
     const { directory } = this.sender;
     const shard = directory.isSharded ? directory.ownerOf(slotOf(fullKey)) : undefined;

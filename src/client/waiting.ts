@@ -8,11 +8,13 @@ import { clearInterval, setInterval, setTimeout, type Timer } from './timers.js'
 export const timerMsMax = 2 ** 31 - 1;
 
 /** Resolves after `ms` milliseconds. */
-export function pause(ms: number, keepsProcess = true): Promise<void> {
-  return new Promise((resolve) => {
-    const timer = setTimeout(resolve, ms);
-    if (!keepsProcess) timer.unref();
-  });
+export function pause(ms: number): Promise<void> {
+  return new Promise((resolve) => void setTimeout(resolve, ms));
+}
+
+/** Like pause(), but the timer doesn't keep the process alive. */
+export function pauseInBackground(ms: number): Promise<void> {
+  return new Promise((resolve) => void setTimeout(resolve, ms).unref());
 }
 
 type Reject = (reason: unknown) => void;

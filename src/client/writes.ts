@@ -296,8 +296,8 @@ function ttlMsFor(ttl: Ttl, value: unknown): number | null {
  */
 export function storedMsFor(
   { ttl, jitter }: Pick<Expiry, 'ttl' | 'jitter'>,
-  staleMs: number,
   value: unknown,
+  staleMs = 0,
 ): number | null {
   const ttlMs = ttlMsFor(ttl, value);
   return ttlMs === null || ttlMs === 0 ? ttlMs : withJitter(ttlMs, jitter) + staleMs;

@@ -68,7 +68,7 @@ export class RespClient {
     this.ended = new Promise((resolve) => {
       this.onEnd = resolve;
     });
-    this.socket = dial(dialed, null, options.connect);
+    this.socket = dial(dialed, { open: options.connect });
     this.socket.on('data', (chunk: Buffer) => this.receive(chunk));
     this.socket.on('error', (error) => this.close(error));
     this.socket.on('close', () => this.close());

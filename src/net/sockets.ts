@@ -245,6 +245,12 @@ export async function checkPort({ host, port }: HostPort, network?: Network): Pr
   await listener.close();
 }
 
+export interface DialOptions {
+  /** Makes the socket read into a shared buffer, instead of emitting `data` events. */
+  readonly reading?: { readonly buffer: ReadBuffer; readonly receive: Receive } | null;
+  readonly open?: Connect | undefined;
+}
+
 /**
  * Opens a connection. The caller must set a timeout, because only the caller knows the first answer
  * to expect: a port that accepts connections but stays silent is as bad as a closed one. For TLS,
@@ -253,8 +259,7 @@ export async function checkPort({ host, port }: HostPort, network?: Network): Pr
  */
 export function dial(
   address: HostPort,
-  reading: { readonly buffer: ReadBuffer; readonly receive: Receive } | null = null,
-  open: Connect = connect,
+  { reading = null, open = connect }: DialOptions = {},
 ): Socket {
   const { host, port } = address;
   const socket = open({

@@ -8,11 +8,18 @@ import type { Clock } from '../ports.js';
 import type { RaftCore } from '../raft/raft.js';
 import { nodeLimits } from './limits.js';
 
+interface IdleBuffer {
+  /** Drops the memory that it hasn't needed lately. Every check calls this. */
+  trim?(): void;
+  /** Releases the rest. It is called if the log hasn't grown since the last check. */
+  shrink(): void;
+}
+
 /** Returns a function that stops the checks. `core` returns null while the node has no log. */
 export function releaseIdleBuffers(
   clock: Pick<Clock, 'every'>,
   core: () => Pick<RaftCore, 'lastLogIndex' | 'shrinkWindow'> | null,
-  buffers: readonly { shrink(): void; trim?(): void }[],
+  buffers: readonly IdleBuffer[],
 ): () => void {
   let lastIndex = -1;
   return clock.every(limits.idleBuffersMs, () => {

@@ -10,12 +10,13 @@ import type { ByteReader } from '../codec/byte-cursor.js';
 import { TgError } from '../errors.js';
 import { Level } from '../levels.js';
 import { limits } from '../limits.js';
-import type { LogStore, PeerHello, SnapshotStore, Transport } from '../ports.js';
+import type { LogStore, SnapshotStore, Transport } from '../ports.js';
 import type { RoleChange } from '../raft/effects.js';
 import type { Message } from '../raft/messages.js';
 import { RaftCore } from '../raft/raft.js';
 import type { Configuration, GroupId, LogIndex, NodeId, Term } from '../raft/types.js';
 import { formedSetting } from '../statemachine/api/entries.js';
+import type { AgreedWallMs, ConnectedPeers, RunSkippedTicks, StoringMembers } from './callbacks.js';
 import { KeyLosses } from './consensus/key-losses.js';
 import { RaftDriver } from './consensus/raft-driver.js';
 import { SlowEntries } from './consensus/slow-entries.js';
@@ -57,19 +58,13 @@ export interface LogRunnerOptions
   readonly transport: Transport & { refreshHello(): void };
   readonly logClock: LogClock;
   readonly clockStarter: ClockStarter;
-  /**
-   * Returns the Unix time in ms according to the cluster's wall clocks, or null if it is unknown.
-   */
-  readonly wallMs: () => number | null;
+  readonly wallMs: AgreedWallMs;
   readonly reconciler: MemberReconciler;
   readonly spares: Pick<Spares, 'reconcile'>;
   readonly level: ClusterLevel;
-  /** Returns the members that answer this leader and can store entries. */
-  readonly storing: (core: RaftCore) => ReadonlySet<NodeId>;
-  /** Returns the hellos of the connected peers. */
-  readonly peers: () => Iterable<PeerHello>;
-  /** Runs any ticks that an idle node has skipped while it slept. */
-  readonly wake: () => void;
+  readonly storing: StoringMembers;
+  readonly peers: ConnectedPeers;
+  readonly wake: RunSkippedTicks;
   readonly electionTicks: number;
   readonly heartbeatTicks: number;
   readonly random: (bound: number) => number;
@@ -450,7 +445,6 @@ export class LogRunner {
     const { parts, onRole } = this.options;
     if (change.role === 'leader') {
       const { core } = this.driver;
-      // `before` is the previous leader, or null if this process hasn't known one.
       if ((core.status().election?.before ?? null) === null)
         parts.hooks.electedFirst(core.lastLogIndex);
       // Find out whether any unapplied entries may still change the users.

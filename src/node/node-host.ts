@@ -616,7 +616,6 @@ function electionTicksOf({ settings }: NodeConfig): number {
   return Math.ceil(settings.number('election-timeout-ms') / tickMs);
 }
 
-/** Returns the settings that the first leader of a new cluster writes into the log. */
 function clusterSettings({ settings }: NodeConfig): (readonly [string, string])[] {
   return settings
     .list()

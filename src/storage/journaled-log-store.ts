@@ -349,7 +349,7 @@ export class JournaledLogStore implements LogStore {
       fsync: this.options.fsync,
       storedThrough: () => this.log.lastFlushed,
     };
-    this.journal = await Journal.open(options, true);
+    this.journal = await Journal.open(options, { onlyReads: true });
     this.mover = new JournalMover({
       journal: this.journal,
       journalFile: options.file,

@@ -2,16 +2,17 @@
  * Splits payloads into frames, and reassembles received frames into payloads. A frame is a
  * big-endian header followed by some or all of a payload:
  *
- * length u32 | type u8 | format version u8 | CRC-32 u32 | payload bytes
+ *   length u32 | type u8 | format version u8 | CRC-32 u32 | payload bytes
  *
  * The CRC covers the rest of the header and the frame's payload bytes. The CONTINUES flag in the
  * type byte means that the payload continues in the next frame of that type.
  *
- * The reader makes three guarantees. It validates a header before allocating memory for its
- * payload. A length that the peer announces costs at most one block (piece-list.ts) of new physical
- * memory beyond the received bytes. The payload may also borrow a larger buffer from the pool,
- * whose memory may already be resident and is bounded by the pool's own limits. And it verifies a
- * payload's checksum before delivering it.
+ * The reader validates a header before allocating memory for its payload, and verifies a payload's
+ * checksum before delivering it. Whatever length the peer announces, new physical memory never
+ * exceeds the received bytes by more than one block (piece-list.ts). Reused memory is the
+ * exception: once the peer is identified, a payload may borrow a pooled buffer for its whole
+ * announced or estimated size, and all of that buffer may already be resident. The pool bounds how
+ * much can be borrowed this way (`pooledEntryBytesMax`).
  */
 import { crc32OfRange } from '../codec/checksums.js';
 import { sharedCrc32 } from '../codec/shared-crc32.js';

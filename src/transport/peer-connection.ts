@@ -30,7 +30,6 @@ export interface PeerConnectionEvents {
   onOpen(connection: PeerConnection): void;
   /** The peer has sent a changed hello. */
   onRenewed(connection: PeerConnection): void;
-  /** Returns the pool into which entries and forwarded commands are received, if there is one. */
   memory(): MessageMemory | undefined;
   onFrame(connection: PeerConnection, type: number, payload: Uint8Array): void;
   /**

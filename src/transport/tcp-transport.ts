@@ -61,10 +61,6 @@ export interface TcpTransportOptions {
   readonly outputBytesMax?: number;
   readonly frameBytesMax?: number;
   readonly random?: () => number;
-  /**
-   * The cluster secrets that peers may prove that they know. This node proves the first. An empty
-   * string admits peers without a proof.
-   */
   readonly secrets?: readonly string[];
   /** Encrypts the connections and checks the certificates of peers. Null means plain text. */
   readonly tls?: PeerTls | null;
@@ -368,7 +364,7 @@ export class TcpTransport implements Transport {
     }
     const receive: Receive = (bytes) => connection.frames.receive(bytes);
     const open = this.#settings.tls?.connectTo(address);
-    const socket = dial(at, { buffer: this.#buffer, receive }, open);
+    const socket = dial(at, { reading: { buffer: this.#buffer, receive }, open });
     const connection = this.#track(socket, { address, purpose, expected }, events, frameBytesMax);
     return connection;
   }

@@ -31,7 +31,7 @@ it.each([
 
 it('waits long enough for an address in a distant region before it tries the next one', () => {
   const open = vi.fn<Connect>(() => new Socket());
-  dial({ host: 'far.test', port: 1 }, null, open);
+  dial({ host: 'far.test', port: 1 }, { open });
   expect(open.mock.lastCall).toMatchObject([{ autoSelectFamilyAttemptTimeout: 500 }]);
 });
 
@@ -40,7 +40,7 @@ it("disables Nagle's algorithm and enables keepalive on TLS connections", async 
   onTestFinished(() => void server.close());
   const port = await freePort();
   await once(server.listen(port, '127.0.0.1'), 'listening');
-  const socket = dial({ host: '127.0.0.1', port }, null, connectWithTls({}));
+  const socket = dial({ host: '127.0.0.1', port }, { open: connectWithTls({}) });
   onTestFinished(() => void socket.destroy());
   const [noDelay, keepAlive] = [vi.spyOn(socket, 'setNoDelay'), vi.spyOn(socket, 'setKeepAlive')];
   await once(socket, 'connect');

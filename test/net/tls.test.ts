@@ -121,7 +121,7 @@ function say(options: ConnectionOptions | null): Promise<string> {
     receive: (bytes: Buffer) => resolve(bytes.toString().trim()),
   };
   const open = options === null ? undefined : connectWithTls({ ca: authority.cert, ...options });
-  const socket = dial({ host: '127.0.0.1', port: listener.port }, reading, open);
+  const socket = dial({ host: '127.0.0.1', port: listener.port }, { reading, open });
   opened.push(socket);
   socket.on('connect', () => socket.write('hello'));
   socket.on('error', (error: NodeJS.ErrnoException) => resolve(String(error.code)));
@@ -345,7 +345,7 @@ describe('renewal', () => {
     writePem(folder, { cert: cert + intermediate.cert, key });
     await credentials.check();
     const open = connectWithTls(credentials.outgoing, credentials);
-    const socket = dial({ host: '127.0.0.1', port: listener.port }, null, open);
+    const socket = dial({ host: '127.0.0.1', port: listener.port }, { open });
     opened.push(socket);
     expect(await echo(socket)).toBe('echo hello');
     for (const authorities of [[authority, other], [authority]]) {

@@ -3,7 +3,7 @@
 import type { BackupHead } from '../../storage/backup-format.js';
 import type { NodeFinder } from '../client/nodes.js';
 import { CommandError } from '../command-error.js';
-import { type Operator, reportEveryMs, sizeText } from '../operator.js';
+import { type Operator, type Output, reportEveryMs, sizeText } from '../operator.js';
 import { type BackupSource, Interrupted, openBackupSource } from './backup-source.js';
 
 /** The maximum number of attempts. Nodes can fail mid-backup, for example in a rolling restart. */
@@ -11,13 +11,12 @@ const triesMax = 3;
 
 /**
  * Passes a running cluster's state to `use`. If the source node fails, it starts over with a new
- * source, provided that `canRepeat` is true. That means that `use` can write its output again from
- * the start, which is possible for a file but not for a pipe.
+ * source, provided that `canRepeat` is true.
  */
 export async function readCluster(
   nodes: NodeFinder,
   { onInterrupt, say }: Operator,
-  canRepeat: boolean,
+  { canRepeat }: Pick<Output, 'canRepeat'>,
   use: (source: BackupSource) => Promise<void>,
 ): Promise<void> {
   const { addresses, ...login } = nodes.find();

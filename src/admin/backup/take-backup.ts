@@ -7,7 +7,7 @@ import type { BackupSource } from './backup-source.js';
 import { progress, readCluster } from './read-cluster.js';
 
 export function takeBackup(nodes: NodeFinder, output: Output, operator: Operator): Promise<void> {
-  return readCluster(nodes, operator, output.canRepeat, (source) => copy(source, output, operator));
+  return readCluster(nodes, operator, output, (source) => copy(source, output, operator));
 }
 
 async function copy(source: BackupSource, output: Output, { say }: Operator): Promise<void> {

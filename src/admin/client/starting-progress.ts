@@ -15,7 +15,7 @@ export async function askProgress(
   const signal = AbortSignal.timeout(timeoutMs);
   // HTTP may use plain text even if the client port uses TLS.
   for (const options of tls ? [tls, null] : [null]) {
-    const createConnection = () => dial(http, null, connectOf(options));
+    const createConnection = () => dial(http, { open: connectOf(options) });
     const header = await new Promise<string | null>((resolve) => {
       get({ ...http, path: '/readyz', signal, createConnection }, (response) => {
         // A starting node reports its progress as JSON in this header.

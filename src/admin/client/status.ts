@@ -54,7 +54,9 @@ export interface NodeStatus {
   readonly role: NodeRole | UnknownRole;
   /** The leader that this node knows, or null if it knows none. */
   readonly leader: string | null;
+  /** Null if the node didn't report its status. */
   readonly term: number | null;
+  /** The last log indexes that are committed and applied. */
   readonly commit: number | null;
   readonly applied: number | null;
   /** Entries that are committed but not yet applied on this node. */

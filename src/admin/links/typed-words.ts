@@ -18,6 +18,7 @@ const typedWords: Readonly<Record<string, string>> = {
 /** Also matches quoted names and prefixes, so that keywords inside them aren't replaced. */
 const shownWords = new RegExp(`'[^']*'|\\b(${Object.keys(typedWords).join('|')})\\b`, 'g');
 
+/** Replaces the keywords in an error message with the matching flags. */
 export function asTyped(text: string): string {
   return text.replace(shownWords, (found) => typedWords[found] ?? found);
 }

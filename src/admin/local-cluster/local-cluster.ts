@@ -290,7 +290,7 @@ export class LocalCluster {
   }
 
   /** Waits until the node has caught up and, if it is new, has become a voter. */
-  async becomeCaughtUp(place: NodeLocation, isNew = false): Promise<void> {
+  async becomeCaughtUp(place: NodeLocation, { isNew = false } = {}): Promise<void> {
     const caughtUp = (nodes: readonly NodeStatus[]) => {
       const leader = leaderOf(nodes);
       const self = nodes.find(({ node }) => node === place.id);

@@ -140,7 +140,7 @@ export async function formShards(
       names[at + 1],
     );
   }
-  await runMoves(nodes, await planMoves(nodes, null, say), say);
+  await runMoves(nodes, await planMoves(nodes, say), say);
   writeShardsFile(dir, { names, isFormed: true });
 }
 

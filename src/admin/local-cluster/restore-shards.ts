@@ -102,6 +102,7 @@ export async function resumeShards(clusters: readonly LocalCluster[], say: Say):
     if (shards.some(({ hasOldUsers }) => hasOldUsers)) say(oldUsersText);
   });
   for (const cluster of clusters) {
-    for (const place of cluster.places.slice(1)) await cluster.becomeCaughtUp(place, true);
+    for (const place of cluster.places.slice(1))
+      await cluster.becomeCaughtUp(place, { isNew: true });
   }
 }

@@ -66,13 +66,13 @@ async function grow(
   for (const place of cluster.places.filter(({ id }) => !members.includes(id))) {
     await cluster.prepare();
     if (processState(place) !== 'running') cluster.startNode(place);
-    await cluster.becomeCaughtUp(place, true);
+    await cluster.becomeCaughtUp(place, { isNew: true });
   }
   while (cluster.places.length < wanted) {
     const place = await addPlace(cluster);
     await cluster.prepare();
     cluster.startNode(place);
-    await cluster.becomeCaughtUp(place, true);
+    await cluster.becomeCaughtUp(place, { isNew: true });
   }
 }
 

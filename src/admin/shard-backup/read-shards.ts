@@ -8,7 +8,7 @@ import { type BackupSource, Interrupted } from '../backup/backup-source.js';
 import type { Login } from '../client/login.js';
 import type { NodeFinder } from '../client/nodes.js';
 import { CommandError } from '../command-error.js';
-import { type Operator, reportEveryMs } from '../operator.js';
+import { type Operator, type Output, reportEveryMs } from '../operator.js';
 import { pollMs, sendCommand } from '../shards/shards.js';
 import { ownsEachSlotOnce } from './manifest.js';
 import { isUnknownStep, type ListedShard, olderRelease, ShardLink } from './shard-link.js';
@@ -47,7 +47,7 @@ const keepEveryMs = 30_000;
 export async function readShards(
   nodes: NodeFinder,
   { onInterrupt, say }: Operator,
-  canRepeat: boolean,
+  { canRepeat }: Pick<Output, 'canRepeat'>,
   use: (moment: Moment) => Promise<void>,
 ): Promise<void> {
   let isCancelled = false;

@@ -25,7 +25,7 @@ export async function takeShardBackup(
   operator: Operator,
 ): Promise<ShardBackup> {
   let result!: ShardBackup;
-  await readShards(nodes, operator, true, async (moment) => {
+  await readShards(nodes, operator, { canRepeat: true }, async (moment) => {
     const manifest = await directory.whileClaimed(() => writeAll(moment, directory, operator));
     result = { ...manifest, heldMs: Math.ceil(moment.heldMs) };
     for (const { name, index, bytes, file } of result.shards) {

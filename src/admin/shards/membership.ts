@@ -100,7 +100,7 @@ export async function removeShard(
     throw new CommandError(`${name} is the only shard: use 'tgcache-node shard disable'`);
   }
   const remaining = nodesOfShards(nodes, ...others);
-  const moves = shard.isRemoved ? [] : await planMoves(remaining, name, say, mayEvict);
+  const moves = shard.isRemoved ? [] : await planMoves(remaining, say, { emptied: name, mayEvict });
   await runMoves(remaining, moves, say, mayEvict);
   await shardOrder(nodesOfShards(nodes, shard), 'LEAVE');
   await statusWhen(remaining, ({ shards }) => {

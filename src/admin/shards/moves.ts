@@ -39,7 +39,7 @@ type Say = Operator['say'];
 const rangesShown = 4;
 
 export function moveText({ from, to, slots }: Wanted): string {
-  return `${countSlots(slots)} slots (${slotsText(slots, rangesShown)}) from ${from} to ${to}`;
+  return `${countSlots(slots)} slots (${slotsText(slots, { rangesMax: rangesShown })}) from ${from} to ${to}`;
 }
 
 export function progressText(move: MoveRow): string {
@@ -81,12 +81,11 @@ export async function moveSlots(
   return moves;
 }
 
-/** Returns the moves that balance all shards, or that empty the named one. */
+/** Returns the moves that balance all shards, or that empty the shard `emptied`. */
 export async function planMoves(
   nodes: NodeFinder,
-  emptied: string | null,
   say: Say,
-  mayEvict = false,
+  { emptied, mayEvict = false }: { emptied?: string; mayEvict?: boolean | undefined } = {},
 ) {
   // First wait for any migrations that an interrupted run has left behind.
   const { shards } = await watch(nodes, say, (status) => runningMoves(status.shards)).then(() =>
@@ -94,7 +93,7 @@ export async function planMoves(
   );
   const members = shards.filter(({ isRemoved }) => !isRemoved);
   const measured = await Promise.all(members.map((shard) => measure(nodes, shard)));
-  const moves = emptied === null ? planBalance(measured) : planEmptying(measured, emptied);
+  const moves = emptied === undefined ? planBalance(measured) : planEmptying(measured, emptied);
   for (const line of checkFit(measured, moves, mayEvict)) say(line);
   return moves;
 }

@@ -54,6 +54,7 @@ export interface ShardRow {
     readonly awaitsUsers?: boolean;
     /** The IDs of the other shards that this one knows about. */
     readonly knows: readonly string[];
+    /** The shard's slot migrations, oldest first. */
     readonly moves: readonly MoveRow[];
   } | null;
   readonly error: string | null;

@@ -18,7 +18,7 @@ function parseRange(text: string): SlotRange {
   throw new CommandError(`'${text}' is not a slot or a slot range within 0-${HASH_SLOTS - 1}`, 2);
 }
 
-export function slotsText(slots: SlotRanges, rangesMax = slots.length): string {
+export function slotsText(slots: SlotRanges, { rangesMax = slots.length } = {}): string {
   const shown = slots.slice(0, rangesMax).map((range) => [...new Set(range)].join('-'));
   const more = slots.length > rangesMax ? ` and ${slots.length - rangesMax} more` : '';
   return (shown.join(',') || '-') + more;

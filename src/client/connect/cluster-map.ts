@@ -218,12 +218,12 @@ export function shardsIn(reply: unknown): readonly KnownShard[] | null {
     const fields = fieldsOf(shard);
     const slots = listOf(fields.get('slots')).map(Number);
     // A shard already reports the right port for this connection, with or without TLS.
-    return { id: String(fields.get('id') ?? ''), slots, nodes: nodesOf(shard, false) };
+    return { id: String(fields.get('id') ?? ''), slots, nodes: nodesOf(shard) };
   });
   return shards.some(({ slots }) => slots.length > 0) ? shards.filter(({ id }) => id !== '') : null;
 }
 
-function nodesOf(shard: unknown, usesTls: boolean): KnownNode[] {
+function nodesOf(shard: unknown, usesTls = false): KnownNode[] {
   return listOf(fieldsOf(shard).get('nodes')).map((node) => {
     const fields = fieldsOf(node);
     const text = (name: string) => String(fields.get(name) ?? '');

@@ -502,7 +502,6 @@ export class CommandPipeline implements Traffic {
 
   // Traffic methods, which the route calls
 
-  /** Stops sending until the returned function is called. */
   hold(): () => void {
     this.holdCount++;
     return () => {
@@ -511,7 +510,6 @@ export class CommandPipeline implements Traffic {
     };
   }
 
-  /** Resolves with true once nothing is in flight, or with false after `msMax`. */
   async drained(msMax: number): Promise<boolean> {
     const deadline = monotonicMs() + msMax;
     while (this.inFlight.size > 0) {
@@ -529,7 +527,6 @@ export class CommandPipeline implements Traffic {
     if (typeof this.session === 'string') this.session = null;
   }
 
-  /** True if the route must not move to a better node now. */
   get mustStay(): boolean {
     return this.staysAtNode || this.isBlocked;
   }

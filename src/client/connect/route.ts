@@ -9,7 +9,7 @@ import type { Address } from '../driver/driver.js';
 import { TgcacheError } from '../errors.js';
 import { noRequest } from '../no-request.js';
 import { clearInterval, clearTimeout, setInterval, setTimeout, type Timer } from '../timers.js';
-import { pause } from '../waiting.js';
+import { pause, pauseInBackground } from '../waiting.js';
 import type { ClusterMap } from './cluster-map.js';
 import { Connection, type ConnectionSettings, openMsMaxOf } from './connection.js';
 import type { ClusterIdentity } from './identity.js';
@@ -33,7 +33,9 @@ const refreshEveryMs = 5000;
 
 /** What a route needs from its user, which is a command pipeline or the subscriptions. */
 export interface Traffic {
+  /** Stops sending until the returned function is called. */
   hold(): () => void;
+  /** Resolves with true once nothing is in flight, or with false after `msMax`. */
   drained(msMax: number): Promise<boolean>;
   /** True if the route must not switch to a better node, as during WATCH or a blocking command. */
   readonly mustStay: boolean;
@@ -101,7 +103,7 @@ export class Route {
       }
       const isRejected = msMax < Number.POSITIVE_INFINITY && refusesLogin(this.problem);
       if (isRejected || monotonicMs() + ms > deadlineMs) return false;
-      await pause(ms, this.isProcessKept);
+      await (this.isProcessKept ? pause : pauseInBackground)(ms);
     }
     return false;
   }

@@ -2,7 +2,7 @@
 import { TgcacheError } from '../errors.js';
 import type { Router } from '../shards/router.js';
 import { clearInterval, setInterval, type Timer } from '../timers.js';
-import { pause } from '../waiting.js';
+import { pauseInBackground } from '../waiting.js';
 import { CommandKinds } from './command-kinds.js';
 import type { CommandPipeline } from './command-pipeline.js';
 import { isPermissionDenied, reasonText } from './outcome.js';
@@ -68,7 +68,7 @@ async function learnKinds(router: Router, kinds: CommandKinds): Promise<void> {
       pipeline.isStarting = false;
     } catch (error) {
       route.problem = error;
-      await pause(retryMs, false);
+      await pauseInBackground(retryMs);
     }
   }
   clearInterval(warning);

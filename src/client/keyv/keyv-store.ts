@@ -77,6 +77,7 @@ export class KeyvStore extends EventEmitter {
   private readonly cache: NearCache<string>;
   /** Null until Keyv has set the namespace. */
   private name: string | null = null;
+  /** Maps Keyv's keys to the cache's keys, in the format for the Keyv version in use. */
   private namesFor = namesForKeyv5;
   private names = namesForKeyv5('');
   /** True once the store has been used, after which its namespace can't change. */

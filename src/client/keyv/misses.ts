@@ -29,6 +29,7 @@ export class Misses {
     return monotonicMs() - this.missedAtMs;
   }
 
+  /** True once their `set` calls are no longer expected. */
   get areOld(): boolean {
     return this.ageMs >= missMsMax;
   }

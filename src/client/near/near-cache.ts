@@ -344,7 +344,7 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     const expiry = parseEntryOptions(options, 'set', this.settings.loads);
     const { tags } = expiry;
     const bytes = this.writes.encode(value);
-    const ttlMs = storedMsFor(expiry, this.settings.loads.staleMs, value);
+    const ttlMs = storedMsFor(expiry, value, this.settings.loads.staleMs);
     checkName(key, 'key');
     const write = () => this.orRetry('keys', [key], this.writes.set(key, bytes, ttlMs, tags));
     if (tags.length === 0 && ttlMs !== 0) return this.store.writeOwn(key, bytes, ttlMs, write);

@@ -108,7 +108,7 @@ export class Updates<T> {
     const isThere = old !== undefined;
     const { keyspace } = this.store;
     const expiry = { ttl: ttl ?? (isThere ? null : defaults.ttl), jitter };
-    const newTtlMs = storedMsFor(expiry, defaults.staleMs, value);
+    const newTtlMs = storedMsFor(expiry, value, defaults.staleMs);
     if (newTtlMs === 0) return this.deleteFound(key, found);
     const keepsTtl = isThere && newTtlMs === null;
     const leftMs = Number.isFinite(dueMs) ? Math.max(1, Math.ceil(dueMs - elapsedMs())) : null;

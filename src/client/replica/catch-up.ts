@@ -43,12 +43,10 @@ export class CatchUp {
       await state.whole();
       const { generation, id } = state;
       const sentAtMs = elapsedMs();
-      const reply = await keyspace
-        .read(FeedReader.command(stream, id, null))
-        .catch((error: unknown) => {
-          if (codeOf(error) === 'TOOOLD') return null;
-          throw error;
-        });
+      const reply = await keyspace.read(FeedReader.command(stream, id)).catch((error: unknown) => {
+        if (codeOf(error) === 'TOOOLD') return null;
+        throw error;
+      });
       // The node no longer has the changes after `id`. The replica's own feed gets the same error
       // and reloads all keys, so wait for that.
       if (reply === null) await state.whole(generation + 1);

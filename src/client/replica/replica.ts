@@ -195,12 +195,7 @@ export class Replica<T>
   async set(key: string, value: T, options: EntryOptions<T> = {}): Promise<void> {
     if (this.closedBy !== null) throw this.closedBy;
     const expiry = parseEntryOptions(options, 'set');
-    await this.writes.set(
-      key,
-      this.writes.encode(value),
-      storedMsFor(expiry, 0, value),
-      expiry.tags,
-    );
+    await this.writes.set(key, this.writes.encode(value), storedMsFor(expiry, value), expiry.tags);
     await this.untilVisible();
   }
 

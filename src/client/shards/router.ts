@@ -116,7 +116,6 @@ export class Router {
     else for (const pipeline of this.pipelines.all) pipeline.withdraw(operation, reason);
   }
 
-  /** Resolves when all submitted operations are answered. */
   async settled(): Promise<void> {
     // If a command such as BLPOP times out, its pipeline puts back any element that it popped.
     // Limit how long that may take, or an outage could keep the client from closing.

@@ -148,7 +148,7 @@ export class Agreement {
   async expectedProof(): Promise<Proof | null> {
     const leftMs = this.startedAtMs + graceMs - elapsedMs();
     const isKnown = () => this.proof !== null || this.obstacle !== null || this.isClosed;
-    if (leftMs >= 5) await this.proofs.until(isKnown, leftMs, true);
+    if (leftMs >= 5) await this.proofs.until(isKnown, { ms: leftMs, keepsProcess: true });
     return this.proof;
   }
 
@@ -162,7 +162,8 @@ export class Agreement {
     void this.ask();
     const isOver = () =>
       this.isClosed || (proofs.provenAtMs >= calledAtMs && proofs.newest !== before);
-    if (!(await proofs.until(isOver, this.parts.maxLagMs, true))) throw this.newError();
+    if (!(await proofs.until(isOver, { ms: this.parts.maxLagMs, keepsProcess: true })))
+      throw this.newError();
     if (this.isClosed) throw new TgcacheError('CLOSED', 'the cache was closed');
   }
 

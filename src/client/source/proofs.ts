@@ -24,6 +24,7 @@ export type Proof = ReadonlyMap<string, Message>;
 
 /** A finished pass. It counts as a proof once `accept` is called. */
 export interface Candidate {
+  /** The pass's ID. */
   readonly pass: string;
   /** The relay queried the database after this time. */
   readonly atMs: number;
@@ -121,14 +122,17 @@ export class Proofs {
   }
 
   /** Waits for a condition, which is checked at each `wake`. Returns false after `ms`. */
-  async until(condition: () => boolean, ms: number, keepsProcess: boolean): Promise<boolean> {
+  async until(
+    condition: () => boolean,
+    bounds: { ms: number; keepsProcess: boolean },
+  ): Promise<boolean> {
     if (condition()) return true;
     let check!: () => void;
     const met = new Promise<boolean>((resolve) => {
       check = () => condition() && resolve(true);
     });
     this.waiters.add(check);
-    const isMet = (await bounded(met, { ms, keepsProcess })) === true;
+    const isMet = (await bounded(met, bounds)) === true;
     this.waiters.delete(check);
     return isMet;
   }

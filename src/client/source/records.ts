@@ -43,6 +43,7 @@ export interface Message {
   /** The key of the record that has sent it. */
   readonly key: string;
   readonly kind: string;
+  /** The message's content. For `proven`, it is what readers look for in the record. */
   readonly text: string;
 }
 

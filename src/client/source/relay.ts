@@ -7,7 +7,7 @@ import { nameOf } from '../connect/servers.js';
 import type { KnownNodes } from '../driver/known-nodes.js';
 import { TgcacheError } from '../errors.js';
 import type { Keyspace } from '../keyspace.js';
-import { pause } from '../waiting.js';
+import { pauseInBackground } from '../waiting.js';
 import type { Writes } from '../writes.js';
 import type { Proofs } from './proofs.js';
 import { type Found, haveReceipt, newId, placesIn, type Records } from './records.js';
@@ -75,9 +75,9 @@ export class Relay {
       const isDue = this.isAsked || hasMoved || startMs - this.passedAtMs >= renewMs;
       if (isDue || this.applied === null) await this.pass();
       else await this.poll(this.applied);
-      await pause(Math.max(1, startMs + stepMsMin - elapsedMs()), false);
+      await pauseInBackground(Math.max(1, startMs + stepMsMin - elapsedMs()));
       const leftMs = startMs + pollMs - elapsedMs();
-      if (leftMs >= 5) await proofs.until(() => this.isAsked, leftMs, false);
+      if (leftMs >= 5) await proofs.until(() => this.isAsked, { ms: leftMs, keepsProcess: false });
     }
   }
 
@@ -185,7 +185,8 @@ export class Relay {
     // we expect. So with shards, we check the map at growing intervals while we wait.
     for (let ms = keyspace.directory.isSharded ? pollMs : leftMs; leftMs > 0; ms *= 2) {
       const waitMs = Math.min(ms, leftMs);
-      if (await proofs.until(() => isBroken() || hasArrived(), waitMs, false)) return !isBroken();
+      if (await proofs.until(() => isBroken() || hasArrived(), { ms: waitMs, keepsProcess: false }))
+        return !isBroken();
       leftMs -= waitMs;
       void keyspace.directory.refresh().then(() => proofs.wake());
     }

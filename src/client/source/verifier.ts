@@ -5,7 +5,7 @@
  * moment, so the checks that a proof causes start after a random delay.
  */
 import { elapsedMs } from '../clock.js';
-import { pause } from '../waiting.js';
+import { pauseInBackground } from '../waiting.js';
 import type { Candidate } from './proofs.js';
 import type { Records } from './records.js';
 import type { DatabaseCheck, Finding, Origin } from './source.js';
@@ -140,7 +140,7 @@ export class Verifier {
 
   /** Waits for a random time, without keeping the process alive. */
   private delay(): Promise<void> {
-    return pause(Math.random() * Math.min(delayMax.share * this.maxLagMs, delayMax.ms), false);
+    return pauseInBackground(Math.random() * Math.min(delayMax.share * this.maxLagMs, delayMax.ms));
   }
 
   /**

@@ -65,7 +65,7 @@ export async function readRdb(
   save: (pieces: AsyncIterable<Uint8Array>) => Promise<void>,
 ): Promise<{ readonly index: number; readonly keys: number; readonly indexes: string[] }> {
   let result = { index: 0, keys: 0, indexes: [] as string[] };
-  await readCluster(nodes, operator, true, async ({ address, pieces }) => {
+  await readCluster(nodes, operator, { canRepeat: true }, async ({ address, pieces }) => {
     const name = `the state of ${address}`;
     const { head, machine } = await readBackup(name, pieces, progress('read', operator.say));
     let leftOut = 0;

@@ -28,7 +28,7 @@ export async function readShardsRdb(
   output: Output,
 ): Promise<ShardsExport> {
   let result!: ShardsExport;
-  await readShards(nodes, operator, output.canRepeat, async ({ shards, atMs }) => {
+  await readShards(nodes, operator, output, async ({ shards, atMs }) => {
     const verdict = new Verdict(operator.say);
     const file = new RdbFile(
       target,

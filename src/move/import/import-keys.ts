@@ -33,7 +33,7 @@ export async function importKeys(file: Input, options: ImportOptions): Promise<v
   const { confirm, print, say } = options.operator;
   const choice = new Choice(options);
   // A pipe has no size.
-  const content = file.size() === null ? null : await contentOf(file, choice, say, null);
+  const content = file.size() === null ? null : await contentOf(file, choice, say);
   if (content !== null && content.leftOut > 0) {
     say(`${content.leftOut} keys will be left out, because their types are not supported:`);
   }
@@ -87,7 +87,7 @@ export async function contentOf(
   file: Input,
   choice: Choice,
   say: Operator['say'],
-  verdict: Verdict | null,
+  verdict: Verdict | null = null,
 ): Promise<RdbContent | null> {
   const isWanted = (database: number, key: Uint8Array) =>
     choice.databaseOf(database) !== null && choice.isWanted(key);

@@ -37,7 +37,7 @@ export class RdbContent {
     private readonly isWanted: (database: number, key: Uint8Array) => boolean,
     private readonly nowMs: number,
     /** Records the keys that can't be imported. Null if the import itself will report them. */
-    private readonly verdict: Verdict | null,
+    private readonly verdict: Verdict | null = null,
   ) {}
 
   /** Throws RdbError if the file is damaged. */

@@ -305,7 +305,7 @@ export class Follower {
     this.state = 'waiting for the snapshot';
     const isWanted = (database: number, key: Uint8Array) =>
       scope.databaseOf(database) !== null && scope.isWanted(key);
-    const content = new RdbContent(isWanted, Date.now(), null);
+    const content = new RdbContent(isWanted, Date.now());
     // Note which values are large, so that later commands on them are kept for replay.
     content.onKey = ({ database, key, valueBytes }) => large.expect(database, key, valueBytes);
     const spool = await Spool.create(`${progress.file}.copy-${process.pid}`);

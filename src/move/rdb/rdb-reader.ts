@@ -69,6 +69,8 @@ const movingSlots: Shape = ['string', ['length', 'length']];
 
 const headerBytes = 9;
 const checksumBytes = 8;
+/** A DumpReader needs a type code, but this file only uses it to decode lengths and strings. */
+const unusedKind = 0;
 /** Earlier versions have no checksum. */
 const checksumVersion = 5;
 /** Maximum length of a string's header, which holds its encoding and lengths. */
@@ -106,7 +108,7 @@ export class RdbReader {
   private buffer = new Uint8Array(noBytes);
   private end = 0;
   /** Decodes lengths and strings from the buffer. */
-  private input = new DumpReader(0, noBytes);
+  private input = new DumpReader(unusedKind, noBytes);
   /** Position of the buffer in the file. */
   private bufferAt = 0;
   /** The position in the buffer up to which the checksum has been computed. */
@@ -172,7 +174,7 @@ export class RdbReader {
     }
     this.buffer.set(piece, this.end);
     this.end += piece.length;
-    this.input = new DumpReader(0, this.buffer.subarray(0, this.end));
+    this.input = new DumpReader(unusedKind, this.buffer.subarray(0, this.end));
     this.input.at = input.at;
   }
 

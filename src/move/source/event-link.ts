@@ -98,7 +98,7 @@ export class EventLink {
     }, askEveryMs);
   }
 
-  /** Adds all changes to what `changes` returns. Rejects when the connection is lost. */
+  /** Like ReplicaLink.receive(), but learns of the changes from events. */
   receive(changes: () => Changes): Promise<never> {
     this.changes = changes;
     // Events may have been missed before this connection, so treat every key as changed.

@@ -51,7 +51,7 @@ export class ReplicaLink {
     from: Position | null,
     announce: (localAddress: string) => Promise<HostPort>,
   ): Promise<ReplicaLink> {
-    const socket = dial(address, null, connectOf(login.tls));
+    const socket = dial(address, { open: connectOf(login.tls) });
     try {
       await once(socket, 'connect');
     } catch (error) {

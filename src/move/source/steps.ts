@@ -34,7 +34,7 @@ export function commandsFor(name: string, args: Args, key: string): readonly Ste
   // ignore a retried XADD. The replicated command also has an explicit entry ID, and only replicas
   // accept that combination. So `words` omits IDMP, and a separate XIDMPRECORD command makes the
   // stream remember the message.
-  const idAt = optionIn(args, null);
+  const idAt = entryIdAt(args);
   // If the ID is still `*`, the message was a duplicate and the master added nothing.
   if (args.is(idAt, '*')) return [];
   const isNamed = args.is(producerAt, 'IDMP');
@@ -85,13 +85,18 @@ function optionLength(args: Args, at: number): number {
   return /^[\d*]/.test(args.text(at, 1)) ? 0 : 1;
 }
 
-/**
- * Returns the position of any of these options, or -1. Pass null to get the entry ID's position.
- */
-function optionIn(args: Args, options: readonly string[] | null): number {
-  let at = 2;
-  for (; at < args.count && optionLength(args, at) > 0; at += optionLength(args, at)) {
-    if (options?.some((option) => args.is(at, option))) return at;
+/** Returns the position of any of these options, or -1. */
+function optionIn(args: Args, options: readonly string[]): number {
+  const end = entryIdAt(args);
+  for (let at = 2; at < end; at += optionLength(args, at)) {
+    if (options.some((option) => args.is(at, option))) return at;
   }
-  return options === null ? at : -1;
+  return -1;
+}
+
+/** Returns the position of the entry ID, which follows the options. */
+function entryIdAt(args: Args): number {
+  let at = 2;
+  while (at < args.count && optionLength(args, at) > 0) at += optionLength(args, at);
+  return at;
 }

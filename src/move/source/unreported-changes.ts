@@ -22,7 +22,6 @@ export interface UnreportedOptions {
   readonly scope: Scope;
   /** The SCAN pattern of the keys to import, or null for all keys. */
   readonly match: string | null;
-  /** Whether SCAN knows the option TYPE. */
   readonly canScanTypes: boolean;
 }
 

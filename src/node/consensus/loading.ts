@@ -27,6 +27,7 @@ export class Loading {
     this.contentBytes += bytes;
   }
 
+  /** Adds bytes to the part of the total that is finished. */
   addLoaded(bytes: number): void {
     this.loadedBytes += bytes;
   }

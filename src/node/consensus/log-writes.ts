@@ -7,14 +7,15 @@ import { assert } from '../../errors.js';
 import { limits } from '../../limits.js';
 import type { Clock, LogStore } from '../../ports.js';
 import type { LogWrite } from '../../raft/effects.js';
+import type { RunSkippedTicks } from '../callbacks.js';
 import type { DiskWatch } from '../health/disk-watch.js';
 
 export interface LogWritesOptions {
   readonly logStore: Pick<LogStore, 'write'>;
   readonly clock: Pick<Clock, 'monotonicMs' | 'promptly'>;
   readonly disk: Pick<DiskWatch, 'begin' | 'end'>;
-  /** Runs any ticks that an idle node has skipped, because disk latency is measured in ticks. */
-  readonly wake: () => void;
+  /** Needed because disk latency is measured in ticks. */
+  readonly wake: RunSkippedTicks;
   /** Called in order when a write is durable, with the monotonic time at which it began. */
   readonly onWritten: (write: LogWrite, begunMs: number) => void;
   readonly onFailed: (error: unknown) => void;

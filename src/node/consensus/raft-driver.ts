@@ -22,6 +22,7 @@ import type {
   SnapshotMeta,
   Term,
 } from '../../raft/types.js';
+import type { RunSkippedTicks } from '../callbacks.js';
 import type { DiskWatch } from '../health/disk-watch.js';
 import { nodeLimits } from '../limits.js';
 import type { Arrivals } from '../time/arrivals.js';
@@ -73,10 +74,8 @@ export interface RaftDriverOptions {
    * before each read request.
    */
   readonly readFloor: () => LogIndex;
-  /**
-   * Runs any ticks that an idle node has skipped (time/ticker.ts). It precedes input to the core.
-   */
-  readonly wake: () => void;
+  /** Called before each input to the core. */
+  readonly wake: RunSkippedTicks;
   readonly onRole: (change: RoleChange) => void;
   /** Called when a configuration is committed and applied here. */
   readonly onConfiguration: (configuration: Configuration, index: LogIndex) => void;

@@ -8,6 +8,7 @@
 import { Level } from '../../levels.js';
 import type { Clock } from '../../ports.js';
 import { encodeWallClock } from '../../statemachine/api/entries.js';
+import type { AgreedWallMs } from '../callbacks.js';
 import { clockToleranceMs } from '../time/wall-clocks.js';
 import type { AppliedState } from './applied-state.js';
 import type { Consensus } from './consensus.js';
@@ -16,10 +17,7 @@ export interface WallCorrectionOptions {
   readonly state: AppliedState;
   readonly consensus: Consensus;
   readonly clock: Pick<Clock, 'monotonicMs'>;
-  /**
-   * Returns the Unix time in ms according to the cluster's wall clocks, or null if it is unknown.
-   */
-  readonly wallMs: () => number | null;
+  readonly wallMs: AgreedWallMs;
 }
 
 /**

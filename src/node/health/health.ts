@@ -19,6 +19,7 @@ import {
 import type { Clock, PeerHello } from '../../ports.js';
 import type { RaftCore } from '../../raft/raft.js';
 import type { LogIndex, NodeId } from '../../raft/types.js';
+import type { SendToPeer } from '../callbacks.js';
 import { nodeLimits } from '../limits.js';
 import { sleepTicksMax, tickMs } from '../time/ticker.js';
 import { BacklogWatch } from './backlog-watch.js';
@@ -29,13 +30,14 @@ import type { SpaceWatch } from './space-watch.js';
 export interface HealthOptions {
   readonly clock: Pick<Clock, 'monotonicMs' | 'cpuMs'>;
   readonly electionTimeoutMs: number;
+  /** The part of consensus/applied-state.ts that health depends on. */
   readonly state: { readonly isWrong: boolean };
+  /** The part of operations/freshness.ts that health depends on. */
   readonly freshness: { readonly freshAtMs: number; isKeepingUp(ms: number): boolean };
   readonly space: SpaceWatch;
   readonly status: () => NodeStatus;
   readonly isWritingSnapshot: () => boolean;
-  /** Returns false if the message was certainly not sent. */
-  readonly send: (to: NodeId, payload: Uint8Array) => boolean;
+  readonly send: SendToPeer;
   /** Called when the node's conditions have changed. */
   readonly onChange: () => void;
 }

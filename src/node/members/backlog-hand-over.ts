@@ -3,9 +3,11 @@
  * it has applied that backlog. So it transfers leadership to a peer that is ready. It goes on
  * voting and storing entries, so the other nodes don't have to be a majority by themselves.
  */
+
 import type { Logger } from '../../log.js';
 import type { Clock } from '../../ports.js';
 import type { NodeId, Term } from '../../raft/types.js';
+import type { StoringMembers } from '../callbacks.js';
 import type { RaftDriver } from '../consensus/raft-driver.js';
 import type { Health } from '../health/health.js';
 import { nodeLimits } from '../limits.js';
@@ -17,8 +19,7 @@ export interface BacklogHandOverOptions {
   readonly health: Pick<Health, 'hasBacklog' | 'of' | 'rankOf'>;
   readonly operations: Holdable;
   readonly clock: Pick<Clock, 'monotonicMs'>;
-  /** Returns the members that answer this leader and can store entries. */
-  readonly storing: () => ReadonlySet<NodeId>;
+  readonly storing: () => ReturnType<StoringMembers>;
   readonly logger: Pick<Logger, 'warn'>;
 }
 

@@ -3,9 +3,11 @@
  * vote without it, so this can't wait for a leader. Any member that has the snapshot may send it,
  * because the node that created it may have been lost.
  */
+
 import type { Logger } from '../../log.js';
 import type { Clock, PeerHello, SnapshotStore } from '../../ports.js';
 import type { NodeId, SnapshotMeta, Term } from '../../raft/types.js';
+import type { ConnectedPeers } from '../callbacks.js';
 
 /** Time between two transfers to the same node. */
 const retryMs = 2000;
@@ -16,8 +18,7 @@ export interface FirstSnapshotSenderOptions {
   readonly term: () => Term;
   readonly meta: SnapshotMeta;
   readonly snapshotStore: SnapshotStore;
-  /** Returns the hellos of the connected peers. */
-  readonly peers: () => Iterable<PeerHello>;
+  readonly peers: ConnectedPeers;
   readonly send: (to: NodeId, chunks: AsyncIterable<Uint8Array>) => Promise<void>;
   readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly logger: Pick<Logger, 'info' | 'warn'>;

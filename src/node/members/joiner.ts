@@ -3,9 +3,11 @@
  * for their cluster's member list. It then connects to those members, and its hello asks the leader
  * to add it as a learner.
  */
+
 import type { Logger } from '../../log.js';
 import type { Clock, PeerHello } from '../../ports.js';
 import type { Member } from '../../raft/types.js';
+import type { Introduce } from '../callbacks.js';
 import { memberOf } from './configuration-changes.js';
 
 const waitMinMs = 200;
@@ -15,8 +17,7 @@ export interface JoinerOptions {
   readonly self: Pick<Member, 'id' | 'peerAddress' | 'incarnation'>;
   /** Addresses as HOST:PEERPORT. */
   readonly seeds: readonly string[];
-  /** Connects to an address and returns the hello of the node there. */
-  readonly introduce: (address: string) => Promise<PeerHello>;
+  readonly introduce: Introduce;
   readonly clock: Clock;
   readonly logger: Pick<Logger, 'info'>;
   /** Called with the newest known members of the cluster to join. */

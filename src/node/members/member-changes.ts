@@ -17,6 +17,7 @@ import type { Clock } from '../../ports.js';
 import type { RaftCore } from '../../raft/raft.js';
 import type { Configuration, Member } from '../../raft/types.js';
 import { parseMember } from '../../settings/node-config.js';
+import type { StoringMembers } from '../callbacks.js';
 import type { RaftDriver } from '../consensus/raft-driver.js';
 import type { Health } from '../health/health.js';
 import { until } from '../time/until.js';
@@ -44,8 +45,7 @@ export interface MemberChangesOptions {
   readonly clock: Clock;
   readonly health: Pick<Health, 'rankOf' | 'of' | 'own'>;
   readonly group: { readonly status: Pick<NodeStatus, 'isStalled'> };
-  /** Returns the members that answer this leader and can store entries. */
-  readonly storing: (core: RaftCore) => ReadonlySet<string>;
+  readonly storing: StoringMembers;
   /** Appends an entry that has no effect to the log. */
   readonly pulse: () => void;
 }

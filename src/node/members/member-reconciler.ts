@@ -5,10 +5,12 @@
  * requirement 8), and promotes learners that have caught up. It makes one change at a time and
  * computes each from the newest configuration, so a new leader continues where the old one stopped.
  */
+
 import type { PeerHello } from '../../ports.js';
 import type { Message } from '../../raft/messages.js';
 import type { RaftCore } from '../../raft/raft.js';
 import type { Configuration, Member, NodeId, RaftStatus } from '../../raft/types.js';
+import type { StoringMembers } from '../callbacks.js';
 import { CatchUp } from './catch-up.js';
 import {
   keepsQuorum,
@@ -41,8 +43,7 @@ export interface MemberReconcilerOptions {
   /** Returns true if a spare has replaced this node. It becomes a spare when it returns. */
   readonly wasReplaced: (id: NodeId) => boolean;
   readonly clusterId: () => string | null;
-  /** Returns the members that answer this leader and can store entries. */
-  readonly storing: (core: RaftCore) => ReadonlySet<NodeId>;
+  readonly storing: StoringMembers;
   readonly electionTicks: number;
 }
 

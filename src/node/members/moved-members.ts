@@ -9,14 +9,15 @@
  * different address than the configured one, and an operator chooses a host name to be permanent.
  * In those cases, the old address must stay silent for longer.
  */
+
 import { isIP } from 'node:net';
 import { isAnyHost, isLoopback, readHostPort } from '../../net/host-port.js';
-import type { Clock, PeerHello } from '../../ports.js';
+import type { Clock } from '../../ports.js';
 import type { Member, NodeId } from '../../raft/types.js';
+import type { Introduce } from '../callbacks.js';
 
 export interface MovedMembersOptions {
-  /** Connects to an address and returns the hello of the node there. */
-  readonly introduce: (address: string) => Promise<PeerHello>;
+  readonly introduce: Introduce;
   readonly clock: Clock;
 }
 

@@ -2,6 +2,7 @@
  * Decides which nodes this node stays connected to, what its hello says, and which peers it
  * accepts. These decisions follow the newest configuration that the node knows.
  */
+
 import { newestApplicationKind } from '../../codec/application.js';
 import { Level, type Release } from '../../levels.js';
 import type { Logger } from '../../log.js';
@@ -11,6 +12,7 @@ import type { RaftCore } from '../../raft/raft.js';
 import type { Configuration, LogIndex, Member, NodeId } from '../../raft/types.js';
 import type { NodeConfig } from '../../settings/node-config.js';
 import type { Identity } from '../../storage/identity-file.js';
+import type { Introduce } from '../callbacks.js';
 import { memberOf } from './configuration-changes.js';
 import { addCommand, hasRestoreFrom } from './formation.js';
 import { idTaken, Joiner } from './joiner.js';
@@ -31,8 +33,7 @@ export interface PeerManagerOptions {
   readonly level: { readonly own: number; readonly logged: number };
   /** The oldest release that this build accepts as a peer. */
   readonly oldestPeer: Release;
-  /** Connects to an address and returns the hello of the node there. */
-  readonly introduce: (address: string) => Promise<PeerHello>;
+  readonly introduce: Introduce;
   readonly clock: Clock;
   readonly logger: Pick<Logger, 'info' | 'warn'>;
   /** Called with the nodes to keep connections with, whenever they may have changed. */

@@ -3,9 +3,11 @@
  * that it can exit and stay out (requirement 54). There is a grace period, because a node that was
  * added back may first see its earlier removal, in its own log or from a lagging peer.
  */
+
 import type { PeerHello } from '../../ports.js';
 import type { RaftCore } from '../../raft/raft.js';
 import type { Configuration, LogIndex, Member } from '../../raft/types.js';
+import type { ConnectedPeers } from '../callbacks.js';
 import { memberOf } from './configuration-changes.js';
 
 interface Known {
@@ -26,8 +28,7 @@ export class RemovalDetector {
   constructor(
     private readonly self: Pick<Member, 'id' | 'incarnation'>,
     private readonly graceTicks: number,
-    /** Returns the hellos of the connected peers. */
-    private readonly peers: () => Iterable<PeerHello>,
+    private readonly peers: ConnectedPeers,
   ) {}
 
   /** Call it on every tick. Returns true once this node has been out for the whole grace period. */

@@ -2,6 +2,7 @@
  * Sends RPC requests to peers, matches them with their responses, and serves the peers' requests.
  * Nothing is retried: a call that times out or loses its connection resolves to undefined.
  */
+
 import {
   decodeRpcRequest,
   decodeRpcResponse,
@@ -13,6 +14,7 @@ import type { PeerRpc, RpcMethod, RpcParams, RpcResult, RpcResults } from '../..
 import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { NodeId } from '../../raft/types.js';
+import type { SendToPeer } from '../callbacks.js';
 import { nodeLimits } from '../limits.js';
 
 export interface RpcEndpointOptions {
@@ -20,8 +22,7 @@ export interface RpcEndpointOptions {
   readonly clock: Pick<Clock, 'after'>;
   /** Returns null if no leader is known. */
   readonly leader: () => NodeId | null;
-  /** Returns false if the message was certainly not sent. */
-  readonly send: (to: NodeId, payload: Uint8Array) => boolean;
+  readonly send: SendToPeer;
   /** Runs a method on this node. If it rejects, a remote caller gets an empty response. */
   readonly handle: (method: string, params: unknown) => Promise<unknown>;
 }

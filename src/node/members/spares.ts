@@ -16,6 +16,7 @@ import type { Logger } from '../../log.js';
 import type { Clock } from '../../ports.js';
 import type { RaftCore } from '../../raft/raft.js';
 import type { Configuration, NodeId, RaftStatus } from '../../raft/types.js';
+import type { StoringMembers } from '../callbacks.js';
 import { nodeLimits } from '../limits.js';
 import { until } from '../time/until.js';
 import { keepsQuorum, memberOf, replaced } from './configuration-changes.js';
@@ -34,8 +35,7 @@ export interface SparesOptions {
    */
   readonly record: (text: string) => Promise<unknown>;
   readonly reconciler: Pick<MemberReconciler, 'isCaughtUp' | 'isStartedAsSpare'>;
-  /** Returns the members that answer this leader and can store entries. */
-  readonly storing: (core: RaftCore) => ReadonlySet<NodeId>;
+  readonly storing: StoringMembers;
   readonly zoneOf: (id: NodeId) => string | null;
   readonly logger: Pick<Logger, 'warn'>;
 }

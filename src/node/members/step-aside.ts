@@ -3,11 +3,13 @@
  * healthy. That works even if its disk hangs: it sends the log to the target from memory, and the
  * other nodes elect the target.
  */
+
 import type { Group } from '../../group/group.js';
 import { isCatchingUp } from '../../group/node-status.js';
 import type { Logger } from '../../log.js';
 import type { Clock } from '../../ports.js';
 import type { NodeId } from '../../raft/types.js';
+import type { StoringMembers } from '../callbacks.js';
 import type { RaftDriver } from '../consensus/raft-driver.js';
 import { type Health, isMajority } from '../health/health.js';
 import { nodeLimits } from '../limits.js';
@@ -20,8 +22,7 @@ export interface StepAsideOptions {
   readonly group: Pick<Group, 'status'>;
   readonly operations: Holdable;
   readonly clock: Clock;
-  /** Returns the members that answer this leader and can store entries. */
-  readonly storing: () => ReadonlySet<NodeId>;
+  readonly storing: () => ReturnType<StoringMembers>;
   readonly logger: Pick<Logger, 'warn'>;
 }
 

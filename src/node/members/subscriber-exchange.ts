@@ -6,6 +6,7 @@
  * Messages contain absolute subscriber counts, so duplicates are harmless. If a message is lost,
  * either the sender notices and sends everything again, or the receiver asks it to.
  */
+
 import { decodeSubscribers, SubscribersWriter } from '../../codec/application.js';
 import { type ByteReader, damaged } from '../../codec/byte-cursor.js';
 import {
@@ -15,12 +16,12 @@ import {
 } from '../../group/cluster-subscribers.js';
 import type { Clock } from '../../ports.js';
 import type { NodeId } from '../../raft/types.js';
+import type { SendToPeer } from '../callbacks.js';
 import { nodeLimits } from '../limits.js';
 
 export interface SubscriberExchangeOptions {
   readonly clock: Pick<Clock, 'endOfIteration' | 'nextIteration' | 'monotonicMs'>;
-  /** Returns false if the message was certainly not sent. */
-  readonly send: (to: NodeId, payload: Uint8Array) => boolean;
+  readonly send: SendToPeer;
 }
 
 type Subscription = readonly [SubscriptionKind, string];
@@ -30,6 +31,7 @@ const what = { ask: 0, all: 1, more: 2 } as const;
 const checkEveryMs = 500;
 
 export class SubscriberExchange {
+  /** This node's subscriptions, and those that the peers have reported. */
   readonly listeners = new ClusterSubscribers((kind, name) => this.changed(kind, name));
   /** The connected peers. */
   private readonly peers = new Set<NodeId>();

@@ -10,6 +10,9 @@ import { Args } from '../../resp/args.js';
 import { AHEAD_MAX } from '../../statemachine/api/keys.js';
 import type { KeyspaceSpec } from '../../statemachine/api/specs.js';
 
+/** The batch number for an operation that doesn't wait for any write to be applied. */
+export const noBatch = 0;
+
 /** Null for a reply, whose encoded bytes are argument 0. */
 export type DeferredSpec = KeyspaceSpec | SessionReadSpec | null;
 

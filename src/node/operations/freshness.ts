@@ -48,7 +48,10 @@ export class Freshness {
 
   constructor(private readonly options: FreshnessOptions) {}
 
-  /** Elapsed time at which the applied state was certainly current. It never goes back. */
+  /**
+   * The latest elapsed time at which the applied state was certainly current, or -Infinity if it
+   * has never been. It never goes back.
+   */
   get freshAtMs(): number {
     return this.full.freshAtMs;
   }

@@ -27,7 +27,7 @@ import { Args } from '../../resp/args.js';
 import type { BatchWriter, PayloadMemory } from '../../statemachine/api/entries.js';
 import type { KeyspaceSpec } from '../../statemachine/api/specs.js';
 import { nodeLimits } from '../limits.js';
-import { DeferredOps, type Postpone, type Prefetch } from './deferred-ops.js';
+import { DeferredOps, noBatch, type Postpone, type Prefetch } from './deferred-ops.js';
 
 /** Runs one waiting operation and writes its reply. */
 export type Execute = (ops: DeferredOps, at: number, args: Args) => void;
@@ -280,21 +280,30 @@ export class OperationQueue {
     return this.waiting >= pendingReadsMax || this.waitingBytes >= pendingReadBytesMax;
   }
 
-  /** Adds a write. With `isForwarded`, the forming batch will be sent to the leader. */
-  pushWrite(
+  /** Adds a write that this node will log. */
+  pushWrite(origin: Origin, spec: KeyspaceSpec, args: Args, mayTakeLong = false): void {
+    this.append(origin, spec, args, 'local');
+    this.forming.mayTakeLong ||= mayTakeLong;
+  }
+
+  /** Adds a write that will be sent to the leader, which decides for itself if it may take long. */
+  pushForwardedWrite(origin: Origin, spec: KeyspaceSpec, args: Args): void {
+    this.append(origin, spec, args, 'forwarded');
+  }
+
+  private append(
     origin: Origin,
     spec: KeyspaceSpec,
     args: Args,
-    mayTakeLong = false,
-    isForwarded = false,
+    path: 'local' | 'forwarded',
   ): void {
+    const isForwarded = path === 'forwarded';
     const isSameKind = this.forming.isForwarded === isForwarded;
     assert(isSameKind || this.writer.isEmpty, 'a batch is both logged here and forwarded');
     this.forming.isForwarded = isForwarded;
     this.writer.append(spec.opcode, args, origin.database);
     this.forming.origins.push(origin);
     this.forming.marks.push(commandMark);
-    this.forming.mayTakeLong ||= mayTakeLong;
     origin.lastWrite = this.forming.number;
     origin.pending++;
   }
@@ -326,7 +335,7 @@ export class OperationQueue {
    */
   pushRead(origin: Origin, spec: KeyspaceSpec | SessionReadSpec, args: Args, local = false): void {
     if (this.followsForming(origin)) {
-      this.interleave(origin, this.forming.ops.push(origin, spec, args, 0));
+      this.interleave(origin, this.forming.ops.push(origin, spec, args, noBatch));
     } else {
       const reads = this.readsOfThisIteration();
       reads.ops.push(origin, spec, args, origin.lastWrite);
@@ -336,16 +345,20 @@ export class OperationQueue {
   }
 
   /**
-   * Adds a reply that waits for earlier operations. With `needsRound` it also waits until
+   * Adds a reply that waits for earlier operations. With `after-round`, it also waits until
    * everything that was acknowledged before is applied here.
    */
-  pushReply(origin: Origin, reply: Uint8Array, needsRound = false): void {
+  pushReply(
+    origin: Origin,
+    reply: Uint8Array,
+    when: 'in-order' | 'after-round' = 'in-order',
+  ): void {
     if (this.followsForming(origin)) {
-      this.interleave(origin, this.forming.ops.pushReply(origin, reply, 0));
+      this.interleave(origin, this.forming.ops.pushReply(origin, reply, noBatch));
     } else {
       const reads = this.readsOfThisIteration();
       reads.ops.pushReply(origin, reply, origin.lastWrite);
-      reads.needsRound ||= needsRound;
+      reads.needsRound ||= when === 'after-round';
     }
     this.addWaiting(origin, reply.length);
   }
@@ -451,7 +464,7 @@ export class OperationQueue {
   refuseWrite(sent: Batch, at: number, reply: Uint8Array): void {
     const batch = unplaced(sent);
     assert(batch.marks[at] === commandMark, 'only a write can be refused');
-    batch.marks[at] = batch.ops.pushReply(batch.origins[at]!, reply, 0);
+    batch.marks[at] = batch.ops.pushReply(batch.origins[at]!, reply, noBatch);
     batch.commands--;
     this.waiting++;
     this.waitingBytes += reply.length;
@@ -531,7 +544,7 @@ export class OperationQueue {
         this.takeWaiting(ops, mark);
         reply = ops.specAt(mark) === null ? this.args.view(0) : failure.read;
       }
-      replies.ops.pushReply(origin, reply, 0);
+      replies.ops.pushReply(origin, reply, noBatch);
       this.waiting++;
       this.waitingBytes += reply.length;
     }
@@ -747,7 +760,7 @@ export class OperationQueue {
         return;
       }
       waiting.add(origin);
-      this.pushReply(origin, reply, needsRound);
+      this.pushReply(origin, reply, needsRound ? 'after-round' : 'in-order');
       onWait(origin);
     };
     const uncertain = lastLogged(segments);

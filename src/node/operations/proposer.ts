@@ -113,7 +113,7 @@ export class Proposer {
   sendWrite(origin: Origin, spec: KeyspaceSpec, args: Args, raisesLevel: boolean): void {
     if ((raisesLevel || isLarge(args)) && this.queue.hasUnsent) this.sendBatch();
     if (!this.queue.hasUnsent) this.unsentUsers = this.sent.users;
-    this.queue.pushWrite(origin, spec, args, false, true);
+    this.queue.pushForwardedWrite(origin, spec, args);
     if (raisesLevel || this.queue.batchIsFull) this.sendBatch(raisesLevel);
     this.scheduleIterationEnd();
   }
@@ -174,7 +174,8 @@ export class Proposer {
     if (!this.queue.hasUnlogged) return;
     const data = this.queue.finishBatch(stamp, randomU32(), entryMemory);
     const proposal = consensus.propose(data, stamp, batchRoomBytes);
-    entryMemory.place(data, proposal.ok ? proposal.index : 0);
+    if (proposal.ok) entryMemory.place(data, proposal.index);
+    else entryMemory.giveBack(data);
     this.queue.batchLogged(proposal.ok ? proposal : null, lostReplies.unlogged);
   }
 

@@ -12,7 +12,7 @@ import { Args } from '../../resp/args.js';
 import { AHEAD_MAX } from '../../statemachine/api/keys.js';
 import type { KeyspaceSpec } from '../../statemachine/api/specs.js';
 import { nodeLimits } from '../limits.js';
-import { DeferredOps, type Prefetch } from './deferred-ops.js';
+import { DeferredOps, noBatch, type Prefetch } from './deferred-ops.js';
 import type { Execute } from './operation-queue.js';
 
 export class ReadBatch {
@@ -48,7 +48,7 @@ export class ReadBatch {
    */
   push(origin: Origin, spec: KeyspaceSpec, args: Args): boolean {
     if (args.byteLength > nodeLimits.iterationReadBytesMax) return false;
-    this.ops.push(origin, spec, args, 0);
+    this.ops.push(origin, spec, args, noBatch);
     origin.pending++;
     this.last = origin;
     if (this.ops.size >= AHEAD_MAX) this.run();
@@ -59,7 +59,7 @@ export class ReadBatch {
   run(): void {
     if (this.last === null) return;
     this.last = null;
-    this.ops.run(0, this.executeAt, this.prefetch);
+    this.ops.run(noBatch, this.executeAt, this.prefetch);
     this.ops = this.ops.emptied();
   }
 

@@ -116,7 +116,7 @@ export class ReplicatedGroup implements Group {
   }
 
   get status(): NodeStatus {
-    return this.currentStatus.get(false);
+    return this.currentStatus.peek();
   }
 
   write(origin: Origin, spec: KeyspaceSpec, args: Args): Refusal | null {

@@ -22,6 +22,7 @@
  * Nothing is sent while a snapshot is being received, because this node couldn't tell whether the
  * snapshot includes the batch's effects.
  */
+
 import type { ByteReader } from '../../codec/byte-cursor.js';
 import { encodeForwardBatch, readBatchRefusal } from '../../codec/forwarding.js';
 import { assert } from '../../errors.js';
@@ -37,6 +38,7 @@ import {
   restampBatch,
 } from '../../statemachine/api/entries.js';
 import type { StateMachine } from '../../statemachine/state-machine.js';
+import type { SendToPeer } from '../callbacks.js';
 import type { AppliedState } from '../consensus/applied-state.js';
 import type { ChangeSignal } from '../consensus/change-signal.js';
 import type { Consensus } from '../consensus/consensus.js';
@@ -66,8 +68,7 @@ export interface SentBatchesOptions {
   readonly randomU32: () => number;
   readonly memory: Pick<CommandMemory, 'giveBack'>;
   readonly isConnected: (node: NodeId) => boolean;
-  /** Returns false if the message was certainly not sent. */
-  readonly send: (to: NodeId, ...payload: readonly Uint8Array[]) => boolean;
+  readonly send: SendToPeer;
   /** True on a new leader once it may log commands of clients. */
   readonly mayLog: () => boolean;
   /** Number of calls of tick() without progress after which the batches fail. */

@@ -122,7 +122,7 @@ export class WaitingReads {
       database: 0,
       answered: () => answered(!this.givesUp),
     };
-    this.options.queue.pushReply(origin, nothing, true);
+    this.options.queue.pushReply(origin, nothing, 'after-round');
     this.options.scheduleIterationEnd();
   }
 

@@ -11,9 +11,9 @@ import type {
   SharedSettings,
 } from '../../group/group.js';
 import type { Clock } from '../../ports.js';
-import type { NodeId } from '../../raft/types.js';
 import { encodeSettings } from '../../statemachine/api/entries.js';
 import type { StateMachine } from '../../statemachine/state-machine.js';
+import type { CatchUp, SendToPeer } from '../callbacks.js';
 import type { AppliedState } from '../consensus/applied-state.js';
 import type { ChangeSignal } from '../consensus/change-signal.js';
 import type { Consensus } from '../consensus/consensus.js';
@@ -27,17 +27,13 @@ export interface ReplicatedSettingsOptions {
   readonly consensus: Consensus;
   readonly signal: ChangeSignal;
   readonly users: CurrentUsers;
+  /** See operations/freshness.ts. */
   readonly freshness: { readonly freshAtMs: number };
   readonly holds: Pick<Holds, 'isActive'>;
   /** Proposes the client writes batched so far, so that they precede the next proposal. */
   readonly proposeFormingBatch: () => void;
-  /**
-   * Resolves to true once everything that was acknowledged before the call is applied here, or to
-   * false on a timeout.
-   */
-  readonly catchUp: () => Promise<boolean>;
-  /** Returns false if the message was certainly not sent. */
-  readonly sendApplication: (to: NodeId, payload: Uint8Array) => boolean;
+  readonly catchUp: CatchUp;
+  readonly sendApplication: SendToPeer;
   /** How many ticks a request to the leader may take before its outcome is `unknown`. */
   readonly timeoutTicks: number;
 }

@@ -4,6 +4,7 @@
  * followers forward it. A change that definitely wasn't logged is retried briefly, so that a leader
  * change doesn't cause an error.
  */
+
 import {
   decodeSharedChange,
   decodeSharedChanged,
@@ -15,6 +16,7 @@ import type { SettingOutcome, SettingPairs, SharedSettings } from '../../group/g
 import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { NodeId } from '../../raft/types.js';
+import type { CatchUp, SendToPeer } from '../callbacks.js';
 import type { Consensus } from '../consensus/consensus.js';
 import type { Holds } from '../members/hold.js';
 import type { CurrentUsers } from './current-users.js';
@@ -23,19 +25,13 @@ export interface SharedChangesOptions {
   readonly clock: Pick<Clock, 'monotonicMs' | 'after'>;
   readonly consensus: Pick<Consensus, 'leader' | 'isLeader'>;
   readonly holds: Pick<Holds, 'isActive'>;
-  /**
-   * Resolves to true once everything that was acknowledged before the call is applied here, or to
-   * false on a timeout.
-   */
-  readonly catchUp: () => Promise<boolean>;
+  readonly catchUp: CatchUp;
   /** The settings that this node has applied. */
   readonly settings: Pick<SharedSettings, 'clusterSetting'>;
-  /** Proposes a change on the leader and resolves when it is applied. */
   readonly propose: (pairs: SettingPairs) => Promise<SettingOutcome>;
   /** The users that this node checks commands against. */
   readonly users: Pick<CurrentUsers, 'mark'>;
-  /** Returns false if the message was certainly not sent. */
-  readonly send: (to: NodeId, payload: Uint8Array) => boolean;
+  readonly send: SendToPeer;
   /** How many calls to tick() a request to the leader may take before its outcome is `unknown`. */
   readonly timeoutTicks: number;
 }

@@ -82,8 +82,9 @@ export class LogClock {
   }
 
   /**
-   * Handles a timestamp that was applied while this node is the leader. The previous leader's clock
-   * may have been ahead, and the log's time would not advance until this clock has caught up.
+   * Moves the clock forward to a timestamp if it is behind, and never sets it back. A leader needs
+   * this because its predecessor's clock may have been ahead, and the log's time would otherwise
+   * stand still until this clock had caught up.
    */
   led(stampMs: number, cameMs = this.clock.elapsedMs()): void {
     const nowMs = this.clock.elapsedMs();

@@ -26,6 +26,7 @@ interface Report {
 /** Clocks that differ by at most this much are considered to agree. */
 export const clockToleranceMs = 2000;
 const reportEveryMs = 5000;
+/** A peer's clock reading expires after this time. */
 export const reportValidMs = 3 * reportEveryMs;
 /**
  * How long this node's clock must differ from the others before it warns. When all the machines'

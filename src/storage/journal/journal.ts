@@ -86,7 +86,7 @@ export class Journal {
    * Opens the file and preallocates the ring. With `onlyReads`, the file isn't preallocated or
    * resized until `size.accept()` is called, which must happen before the first write.
    */
-  static async open(options: JournalOptions, onlyReads = false): Promise<Journal> {
+  static async open(options: JournalOptions, { onlyReads = false } = {}): Promise<Journal> {
     const { file, fsync } = options;
     try {
       const fileBytes = await lengthOf(file);

@@ -31,7 +31,7 @@ it.each([
     login: { password: '', tls: { ca: authority.cert, ...each.sni } },
     name: 'cluster.test:1',
   });
-  const socket = dial(master!.address, null, connectOf(master!.login.tls));
+  const socket = dial(master!.address, { open: connectOf(master!.login.tls) });
   onTestFinished(() => void socket.destroy());
   const outcome = await once(socket, 'secureConnect').then(
     () => 'accepted',

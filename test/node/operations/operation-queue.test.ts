@@ -234,7 +234,7 @@ describe('OperationQueue', () => {
   it('gives a reply that needs a round when it is confirmed, with others of its turn', () => {
     const world = new World();
     const [a, b] = [new TestOrigin('a'), new TestOrigin('b')];
-    for (const origin of [a, b]) world.queue.pushReply(origin, Buffer.from('+OK'), true);
+    for (const origin of [a, b]) world.queue.pushReply(origin, Buffer.from('+OK'), 'after-round');
     expect(world.queue.assignToken(1)).toBe(true);
     expect(world.events).toEqual([]);
     world.queue.confirmThrough(1);
@@ -288,7 +288,7 @@ describe('OperationQueue', () => {
     const { queue, events } = new World();
     const [a, b] = [new TestOrigin('a'), new TestOrigin('b')];
     const send = (origin: Origin) => {
-      queue.pushWrite(origin, write, argsOf('SET', 'x', '1'), false, true);
+      queue.pushForwardedWrite(origin, write, argsOf('SET', 'x', '1'));
       queue.finishBatch(0, 0);
       return queue.batchSent();
     };

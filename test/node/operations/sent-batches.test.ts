@@ -134,7 +134,7 @@ class Follower {
       const words = command.split(' ');
       const spec = specOf(words[0]!);
       if (spec.kind === 'read') this.queue.pushRead(origin, spec, argsOf(...words));
-      else this.queue.pushWrite(origin, spec, argsOf(...words), false, true);
+      else this.queue.pushForwardedWrite(origin, spec, argsOf(...words));
     }
     const payload = this.queue.finishBatch(0, 0);
     this.sent.add(this.queue.batchSent(), payload, this.sent.users);
@@ -369,7 +369,7 @@ describe('batches that a follower sends', () => {
       return name === 'set' ? `NOPERM ${args.text(1)}` : null;
     };
     leader.users.mark = 8;
-    follower.queue.pushWrite(origin, specOf('incr'), argsOf('incr', 'n'), false, true);
+    follower.queue.pushForwardedWrite(origin, specOf('incr'), argsOf('incr', 'n'));
     follower.write(denied, 'set k v', 'get n', 'incr n');
     deliver();
     follower.refusals(leader.answers);
@@ -521,7 +521,7 @@ describe('batches that a follower sends', () => {
   it('are not sent to another leader than the one that can raise the level for them', () => {
     follower.isConnected = false;
     const raisesLevel = true;
-    follower.queue.pushWrite(origin, specOf('incr'), argsOf('incr', 'n'), false, true);
+    follower.queue.pushForwardedWrite(origin, specOf('incr'), argsOf('incr', 'n'));
     const payload = follower.queue.finishBatch(0, 0);
     follower.sent.add(follower.queue.batchSent(), payload, follower.sent.users, raisesLevel);
     follower.isConnected = true;

@@ -47,8 +47,8 @@ export class Lease {
   }
 
   /** Takes a free lease, or replaces a note of a miss. Returns false if another load was first. */
-  async take(replacesNote: boolean): Promise<boolean> {
-    this.attempt = this.set(this.token, replacesNote ? ['IFEQ', noValueMarker] : ['NX']);
+  async take(found: 'free' | 'miss-note'): Promise<boolean> {
+    this.attempt = this.set(this.token, found === 'miss-note' ? ['IFEQ', noValueMarker] : ['NX']);
     if ((await this.attempt) !== null) return true;
     this.attempt = null;
     return false;

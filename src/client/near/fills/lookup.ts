@@ -138,7 +138,7 @@ export class Lookup<T> {
     if (lease === null) return 'ready';
     const holder = read.textOf(loadKey(this.target.key));
     if (holder === null || holder === noValueMarker) {
-      return this.write(() => lease.take(holder !== null));
+      return this.write(() => lease.take(holder === null ? 'free' : 'miss-note'));
     }
     if (holder === lease.token || exclusion === null) return 'ready';
     await exclusion.wait(read);
@@ -158,7 +158,8 @@ export class Lookup<T> {
   private ticketFor(read: KeyRead<T>, isGuarded: boolean): Ticket<T> {
     const { lease } = this;
     if (!isGuarded) return new Ticket(read, new LeasedFill(read), lease);
-    const fill = new GuardedFill(read, lease === null && this.target.settings.missMs !== null);
+    const mayStoreMiss = lease === null && this.target.settings.missMs !== null;
+    const fill = new GuardedFill(read, mayStoreMiss);
     return new Ticket(read, lease === null ? fill : withLease(fill, read, lease), lease);
   }
 

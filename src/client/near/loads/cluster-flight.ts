@@ -23,6 +23,7 @@ export type Flight = <T>(
 /** The default, which doesn't wait for other processes' loaders. */
 export const processFlight: Flight = (lookup) => lookup.run();
 
+/** Waits for the process that holds the key's lease, if there is one. */
 export const clusterFlight: Flight = (lookup, stop, onWait) => {
   const { store, key } = lookup.target;
   return lookup.run({

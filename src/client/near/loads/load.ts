@@ -54,6 +54,7 @@ export interface LoadParts<T> {
 /** One caller's request for a key. Several calls can share a load. */
 export interface Call<T> {
   readonly key: string;
+  /** Runs the application's loader. It is unrelated to the cache's source database. */
   readonly source: LoaderSource<T>;
   readonly settings: LoadSettings;
   /** The loader that has made this call, if one is known. */
@@ -263,7 +264,7 @@ export class Load<T> {
       await this.send(0, missMs, (ticket, leftMs) => ticket.fillNothing(leftMs));
       return undefined;
     }
-    const ttlMs = isMiss(given, settings) ? missMs : storedMsFor(settings, settings.staleMs, given);
+    const ttlMs = isMiss(given, settings) ? missMs : storedMsFor(settings, given, settings.staleMs);
     // A `ttl` function's result isn't known until a load ends, so the shield estimates it from
     // recent results.
     if (typeof settings.ttl === 'function') parts.store.shield.computed(ttlMs);

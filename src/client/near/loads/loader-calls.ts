@@ -39,7 +39,8 @@ export function singleSource<T>(loader: Loader<T>, counts: LoaderCounts): Loader
     node,
     load: (_, stop, onCall) => {
       onCall();
-      return node.run(1, () => callLoader(loader, stop, counts));
+      const keyCount = 1;
+      return node.run(keyCount, () => callLoader(loader, stop, counts));
     },
   };
 }
