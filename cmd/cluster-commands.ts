@@ -131,7 +131,7 @@ async function stop(options: ClusterOptions & { wipe?: true }): Promise<void> {
   if (options.wipe && shardDirs(options.dir) !== null) wipeShards(path.resolve(options.dir));
 }
 
-type NodeAction = (cluster: LocalCluster, place: NodeLocation) => Promise<void> | void;
+type NodeAction = (cluster: LocalCluster, location: NodeLocation) => Promise<void> | void;
 
 function addNodeCommand(cluster: Command, name: string, text: string, run: NodeAction): void {
   withDir(cluster.command(name).description(text))
@@ -186,7 +186,7 @@ async function showStatus(options: StatusOptions): Promise<void> {
   const nodes = await withUnjoined(asked, login);
   const summary = summaryOf(nodes);
   print(options.json ? JSON.stringify(summary, null, 2) : withProblems(statusTable(nodes), nodes));
-  if (summary.leader === null) local?.awake();
+  if (summary.leader === null) local?.requireAwake();
   judgeStatus([summary], options.check);
 }
 

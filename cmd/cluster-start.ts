@@ -44,7 +44,7 @@ export async function startCluster(
   const { cluster, nodes } = started[0]!;
   const rows = shards && (await connectShards(shards));
   const table = rows ? shardsTable(rows) : statusTable(nodes);
-  const { client, http } = cluster.places[0]!;
+  const { client, http } = cluster.locations[0]!;
   const hasPassword = cluster.login.password !== '';
   const help = cluster.usesTls
     ? tlsConnectionHelp(cluster.dir, client, http, hasPassword)

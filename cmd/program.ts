@@ -110,10 +110,10 @@ function describeSystemError({
   message,
 }: NodeJS.ErrnoException & Partial<SocketAddress>) {
   if (address === undefined || port === undefined) return message;
-  const place = formatHostPort({ host: address, port });
-  if (code === 'EADDRINUSE') return `${place} is in use`;
+  const hostPort = formatHostPort({ host: address, port });
+  if (code === 'EADDRINUSE') return `${hostPort} is in use`;
   if (code === 'EADDRNOTAVAIL')
-    return `can't listen on ${place}, because this machine doesn't have that address`;
+    return `can't listen on ${hostPort}, because this machine doesn't have that address`;
   return message;
 }
 

@@ -42,7 +42,8 @@ export class CommandSender {
       database: 0,
     };
     this.identity =
-      (driver.identity as ClusterIdentity | undefined) ?? identityAt(() => nodes.given, access);
+      (driver.identity as ClusterIdentity | undefined) ??
+      identityAt(() => nodes.configuredAddresses, access);
     // A safe driver already executes each write once.
     this.router = driver.isSafe ? null : routerOver(driver, nodes, access, this.identity);
     const ask = async () => shardsIn(await driver.send(listShards));
@@ -108,7 +109,7 @@ function routerOver(
   router.pipelines.stayAtNodes(true);
   // The application's own client decides whether the process stays alive.
   router.pipelines.keepProcess(false);
-  void router.pipelines.home.route.connect();
+  void router.pipelines.defaultPipeline.route.connect();
   return router;
 }
 

@@ -33,7 +33,7 @@ export interface Turn {
 }
 
 /** One write's position in the queues of its keys and tags. */
-class Place implements Turn {
+class QueuedWrite implements Turn {
   overwrittenBy: Promise<unknown> | null = null;
   hasWaited = false;
   /**
@@ -67,9 +67,9 @@ class Place implements Turn {
 
 export class WriteOrder {
   /** Each key's newest write, until it lets the next one begin. */
-  private readonly byKey = new Map<string, Place>();
+  private readonly byKey = new Map<string, QueuedWrite>();
   /** The writes that the next invalidation of each tag must wait for. */
-  private readonly byTag = new Map<string, Set<Place>>();
+  private readonly byTag = new Map<string, Set<QueuedWrite>>();
   private readonly running = new Set<Promise<unknown>>();
 
   constructor(private readonly timeoutMs: number) {}
@@ -77,28 +77,28 @@ export class WriteOrder {
   /** Runs a write once the earlier writes to its keys allow it. */
   run<Result>(written: Written, write: (turn: Turn) => Promise<Result>): Promise<Result> {
     const before = written.keys.flatMap((key) => this.byKey.get(key) ?? []);
-    const mayFollow = (place: Place) => written.overwrites === true && !place.isAwaited;
-    const turns = before.map((place) => (mayFollow(place) ? place.offered : place.passed));
+    const mayFollow = (queued: QueuedWrite) => written.overwrites === true && !queued.isAwaited;
+    const turns = before.map((queued) => (mayFollow(queued) ? queued.offered : queued.passed));
     const result = this.start(written, turns, write);
-    for (const place of before) if (mayFollow(place)) place.overwrittenBy = result;
+    for (const queued of before) if (mayFollow(queued)) queued.overwrittenBy = result;
     return result;
   }
 
   /** Runs an invalidation after pending writes with any of its tags. Later writes don't wait. */
   runAfterTags(tags: readonly string[], write: () => Promise<unknown>): Promise<unknown> {
     const before = tags.flatMap((tag) => {
-      const places = [...(this.byTag.get(tag) ?? [])];
+      const tagged = [...(this.byTag.get(tag) ?? [])];
       // The next invalidation of the tag waits for this one, which stands for all these writes.
       this.byTag.delete(tag);
-      return places;
+      return tagged;
     });
     return this.runAfter(before, tags, write);
   }
 
   /** Runs a deletion of all keys that begin with `start` after the pending writes to those keys. */
   runAfterKeys(start: string, write: () => Promise<unknown>): Promise<unknown> {
-    const before: Place[] = [];
-    for (const [key, place] of this.byKey) if (key.startsWith(start)) before.push(place);
+    const before: QueuedWrite[] = [];
+    for (const [key, queued] of this.byKey) if (key.startsWith(start)) before.push(queued);
     return this.runAfter(before, [], write);
   }
 
@@ -108,11 +108,11 @@ export class WriteOrder {
   }
 
   private runAfter(
-    before: readonly Place[],
+    before: readonly QueuedWrite[],
     tags: readonly string[],
     write: () => Promise<unknown>,
   ): Promise<unknown> {
-    for (const place of before) place.isAwaited = true;
+    for (const queued of before) queued.isAwaited = true;
     const turns = before.map(({ passed }) => passed);
     return this.start({ keys: [], tags }, turns, ({ pass }) => {
       pass();
@@ -126,20 +126,22 @@ export class WriteOrder {
     write: (turn: Turn) => Promise<Result>,
   ): Promise<Result> {
     const { byKey, byTag, running } = this;
-    const place: Place = new Place(() => {
-      for (const key of keys) if (byKey.get(key) === place) byKey.delete(key);
+    const queued: QueuedWrite = new QueuedWrite(() => {
+      for (const key of keys) if (byKey.get(key) === queued) byKey.delete(key);
       for (const tag of tags) {
-        const places = byTag.get(tag);
-        if (places?.delete(place) && places.size === 0) byTag.delete(tag);
+        const tagged = byTag.get(tag);
+        if (tagged?.delete(queued) && tagged.size === 0) byTag.delete(tag);
       }
     });
-    for (const key of keys) byKey.set(key, place);
-    for (const tag of tags) byTag.set(tag, (byTag.get(tag) ?? new Set<Place>()).add(place));
-    place.hasWaited = before.length > 0;
-    const result = place.hasWaited ? this.waitFor(before).then(() => write(place)) : write(place);
+    for (const key of keys) byKey.set(key, queued);
+    for (const tag of tags) byTag.set(tag, (byTag.get(tag) ?? new Set<QueuedWrite>()).add(queued));
+    queued.hasWaited = before.length > 0;
+    const result = queued.hasWaited
+      ? this.waitFor(before).then(() => write(queued))
+      : write(queued);
     const end = (isUnanswered: boolean) => {
       running.delete(ended);
-      place.pass(isUnanswered);
+      queued.pass(isUnanswered);
     };
     const ended = result.then(
       () => end(false),

@@ -186,15 +186,15 @@ export function decodePublished(reader: ByteReader): Published {
 
 /**
  * Builds a message that tells a peer how many Pub/Sub subscribers this node has, per channel or
- * pattern. The caller can watch `length` to split a long list across several messages. `says` is a
+ * pattern. The caller can watch `length` to split a long list across several messages. `messageType` is a
  * header byte that the caller defines: it marks the message as a request for the peer's list, the
  * start of a full list, or an update (node/members/subscriber-exchange.ts).
  */
 export class SubscribersWriter {
   private readonly message = begin('listeners');
 
-  constructor(says: number) {
-    this.message.u8(says);
+  constructor(messageType: number) {
+    this.message.u8(messageType);
   }
 
   get length(): number {
@@ -217,12 +217,12 @@ export class SubscribersWriter {
 }
 
 export function decodeSubscribers(reader: ByteReader) {
-  const says = reader.u8();
+  const messageType = reader.u8();
   const all: { table: number; count: number; name: string }[] = [];
   while (reader.remaining > 0) {
     all.push({ table: reader.u8(), count: reader.u32(), name: reader.name() });
   }
-  return { says, all };
+  return { messageType, all };
 }
 
 /** A change to the cluster-wide settings, which a follower sends to the leader. */

@@ -19,13 +19,13 @@ const packr = new Packr({ useRecords: false });
 
 export function encodeConfiguration(configuration: Configuration): Uint8Array {
   const { voters, outgoing, learners, members } = configuration;
-  const placed = members.map((m) => [
+  const encodedMembers = members.map((m) => [
     m.id,
     m.peerAddress,
     m.incarnation,
     ...(m.staysLearner ? [staysLearner] : []),
   ]);
-  return packr.pack([version, voters, outgoing, learners, placed]);
+  return packr.pack([version, voters, outgoing, learners, encodedMembers]);
 }
 
 export function decodeConfiguration(bytes: Uint8Array): Configuration {

@@ -4,7 +4,7 @@
  * 30 MB or so that a node logs. Entries of ordinary size share pages, and a large one has its own
  * page.
  *
- * Bytes have one owner at a time. take() gives them to the caller, place() passes them to the log,
+ * Bytes have one owner at a time. take() gives them to the caller, handToLog() passes them to the log,
  * and release() returns them to the pool. Code that needs them for longer calls lendBytes() or
  * keepBytes(). Whenever it's unclear if a page is still in use, it is left to the garbage
  * collector.
@@ -21,7 +21,7 @@ interface Page {
   readonly bytes: Buffer;
   readonly isShared: boolean;
   usedBytes: number;
-  /** The number of slices that take() has handed out and place() hasn't received yet. */
+  /** The number of slices that take() has handed out and handToLog() hasn't received yet. */
   taken: number;
   /** The highest index of an entry in this page. */
   lastIndex: LogIndex;
@@ -101,7 +101,7 @@ export class EntryMemory implements MessageMemory {
   /**
    * Extends a slice by `before` bytes at its start and `after` bytes at its end, so that a header
    * and a trailer can be added without a copy. `bytes` must be the result of takeUnshared(), or the
-   * last part of it. The result counts as a second slice, and must be placed or given back too.
+   * last part of it. The result counts as a second slice, and must be handed on or given back too.
    * Returns null for any other memory, or if the page doesn't have the space.
    */
   widen(bytes: Uint8Array, before: number, after: number): Uint8Array | null {
@@ -115,11 +115,11 @@ export class EntryMemory implements MessageMemory {
 
   /** Returns a slice that didn't become an entry. */
   giveBack(bytes: Uint8Array): void {
-    this.place(bytes, 0);
+    this.handToLog(bytes, 0);
   }
 
   /** Hands a slice to the log, as entries up to `lastIndex`. Pass 0 if it holds no entries. */
-  place({ buffer }: Uint8Array, lastIndex: LogIndex): void {
+  handToLog({ buffer }: Uint8Array, lastIndex: LogIndex): void {
     const page = pages.get(buffer);
     if (page === undefined) return;
     page.taken--;
@@ -130,7 +130,7 @@ export class EntryMemory implements MessageMemory {
     else this.addFull(page);
   }
 
-  /** Like place(), for the received bytes from which `messages` were decoded. */
+  /** Like handToLog(), for the received bytes from which `messages` were decoded. */
   placeMessages(bytes: Uint8Array, messages: readonly Message[]): void {
     let lastIndex = 0;
     for (const message of messages) {
@@ -144,7 +144,7 @@ export class EntryMemory implements MessageMemory {
         if (entry.record !== undefined) entry.record = new Uint8Array(entry.record);
       }
     }
-    this.place(bytes, lastIndex);
+    this.handToLog(bytes, lastIndex);
     if (lastIndex === 0) this.takeBack(bytes);
   }
 

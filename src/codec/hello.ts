@@ -63,7 +63,7 @@ const [standsBy, joinsAsSpare] = [1, 2];
  * These fields are followed by the configuration's length (u32, 0 if there is none) and its bytes.
  */
 const fields = new Layout<
-  Omit<PeerHello, 'configuration' | keyof HelloExtensions> & { place: string | null }
+  Omit<PeerHello, 'configuration' | keyof HelloExtensions> & { extendedLocation: string | null }
 >({
   nodeId: 'text',
   clusterId: 'textOrNull',
@@ -72,7 +72,7 @@ const fields = new Layout<
   clientAddress: 'text',
   httpAddress: 'textOrNull',
   zone: 'textOrNull',
-  place: 'textOrNull',
+  extendedLocation: 'textOrNull',
   leaseMs: 'u32',
   configurationIndex: 'integer',
   joining: 'flag',
@@ -82,13 +82,13 @@ export function encodeHello({ hello, purpose, sequence, usesTls }: ReceivedHello
   const configuration =
     hello.configuration === null ? new Uint8Array(0) : encodeConfiguration(hello.configuration);
   const joining = hello.joining && !hello.isSpare && !hello.joinsAsLearner;
-  const said = { ...hello, joining, place: encodeExtensions(hello, usesTls === true) };
-  const writer = new ByteWriter(headBytes + fields.bytes(said) + 4 + configuration.length);
+  const values = { ...hello, joining, extendedLocation: encodeExtensions(hello, usesTls === true) };
+  const writer = new ByteWriter(headBytes + fields.bytes(values) + 4 + configuration.length);
   writer.u32(magic);
   writer.u16(peerProtocolVersion);
   writer.u8(purposes.indexOf(purpose));
   writer.u32(sequence);
-  fields.put(writer, said);
+  fields.put(writer, values);
   writer.u32(configuration.length);
   writer.raw(configuration);
   return writer.since(0);
@@ -127,19 +127,19 @@ interface DecodedExtensions extends HelloExtensions {
 
 function decodeExtensions(text: string | null): DecodedExtensions {
   const [location, ...notes] = (text ?? '').split(';');
-  const said = new Map(notes.map((note) => [note.split('=')[0], note.split('=')[1]]));
+  const valueByName = new Map(notes.map((note) => [note.split('=')[0], note.split('=')[1]]));
   const numberOf = (name: string, least: number) => {
-    const number = Number(said.get(name) ?? least);
+    const number = Number(valueByName.get(name) ?? least);
     return Number.isSafeInteger(number) && number >= least ? number : damaged(`a ${name}`);
   };
-  const tls = said.get('tls');
+  const tls = valueByName.get('tls');
   if (tls !== undefined && readHostPort(tls) === null) damaged('an address for TLS');
   const memory = {
     limitBytes: numberOf('memory', 0),
     isSet: numberOf('memoryset', 0) > 0,
     ioProcesses: numberOf('io', 0),
-    ...(said.has('hard') ? { hardBytes: numberOf('hard', 1) } : {}),
-    ...(said.has('heap') ? { heapBytes: numberOf('heap', 1) } : {}),
+    ...(valueByName.has('hard') ? { hardBytes: numberOf('hard', 1) } : {}),
+    ...(valueByName.has('heap') ? { heapBytes: numberOf('heap', 1) } : {}),
   };
   return {
     location: location === '' ? null : location!,
@@ -171,9 +171,9 @@ export function decodeHello(bytes: Uint8Array): ReceivedHello {
   }
   const purpose = purposes[reader.u8()] ?? damaged('an unknown purpose');
   const sequence = reader.u32();
-  const { place, ...own } = fields.take(reader, {});
+  const { extendedLocation, ...own } = fields.take(reader, {});
   const configuration = takeConfiguration(reader.view(reader.u32()));
-  const { joinsAsSpare: asSpare, usesTls, ...notes } = decodeExtensions(place);
+  const { joinsAsSpare: asSpare, usesTls, ...notes } = decodeExtensions(extendedLocation);
   const joining = own.joining || asSpare || notes.joinsAsLearner === true;
   const hello: PeerHello = { ...own, ...notes, joining, configuration };
   if (hello.nodeId === '') damaged('an empty node id');

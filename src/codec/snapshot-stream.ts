@@ -29,7 +29,7 @@ const start = new Layout<Omit<SnapshotStart, 'meta'> & Omit<SnapshotMeta, 'confi
   lastIncludedTerm: 'integer',
 });
 /** A chunk's position in the stream. These fields are followed by the bytes of the chunk. */
-const place = new Layout<SnapshotPosition>({ chunks: 'u32', bytes: 'integer' });
+const positionLayout = new Layout<SnapshotPosition>({ chunks: 'u32', bytes: 'integer' });
 /** The checksum is the CRC-32 of all chunks. */
 const end = new Layout<SnapshotEnd>({ chunks: 'u32', bytes: 'integer', checksum: 'u32' });
 
@@ -55,13 +55,13 @@ function takeConfiguration(bytes: Uint8Array): Configuration {
 
 /** Encodes the position of a chunk in the stream, which is sent before its bytes. */
 export function encodeChunkPosition(before: SnapshotPosition): Uint8Array {
-  return place.encode(before);
+  return positionLayout.encode(before);
 }
 
 /** `chunk` is a view of `bytes`. */
-export function decodeChunk(bytes: Uint8Array): { place: SnapshotPosition; chunk: Uint8Array } {
+export function decodeChunk(bytes: Uint8Array): { position: SnapshotPosition; chunk: Uint8Array } {
   const reader = new ByteReader(bytes);
-  return { place: place.take(reader, {}), chunk: reader.rest() };
+  return { position: positionLayout.take(reader, {}), chunk: reader.rest() };
 }
 
 export function encodeSnapshotEnd(all: SnapshotEnd): Uint8Array {

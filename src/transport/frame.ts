@@ -249,16 +249,16 @@ export class FrameReader {
     // Wait until the length can be read, and keep any reusable memory that is still large enough.
     if (begin.length < announcementBytes || this.#continued.hasBorrowedFor(needed)) return;
     const type = this.#header[typeAt]! & ~CONTINUES;
-    const said = this.#options.announced?.(type, begin) ?? 0;
-    const estimate = said >= needed ? said : Math.ceil(needed * estimateGrowth);
+    const announcedBytes = this.#options.announced?.(type, begin) ?? 0;
+    const estimate = announcedBytes >= needed ? announcedBytes : Math.ceil(needed * estimateGrowth);
     const memory = this.#options.memoryFor?.(type, estimate, false);
     if (memory != null) return this.#continued.borrow(memory);
     // No reusable memory is available. If the length is unknown, a single block has to be as large
     // as the largest possible message, so don't allocate that until several MiB have arrived.
-    if (said === 0 && bytes < limits.wholeRoomFromBytes) return;
+    if (announcedBytes === 0 && bytes < limits.wholeRoomFromBytes) return;
     this.#measured = true;
     const max = this.#messageBytesMax;
-    this.#continued.expect(said === 0 ? max : Math.min(said, max));
+    this.#continued.expect(announcedBytes === 0 ? max : Math.min(announcedBytes, max));
   }
 
   #endFrame(): void {

@@ -36,9 +36,9 @@ class IdleWatch {
     this.#movedAtMs = clock.monotonicMs();
     this.stop = clock.every(idleMs / 4, () => {
       const now = clock.monotonicMs();
-      const place = moved();
-      if (place !== this.#moved) {
-        this.#moved = place;
+      const count = moved();
+      if (count !== this.#moved) {
+        this.#moved = count;
         this.#movedAtMs = now;
       } else if (now - this.#movedAtMs >= idleMs) {
         onIdle();
@@ -98,8 +98,8 @@ export class SnapshotSender {
     await frames.writeSlowly(frameType.snapshotStart, encodeSnapshotStart(this.#start));
     for await (const chunk of this.#chunks) {
       if (this.#settled) return;
-      const place = encodeChunkPosition({ chunks, bytes });
-      await frames.writeSlowly(frameType.snapshotChunk, [place, chunk]);
+      const position = encodeChunkPosition({ chunks, bytes });
+      await frames.writeSlowly(frameType.snapshotChunk, [position, chunk]);
       chunks++;
       bytes += chunk.length;
       checksum = crc32(chunk, checksum);
@@ -191,8 +191,8 @@ export class SnapshotReceiver {
   }
 
   #chunk(payload: Uint8Array): void {
-    const { place, chunk } = decodeChunk(payload);
-    if (place.chunks !== this.#chunks || place.bytes !== this.#bytes) {
+    const { position, chunk } = decodeChunk(payload);
+    if (position.chunks !== this.#chunks || position.bytes !== this.#bytes) {
       throw new TgError('PROTOCOL', 'a snapshot chunk out of place');
     }
     this.#chunks++;

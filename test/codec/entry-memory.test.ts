@@ -25,7 +25,7 @@ it('needs no new page once the log releases as much as it takes', () => {
   for (let index = 1; index < 1000; index++) {
     const bytes = memory.take(30)!;
     buffers.add(bytes.buffer);
-    memory.place(bytes, index);
+    memory.handToLog(bytes, index);
     memory.release(index - 6);
   }
   expect(buffers.size).toBeLessThanOrEqual(4);
@@ -62,7 +62,7 @@ it('keeps entries together, however many other messages come between them', () =
   const entries = [1, 2, 3].map((index) => {
     const unfinished = memory.take(10)!;
     const entry = memory.take(10)!.fill(index);
-    memory.place(entry, index);
+    memory.handToLog(entry, index);
     memory.placeMessages(unfinished, []);
     for (let count = 0; count < 20; count++)
       memory.placeMessages(memory.take(20)!.fill(0), [{ kind: 'heartbeat-request' } as never]);
@@ -79,7 +79,7 @@ it('reuses a few buffers for large entries of varying sizes, within the limit of
   for (let index = 1; index < 1000; index++) {
     const bytes = memory.take(101 + ((index * 37) % 200))!;
     buffers.add(bytes.buffer);
-    memory.place(bytes, index);
+    memory.handToLog(bytes, index);
     memory.release(index - 3);
   }
   expect(buffers.size).toBeLessThan(15);
@@ -123,7 +123,7 @@ it('keeps a widened message until both of its owners are done', () => {
   expect(memory.widen(message, 65, 0)).toBeNull();
   const entry = memory.widen(message, 50, 20)!;
   expect([entry.length, memory.widen(message, 50, 20)]).toEqual([270, null]);
-  memory.place(entry, 7);
+  memory.handToLog(entry, 7);
   memory.release(7);
   memory.giveBack(message);
   expect(message).toEqual(Buffer.alloc(200, 1));
@@ -138,7 +138,7 @@ it('reuses lent bytes once the loan has ended, unless it has failed', () => {
     memory.limitSpare(2000);
     const bytes = memory.take(200)!;
     const endLoan = lendBytes(bytes)!;
-    memory.place(bytes, 1);
+    memory.handToLog(bytes, 1);
     expect(memory.canRelease(1)).toBe(false);
     endLoan(error);
     memory.release(1);
@@ -163,7 +163,7 @@ it('changes no bytes that are unplaced, lent, kept, or after the released index'
       const index = fate === 'refused' ? 0 : through + ahead;
       if (fate === 'kept') keepBytes(bytes);
       if (fate === 'lent') lendBytes(bytes);
-      if (fate !== 'unplaced') memory.place(bytes, index);
+      if (fate !== 'unplaced') memory.handToLog(bytes, index);
       const isForGood = fate !== 'placed' && fate !== 'refused';
       owned.push({ bytes, mark, lastIndex: isForGood ? Number.POSITIVE_INFINITY : index });
       through += released;

@@ -181,18 +181,18 @@ describe('messages as bytes', () => {
   });
 
   it('that are cut are refused at every length', () => {
-    const run = (messages: Message[], place: number) => {
+    const run = (messages: Message[], offset: number) => {
       const bytes = Buffer.concat(encodeMessages(messages));
-      const cut = bytes.subarray(0, place % bytes.length);
+      const cut = bytes.subarray(0, offset % bytes.length);
       expect(protocolError(() => decodeMessages(cut, 'a', 'b'))).toBe(true);
     };
     fc.assert(fc.property(someMessages, fc.nat(), run), { seed: 2 });
   });
 
   it('requirement 26: damaged or random ones never throw anything but PROTOCOL', () => {
-    const run = (messages: Message[], place: number, value: number, noise: Uint8Array) => {
+    const run = (messages: Message[], offset: number, value: number, noise: Uint8Array) => {
       const bytes = Buffer.concat(encodeMessages(messages));
-      bytes[place % bytes.length] = value;
+      bytes[offset % bytes.length] = value;
       protocolError(() => decodeMessages(bytes, 'a', 'b'));
       expect(protocolError(() => decodeMessages(Buffer.concat([bytes, noise]), 'a', 'b'))).toBe(
         true,
@@ -281,12 +281,12 @@ describe('hellos as bytes', () => {
       ';level=9;later=x=y;cluster=8;;z;kinds=3',
       { location: null, level: 9, clusterLevel: 8, messageKinds: 3 },
     ],
-  ])('with the location %s, and more behind the end, are read', (place, read) => {
+  ])('with the location %s, and more behind the end, are read', (offset, read) => {
     const said = encodeHello({ hello: full, purpose: 'peer', sequence: 0 });
     const own = Buffer.from(`${full.location};level=${full.level};${notes}`);
     const at = Buffer.from(said).indexOf(own);
-    const writer = new ByteWriter(textBytes(place));
-    writer.text(place);
+    const writer = new ByteWriter(textBytes(offset));
+    writer.text(offset);
     const rest = said.subarray(at + own.length);
     const bytes = Buffer.concat([said.subarray(0, at - 2), writer.since(0), rest, own]);
     expect(decodeHello(bytes).hello).toEqual({ ...full, ...read });
@@ -307,10 +307,10 @@ describe('hellos as bytes', () => {
       purpose: 'peer',
       sequence: 0,
     });
-    const run = (place: number, value: number, noise: Uint8Array) => {
+    const run = (offset: number, value: number, noise: Uint8Array) => {
       const bytes = Buffer.from(hello);
-      expect(protocolError(() => decodeHello(bytes.subarray(0, place % bytes.length)))).toBe(true);
-      bytes[place % bytes.length] = value;
+      expect(protocolError(() => decodeHello(bytes.subarray(0, offset % bytes.length)))).toBe(true);
+      bytes[offset % bytes.length] = value;
       protocolError(() => decodeHello(bytes));
       expect(protocolError(() => decodeHello(noise))).toBe(true);
     };

@@ -188,11 +188,11 @@ describe('bytes of the releases', () => {
     const meta = { lastIncludedIndex: 9, lastIncludedTerm: 4, configuration };
     expect(hexOf(...encodeSnapshotStart({ group: 1, term: 5, meta }))).toBe(start);
     expect(decodeSnapshotStart(bytesOf(start))).toEqual({ group: 1, term: 5, meta });
-    const place = { chunks: 3, bytes: 1000 };
+    const position = { chunks: 3, bytes: 1000 };
     const chunk = '00000003408f400000000000';
-    expect(hexOf(encodeChunkPosition(place))).toBe(chunk);
-    expect(decodeChunk(bytesOf(chunk)).place).toEqual(place);
-    const end = { ...place, checksum: 0xfedc_ba98 };
+    expect(hexOf(encodeChunkPosition(position))).toBe(chunk);
+    expect(decodeChunk(bytesOf(chunk)).position).toEqual(position);
+    const end = { ...position, checksum: 0xfedc_ba98 };
     const last = '00000003408f400000000000fedcba98';
     expect(hexOf(encodeSnapshotEnd(end))).toBe(last);
     expect(decodeSnapshotEnd(bytesOf(last))).toEqual(end);

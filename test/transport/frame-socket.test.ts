@@ -18,7 +18,7 @@ it.each(['socket', 'bulk lane'])('an entry that waits in the %s keeps its bytes'
   const { frames } = stalledSocket();
   const memory = new EntryMemory();
   const entry = memory.take(codecLimits.entryPageBytes / 4)!.fill(1);
-  memory.place(entry, 1);
+  memory.handToLog(entry, 1);
   if (where === 'socket') frames.write(frameType.messages, [entry]);
   else {
     const lane = new BulkLane(frames);
@@ -34,7 +34,7 @@ it("an entry's memory is reused once the socket has sent it", () => {
   const { write, frames } = stalledSocket();
   const memory = new EntryMemory();
   const entry = memory.take(codecLimits.entryPageBytes + 1)!;
-  memory.place(entry, 1);
+  memory.handToLog(entry, 1);
   frames.write(frameType.messages, [entry]);
   expect(memory.canRelease(1)).toBe(false);
   for (const [, onSent] of write.mock.calls as unknown as [unknown, (() => void)?][]) onSent?.();

@@ -114,7 +114,10 @@ export function writeClusterFile(dir: string, cluster: ClusterFile): void {
 export function letOthersJoin(dataDir: string): string | null {
   const dir = path.dirname(dataDir);
   const cluster = readClusterFile(dir);
-  if (cluster === null || !nodePlaces(dir, cluster).some((place) => place.dataDir === dataDir)) {
+  if (
+    cluster === null ||
+    !nodeLocations(dir, cluster).some((location) => location.dataDir === dataDir)
+  ) {
     return null;
   }
   writeClusterFile(dir, { ...cluster, hasGrown: true });
@@ -125,8 +128,8 @@ export function letOthersJoin(dataDir: string): string | null {
  * Returns the addresses and paths of the current nodes. A node whose removal was interrupted may
  * still be a voter, so it is included until its data is deleted, which is the last step.
  */
-export function nodePlaces(dir: string, cluster: ClusterFile): readonly NodeLocation[] {
-  return placesEver(dir, cluster).filter(
+export function nodeLocations(dir: string, cluster: ClusterFile): readonly NodeLocation[] {
+  return allNodeLocations(dir, cluster).filter(
     ({ id, dataDir }) => !cluster.removed?.includes(id) || existsSync(dataDir),
   );
 }
@@ -135,7 +138,7 @@ export function nodePlaces(dir: string, cluster: ClusterFile): readonly NodeLoca
  * Returns the addresses and paths of all nodes that the cluster has ever had. Node i is `n<i>` at
  * port base-port + i - 1, with its data in DIR/n<i>.
  */
-export function placesEver(dir: string, cluster: ClusterFile): readonly NodeLocation[] {
+export function allNodeLocations(dir: string, cluster: ClusterFile): readonly NodeLocation[] {
   return Array.from({ length: cluster.nodes }, (_, at) => {
     const id = `n${at + 1}`;
     const port = cluster.basePort + at;
@@ -161,22 +164,22 @@ export function placesEver(dir: string, cluster: ClusterFile): readonly NodeLoca
  * --join addresses to find its peers.
  */
 export function nodeArguments(
-  place: NodeLocation,
-  places: readonly NodeLocation[],
+  location: NodeLocation,
+  locations: readonly NodeLocation[],
   cluster: ClusterFile,
 ): string[] {
-  const others = places.filter(({ id }) => id !== place.id);
+  const others = locations.filter(({ id }) => id !== location.id);
   const joins = cluster.hasGrown === true && others.length > 0;
-  const members = places.map(({ id, peer }) => `${id}=${formatHostPort(peer)}`);
+  const members = locations.map(({ id, peer }) => `${id}=${formatHostPort(peer)}`);
   const seeds = others.map(({ peer }) => formatHostPort(peer));
-  const own = cluster.tls === true ? tlsSettings(path.dirname(place.dataDir), place) : [];
+  const own = cluster.tls === true ? tlsSettings(path.dirname(location.dataDir), location) : [];
   return [
     'start',
-    ...['--id', place.id],
-    ...['--data-dir', place.dataDir],
-    ...['--client-listen', formatHostPort(place.client)],
-    ...['--peer-listen', formatHostPort(place.peer)],
-    ...['--http-listen', formatHostPort(place.http)],
+    ...['--id', location.id],
+    ...['--data-dir', location.dataDir],
+    ...['--client-listen', formatHostPort(location.client)],
+    ...['--peer-listen', formatHostPort(location.peer)],
+    ...['--http-listen', formatHostPort(location.http)],
     ...(joins ? ['--join', seeds.join(',')] : ['--initial-cluster', members.join(',')]),
     ...(cluster.config === null ? [] : ['--config', cluster.config]),
     ...[...own, ...cluster.set].flatMap((text) => ['--set', text]),

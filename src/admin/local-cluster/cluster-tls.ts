@@ -19,10 +19,10 @@ export function tlsFileIn(dir: string, name: string): string {
 }
 
 /** Creates or renews the certificates of the nodes and of a client. */
-export async function prepareCertificates(dir: string, places: readonly NodeName[]) {
+export async function prepareCertificates(dir: string, locations: readonly NodeName[]) {
   // Load this lazily, because most commands don't need it.
   const { updateCertificates } = await import('../certificates/certificate-files.js');
-  const subjects = places.map(({ id, client }) => {
+  const subjects = locations.map(({ id, client }) => {
     return { kind: 'node', name: id, hosts: [client.host] } as const;
   });
   const order = { subjects, days: 365, renewsAll: false, authority: 'keep' } as const;

@@ -24,12 +24,12 @@ import {
 import { CommandError } from '../command-error.js';
 import { clusterCommand, memberCommand, ownScript } from '../own-command.js';
 import {
+  allNodeLocations,
   type ClusterFile,
   clusterFileIn,
   clusterIn,
   type NodeLocation,
-  nodePlaces,
-  placesEver,
+  nodeLocations,
   readClusterFile,
   writeClusterFile,
 } from './cluster-file.js';
@@ -71,7 +71,7 @@ export interface ClusterOptions {
 
 export class LocalCluster {
   /** The cluster's nodes, including any that `cluster scale` hasn't finished removing. */
-  places: readonly NodeLocation[];
+  locations: readonly NodeLocation[];
   /** The description in `cluster.json`. */
   file: ClusterFile;
   readonly say: (line: string) => void;
@@ -86,7 +86,7 @@ export class LocalCluster {
     options: ClusterOptions,
   ) {
     this.file = file;
-    this.places = nodePlaces(dir, file);
+    this.locations = nodeLocations(dir, file);
     this.say = options.say;
     this.script = options.script ?? ownScript;
     this.stillMsMax = options.stillMsMax ?? stillMsMax;
@@ -98,8 +98,8 @@ export class LocalCluster {
   }
 
   /** Returns the nodes that were removed from the cluster or are being removed. */
-  get removedPlaces(): readonly NodeLocation[] {
-    return placesEver(this.dir, this.file).filter((place) => this.isRemoved(place));
+  get removedLocations(): readonly NodeLocation[] {
+    return allNodeLocations(this.dir, this.file).filter((location) => this.isRemoved(location));
   }
 
   /** Returns whether `cluster scale` has removed the node or is removing it. */
@@ -122,10 +122,10 @@ export class LocalCluster {
 
   private follow(file: ClusterFile): void {
     this.file = file;
-    const places = nodePlaces(this.dir, file);
+    const locations = nodeLocations(this.dir, file);
     const ids = (of: readonly NodeLocation[]) => of.map(({ id }) => id).join();
     // Commands compare these objects by identity, so only replace them if the node list changed.
-    if (ids(places) !== ids(this.places)) this.places = places;
+    if (ids(locations) !== ids(this.locations)) this.locations = locations;
   }
 
   /**
@@ -158,7 +158,10 @@ export class LocalCluster {
 
   /** The running nodes, for commands that talk to them. */
   get nodes(): NodeFinder {
-    const find = () => ({ addresses: this.awake().map(({ client }) => client), ...this.login });
+    const find = () => ({
+      addresses: this.requireAwake().map(({ client }) => client),
+      ...this.login,
+    });
     return { find, isGuess: false };
   }
 
@@ -167,16 +170,16 @@ export class LocalCluster {
   }
 
   /** Creates or renews the certificates, if the cluster uses TLS. Call it before nodes start. */
-  async prepare(): Promise<void> {
-    if (this.usesTls) await prepareCertificates(this.dir, this.places);
+  async prepareTls(): Promise<void> {
+    if (this.usesTls) await prepareCertificates(this.dir, this.locations);
   }
 
   status(): Promise<NodeStatus[]> {
-    const endpoints = this.places.map((place) => ({
-      id: place.id,
-      address: place.client,
-      http: place.http,
-      process: processState(place),
+    const endpoints = this.locations.map((location) => ({
+      id: location.id,
+      address: location.client,
+      http: location.http,
+      process: processState(location),
     }));
     return clusterStatus(endpoints, this.login);
   }
@@ -184,19 +187,19 @@ export class LocalCluster {
   /** Returns the nodes that were not removed from the cluster, as far as a running node knows. */
   async members(): Promise<readonly NodeLocation[]> {
     const nodes = await this.status();
-    return this.places.filter((_, at) => nodes[at]!.role !== 'removed');
+    return this.locations.filter((_, at) => nodes[at]!.role !== 'removed');
   }
 
   running(): readonly NodeLocation[] {
-    return this.places.filter((place) => pidOf(place) !== null);
+    return this.locations.filter((location) => pidOf(location) !== null);
   }
 
   /** Returns the node with this name, or the current leader. */
   async find(name: string): Promise<NodeLocation> {
     const id = name === 'leader' ? await this.leaderId() : name;
-    const place = this.places.find((candidate) => candidate.id === id);
-    if (place !== undefined) return place;
-    const known = this.places.map((candidate) => candidate.id).join(', ');
+    const location = this.locations.find((candidate) => candidate.id === id);
+    if (location !== undefined) return location;
+    const known = this.locations.map((candidate) => candidate.id).join(', ');
     throw new CommandError(`unknown node '${name}': use leader or one of ${known}`, 2);
   }
 
@@ -209,28 +212,28 @@ export class LocalCluster {
     throw new CommandError(`${why.replace(/\.$/, '')}: specify a node, or try again`);
   }
 
-  startNode(place: NodeLocation): ChildProcess {
-    const child = spawnNode(place, this.places, this.file, this.script);
-    this.say(`  ${place.id} started (pid ${child.pid}), data in ${place.dataDir}`);
+  startNode(location: NodeLocation): ChildProcess {
+    const child = spawnNode(location, this.locations, this.file, this.script);
+    this.say(`  ${location.id} started (pid ${child.pid}), data in ${location.dataDir}`);
     return child;
   }
 
   /** Sends SIGTERM, and SIGKILL if the node does not stop in time. Then deletes its PID file. */
-  async stopNode(place: NodeLocation): Promise<void> {
-    if (signalNode(place, 'SIGTERM')) {
+  async stopNode(location: NodeLocation): Promise<void> {
+    if (signalNode(location, 'SIGTERM')) {
       // A paused node receives the signal only after it is resumed.
-      signalNode(place, 'SIGCONT');
-      if (!(await waitForEnd(place, stopMsMax))) {
-        this.say(`  ${place.id} didn't stop in time, so it is being killed`);
-        await this.killNode(place);
-      } else this.say(`  ${place.id} stopped`);
+      signalNode(location, 'SIGCONT');
+      if (!(await waitForEnd(location, stopMsMax))) {
+        this.say(`  ${location.id} didn't stop in time, so it is being killed`);
+        await this.killNode(location);
+      } else this.say(`  ${location.id} stopped`);
     }
-    forgetNode(place);
+    forgetNode(location);
   }
 
-  async killNode(place: NodeLocation): Promise<void> {
-    signalNode(place, 'SIGKILL');
-    await waitForEnd(place, stopMsMax);
+  async killNode(location: NodeLocation): Promise<void> {
+    signalNode(location, 'SIGKILL');
+    await waitForEnd(location, stopMsMax);
   }
 
   /**
@@ -239,26 +242,26 @@ export class LocalCluster {
    */
   async stopAll(): Promise<void> {
     const leader = leaderOf(await this.status())?.node;
-    const first = this.places.filter(({ id }) => id === leader);
-    for (const place of [...first, ...this.places.filter(({ id }) => id !== leader)]) {
-      await this.stopNode(place);
+    const first = this.locations.filter(({ id }) => id === leader);
+    for (const location of [...first, ...this.locations.filter(({ id }) => id !== leader)]) {
+      await this.stopNode(location);
     }
   }
 
   async killAll(): Promise<void> {
-    await Promise.all(this.places.map((place) => this.killNode(place)));
+    await Promise.all(this.locations.map((location) => this.killNode(location)));
   }
 
   /** Deletes a node's data and PID file. If it was marked as removed, it is also forgotten. */
-  deleteData(place: NodeLocation): void {
-    rmSync(place.dataDir, { recursive: true, force: true });
-    forgetNode(place);
+  deleteData(location: NodeLocation): void {
+    rmSync(location.dataDir, { recursive: true, force: true });
+    forgetNode(location);
     this.follow(this.file);
   }
 
   /** Deletes all files of the cluster, and the directory if nothing else is in it. */
   wipe(): void {
-    for (const place of placesEver(this.dir, this.file)) this.deleteData(place);
+    for (const location of allNodeLocations(this.dir, this.file)) this.deleteData(location);
     this.discard();
   }
 
@@ -290,30 +293,30 @@ export class LocalCluster {
   }
 
   /** Waits until the node has caught up and, if it is new, has become a voter. */
-  async becomeCaughtUp(place: NodeLocation, { isNew = false } = {}): Promise<void> {
+  async becomeCaughtUp(location: NodeLocation, { isNew = false } = {}): Promise<void> {
     const caughtUp = (nodes: readonly NodeStatus[]) => {
       const leader = leaderOf(nodes);
-      const self = nodes.find(({ node }) => node === place.id);
+      const self = nodes.find(({ node }) => node === location.id);
       if (leader === null || self === undefined || !isCaughtUp(self, leader)) return false;
       return !isNew || isVoter(self);
     };
-    await this.until(caughtUp, `${place.id} has not caught up`, (nodes) => {
-      const role = nodes.find(({ node }) => node === place.id)?.role;
-      if (role === 'down' || (isNew && role === 'removed')) throw this.ended(place.id);
-      if (role === 'removed') throw this.removed(place);
+    await this.until(caughtUp, `${location.id} has not caught up`, (nodes) => {
+      const role = nodes.find(({ node }) => node === location.id)?.role;
+      if (role === 'down' || (isNew && role === 'removed')) throw this.ended(location.id);
+      if (role === 'removed') throw this.removedError(location);
     });
-    this.say(`  ${place.id} has caught up${isNew ? ' and is now a voter' : ''}`);
+    this.say(`  ${location.id} has caught up${isNew ? ' and is now a voter' : ''}`);
   }
 
   private ended(id: string): CommandError {
-    const place = this.places.find((candidate) => candidate.id === id)!;
-    const last = lastLogLine(place) || 'its log is empty';
-    return new CommandError(`${id} exited: ${last} (${place.logFile})`);
+    const location = this.locations.find((candidate) => candidate.id === id)!;
+    const last = lastLogLine(location) || 'its log is empty';
+    return new CommandError(`${id} exited: ${last} (${location.logFile})`);
   }
 
   /** Returns the nodes that can answer. Throws CommandError if there are none. */
-  awake(): readonly NodeLocation[] {
-    const awake = this.places.filter((place) => processState(place) === 'running');
+  requireAwake(): readonly NodeLocation[] {
+    const awake = this.locations.filter((location) => processState(location) === 'running');
     if (awake.length > 0) return awake;
     const [paused] = this.running();
     const hint =
@@ -324,8 +327,10 @@ export class LocalCluster {
   }
 
   /** Throws CommandError if some of these nodes are not running. */
-  refuseDown(places: readonly NodeLocation[]): void {
-    const down = places.filter((place) => processState(place) !== 'running').map(({ id }) => id);
+  refuseDown(locations: readonly NodeLocation[]): void {
+    const down = locations
+      .filter((location) => processState(location) !== 'running')
+      .map(({ id }) => id);
     if (down.length === 0) return;
     const command = clusterCommand(this.dir, 'restart', down[0]!);
     throw new CommandError(
@@ -334,7 +339,7 @@ export class LocalCluster {
   }
 
   /** Returns the error for a removed node, which only an operator can add again. */
-  removed({ id, peer }: NodeLocation): CommandError {
+  removedError({ id, peer }: NodeLocation): CommandError {
     const add = memberCommand(this.dir, 'add', `${id}=${formatHostPort(peer)}`);
     const start = clusterCommand(this.dir, 'restart', id);
     return new CommandError(
@@ -356,7 +361,7 @@ export class LocalCluster {
       const refusal = refusalIn(nodes);
       if (refusal !== null && stillMs > refusedMsMax) throw new CommandError(refusal);
       if (stillMs > this.stillMsMax) {
-        const logs = this.places.map(({ logFile }) => logFile).join(', ');
+        const logs = this.locations.map(({ logFile }) => logFile).join(', ');
         const seconds = this.stillMsMax / 1000;
         throw new CommandError(`${otherwise}, with no progress for ${seconds} s; see ${logs}`);
       }

@@ -10,15 +10,15 @@ import type { ClusterFile, NodeLocation } from './cluster-file.js';
  * `otherwise` is the alternative to stopping that program that the message suggests.
  */
 export async function refuseUsedPorts(
-  places: readonly NodeLocation[],
+  locations: readonly NodeLocation[],
   otherwise: string,
 ): Promise<void> {
-  for (const place of places) {
-    const ports = { client: place.client, peer: place.peer };
+  for (const location of locations) {
+    const ports = { client: location.client, peer: location.peer };
     for (const [kind, address] of Object.entries(ports)) {
       if (await isFree(address.host, address.port)) continue;
       throw new CommandError(
-        `${formatHostPort(address)} (${kind} port of ${place.id}) is in use: stop the ` +
+        `${formatHostPort(address)} (${kind} port of ${location.id}) is in use: stop the ` +
           `program that is using it, or ${otherwise}`,
       );
     }

@@ -62,9 +62,9 @@ export async function localShardAddresses(
   const addresses: string[] = [];
   for (const dir of options.connect === undefined ? (shardDirs(options.dir) ?? []) : []) {
     const cluster = LocalCluster.open(dir, { login: options, say });
-    const [place] = cluster.running();
-    if (place === undefined || (await shardNameAt(cluster.nodes)) === null) continue;
-    addresses.push(formatHostPort(place.client));
+    const [location] = cluster.running();
+    if (location === undefined || (await shardNameAt(cluster.nodes)) === null) continue;
+    addresses.push(formatHostPort(location.client));
   }
   return addresses;
 }

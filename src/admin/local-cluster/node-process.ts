@@ -34,9 +34,9 @@ interface PidFile {
   readonly startedAtUtc?: string;
 }
 
-function readPidFile(place: NodeLocation): PidFile | null {
+function readPidFile(location: NodeLocation): PidFile | null {
   try {
-    const parsed: unknown = JSON.parse(readFileSync(place.pidFile, 'utf8'));
+    const parsed: unknown = JSON.parse(readFileSync(location.pidFile, 'utf8'));
     const { pid, startedAt } = parsed as Partial<PidFile>;
     if (typeof pid !== 'number' || typeof startedAt !== 'string') return null;
     return parsed as PidFile;
@@ -45,22 +45,23 @@ function readPidFile(place: NodeLocation): PidFile | null {
   }
 }
 
-function writePidFile(place: NodeLocation, pid: number): void {
+function writePidFile(location: NodeLocation, pid: number): void {
   const startedAt = inspectProcess(pid)?.startedAt;
   if (startedAt === undefined) return;
   const file: PidFile = usesPs()
     ? { pid, startedAt: ps(pid, 'lstart='), startedAtUtc: startedAt }
     : { pid, startedAt };
-  writeFileSync(place.pidFile, JSON.stringify(file));
+  writeFileSync(location.pidFile, JSON.stringify(file));
 }
 
 /** Returns null if the node is not running. */
-function findProcess(place: NodeLocation): (ProcessInfo & { pid: number }) | null {
-  const file = readPidFile(place);
+function findProcess(location: NodeLocation): (ProcessInfo & { pid: number }) | null {
+  const file = readPidFile(location);
   const seen = file === null ? null : inspectProcess(file.pid);
   if (file === null || seen === null) return null;
   const expected = usesPs() ? file.startedAtUtc : file.startedAt;
-  const isNode = expected === undefined ? runsNode(file.pid, place) : seen.startedAt === expected;
+  const isNode =
+    expected === undefined ? runsNode(file.pid, location) : seen.startedAt === expected;
   return isNode ? { ...seen, pid: file.pid } : null;
 }
 
@@ -72,19 +73,19 @@ function runsNode(pid: number, { id, peer }: NodeLocation): boolean {
 }
 
 /** Returns the process id of the node, or null if it is not running. */
-export function pidOf(place: NodeLocation): number | null {
-  return findProcess(place)?.pid ?? null;
+export function pidOf(location: NodeLocation): number | null {
+  return findProcess(location)?.pid ?? null;
 }
 
-export function processState(place: NodeLocation): ProcessState {
-  const found = findProcess(place);
+export function processState(location: NodeLocation): ProcessState {
+  const found = findProcess(location);
   if (found === null) return 'down';
   return found.isPaused ? 'paused' : 'running';
 }
 
 /** Returns false if the process does not exist. On Windows, SIGTERM kills it immediately. */
-export function signalNode(place: NodeLocation, signal: NodeJS.Signals): boolean {
-  const pid = pidOf(place);
+export function signalNode(location: NodeLocation, signal: NodeJS.Signals): boolean {
+  const pid = pidOf(location);
   if (pid === null) return false;
   if (process.platform === 'win32') {
     if (signal === 'SIGSTOP')
@@ -99,21 +100,21 @@ export function signalNode(place: NodeLocation, signal: NodeJS.Signals): boolean
   }
 }
 
-export function forgetNode(place: NodeLocation): void {
-  rmSync(place.pidFile, { force: true });
+export function forgetNode(location: NodeLocation): void {
+  rmSync(location.pidFile, { force: true });
 }
 
 /** Returns false if the process is still running after `timeoutMs`. */
-export function waitForEnd(place: NodeLocation, timeoutMs: number): Promise<boolean> {
-  return waitWhile(() => pidOf(place) !== null, timeoutMs);
+export function waitForEnd(location: NodeLocation, timeoutMs: number): Promise<boolean> {
+  return waitWhile(() => pidOf(location) !== null, timeoutMs);
 }
 
 /**
  * Returns false if the process is still running, unpaused, after `timeoutMs`. A process that is
  * waiting for the disk doesn't stop immediately.
  */
-export function waitForPause(place: NodeLocation, timeoutMs: number): Promise<boolean> {
-  return waitWhile(() => processState(place) === 'running', timeoutMs);
+export function waitForPause(location: NodeLocation, timeoutMs: number): Promise<boolean> {
+  return waitWhile(() => processState(location) === 'running', timeoutMs);
 }
 
 async function waitWhile(holds: () => boolean, timeoutMs: number): Promise<boolean> {
@@ -137,25 +138,28 @@ function shardsAround({ dataDir }: NodeLocation): number {
  * output is appended to `node.log`.
  */
 export function spawnNode(
-  place: NodeLocation,
-  places: readonly NodeLocation[],
+  location: NodeLocation,
+  locations: readonly NodeLocation[],
   cluster: ClusterFile,
   script: string = ownScript,
 ): ChildProcess {
-  mkdirSync(path.dirname(place.logFile), { recursive: true, mode: 0o700 });
-  const log = openSync(place.logFile, 'a', 0o600);
-  const child = spawn(process.execPath, [script, ...nodeArguments(place, places, cluster)], {
+  mkdirSync(path.dirname(location.logFile), { recursive: true, mode: 0o700 });
+  const log = openSync(location.logFile, 'a', 0o600);
+  const child = spawn(process.execPath, [script, ...nodeArguments(location, locations, cluster)], {
     detached: true,
     windowsHide: true,
     stdio: ['ignore', log, log],
     // This tells the node how many nodes share the machine's memory.
-    env: { ...process.env, [localNodesVariable]: String(places.length * shardsAround(place)) },
+    env: {
+      ...process.env,
+      [localNodesVariable]: String(locations.length * shardsAround(location)),
+    },
   });
   closeSync(log);
   child.unref();
   child.on('error', () => {});
   try {
-    if (child.pid !== undefined) writePidFile(place, child.pid);
+    if (child.pid !== undefined) writePidFile(location, child.pid);
   } catch (error) {
     // Without its pid file, no command could find or stop the node.
     child.kill('SIGKILL');
@@ -168,12 +172,12 @@ export function spawnNode(
  * Returns the node's last log line, to explain why it exited. If the disk is full, it reports that
  * instead, because the line would be incomplete or missing.
  */
-export function lastLogLine(place: NodeLocation): string {
+export function lastLogLine(location: NodeLocation): string {
   try {
-    const { blocks, bavail } = statfsSync(place.dataDir);
+    const { blocks, bavail } = statfsSync(location.dataDir);
     // A file system without a limit reports no blocks at all.
     if (blocks > 0 && bavail === 0) return 'its disk is full: free some space';
-    const lines = readFileSync(place.logFile, 'utf8').trimEnd().split('\n');
+    const lines = readFileSync(location.logFile, 'utf8').trimEnd().split('\n');
     return lines[lines.length - 1] ?? '';
   } catch {
     return '';

@@ -30,7 +30,7 @@ export async function restoreShards(
 ): Promise<LocalCluster[]> {
   const { shards, takenAt } = await readManifest(directory);
   const names = shards.map(({ name }) => name);
-  checkPlace(options, names);
+  checkTarget(options, names);
   const hadCertificates = existsSync(path.join(options.dir, 'tls'));
   const clusters = (await prepareShards(options, say, names))!;
   // Data directories may exist without a cluster.json, and we must not overwrite or delete them.
@@ -46,7 +46,7 @@ export async function restoreShards(
       const backup = await readBackup(file, createReadStream(file), progress('read', cluster.say));
       checkEntry(entry, backup.head.index, backup.digest);
       replaceShardKey(backup, key);
-      const { id, dataDir, peer } = cluster.places[0]!;
+      const { id, dataDir, peer } = cluster.locations[0]!;
       const given = gatherSettings(cluster.file.set, cluster.file.config);
       const settings = new Settings(given.filter(({ name }) => isSettingName(name)));
       await restoreInto(
@@ -66,7 +66,7 @@ export async function restoreShards(
 }
 
 /** Throws CommandError unless the shards can be created without replacing anything. */
-function checkPlace({ dir, shards, shared }: ShardsOptions, names: readonly string[]) {
+function checkTarget({ dir, shards, shared }: ShardsOptions, names: readonly string[]) {
   if (readClusterFile(dir) !== null || readShardsFile(dir) !== null) {
     throw new CommandError(
       `${dir} contains a cluster: choose another --dir and --base-port, or delete it with ` +
@@ -84,7 +84,7 @@ function checkPlace({ dir, shards, shared }: ShardsOptions, names: readonly stri
 }
 
 async function refuseOldData(dir: string, clusters: readonly LocalCluster[]): Promise<void> {
-  for (const { dataDir } of clusters.flatMap(({ places }) => places)) {
+  for (const { dataDir } of clusters.flatMap(({ locations }) => locations)) {
     if (!(await hasDataToLose(dataDir))) continue;
     for (const cluster of clusters) cluster.discard();
     rmSync(shardsFileIn(dir));
@@ -97,12 +97,12 @@ async function refuseOldData(dir: string, clusters: readonly LocalCluster[]): Pr
 
 /** Runs the repair that lets restored shards serve. Call it once their nodes are running. */
 export async function resumeShards(clusters: readonly LocalCluster[], say: Say): Promise<void> {
-  const via = clusters.map(({ places }) => formatHostPort(places[0]!.client));
+  const via = clusters.map(({ locations }) => formatHostPort(locations[0]!.client));
   await repairShards(clusters[0]!.nodes, { lost: [], via }, (shards) => {
     if (shards.some(({ hasOldUsers }) => hasOldUsers)) say(oldUsersText);
   });
   for (const cluster of clusters) {
-    for (const place of cluster.places.slice(1))
-      await cluster.becomeCaughtUp(place, { isNew: true });
+    for (const location of cluster.locations.slice(1))
+      await cluster.becomeCaughtUp(location, { isNew: true });
   }
 }

@@ -10,7 +10,7 @@ import { askLeader } from '../client/leader-client.js';
 import { errorForPeople } from '../client/refusals.js';
 import { CommandError } from '../command-error.js';
 import { memberRows } from '../members/member-rows.js';
-import { type ClusterFile, type NodeLocation, nodesMax, placesEver } from './cluster-file.js';
+import { allNodeLocations, type ClusterFile, type NodeLocation, nodesMax } from './cluster-file.js';
 import type { LocalCluster } from './local-cluster.js';
 import { freeHttpPort, refuseUsedPorts } from './local-ports.js';
 import { processState, waitForEnd } from './node-process.js';
@@ -24,10 +24,10 @@ const withinMs = 30_000;
 const endMsMax = 10_000;
 
 export async function scaleCluster(cluster: LocalCluster, wanted: number): Promise<void> {
-  cluster.awake();
+  cluster.requireAwake();
   await finishRemovals(cluster);
   const members = await memberIds(cluster);
-  if (wanted < cluster.places.length) await shrink(cluster, members, wanted);
+  if (wanted < cluster.locations.length) await shrink(cluster, members, wanted);
   else await grow(cluster, members, wanted);
   if (wanted % 2 === 0) cluster.say(evenSizeWarning(wanted));
 }
@@ -48,7 +48,7 @@ async function memberIds(cluster: LocalCluster): Promise<readonly string[]> {
 
 /** Sends a TGCACHE MEMBER command to the leader. Throws CommandError if it is refused. */
 async function ask(cluster: LocalCluster, ...words: readonly string[]): Promise<unknown> {
-  const addresses = cluster.awake().map(({ client }) => client);
+  const addresses = cluster.requireAwake().map(({ client }) => client);
   const command = ['TGCACHE', 'MEMBER', ...words];
   const reply = await askLeader({ addresses, ...cluster.login, command, withinMs });
   if (!(reply instanceof Error)) return reply;
@@ -60,24 +60,24 @@ async function grow(
   members: readonly string[],
   wanted: number,
 ): Promise<void> {
-  cluster.refuseDown(cluster.places.filter(({ id }) => members.includes(id)));
+  cluster.refuseDown(cluster.locations.filter(({ id }) => members.includes(id)));
   // Finish adding any nodes that an interrupted run recorded in cluster.json, but that aren't
   // members yet.
-  for (const place of cluster.places.filter(({ id }) => !members.includes(id))) {
-    await cluster.prepare();
-    if (processState(place) !== 'running') cluster.startNode(place);
-    await cluster.becomeCaughtUp(place, { isNew: true });
+  for (const location of cluster.locations.filter(({ id }) => !members.includes(id))) {
+    await cluster.prepareTls();
+    if (processState(location) !== 'running') cluster.startNode(location);
+    await cluster.becomeCaughtUp(location, { isNew: true });
   }
-  while (cluster.places.length < wanted) {
-    const place = await addPlace(cluster);
-    await cluster.prepare();
-    cluster.startNode(place);
-    await cluster.becomeCaughtUp(place, { isNew: true });
+  while (cluster.locations.length < wanted) {
+    const location = await addNode(cluster);
+    await cluster.prepareTls();
+    cluster.startNode(location);
+    await cluster.becomeCaughtUp(location, { isNew: true });
   }
 }
 
 /** Adds a node with a fresh ID to cluster.json. */
-async function addPlace(cluster: LocalCluster): Promise<NodeLocation> {
+async function addNode(cluster: LocalCluster): Promise<NodeLocation> {
   const { file, dir } = cluster;
   const nodes = file.nodes + 1;
   const highest = file.basePort + nodes - 1 + peerPortOffset;
@@ -88,15 +88,15 @@ async function addPlace(cluster: LocalCluster): Promise<NodeLocation> {
     );
   }
   const next: ClusterFile = { ...file, nodes };
-  const place = placesEver(dir, next).at(-1)!;
-  await refuseUsedPorts([place], 'start a new cluster with another --dir and --base-port');
+  const location = allNodeLocations(dir, next).at(-1)!;
+  await refuseUsedPorts([location], 'start a new cluster with another --dir and --base-port');
   const httpPorts = Array.from(
     { length: nodes },
     (_, at) => file.httpPorts?.[at] ?? file.basePort + at + httpPortOffset,
   );
   httpPorts[nodes - 1] = await freeHttpPort(next, nodes - 1);
   cluster.update(() => ({ nodes, hasGrown: true, httpPorts }));
-  return cluster.places.at(-1)!;
+  return cluster.locations.at(-1)!;
 }
 
 /**
@@ -108,10 +108,10 @@ async function shrink(
   members: readonly string[],
   wanted: number,
 ): Promise<void> {
-  const rank = (place: NodeLocation) =>
-    (members.includes(place.id) ? 0 : 2) + (processState(place) === 'running' ? 0 : 1);
-  const order = [...cluster.places].reverse().sort((a, b) => rank(b) - rank(a));
-  for (const { id } of order.slice(0, cluster.places.length - wanted)) {
+  const rank = (location: NodeLocation) =>
+    (members.includes(location.id) ? 0 : 2) + (processState(location) === 'running' ? 0 : 1);
+  const order = [...cluster.locations].reverse().sort((a, b) => rank(b) - rank(a));
+  for (const { id } of order.slice(0, cluster.locations.length - wanted)) {
     cluster.update(({ removed = [] }) => ({ removed: [...removed, id] }));
     await finishRemovals(cluster);
   }
@@ -123,13 +123,13 @@ async function shrink(
  */
 async function finishRemovals(cluster: LocalCluster): Promise<void> {
   const members = await memberIds(cluster);
-  for (const place of cluster.removedPlaces) {
-    if (!existsSync(place.dataDir) && !members.includes(place.id)) continue;
-    await removeMember(cluster, place);
+  for (const location of cluster.removedLocations) {
+    if (!existsSync(location.dataDir) && !members.includes(location.id)) continue;
+    await removeMember(cluster, location);
     // A removed node exits by itself, once it has replied to its clients.
-    if (!(await waitForEnd(place, endMsMax))) await cluster.stopNode(place);
-    cluster.deleteData(place);
-    cluster.say(`  ${place.id} was removed, and its copy of the data was deleted`);
+    if (!(await waitForEnd(location, endMsMax))) await cluster.stopNode(location);
+    cluster.deleteData(location);
+    cluster.say(`  ${location.id} was removed, and its copy of the data was deleted`);
   }
 }
 

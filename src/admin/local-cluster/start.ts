@@ -7,7 +7,12 @@ import { gatherSettings } from '../../settings/sources.js';
 import type { LoginOptions } from '../client/login.js';
 import { CommandError } from '../command-error.js';
 import { clusterCommand } from '../own-command.js';
-import { type ClusterFile, nodePlaces, readClusterFile, writeClusterFile } from './cluster-file.js';
+import {
+  type ClusterFile,
+  nodeLocations,
+  readClusterFile,
+  writeClusterFile,
+} from './cluster-file.js';
 import { LocalCluster } from './local-cluster.js';
 import { freeHttpPorts, refuseUsedPorts } from './local-ports.js';
 
@@ -53,10 +58,10 @@ export async function prepareCluster(
     before === null
       ? `choose another --base-port (peer ports are ${peerPortOffset} higher)`
       : 'start another cluster with --dir and --base-port';
-  await refuseUsedPorts(cluster.places, otherwise);
-  await cluster.prepare();
+  await refuseUsedPorts(cluster.locations, otherwise);
+  await cluster.prepareTls();
   writeClusterFile(dir, file);
-  const count = cluster.places.length;
+  const count = cluster.locations.length;
   const nodes = count === 1 ? '1 node' : `${count} nodes`;
   cluster.say(`${before === null ? 'Starting' : 'Resuming'} a cluster of ${nodes} in ${dir}`);
   for (const note of httpNotes(wanted, httpPorts)) cluster.say(note);
@@ -80,7 +85,7 @@ function newCluster(options: StartOptions): ClusterFile {
  */
 function resumed(before: ClusterFile, options: StartOptions): ClusterFile {
   const { dir } = options;
-  const count = nodePlaces(dir, before).length;
+  const count = nodeLocations(dir, before).length;
   const { nodes = count, basePort = before.basePort } = options;
   if (nodes !== count || basePort !== before.basePort) {
     throw new CommandError(
@@ -99,7 +104,7 @@ function resumed(before: ClusterFile, options: StartOptions): ClusterFile {
 async function refuseWhenRunning(cluster: LocalCluster): Promise<void> {
   const running = cluster.running();
   if (running.length === 0) return;
-  const down = (await cluster.members()).find((place) => !running.includes(place));
+  const down = (await cluster.members()).find((location) => !running.includes(location));
   const names = running.map(({ id }) => id).join(', ');
   throw new CommandError(
     `the cluster in ${cluster.dir} is already running (${names}); ` +

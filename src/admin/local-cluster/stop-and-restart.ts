@@ -9,39 +9,41 @@ import { signalNode, waitForPause } from './node-process.js';
 
 const pauseMsMax = 5000;
 
-function mustSignal(place: NodeLocation, signal: NodeJS.Signals): void {
-  if (signalNode(place, signal)) return;
-  throw new CommandError(`${place.id} is not running`);
+function mustSignal(location: NodeLocation, signal: NodeJS.Signals): void {
+  if (signalNode(location, signal)) return;
+  throw new CommandError(`${location.id} is not running`);
 }
 
-export async function killNode(cluster: LocalCluster, place: NodeLocation): Promise<void> {
-  mustSignal(place, 'SIGKILL');
+export async function killNode(cluster: LocalCluster, location: NodeLocation): Promise<void> {
+  mustSignal(location, 'SIGKILL');
   // This repeats the signal, and waits for the process to exit.
-  await cluster.killNode(place);
-  const command = clusterCommand(cluster.dir, 'restart', place.id);
-  cluster.say(`${place.id} was killed; to bring it back: ${command}`);
+  await cluster.killNode(location);
+  const command = clusterCommand(cluster.dir, 'restart', location.id);
+  cluster.say(`${location.id} was killed; to bring it back: ${command}`);
 }
 
-export async function pauseNode(cluster: LocalCluster, place: NodeLocation): Promise<void> {
-  mustSignal(place, 'SIGSTOP');
-  if (!(await waitForPause(place, pauseMsMax))) {
-    throw new CommandError(`${place.id} did not stop within ${pauseMsMax / 1000} s after SIGSTOP`);
+export async function pauseNode(cluster: LocalCluster, location: NodeLocation): Promise<void> {
+  mustSignal(location, 'SIGSTOP');
+  if (!(await waitForPause(location, pauseMsMax))) {
+    throw new CommandError(
+      `${location.id} did not stop within ${pauseMsMax / 1000} s after SIGSTOP`,
+    );
   }
-  const command = clusterCommand(cluster.dir, 'resume', place.id);
-  cluster.say(`${place.id} is paused; to resume it: ${command}`);
+  const command = clusterCommand(cluster.dir, 'resume', location.id);
+  cluster.say(`${location.id} is paused; to resume it: ${command}`);
 }
 
-export function resumeNode(cluster: LocalCluster, place: NodeLocation): void {
-  mustSignal(place, 'SIGCONT');
-  cluster.say(`${place.id} was resumed`);
+export function resumeNode(cluster: LocalCluster, location: NodeLocation): void {
+  mustSignal(location, 'SIGCONT');
+  cluster.say(`${location.id} was resumed`);
 }
 
-export async function restartNode(cluster: LocalCluster, place: NodeLocation): Promise<void> {
-  if (!(await cluster.members()).includes(place)) throw cluster.removed(place);
-  await cluster.prepare();
-  await cluster.stopNode(place);
-  cluster.startNode(place);
-  await cluster.becomeCaughtUp(place);
+export async function restartNode(cluster: LocalCluster, location: NodeLocation): Promise<void> {
+  if (!(await cluster.members()).includes(location)) throw cluster.removedError(location);
+  await cluster.prepareTls();
+  await cluster.stopNode(location);
+  cluster.startNode(location);
+  await cluster.becomeCaughtUp(location);
 }
 
 export async function stopCluster(cluster: LocalCluster, wipe: boolean): Promise<void> {
@@ -56,9 +58,9 @@ export async function stopCluster(cluster: LocalCluster, wipe: boolean): Promise
 export async function restartAll(cluster: LocalCluster): Promise<void> {
   cluster.markState('running');
   const members = await cluster.members();
-  await cluster.prepare();
+  await cluster.prepareTls();
   await cluster.stopAll();
-  for (const place of members) cluster.startNode(place);
+  for (const location of members) cluster.startNode(location);
   await cluster.becomeReady();
 }
 
@@ -72,8 +74,8 @@ export async function restartRolling(cluster: LocalCluster): Promise<void> {
   const leader = leaderOf(await cluster.allReady())?.node;
   const followers = members.filter(({ id }) => id !== leader);
   const last = members.filter(({ id }) => id === leader);
-  for (const place of [...followers, ...last]) {
-    await restartNode(cluster, place);
+  for (const location of [...followers, ...last]) {
+    await restartNode(cluster, location);
     await cluster.allReady();
   }
 }

@@ -34,7 +34,7 @@ export async function startNodes(
   const watches = clusters.map((cluster) => {
     const watch = new Watch(cluster);
     // The watch keeps each child process, so that it can report its exit code.
-    for (const place of cluster.places) watch.owns(place, cluster.startNode(place));
+    for (const location of cluster.locations) watch.owns(location, cluster.startNode(location));
     return { cluster, watch };
   });
   try {

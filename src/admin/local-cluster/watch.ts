@@ -20,8 +20,8 @@ export class Watch {
   constructor(private readonly cluster: LocalCluster) {}
 
   /** Registers a process that this one started, so that its exit code is known. */
-  owns(place: NodeLocation, child: ChildProcess): void {
-    this.children.set(place.id, child);
+  owns(location: NodeLocation, child: ChildProcess): void {
+    this.children.set(location.id, child);
   }
 
   start(nodes: readonly NodeStatus[]): void {
@@ -31,15 +31,15 @@ export class Watch {
 
   /** Prints what has changed since the previous call. */
   look(nodes: readonly NodeStatus[]): void {
-    for (const [at, place] of this.cluster.places.entries()) {
+    for (const [at, location] of this.cluster.locations.entries()) {
       // The command that is removing the node reports on it, so we don't.
-      if (this.cluster.isRemoved(place)) continue;
+      if (this.cluster.isRemoved(location)) continue;
       const now = condition(nodes[at]!);
-      this.forgetEnded(place);
-      if (now === this.states.get(place.id)) continue;
-      if (now === 'down' && this.isEnding(place.id)) continue;
-      this.states.set(place.id, now);
-      this.cluster.say(this.describe(place, now));
+      this.forgetEnded(location);
+      if (now === this.states.get(location.id)) continue;
+      if (now === 'down' && this.isEnding(location.id)) continue;
+      this.states.set(location.id, now);
+      this.cluster.say(this.describe(location, now));
     }
     const leader = leaderText(nodes);
     if (leader === '' || leader === this.leader) return;
@@ -54,16 +54,16 @@ export class Watch {
     return file === null || file.state === 'stopped';
   }
 
-  private describe(place: NodeLocation, now: string): string {
-    const { id } = place;
+  private describe(location: NodeLocation, now: string): string {
+    const { id } = location;
     if (now === 'up') return `${id} is up`;
-    if (now === 'removed') return this.cluster.removed(place).message;
+    if (now === 'removed') return this.cluster.removedError(location).message;
     const command = (word: string) => clusterCommand(this.cluster.dir, word, id);
     if (now === 'replaced') {
       return `a spare has replaced ${id}; to make ${id} a spare: ${command('restart')}`;
     }
     if (now === 'paused') return `${id} is paused; to resume it: ${command('resume')}`;
-    const last = lastLogLine(place).slice(0, longestLine);
+    const last = lastLogLine(location).slice(0, longestLine);
     return [
       `${id} exited${this.howEnded(id)}; its last log line: ${last}`,
       `  to start it again: ${command('restart')}`,
@@ -80,8 +80,8 @@ export class Watch {
   }
 
   /** Forgets the old exit code once another command has restarted the node. */
-  private forgetEnded(place: NodeLocation): void {
-    if (!this.isEnding(place.id) && pidOf(place) !== null) this.children.delete(place.id);
+  private forgetEnded(location: NodeLocation): void {
+    if (!this.isEnding(location.id) && pidOf(location) !== null) this.children.delete(location.id);
   }
 
   private howEnded(id: string): string {

@@ -78,8 +78,8 @@ export function formatRow({
   keys,
   knownCommitted,
 }: LogRow): string {
-  const place = database === null ? '-' : `db${database}`;
+  const databaseText = database === null ? '-' : `db${database}`;
   const words = [command, ...keys.map((key) => key || '""')].join(' ');
   const doubt = knownCommitted ? '' : '  (not known to be committed)';
-  return `${index}  ${(time ?? '-').padEnd(24)}  ${place.padEnd(4)}  ${words}${doubt}`;
+  return `${index}  ${(time ?? '-').padEnd(24)}  ${databaseText.padEnd(4)}  ${words}${doubt}`;
 }

@@ -17,7 +17,7 @@ import {
   shardStatus,
 } from './shards.js';
 
-interface Place {
+interface Candidate {
   readonly nodes: NodeFinder;
   /** The address that the operator gave, which may include a login. Empty if we discovered it. */
   readonly servers: string;
@@ -27,7 +27,7 @@ interface Place {
  * A cluster that isn't a shard, and will replace the missing shard `id`. It may be empty, or still
  * hold old keys.
  */
-export interface Returning extends Place, NameReport {
+export interface Returning extends Candidate, NameReport {
   readonly id: string;
   /**
    * A running shard that knows the missing one. The repair asks it for the invitation (`TGCACHE
@@ -62,10 +62,10 @@ export async function findShards(
   const returning = new Map<string, Returning>();
   for (const outsider of outsiders.filter(({ name }) => !lost.includes(name))) {
     const match = silent.find(({ shard }) => shard.name === outsider.name);
-    if (match === undefined) throw noPlaceFor(outsider.name, running);
+    if (match === undefined) throw noShardToReplace(outsider.name, running);
     returning.set(match.shard.id, { ...outsider, id: match.shard.id, inviter: match.inviter });
   }
-  if (running.length === 0) throw noPlaceFor(outsiders[0]!.name, running);
+  if (running.length === 0) throw noShardToReplace(outsiders[0]!.name, running);
   for (const { shard, inviter } of silent) {
     const { id, name, error } = shard;
     const outsider = returning.has(id) ? null : await outsiderAt(nodes, shard);
@@ -83,11 +83,11 @@ export async function findShards(
 }
 
 /** Queries these clusters, and then recursively every shard that they can reach. */
-async function visit(places: Place[]) {
+async function visit(candidates: Candidate[]) {
   const statuses = new Map<string, ShardsReport>();
-  const outsiders: (Place & NameReport)[] = [];
+  const outsiders: (Candidate & NameReport)[] = [];
   const known = new Set<string>();
-  for (const { nodes, servers } of places) {
+  for (const { nodes, servers } of candidates) {
     const status = await shardStatus(nodes).catch((error: Error) => error);
     if (status instanceof Error) {
       if (!isNoShard(status) && !(servers !== '' && isLoginRefused(status))) throw status;
@@ -100,7 +100,7 @@ async function visit(places: Place[]) {
     known.add(status.self);
     for (const shard of status.shards.filter(({ id, report }) => report && !known.has(id))) {
       known.add(shard.id);
-      places.push({ nodes: nodesOfShards(nodes, shard), servers: '' });
+      candidates.push({ nodes: nodesOfShards(nodes, shard), servers: '' });
     }
   }
   return { statuses: [...statuses.values()], outsiders };
@@ -125,7 +125,7 @@ function noName(nodes: NodeFinder): CommandError {
   );
 }
 
-function noPlaceFor(name: string, running: readonly ShardRow[]): CommandError {
+function noShardToReplace(name: string, running: readonly ShardRow[]): CommandError {
   if (running.some((shard) => shard.name === name)) {
     return new CommandError(
       `shard ${name} is still running in another cluster: shut that cluster down permanently`,

@@ -70,7 +70,7 @@ export class ClusterMap {
 
   constructor(
     /** Returns the configured addresses, which may include nodes that the map doesn't have. */
-    private readonly given: () => readonly Address[],
+    private readonly configuredAddresses: () => readonly Address[],
     private readonly preference: Preference,
     /** Whether the client uses TLS, for which nodes may have a separate port. */
     private readonly usesTls = false,
@@ -144,7 +144,8 @@ export class ClusterMap {
     const nodes = new Map(this.nodes.map((node) => [nameOf(node.address), node]));
     // With shards, only use this shard's own nodes. A configured address may lead to another shard,
     // which couldn't recognize a resent write that this shard has already executed.
-    const others = this.shard === null ? [...this.given(), ...this.preference.preferred] : [];
+    const others =
+      this.shard === null ? [...this.configuredAddresses(), ...this.preference.preferred] : [];
     for (const address of others) {
       const name = nameOf(address);
       if (!nodes.has(name)) nodes.set(name, { ...unknown, address });

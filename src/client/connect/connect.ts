@@ -185,7 +185,7 @@ function clientFor(makers: Makers, options: ConnectOptions): AnyClient {
       const newSubscriptions = () => {
         // Subscriptions use the default pipeline's map of nodes. The router is told their route, so
         // that it can move them if that shard is removed.
-        const { map } = router.pipelines.home.route;
+        const { map } = router.pipelines.defaultPipeline.route;
         const subscriptions = new Subscriptions(
           { ...route, map, notify: () => {} },
           timeout || timerMsMax,

@@ -67,7 +67,7 @@ export class ClusterIdentity {
 
   constructor(
     /** Returns the addresses that the application has configured. */
-    private readonly given: () => readonly Address[],
+    private readonly configuredAddresses: () => readonly Address[],
     /** Asks the server at an address on a new connection, within a time limit. */
     private readonly ask: (address: Address) => Promise<NodeIdentity>,
   ) {}
@@ -77,7 +77,7 @@ export class ClusterIdentity {
    * replaced ours, the listeners are notified before this resolves.
    */
   async admit(address: Address, node: NodeIdentity): Promise<void> {
-    const isGiven = this.given().some((each) => nameOf(each) === nameOf(address));
+    const isGiven = this.configuredAddresses().some((each) => nameOf(each) === nameOf(address));
     const refusal = (why: string) => new TgcacheError('UNREACHABLE', `${nameOf(address)} ${why}`);
     if (!node.isTgcache && this.hasSeenTgcache && !isGiven) throw refusal('is not a tgcache node');
     this.hasSeenTgcache ||= node.isTgcache;
@@ -86,7 +86,7 @@ export class ClusterIdentity {
     const isFirst = () => this.clusters.size === 0;
     if (!this.isOurs(node) && !(isGiven && isFirst())) {
       if (node.shards === null) throw refusal('is not ready');
-      this.asking ??= this.askGiven().finally(() => {
+      this.asking ??= this.askConfigured().finally(() => {
         this.asking = null;
       });
       await this.asking;
@@ -133,11 +133,11 @@ export class ClusterIdentity {
   }
 
   /** Asks the given addresses, without waiting for a hung node's whole connection timeout. */
-  private async identifyGiven(): Promise<readonly NodeIdentity[]> {
+  private async identifyConfigured(): Promise<readonly NodeIdentity[]> {
     const nodes: (NodeIdentity | undefined)[] = [];
     await new Promise((resolve) => {
       const all: Promise<unknown> = Promise.allSettled(
-        this.given().map(async (address, at) => {
+        this.configuredAddresses().map(async (address, at) => {
           const node = await this.ask(address);
           nodes[at] = node;
           if (this.isOurs(node)) resolve(null);
@@ -149,8 +149,8 @@ export class ClusterIdentity {
   }
 
   /** Switches to another cluster if a configured address leads to it, and none leads to ours. */
-  private async askGiven(): Promise<void> {
-    const nodes = await this.identifyGiven();
+  private async askConfigured(): Promise<void> {
+    const nodes = await this.identifyConfigured();
     const ours = nodes.find((node) => this.isOurs(node));
     if (ours !== undefined) return this.learn(ours);
     const next = nodes.find(({ shards }) => Array.isArray(shards));

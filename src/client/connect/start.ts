@@ -20,7 +20,7 @@ const notExactlyOnce =
 
 /** Resolves when a node has answered. */
 export async function start(router: Router, exactlyOnce: boolean): Promise<CommandKinds> {
-  const pipeline = router.pipelines.home;
+  const pipeline = router.pipelines.defaultPipeline;
   const warning = warnLater(pipeline);
   try {
     await pipeline.start();
@@ -52,7 +52,7 @@ export function startInBackground(router: Router, exactlyOnce: boolean): Command
 }
 
 async function learnKinds(router: Router, kinds: CommandKinds): Promise<void> {
-  const pipeline = router.pipelines.home;
+  const pipeline = router.pipelines.defaultPipeline;
   const { route } = pipeline;
   pipeline.isStarting = true;
   const warning = warnLater(pipeline);

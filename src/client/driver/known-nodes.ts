@@ -12,7 +12,7 @@ export class KnownNodes {
   /**
    * The addresses that the application's client uses. They define which cluster is the right one.
    */
-  get given(): readonly Address[] {
+  get configuredAddresses(): readonly Address[] {
     const known = this.driver.addresses();
     return known.length > 0 ? known : [ownNode];
   }

@@ -11,15 +11,15 @@ import type { Keyspace } from '../keyspace.js';
 import { Script } from '../script.js';
 
 /**
- * Unless it is renewed, a place in line expires after the lock's TTL, clamped to these limits. All
- * of a crashed process's places expire within that time, so however many it had, they block other
+ * Unless it is renewed, a position in line expires after the lock's TTL, clamped to these limits. All
+ * of a crashed process's positions expire within that time, so however many it had, they block other
  * waiters for about as long as one crashed holder would.
  */
-const placeMs = { min: 1000, max: 15_000 };
-/** A place in line is renewed this many times within its TTL. */
-const renewalsPerPlace = 3;
+const positionTtlMs = { min: 1000, max: 15_000 };
+/** A position in line is renewed this many times within its TTL. */
+const renewalsPerTtl = 3;
 /**
- * A waiter must claim a lock that was handed to it within this time, and before its place would
+ * A waiter must claim a lock that was handed to it within this time, and before its position would
  * have expired. Otherwise the lock is free again.
  */
 const takeMs = 2000;
@@ -57,7 +57,7 @@ end
 `;
 
 /**
- * ARGV[2] is the lock's TTL in ms. ARGV[3] is the TTL of the caller's place in line if the lock is
+ * ARGV[2] is the lock's TTL in ms. ARGV[3] is the TTL of the caller's position in line if the lock is
  * taken, or 0 if the caller doesn't want to wait.
  */
 const takeScript = new Script(`${shared}
@@ -72,7 +72,7 @@ if ARGV[3] ~= '0' then
     local last = redis.call('ZRANGE', line, -1, -1, 'WITHSCORES')[2] or 0
     redis.call('ZADD', line, last + 1, own)
   end
-  redis.call('PEXPIRE', line, ${placeMs.max})
+  redis.call('PEXPIRE', line, ${positionTtlMs.max})
   redis.call('SET', waits .. own, '', 'PX', ARGV[3])
 end
 return 0`);
@@ -92,10 +92,10 @@ return 1`);
 export class LockLine {
   private readonly key: string;
   private readonly ttl: string;
-  private readonly placeMs: number;
-  /** When this caller last asked to join the line or to keep its place. */
+  private readonly positionTtlMs: number;
+  /** When this caller last asked to join the line or to keep its position. */
   private stayedAtMs = Number.NEGATIVE_INFINITY;
-  /** True if the cluster may have a place in line or the lock for this process. */
+  /** True if the cluster may have a position in line or the lock for this process. */
   private isKnown = false;
 
   constructor(
@@ -107,12 +107,12 @@ export class LockLine {
   ) {
     this.key = keyspace.fullKey(name);
     this.ttl = String(ttlMs);
-    this.placeMs = Math.min(Math.max(ttlMs, placeMs.min), placeMs.max);
+    this.positionTtlMs = Math.min(Math.max(ttlMs, positionTtlMs.min), positionTtlMs.max);
   }
 
-  /** The time in ms until this process must call `take` again to keep its place in line. */
+  /** The time in ms until this process must call `take` again to keep its position in line. */
   get dueInMs(): number {
-    return this.stayedAtMs + this.placeMs / renewalsPerPlace - elapsedMs();
+    return this.stayedAtMs + this.positionTtlMs / renewalsPerTtl - elapsedMs();
   }
 
   /**
@@ -123,7 +123,11 @@ export class LockLine {
     this.isKnown = true;
     if (waits) this.stayedAtMs = elapsedMs();
     const alone = ['SET', this.key, this.id, 'NX', 'PX', this.ttl];
-    const isTaken = await this.run(takeScript, [this.ttl, String(waits ? this.placeMs : 0)], alone);
+    const isTaken = await this.run(
+      takeScript,
+      [this.ttl, String(waits ? this.positionTtlMs : 0)],
+      alone,
+    );
     if (!isTaken && !waits) this.isKnown = false;
     return isTaken;
   }

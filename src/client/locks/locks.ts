@@ -114,19 +114,19 @@ export class Locks implements AsyncDisposable {
     const call = new AbortController();
     const taken = this.takeInTurn(name, line, waiter, monotonicMs() + waitMs, call.signal);
     const wanted = bounded(bounded(taken, { signal: call.signal }), { signal });
-    const given = this.whileWanted(name, wanted, waitMs);
-    const left = given
+    const attempt = this.whileWanted(name, wanted, waitMs);
+    const left = attempt
       .catch(async (reason: unknown) => {
         call.abort(reason);
         // A command that is in flight may still take the lock.
         const lock = await taken.catch(() => null);
         await (lock === null ? line.giveUp() : lock.release());
       })
-      // If the cluster does not answer, the lock or the place in line expires.
+      // If the cluster does not answer, the lock or the position in line expires.
       .catch(() => {})
       .finally(() => this.waiting.delete(call));
     this.waiting.set(call, left);
-    return given;
+    return attempt;
   }
 
   /**

@@ -550,7 +550,7 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     const { whenDisconnected } = this.settings;
     if (typeof whenDisconnected !== 'number') return null;
     if (!this.store.reachability.isLost && !this.store.agreement?.hasLapsed) return null;
-    const old = this.store.any(key);
+    const old = this.store.entryOfAnyAge(key);
     if (old === null || old.ageMs > whenDisconnected) return null;
     this.counts.stale++;
     return old.entry;

@@ -286,7 +286,7 @@ export class NearStore<T> implements FeedsUser {
   }
 
   /** Returns an entry of any age, with its age in ms. */
-  any(key: string): { readonly entry: Entry; readonly ageMs: number } | null {
+  entryOfAnyAge(key: string): { readonly entry: Entry; readonly ageMs: number } | null {
     const entry = this.entries.get(key);
     if (entry === undefined) return null;
     return { entry, ageMs: Math.max(elapsedMs() - this.asOfMs(entry), this.agreement?.lagMs ?? 0) };

@@ -11,7 +11,7 @@ import { nextTick } from '../timers.js';
 import type { ReplicaState } from './state.js';
 
 export interface CatchUpParts {
-  readonly state: Pick<ReplicaState<unknown>, 'whole' | 'generation' | 'id'>;
+  readonly state: Pick<ReplicaState<unknown>, 'untilWhole' | 'generation' | 'id'>;
   /** Applies feed entries to the replica. */
   readonly take: (received: readonly FeedEntry[]) => void;
   /** The feed's stream name for XREAD. */
@@ -40,7 +40,7 @@ export class CatchUp {
   private async requestChanges(): Promise<void> {
     const { state, stream, keyspace, take } = this.parts;
     for (let isProven = false; !isProven; ) {
-      await state.whole();
+      await state.untilWhole();
       const { generation, id } = state;
       const sentAtMs = elapsedMs();
       const reply = await keyspace.read(FeedReader.command(stream, id)).catch((error: unknown) => {
@@ -49,7 +49,7 @@ export class CatchUp {
       });
       // The node no longer has the changes after `id`. The replica's own feed gets the same error
       // and reloads all keys, so wait for that.
-      if (reply === null) await state.whole(generation + 1);
+      if (reply === null) await state.untilWhole(generation + 1);
       else if (state.generation === generation) {
         const received = parseFeedEntries(reply);
         take(received);

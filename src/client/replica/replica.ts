@@ -104,7 +104,7 @@ export class Replica<T>
       unreadable: (error) => this.errors.report(error),
       changed: (change) => notifySafely(() => this.emit('change', change)),
     });
-    this.ready = this.state.whole();
+    this.ready = this.state.untilWhole();
     // Avoids an unhandled rejection. Callers that do not await it get the error when they read.
     this.ready.catch(() => {});
     const nodes = new KnownNodes(driver);

@@ -100,7 +100,7 @@ export class ReplicaState<T> {
   }
 
   /** Resolves when the state of the given generation, or a later one, is complete. */
-  whole(generation = this.generation): Promise<void> {
+  untilWhole(generation = this.generation): Promise<void> {
     if (this.failure !== null) return Promise.reject(this.failure);
     if (this.isWhole && this.generation >= generation) return Promise.resolve();
     return new Promise((resolve, reject) => this.waiting.push({ generation, resolve, reject }));

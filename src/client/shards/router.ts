@@ -92,7 +92,7 @@ export class Router {
    */
   private async spreadLater(command: Command, run: Run): Promise<unknown> {
     const { directory } = this;
-    const { home } = this.pipelines;
+    const { defaultPipeline: home } = this.pipelines;
     this.lookups++;
     try {
       const reply = await run(command, null);
@@ -156,7 +156,7 @@ export class Router {
   /** Creates the lanes, which keep each slot's operations in order while the slot migrates. */
   private beginLanes(): SlotLanes {
     const lanes = new SlotLanes(this.pipelineFor);
-    const { home } = this.pipelines;
+    const { defaultPipeline: home } = this.pipelines;
     for (const operation of home.operations) {
       const key = firstKeyIn(operation.commands);
       if (key !== null) lanes.track(operation, slotOf(key), home);

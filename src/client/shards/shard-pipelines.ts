@@ -20,7 +20,7 @@ export class ShardPipelines {
   /** All pipelines. A removed shard's pipeline stays here until its operations have finished. */
   readonly all = new Set<CommandPipeline>();
   /** The default pipeline, which is the only one if the cluster has no shards. */
-  home: CommandPipeline;
+  defaultPipeline: CommandPipeline;
   /** The route for subscriptions. Published messages reach every shard, so any shard will do. */
   subscriber: Route | null = null;
   /** The pipelines by shard ID. A null ID stands for a cluster without shards. */
@@ -30,19 +30,22 @@ export class ShardPipelines {
   private isClosed = false;
 
   constructor(private readonly parts: ShardPipelinesParts) {
-    this.home = this.create();
+    this.defaultPipeline = this.create();
     this.directory.listeners.add(() => this.follow());
     parts.identity.listeners.add(this);
   }
 
   of(shard: string | undefined): CommandPipeline {
-    return this.byShard.get(shard ?? null) ?? this.home;
+    return this.byShard.get(shard ?? null) ?? this.defaultPipeline;
   }
 
   /** The pipeline for commands without keys. */
   get any(): CommandPipeline {
-    if (this.home.route.connection !== null) return this.home;
-    return [...this.byShard.values()].find(({ route }) => route.connection !== null) ?? this.home;
+    if (this.defaultPipeline.route.connection !== null) return this.defaultPipeline;
+    return (
+      [...this.byShard.values()].find(({ route }) => route.connection !== null) ??
+      this.defaultPipeline
+    );
   }
 
   /** Sets whether the connections keep the Node.js process alive. */
@@ -69,7 +72,7 @@ export class ShardPipelines {
    */
   replaced(shard: string | undefined): void {
     if (shard !== undefined || !this.directory.isSharded) return;
-    this.home.route.map.reset();
+    this.defaultPipeline.route.map.reset();
     this.directory.learn([]);
     this.directory.wasAnswered = false;
     void this.directory.refresh();
@@ -87,7 +90,7 @@ export class ShardPipelines {
 
   /** Creates and retires pipelines to match the latest list of shards. */
   private follow(): void {
-    const { byShard, directory, home } = this;
+    const { byShard, directory, defaultPipeline: home } = this;
     if (this.isClosed) return;
     this.parts.identity.addShards(directory.shards.map(({ id }) => id));
     if (byShard.size === 0) byShard.set(home.route.map.shard, home);
@@ -99,11 +102,12 @@ export class ShardPipelines {
       if (known === undefined) void pipeline.route.connect();
     }
     if (!directory.isSharded) home.route.map.shard = null;
-    else if (!directory.find(home.route.map.shard)) this.home = this.of(directory.ownerOf(0));
+    else if (!directory.find(home.route.map.shard))
+      this.defaultPipeline = this.of(directory.ownerOf(0));
     for (const [id, pipeline] of byShard) {
       if (directory.find(id) !== undefined) continue;
       byShard.delete(id);
-      if (pipeline !== this.home) void this.retire(pipeline);
+      if (pipeline !== this.defaultPipeline) void this.retire(pipeline);
     }
     this.moveSubscriber();
   }
@@ -119,7 +123,7 @@ export class ShardPipelines {
   }
 
   private moveSubscriber(): void {
-    const { subscriber, home } = this;
+    const { subscriber, defaultPipeline: home } = this;
     if (subscriber === null || subscriber.map === home.route.map) return;
     subscriber.map = home.route.map;
     subscriber.connection?.close(new Error('the shard was removed'));
@@ -129,7 +133,7 @@ export class ShardPipelines {
    * Lists the shards. It asks those with slots first, because a removed shard's list goes stale.
    */
   private async askForShards(): Promise<readonly KnownShard[] | null> {
-    const { directory, home } = this;
+    const { directory, defaultPipeline: home } = this;
     if (this.isClosed) return directory.shards;
     if (!directory.isSharded) {
       const shards = shardsIn(await home.ask(...listShards));
@@ -152,7 +156,7 @@ export class ShardPipelines {
     if (found !== null) return found;
     if (plain === null) throw new TgcacheError('UNREACHABLE', 'none of the shards is responding');
     // The last shard has become an ordinary cluster.
-    this.home = plain;
+    this.defaultPipeline = plain;
     return [];
   }
 

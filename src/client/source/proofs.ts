@@ -15,7 +15,7 @@ import {
   type PassOrigin,
   parseMessage,
   parseOrigin,
-  placesIn,
+  recordLocations,
   shardsOf,
 } from './records.js';
 
@@ -142,7 +142,7 @@ export class Proofs {
   }
 
   private get shards(): string[] {
-    return shardsOf(placesIn(this.keyspace));
+    return shardsOf(recordLocations(this.keyspace));
   }
 
   private takeMessage(message: Message, feed: ShardId): void {

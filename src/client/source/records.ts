@@ -20,7 +20,7 @@ import type { Origin } from './source.js';
 export const onlyShard = '';
 
 /** Where a record is stored. */
-export interface Place {
+export interface RecordLocation {
   readonly shard: string;
   readonly key: string;
   /**
@@ -140,27 +140,29 @@ export class Records {
 
   /** Asks for a pass. Returns true if this process now has the lease, and so has to make it. */
   async ask(id: string, wantsLease: boolean): Promise<boolean> {
-    return Number(await this.run(askScript, this.leasePlace, id, String(wantsLease))) === 1;
+    return Number(await this.run(askScript, this.leaseLocation, id, String(wantsLease))) === 1;
   }
 
   /** Renews the lease. Returns false if another process has taken it. */
   async hold(): Promise<boolean> {
-    return Number(await this.run(holdScript, this.leasePlace)) === 1;
+    return Number(await this.run(holdScript, this.leaseLocation)) === 1;
   }
 
   /** Releases the lease. `cause` is empty unless the relay has failed. */
   async leave(cause: string): Promise<void> {
-    await this.run(leaveScript, this.leasePlace, cause.slice(0, causeCharactersMax));
+    await this.run(leaveScript, this.leaseLocation, cause.slice(0, causeCharactersMax));
   }
 
   /** Begins a pass, which ends all earlier ones. Returns null if another process has the lease. */
-  async begin(places: readonly Place[], pass: string): Promise<Found[] | null> {
-    const first = await this.run(beginScript, places[0]!, pass, 'true');
+  async begin(locations: readonly RecordLocation[], pass: string): Promise<Found[] | null> {
+    const first = await this.run(beginScript, locations[0]!, pass, 'true');
     if (!Array.isArray(first)) return null;
-    const others = places.slice(1).map((place) => this.run(beginScript, place, pass, 'false'));
+    const others = locations
+      .slice(1)
+      .map((location) => this.run(beginScript, location, pass, 'false'));
     return [first, ...(await Promise.all(others))].map((reply, nth) => {
       const [receipts, shards] = (reply as Reply[]).map((list) => JSON.parse(String(list)));
-      return { shard: places[nth]!.shard, receipts, shards };
+      return { shard: locations[nth]!.shard, receipts, shards };
     });
   }
 
@@ -168,8 +170,8 @@ export class Records {
    * Records which database the proofs are about, and revokes the proofs about any other. Otherwise
    * that database's processes could keep reading and storing values until their proofs lapse.
    */
-  async adopt(places: readonly Place[], pass: string, database: string): Promise<void> {
-    await Promise.all(places.map((place) => this.run(adoptScript, place, pass, database)));
+  async adopt(locations: readonly RecordLocation[], pass: string, database: string): Promise<void> {
+    await Promise.all(locations.map((location) => this.run(adoptScript, location, pass, database)));
   }
 
   /**
@@ -177,30 +179,34 @@ export class Records {
    * pass and, unless that pass cleared the prefix, of the one before it.
    */
   async readReceipts(): Promise<string[]> {
-    const { key } = this.leasePlace;
+    const { key } = this.leaseLocation;
     const record = (await this.reads.read([key])).value(key);
     return JSON.parse(JSON.parse(String(record))?.receipts ?? '[]');
   }
 
   /** Writes the proof of a pass. Returns false if that is no longer the newest one. */
   async end(
-    places: readonly Place[],
+    locations: readonly RecordLocation[],
     pass: string,
     receipts: readonly string[],
     origin: PassOrigin | null,
   ): Promise<boolean> {
-    const args = [receipts, shardsOf(places)].map((list) => JSON.stringify(list));
+    const args = [receipts, shardsOf(locations)].map((list) => JSON.stringify(list));
     if (origin !== null)
       args.push([pass, origin.database, origin.watches, origin.hasCleared].join(' '));
-    const replies = places.map((place) => this.run(endScript, place, pass, ...args));
+    const replies = locations.map((location) => this.run(endScript, location, pass, ...args));
     return (await Promise.all(replies)).every((reply) => Number(reply) === 1);
   }
 
-  private get leasePlace(): Place {
-    return placesIn(this.keyspace)[0]!;
+  private get leaseLocation(): RecordLocation {
+    return recordLocations(this.keyspace)[0]!;
   }
 
-  private run(script: Script, { key, isSecond }: Place, ...args: string[]): Promise<Reply> {
+  private run(
+    script: Script,
+    { key, isSecond }: RecordLocation,
+    ...args: string[]
+  ): Promise<Reply> {
     const common = [this.relay, String(this.leaseMs), String(isSecond)];
     return script.run(this.keyspace, [key], [...common, ...args]);
   }
@@ -210,8 +216,8 @@ export function newId(): string {
   return randomBytes(6).toString('base64url');
 }
 
-/** Returns the places of all records: the first and the last slot of each shard. */
-export function placesIn({ directory, prefix }: Keyspace): Place[] {
+/** Returns the locations of all records: the first and the last slot of each shard. */
+export function recordLocations({ directory, prefix }: Keyspace): RecordLocation[] {
   if (!directory.isSharded || hashTagOf(Buffer.from(prefix)) !== null) {
     return [{ shard: onlyShard, key: sourceKeys, isSecond: false }];
   }
@@ -224,8 +230,8 @@ export function placesIn({ directory, prefix }: Keyspace): Place[] {
   );
 }
 
-export function shardsOf(places: readonly Place[]): string[] {
-  return [...new Set(places.map(({ shard }) => shard))];
+export function shardsOf(locations: readonly RecordLocation[]): string[] {
+  return [...new Set(locations.map(({ shard }) => shard))];
 }
 
 /** Returns true if no shard has been rolled back to before this receipt. New shards are exempt. */

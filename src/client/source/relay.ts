@@ -10,7 +10,7 @@ import type { Keyspace } from '../keyspace.js';
 import { pauseInBackground } from '../waiting.js';
 import type { Writes } from '../writes.js';
 import type { Proofs } from './proofs.js';
-import { type Found, haveReceipt, newId, placesIn, type Records } from './records.js';
+import { type Found, haveReceipt, newId, type Records, recordLocations } from './records.js';
 import type { Invalidation, Outbox, Progress } from './source.js';
 
 export interface RelayParts {
@@ -113,8 +113,8 @@ export class Relay {
     this.isAsked = false;
     this.directoryVersion = keyspace.directory.version;
     this.passedAtMs = this.leasedAtMs = elapsedMs();
-    const [pass, places] = [newId(), placesIn(keyspace)];
-    const found = await records.begin(places, pass);
+    const [pass, locations] = [newId(), recordLocations(keyspace)];
+    const found = await records.begin(locations, pass);
     if (found === null) return this.stop();
     if (!(await this.echo(() => proofs.hasBegun(pass)))) return;
     const batch = await this.outbox.read({ after, rowsMax, isForProof: true });
@@ -126,7 +126,7 @@ export class Relay {
     // fail before it stores the new one in the database.
     const receipts = continues ? [pass, reached.receipt] : [pass];
     const origin = outbox.origin ? { ...outbox.origin, hasCleared: !continues } : null;
-    if (!(await records.end(places, pass, receipts, origin))) return;
+    if (!(await records.end(locations, pass, receipts, origin))) return;
     if (!(await this.echo(() => proofs.hasEnded(pass)))) return;
     this.applied = { receipt: pass, cursor: reached.cursor };
     await this.settle(reached.receipt, this.applied);
@@ -159,7 +159,7 @@ export class Relay {
     const cluster = node === undefined ? '' : `cluster at ${nameOf(node)}, `;
     const holder = `${cluster}begun by process ${process.pid}`;
     const cursor = await this.outbox.claim({ receipt, ownReceipts, holder });
-    if (outbox.origin) await records.adopt(placesIn(keyspace), pass, outbox.origin.database);
+    if (outbox.origin) await records.adopt(recordLocations(keyspace), pass, outbox.origin.database);
     await this.apply([['clear', '']]);
     return { receipt, cursor };
   }

@@ -69,10 +69,10 @@ export class Comparison {
       for (const [database, reasons] of again) await this.compare(database, [...reasons.keys()]);
     }
     for (const [database, reasons] of this.differences) {
-      const place = database === 0 ? '' : ` in database ${database}`;
+      const inDatabase = database === 0 ? '' : ` in database ${database}`;
       for (const [name, reason] of reasons) {
         const key = shownKey(Buffer.from(name, 'latin1'));
-        verdict.lose(keyIn(database, name), `'${key}'${place} ${reason}`);
+        verdict.lose(keyIn(database, name), `'${key}'${inDatabase} ${reason}`);
       }
     }
   }

@@ -111,7 +111,7 @@ export class ClusterChanges implements KeysAndChanges {
   }
 
   /** Implements KeysAndChanges.copy(), by holding back the changes while it reads a snapshot. */
-  async copy(save: SaveCopy, place: () => void): Promise<void> {
+  async copy(save: SaveCopy, onAligned: () => void): Promise<void> {
     while (this.held !== null) await sleep(checkMs);
     const held: Held = { edits: [], bytes: 0, failure: null };
     const { target, verdict } = this.commands!;
@@ -131,7 +131,7 @@ export class ClusterChanges implements KeysAndChanges {
       while ((this.last?.index ?? -1) < index && held.failure === null) await sleep(checkMs);
       if (held.failure !== null) throw new Error(held.failure);
       this.write(held.edits.filter((edit) => edit.index <= index));
-      place();
+      onAligned();
       held.edits = held.edits.filter((edit) => edit.index > index);
       this.functions = null;
     } finally {

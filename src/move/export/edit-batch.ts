@@ -30,14 +30,19 @@ export function readBatch(reply: Reply): EditBatch {
   const [next, complete, ...items] = reply as readonly Reply[];
   const position = String(next);
   // The position ends with a log index. If `-NUMBER` follows, that entry was only partly read.
-  const [, index, place] = /:(\d+)(-\d+)?$/.exec(position)!;
+  const [, index, changeNumber] = /:(\d+)(-\d+)?$/.exec(position)!;
   const edits = (items as readonly (readonly Reply[])[]).map(([line, key, value]): Edit => {
     const [form, at, database, due] = String(line).split(' ');
     const numbers = { index: Number(at), database: Number(database) };
     return { form: form as Edit['form'], ...numbers, due: due!, key: key as Buffer, value: value! };
   });
   const isComplete = String(complete) === '1';
-  return { position, index: Number(index) - (place === undefined ? 0 : 1), isComplete, edits };
+  return {
+    position,
+    index: Number(index) - (changeNumber === undefined ? 0 : 1),
+    isComplete,
+    edits,
+  };
 }
 
 /**

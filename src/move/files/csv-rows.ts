@@ -35,7 +35,7 @@ export class CsvRows {
   private columns = Number.POSITIVE_INFINITY;
   private row = new RecordBytes(moveLimits.importHeaderBytesMax);
   /** The parser's state within a cell. A doubled quote closes the cell and then reopens it. */
-  private place: 'start' | 'plain' | 'quoted' | 'closed' = 'start';
+  private state: 'start' | 'plain' | 'quoted' | 'closed' = 'start';
   /** A lookup table of the bytes that can change the parser's state. */
   private readonly marks: Uint8Array;
   /** Matches any character other than white space, quotes and separators. */
@@ -69,7 +69,7 @@ export class CsvRows {
     let from = 0;
     for (let at = 0; at < piece.length; at++) {
       // The first byte of a cell decides whether it is in quotes.
-      if (this.place !== 'start') at = skipTo(this.marks, piece, at);
+      if (this.state !== 'start') at = skipTo(this.marks, piece, at);
       if (at === piece.length) break;
       const byte = piece[at]!;
       if (endsLine(byte, at > 0 ? piece[at - 1]! : this.before)) this.line++;
@@ -86,26 +86,26 @@ export class CsvRows {
   }
 
   *end(): Generator<Row> {
-    if (this.place !== 'quoted') return yield* this.endRow();
+    if (this.state !== 'quoted') return yield* this.endRow();
     const cells = 'a quote is not closed, so this line and all later lines were not imported';
     yield { line: this.startLine, cells };
   }
 
   private isRowEnd(byte: number): boolean {
-    if (this.place === 'quoted') {
-      if (byte === quote) this.place = 'closed';
+    if (this.state === 'quoted') {
+      if (byte === quote) this.state = 'closed';
       return false;
     }
     if (byte === lineFeed || byte === carriageReturn) return true;
-    const isSpace = byte === space && this.skipsSpaces && this.place === 'start';
-    if (byte === this.separator.charCodeAt(0) || isSpace) this.place = 'start';
-    else this.place = byte === quote && this.place !== 'plain' ? 'quoted' : 'plain';
+    const isSpace = byte === space && this.skipsSpaces && this.state === 'start';
+    if (byte === this.separator.charCodeAt(0) || isSpace) this.state = 'start';
+    else this.state = byte === quote && this.state !== 'plain' ? 'quoted' : 'plain';
     return false;
   }
 
   private *endRow(): Generator<Row> {
     const line = this.startLine;
-    this.place = 'start';
+    this.state = 'start';
     this.startLine = this.line;
     const cells = this.cells();
     this.hadLongRow ||= this.row.isTooLong;

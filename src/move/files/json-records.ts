@@ -27,7 +27,7 @@ const skipped = marked(9, 10, 13, 32, comma, arrayStart, arrayEnd, 0xef, 0xbb, 0
 const inString = marked(quote, backslash, lineFeed);
 
 /** The scanner's state. `other` means that it is skipping a line that doesn't start an object. */
-type Place = 'between' | 'object' | 'string' | 'base64' | 'other';
+type ScannerState = 'between' | 'object' | 'string' | 'base64' | 'other';
 
 const unclosed = 'it is not valid JSON: a quote or a brace is missing';
 const invalid = 'it is not valid JSON: check its quotes and commas';
@@ -50,7 +50,7 @@ function isExported(text: string, { key, type, ttlMs }: Fields): boolean {
 }
 
 export class JsonRecords implements RecordReader {
-  private place: Place = 'between';
+  private state: ScannerState = 'between';
   private readonly text = new RecordBytes();
   private piece: Buffer = Buffer.alloc(0);
   /** The first byte of `piece` that is not stored yet. */
@@ -86,16 +86,16 @@ export class JsonRecords implements RecordReader {
   }
 
   *end(): Generator<FileRecord> {
-    if (this.place === 'other') yield this.refuse(notAnObject);
-    else if (this.place !== 'between') yield this.refuse(unclosed);
+    if (this.state === 'other') yield this.refuse(notAnObject);
+    else if (this.state !== 'between') yield this.refuse(unclosed);
   }
 
   get isInObject(): boolean {
-    return this.place === 'object' || this.isString;
+    return this.state === 'object' || this.isString;
   }
 
   private get isString(): boolean {
-    return this.place === 'string' || this.place === 'base64';
+    return this.state === 'string' || this.state === 'base64';
   }
 
   /** Consumes one byte. Returns the record that it completes, if any. */
@@ -103,10 +103,10 @@ export class JsonRecords implements RecordReader {
     if (this.isString) return this.takeOfString(byte, at);
     if (endsLine(byte, at > 0 ? this.piece[at - 1]! : this.before)) {
       this.line++;
-      return this.place === 'other' ? this.refuse(notAnObject) : null;
+      return this.state === 'other' ? this.refuse(notAnObject) : null;
     }
-    if (this.place === 'object') return byte > 32 ? this.takeOfObject(byte, at) : null;
-    if (this.place === 'between' && skipped[byte] === 0) this.begin(byte, at);
+    if (this.state === 'object') return byte > 32 ? this.takeOfObject(byte, at) : null;
+    if (this.state === 'between' && skipped[byte] === 0) this.begin(byte, at);
     return null;
   }
 
@@ -120,7 +120,7 @@ export class JsonRecords implements RecordReader {
     else if (byte === backslash) this.isEscaped = true;
     else if (byte === quote) {
       this.store(at);
-      this.place = 'object';
+      this.state = 'object';
     }
     return null;
   }
@@ -147,7 +147,7 @@ export class JsonRecords implements RecordReader {
 
   /** Begins an object, or a line with something else. */
   private begin(byte: number, at: number): void {
-    this.place = byte === objectStart ? 'object' : 'other';
+    this.state = byte === objectStart ? 'object' : 'other';
     this.text.clear();
     this.from = at;
     this.startLine = this.line;
@@ -160,12 +160,12 @@ export class JsonRecords implements RecordReader {
   }
 
   private beginString(isValue: boolean, at: number): void {
-    this.place = 'string';
+    this.state = 'string';
     if (!isValue) return;
     this.store(at + 1);
     // The last 40 bytes are enough for the field's name and some white space around the colon.
     if (!/"base64"\s*:\s*"$/.test(this.text.view.subarray(-40).toString('latin1'))) return;
-    this.place = 'base64';
+    this.state = 'base64';
     this.hasBase64 = true;
     this.base64.clear();
   }
@@ -173,13 +173,13 @@ export class JsonRecords implements RecordReader {
   /** Buffers the pending bytes before `to`. A base64 value goes straight to its decoder instead. */
   private store(to: number): void {
     const { from, piece } = this;
-    if (this.place === 'base64') this.base64.add(piece, from, to);
+    if (this.state === 'base64') this.base64.add(piece, from, to);
     else if (this.isInObject) this.text.add(piece, from, to);
     this.from = to;
   }
 
   private endObject(): FileRecord {
-    this.place = 'between';
+    this.state = 'between';
     if (this.text.isTooLong) return this.refuse(this.text.tooLong);
     try {
       const text = textOf(this.text.view);
@@ -193,7 +193,7 @@ export class JsonRecords implements RecordReader {
   }
 
   private refuse(why: string): FileRecord {
-    this.place = 'between';
+    this.state = 'between';
     return { line: this.startLine, fields: why };
   }
 }

@@ -152,16 +152,16 @@ async function send(
     return await sender.end();
   } catch (error) {
     const isOfFile = error instanceof FileError;
-    const place = isOfFile ? `${file.name}: ` : '';
+    const filePrefix = isOfFile ? `${file.name}: ` : '';
     const { message } = error as Error;
     // If a node was lost, it may never answer for the keys that were sent last.
     const isSure = isOfFile && (await sender.end().then(Boolean, () => false));
     if (isSure && sender.settled === 0) {
-      throw new CommandError(`${place}${message}; no keys were imported`);
+      throw new CommandError(`${filePrefix}${message}; no keys were imported`);
     }
     const first = isOfFile ? 'fix the file and ' : '';
     throw new CommandError(
-      `${place}${message}; ${sender.settled} keys were imported before the error. To ` +
+      `${filePrefix}${message}; ${sender.settled} keys were imported before the error. To ` +
         `continue, ${first}run the same command again with --replace`,
     );
   }

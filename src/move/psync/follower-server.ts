@@ -173,15 +173,15 @@ export class FollowerServer {
     const { takeOver } = this.options;
     if (takeOver === undefined) throw new Error('this port does not take part in a FAILOVER');
     // The old master retries if it lost the connection before our reply. The log is already set up.
-    const place = `${id} ${offset}`;
-    if (place === this.takenOverAt) return;
+    const position = `${id} ${offset}`;
+    if (position === this.takenOverAt) return;
     await takeOver(id, offset, async () => {
       await this.begin();
       // The changes up to here came from the old server, which must not run them again.
       await this.options.source.caughtUp();
       this.restart(offset, follower);
     });
-    this.takenOverAt = place;
+    this.takenOverAt = position;
   }
 
   /** Sends all followers a command that belongs to no database, and so needs no SELECT. */
@@ -231,10 +231,10 @@ export class FollowerServer {
     const lines = followers.map(({ address, state, behindBytes, silentMs }, at) => {
       const [, host, port] = /^(.*):(\d+)$/.exec(address)!;
       const name = state === 'following' ? 'online' : 'send_bulk';
-      const place = `ip=${host},port=${port},state=${name}`;
+      const addressAndState = `ip=${host},port=${port},state=${name}`;
       const offset = log.end - behindBytes;
       const lag = Math.floor(silentMs / 1000);
-      return `slave${at}:${place},offset=${offset},lag=${lag}`;
+      return `slave${at}:${addressAndState},offset=${offset},lag=${lag}`;
     });
     return [
       '# Replication',

@@ -62,7 +62,7 @@ export class FullCopy {
   }
 
   /** Writes the file. */
-  private async write(source: Pick<KeysAndChanges, 'copy'>, place: () => void): Promise<void> {
+  private async write(source: Pick<KeysAndChanges, 'copy'>, onAligned: () => void): Promise<void> {
     const file = await openUnnamed(tmpdir());
     this.file = file;
     try {
@@ -77,7 +77,7 @@ export class FullCopy {
           }
           length += piece.length;
         }
-      }, place);
+      }, onAligned);
       if (!this.isUsed) throw new Error('no follower is waiting for the keys anymore');
       this.length = length;
     } catch (error) {

@@ -42,7 +42,7 @@ export interface KeysAndChanges {
    * over. It then calls `onAligned` at the moment when the sink has received exactly the changes
    * that the snapshot contains.
    */
-  copy(save: SaveCopy, place: () => void): Promise<void>;
+  copy(save: SaveCopy, onAligned: () => void): Promise<void>;
   /**
    * Resolves once every change acknowledged before the call has been written to the sink. Returns a
    * description of any data that couldn't be sent, or null.

@@ -191,8 +191,8 @@ export class RdbReader {
     const isCut = this.isEnded && this.left < headBytesMax;
     const text = isCut ? 'the file is truncated' : why;
     const record = this.isInValue ? 'in the value of' : 'after';
-    const place = this.lastKey === null ? '' : `, ${record} '${shownKey(this.lastKey)}'`;
-    return new RdbError(`${text} (at byte ${this.position}${place})`);
+    const nearKey = this.lastKey === null ? '' : `, ${record} '${shownKey(this.lastKey)}'`;
+    return new RdbError(`${text} (at byte ${this.position}${nearKey})`);
   }
 
   /** Parses the whole file. All codes from `Code.library` (245) up are opcodes, not value types. */

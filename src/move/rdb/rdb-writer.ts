@@ -124,18 +124,18 @@ function* keyParts(
     if (keyspace.sizeOf(database) === 0) continue;
     yield* [Uint8Array.of(Code.database), dumpedLength(database)];
     // Here a slot is the number of a key's record in the keyspace, not a hash slot.
-    for (let slot = 0; slot < keyspace.recordLimit; slot++) {
-      if (!keyspace.isLiveIn(slot, database)) continue;
-      const start = keyspace.keyStart(slot);
-      const key = keyspace.keyBuffer(slot).slice(start, start + keyspace.keyLength(slot));
-      const dumped = dumpOfSlot(machine, slot);
+    for (let record = 0; record < keyspace.recordLimit; record++) {
+      if (!keyspace.isLiveIn(record, database)) continue;
+      const start = keyspace.keyStart(record);
+      const key = keyspace.keyBuffer(record).slice(start, start + keyspace.keyLength(record));
+      const dumped = dumpOfSlot(machine, record);
       const { payload, lost } = readableBy(target, dumped);
       if (lost.length > 0) onReduced(database, key, lost);
       if (payload === null) {
         onLeftOut(database, key, leftOutLine(database, key, dumped));
         continue;
       }
-      const dueMs = keyspace.dueMs(slot);
+      const dueMs = keyspace.dueMs(record);
       if (dueMs !== 0) {
         yield* [Uint8Array.of(Code.dueMs), dumpedTime(dueMs + keyspace.wallAheadMs)];
       }
@@ -148,9 +148,9 @@ function* keyParts(
   }
 }
 
-function dumpOfSlot({ keyspace }: StateMachine, slot: number): Uint8Array {
+function dumpOfSlot({ keyspace }: StateMachine, record: number): Uint8Array {
   const reply = new ReplyBuffer();
-  typeOfValue(keyspace, slot).dump(keyspace, slot, reply);
+  typeOfValue(keyspace, record).dump(keyspace, record, reply);
   const bulk = reply.take()!;
   return bulk.subarray(bulk.indexOf('\r\n') + 2, -2);
 }

@@ -90,8 +90,8 @@ export function waitingNote(config: NodeConfig, missing: readonly NodeId[]): Not
   const { initialCluster, join } = config;
   if (missing.length > 0) {
     const others = initialCluster.filter((member) => missing.includes(member.id));
-    const places = others.map((member) => `${member.id} at ${member.peerAddress}`).join(', ');
-    return { level: 'info', text: `waiting for the other initial members: ${places}` };
+    const addresses = others.map((member) => `${member.id} at ${member.peerAddress}`).join(', ');
+    return { level: 'info', text: `waiting for the other initial members: ${addresses}` };
   }
   if (join.length > 0) {
     return { level: 'info', text: `waiting to join through ${join.join(', ')}` };

@@ -253,10 +253,10 @@ export class MemberChanges implements Membership {
       isPlan(planned) &&
       planned.wanted.voters.length !== this.core!.configuration.voters.length
     ) {
-      const stored = await this.probe(this.core!, planned.wanted);
+      const storingMembers = await this.probe(this.core!, planned.wanted);
       planned = this.planNow(plan);
-      if (isPlan(planned) && !keepsQuorum(planned.wanted, stored)) {
-        const late = planned.wanted.voters.filter((id) => !stored.has(id)).join(', ');
+      if (isPlan(planned) && !keepsQuorum(planned.wanted, storingMembers)) {
+        const late = planned.wanted.voters.filter((id) => !storingMembers.has(id)).join(', ');
         return failed(
           `TRYAGAIN too few of the resulting voters are keeping up with the log (behind: ${late})`,
         );
@@ -281,13 +281,13 @@ export class MemberChanges implements Membership {
   private async probe(core: RaftCore, wanted: Configuration): Promise<ReadonlySet<string>> {
     this.options.pulse();
     const index = core.lastLogIndex;
-    const stored = () => {
+    const membersWithEntry = () => {
       const all = [{ id: core.id, matchIndex: core.stableIndex }, ...core.status().peers];
       return new Set(all.filter(({ matchIndex }) => matchIndex >= index).map(({ id }) => id));
     };
-    const isOver = () => core.role !== 'leader' || keepsQuorum(wanted, stored());
+    const isOver = () => core.role !== 'leader' || keepsQuorum(wanted, membersWithEntry());
     await until(this.options.clock, probeMs, isOver);
-    return stored();
+    return membersWithEntry();
   }
 
   private async propose(driver: RaftDriver, { wanted, note }: Plan): Promise<MemberOutcome> {

@@ -149,18 +149,18 @@ export class MemberReconciler {
   private ownMove(configuration: Configuration): Configuration | null {
     const member = memberOf(configuration, this.options.self);
     if (member === undefined) return null;
-    const said = this.options.ownAddress(member.peerAddress);
-    return said === null ? null : this.followed(configuration, member, said);
+    const advertised = this.options.ownAddress(member.peerAddress);
+    return advertised === null ? null : this.followed(configuration, member, advertised);
   }
 
-  /** Returns a configuration with the member at its advertised address, `said`, if it has moved. */
+  /** Returns a configuration with the member at its advertised address, if it has moved. */
   private followed(
     configuration: Configuration,
     member: Member,
-    said: string,
+    advertised: string,
   ): Configuration | null {
-    if (!this.options.moved.hasMoved(member, said)) return null;
-    return readdressed(configuration, member.id, said);
+    if (!this.options.moved.hasMoved(member, advertised)) return null;
+    return readdressed(configuration, member.id, advertised);
   }
 
   /**

@@ -29,14 +29,14 @@ const askAgainMs = 10_000;
  */
 const outageMsMax = 600_000;
 
-/** One probe of a member's configured address (`before`) and its advertised address (`said`). */
+/** One probe of a member's configured address (`before`) and its advertised address. */
 interface Question {
   readonly before: string;
-  readonly said: string;
+  readonly advertised: string;
   readonly askedAtMs: number;
   /** The old address is kept until this time, even if it is silent. */
   keptUntilMs: number;
-  /** True if the probe found that the member has moved to `said`. */
+  /** True if the probe found that the member has moved to its advertised address. */
   moved: boolean;
 }
 
@@ -48,23 +48,23 @@ export class MovedMembers {
   /**
    * Returns true once the member is known to be at the address that it reports. Call it regularly.
    */
-  hasMoved(member: Member, said: string): boolean {
+  hasMoved(member: Member, advertised: string): boolean {
     const { id, peerAddress: before } = member;
-    const [old, other] = [hostOf(before), hostOf(said)];
-    if (said === before || isAnyHost(other)) return false;
+    const [old, other] = [hostOf(before), hostOf(advertised)];
+    if (advertised === before || isAnyHost(other)) return false;
     if (isLoopback(other) && !isLoopback(old)) return false;
     const now = this.options.clock.monotonicMs();
     const asked = this.questions.get(id);
-    const same = asked !== undefined && asked.before === before && asked.said === said;
+    const same = asked !== undefined && asked.before === before && asked.advertised === advertised;
     if (same && now - asked.askedAtMs < askAgainMs) return asked.moved;
     // Other machines can't use a loopback address, even if the member still answers there.
     const isUseless = isLoopback(old) && !isLoopback(other);
     // True if an IP address would replace a host name, which is meant to be permanent.
     const lasts = isIP(old) === 0 && !isLoopback(old) && isIP(other) !== 0;
     const keptUntilMs = same ? asked.keptUntilMs : now + (lasts ? outageMsMax : 0);
-    const question: Question = { before, said, askedAtMs: now, keptUntilMs, moved: false };
+    const question: Question = { before, advertised, askedAtMs: now, keptUntilMs, moved: false };
     this.questions.set(id, question);
-    void Promise.all([this.answers(member, before), this.answers(member, said)]).then(
+    void Promise.all([this.answers(member, before), this.answers(member, advertised)]).then(
       ([there, here]) => {
         if (there && !isUseless) question.keptUntilMs = now + outageMsMax;
         question.moved = here && now >= question.keptUntilMs;

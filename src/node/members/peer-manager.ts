@@ -51,7 +51,7 @@ export class PeerManager {
    * Addresses that the operator gave at this start. Members may have moved while this node was
    * down, possibly all of them, and then the addresses in the log reach no node.
    */
-  private readonly given: Map<NodeId, string>;
+  private readonly configuredAddresses: Map<NodeId, string>;
   /**
    * The newest configuration that a peer has reported, if it was newer than this node's. It has the
    * members' current addresses, including the leader's. Without it, a member that can only reach
@@ -63,7 +63,9 @@ export class PeerManager {
 
   constructor(private readonly options: PeerManagerOptions) {
     const { config, identity, introduce, clock, logger } = options;
-    this.given = new Map(config.initialCluster.map((each) => [each.id, each.peerAddress]));
+    this.configuredAddresses = new Map(
+      config.initialCluster.map((each) => [each.id, each.peerAddress]),
+    );
     const peerAddress = formatHostPort(config.peerAdvertise);
     const self = { id: config.id, peerAddress, incarnation: identity().incarnation };
     const found = (hosts: readonly Peer[]) => {
@@ -97,7 +99,7 @@ export class PeerManager {
     const { introduce, clock, core, onPeers } = this.options;
     try {
       const { nodeId } = await introduce(seed);
-      this.given.set(nodeId, seed);
+      this.configuredAddresses.set(nodeId, seed);
       if (!this.stopped) onPeers(this.peers());
     } catch {
       const cancelled = this.stopped || core()?.leader != null;
@@ -151,7 +153,8 @@ export class PeerManager {
     const isWaiting = this.configuration === null && !this.joiner.active;
     const others = configuration?.members ?? [];
     const isOutside = others.length > 0 && !others.some(({ id }) => id === config.id);
-    if (!isWaiting || !isOutside || !this.given.has(nodeId) || this.hasAdvised) return;
+    if (!isWaiting || !isOutside || !this.configuredAddresses.has(nodeId) || this.hasAdvised)
+      return;
     this.hasAdvised = true;
     logger.warn(
       `this node is not a member of ${nodeId}'s cluster: to add it, run ` +
@@ -194,7 +197,10 @@ export class PeerManager {
       add(newest.members.filter(({ id }) => !known.has(id)));
     }
     return [...known].map(([id, peerAddress]) => {
-      const others = [newest && memberOf(newest, id)?.peerAddress, this.given.get(id)];
+      const others = [
+        newest && memberOf(newest, id)?.peerAddress,
+        this.configuredAddresses.get(id),
+      ];
       return { id, peerAddress, otherAddresses: others.filter((each) => each != null) };
     });
   }

@@ -75,7 +75,7 @@ export class SubscriberExchange {
   /** Handles a peer's message. @throws TgError PROTOCOL if it is damaged. */
   received(from: NodeId, reader: ByteReader): void {
     const { listeners } = this;
-    const { says, all } = decodeSubscribers(reader);
+    const { messageType: says, all } = decodeSubscribers(reader);
     if (says === what.ask) return this.sendAll(from);
     if (says === what.all) listeners.begin(from);
     for (const { table, count, name } of all) {

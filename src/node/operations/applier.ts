@@ -199,7 +199,7 @@ export class Applier implements EntryApplier {
     logWatch.applied(entry, cameMs, isReplay);
     if (entry.kind !== 'command') return;
     if (!this.hasFreshStamp(entry)) logClock.replayed(nowMs, cameMs);
-    else if (consensus.isLeader) logClock.led(nowMs, cameMs);
+    else if (consensus.isLeader) logClock.catchUpTo(nowMs, cameMs);
     else if (entry.index > this.observedThrough) logClock.observed(nowMs, cameMs);
   }
 

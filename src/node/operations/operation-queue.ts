@@ -409,16 +409,16 @@ export class OperationQueue {
    * Records the log position of the batch. Null means that the log refused it, and each of its
    * writes is answered with `refusal` in order.
    */
-  batchLogged(place: LogPosition | null, refusal: Uint8Array): void {
+  batchLogged(position: LogPosition | null, refusal: Uint8Array): void {
     assert(!this.forming.isForwarded, 'a batch for the leader was logged here');
     // The number of a refused batch is reused, or operations would wait for a batch that is never
     // applied.
-    const batch = this.endForming(place !== null);
-    if (place === null) return this.putBack(batch, refusal);
-    batch.index = place.index;
-    batch.term = place.term;
+    const batch = this.endForming(position !== null);
+    if (position === null) return this.putBack(batch, refusal);
+    batch.index = position.index;
+    batch.term = position.term;
     this.segments.push(batch);
-    for (const commands of batch.received) commands.logged(place.index);
+    for (const commands of batch.received) commands.logged(position.index);
   }
 
   private endForming(usesNumber: boolean): BatchSegment {
@@ -444,7 +444,7 @@ export class OperationQueue {
    * Records the entry in which the leader logged a sent batch. `first` commands precede it there.
    */
   batchFound(sent: Batch, { index, term }: LogPosition, first: number): void {
-    const batch = unplaced(sent);
+    const batch = withoutEntry(sent);
     batch.index = index;
     batch.term = term;
     batch.first = first;
@@ -452,7 +452,7 @@ export class OperationQueue {
 
   /** Records that this node has become the leader, and has logged a batch that was to be sent. */
   batchLoggedHere(sent: Batch, { index, term }: LogPosition): void {
-    const batch = unplaced(sent);
+    const batch = withoutEntry(sent);
     batch.index = index;
     batch.term = term;
     batch.isForwarded = false;
@@ -462,7 +462,7 @@ export class OperationQueue {
 
   /** Replaces a write of a sent batch, which will not be logged, by its reply. */
   refuseWrite(sent: Batch, at: number, reply: Uint8Array): void {
-    const batch = unplaced(sent);
+    const batch = withoutEntry(sent);
     assert(batch.marks[at] === commandMark, 'only a write can be refused');
     batch.marks[at] = batch.ops.pushReply(batch.origins[at]!, reply, noBatch);
     batch.commands--;
@@ -475,7 +475,7 @@ export class OperationQueue {
    * `failure` as soon as the batches before it are settled.
    */
   batchFailed(sent: Batch, failure: BatchFailure): void {
-    unplaced(sent).failure = failure;
+    withoutEntry(sent).failure = failure;
     this.settleFailed();
     this.runConfirmed();
   }
@@ -764,13 +764,13 @@ export class OperationQueue {
       onWait(origin);
     };
     const uncertain = lastLogged(segments);
-    let place = 0;
+    let position = 0;
     const requeue = (ops: DeferredOps, at: number, needsRound: boolean) => {
       const origin = ops.originAt(at);
       const spec = ops.specAt(at);
       this.takeWaiting(ops, at);
       if (spec === null) return answer(origin, this.args.view(0), needsRound);
-      const maySeeWrite = place < (uncertain.get(origin) ?? 0) || ops.failures?.has(origin);
+      const maySeeWrite = position < (uncertain.get(origin) ?? 0) || ops.failures?.has(origin);
       if (maySeeWrite === true) return answer(origin, replies.read);
       origin.pending--;
       waiting.add(origin);
@@ -778,7 +778,7 @@ export class OperationQueue {
       onWait(origin);
     };
     for (const segment of segments) {
-      place++;
+      position++;
       if (segment.kind === 'reads') {
         const { needsRound } = segment;
         segment.ops.run(Number.MAX_SAFE_INTEGER, (ops, at) => requeue(ops, at, needsRound));
@@ -786,7 +786,7 @@ export class OperationQueue {
       }
       const { marks, ops, origins, index, term, received } = segment;
       if (index === 0) for (const commands of received) commands.refused();
-      for (let at = 0; at < origins.length; at++, place++) {
+      for (let at = 0; at < origins.length; at++, position++) {
         const mark = marks[at]!;
         if (mark < commandMark) continue;
         if (mark !== commandMark) {
@@ -856,7 +856,7 @@ export class OperationQueue {
 }
 
 /** Returns the segment behind a batch from batchSent(), and asserts that it has no entry yet. */
-function unplaced(sent: Batch): BatchSegment {
+function withoutEntry(sent: Batch): BatchSegment {
   const batch = sent as BatchSegment;
   assert(batch.isSent && batch.index === 0, 'the batch was not sent, or is in the log already');
   return batch;
@@ -881,13 +881,13 @@ function isLogged({ index, isSent }: BatchSegment): boolean {
  */
 function lastLogged(segments: readonly (ReadSegment | BatchSegment)[]): Map<Origin, number> {
   const last = new Map<Origin, number>();
-  let place = 0;
+  let position = 0;
   for (const segment of segments) {
-    place++;
+    position++;
     if (segment.kind === 'reads') continue;
     const { marks, origins } = segment;
-    for (let at = 0; at < origins.length; at++, place++) {
-      if (marks[at] === commandMark && isLogged(segment)) last.set(origins[at]!, place);
+    for (let at = 0; at < origins.length; at++, position++) {
+      if (marks[at] === commandMark && isLogged(segment)) last.set(origins[at]!, position);
     }
   }
   return last;

@@ -174,7 +174,7 @@ export class Proposer {
     if (!this.queue.hasUnlogged) return;
     const data = this.queue.finishBatch(stamp, randomU32(), entryMemory);
     const proposal = consensus.propose(data, stamp, batchRoomBytes);
-    if (proposal.ok) entryMemory.place(data, proposal.index);
+    if (proposal.ok) entryMemory.handToLog(data, proposal.index);
     else entryMemory.giveBack(data);
     this.queue.batchLogged(proposal.ok ? proposal : null, lostReplies.unlogged);
   }

@@ -19,7 +19,7 @@ export interface SpaceAdmissionOptions {
   readonly space: Pick<SpaceWatch, 'ofMajority' | 'unreportedBytes'>;
 }
 
-/** An entry is written to the journal, and then copied to its final place. */
+/** An entry is written to the journal, and then copied to its final location. */
 const copiesPerEntry = 2;
 
 /** Memory is only checked while a script runs, but by then it has been logged. */

@@ -176,9 +176,9 @@ function isCurrent(core: RaftCore): boolean {
 }
 
 export function votesOf(voters: readonly NodeId[], election: ElectionStatus | null): Vote[] {
-  const given = new Map(election?.votes.map(({ node, granted }) => [node, granted]));
+  const votes = new Map(election?.votes.map(({ node, granted }) => [node, granted]));
   return voters.map((node) => {
-    const granted = given.get(node);
+    const granted = votes.get(node);
     return { node, answer: granted === undefined ? 'none' : granted ? 'for' : 'against' };
   });
 }

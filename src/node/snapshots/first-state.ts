@@ -21,7 +21,7 @@ export function newLogStartIndex(last: LogIndex, nowMs: number): LogIndex {
 
 /**
  * Pauses the links from other clusters, and returns their names. The restored cluster may only be a
- * test copy. Its links would otherwise connect to the production clusters in the original's place,
+ * test copy. Its links would otherwise connect to the production clusters instead of the original,
  * and could change which cluster is a key's home there.
  */
 export function pauseLinks(machine: StateMachine): readonly string[] {

@@ -22,7 +22,7 @@ export interface SnapshotSchedulerOptions {
   /** Returns the size of the log at which a snapshot is due. */
   readonly due: () => number;
   /** Returns the number of members that write their snapshots before this node. */
-  readonly place: () => number;
+  readonly membersAhead: () => number;
   /** Returns the approximate size of a snapshot. */
   readonly stateBytes: () => number;
   /** Returns true if a new snapshot would be far smaller than the last one. */
@@ -83,8 +83,8 @@ export class SnapshotScheduler {
   }
 
   private wait(): void {
-    const { clock, place, stateBytes } = this.options;
-    const delayMs = Math.ceil((place() * stateBytes()) / limits.snapshotTurnBytesPerMs);
+    const { clock, membersAhead, stateBytes } = this.options;
+    const delayMs = Math.ceil((membersAhead() * stateBytes()) / limits.snapshotTurnBytesPerMs);
     if (delayMs === 0) return this.take();
     this.stopWaiting = clock.after(delayMs, () => this.take());
   }

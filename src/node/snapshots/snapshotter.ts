@@ -162,7 +162,7 @@ export class Snapshotter {
       logBytes: () =>
         options.isLoading() ? 0 : Math.max(this.weightedLogBytes, this.slowLogBytes),
       due: () => this.due,
-      place: () => this.place(),
+      membersAhead: () => this.membersAhead(),
       stateBytes,
       hasShrunk: () => this.hasShrunk,
       begin: (isOverdue) => void (this.isReserved || this.start(isOverdue)),
@@ -342,7 +342,7 @@ export class Snapshotter {
   }
 
   /** Returns the number of members that take their turn to write a snapshot before this node. */
-  private place(): number {
+  private membersAhead(): number {
     const { core } = this.options.driver;
     return core.configuration.members.filter(({ id }) => id < core.id).length;
   }

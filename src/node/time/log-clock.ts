@@ -64,7 +64,8 @@ export class LogClock {
    */
   replayed(stampMs: number, cameMs = this.clock.elapsedMs()): void {
     if (!this.live) this.value = Math.max(this.value, stampMs);
-    else if (stampMs + (this.clock.elapsedMs() - cameMs) > this.now()) this.led(stampMs, cameMs);
+    else if (stampMs + (this.clock.elapsedMs() - cameMs) > this.now())
+      this.catchUpTo(stampMs, cameMs);
   }
 
   /**
@@ -86,7 +87,7 @@ export class LogClock {
    * this because its predecessor's clock may have been ahead, and the log's time would otherwise
    * stand still until this clock had caught up.
    */
-  led(stampMs: number, cameMs = this.clock.elapsedMs()): void {
+  catchUpTo(stampMs: number, cameMs = this.clock.elapsedMs()): void {
     const nowMs = this.clock.elapsedMs();
     const bound = this.lowerBoundAfter(stampMs, cameMs, nowMs);
     this.advanceTo(nowMs);

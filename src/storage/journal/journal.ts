@@ -272,7 +272,7 @@ export class Journal {
 
   /** Returns whether these entries fit without overwriting a record that is still needed. */
   hasRoom(entries: readonly Entry[]): boolean {
-    return this.placeFor(journalRecordBytes(entries)) !== null;
+    return this.offsetFor(journalRecordBytes(entries)) !== null;
   }
 
   /**
@@ -282,7 +282,7 @@ export class Journal {
   append(entries: readonly Entry[]): Promise<void> {
     if (this.failed !== null) return Promise.reject(this.failed);
     const bytes = journalRecordBytes(entries);
-    const at = this.placeFor(bytes);
+    const at = this.offsetFor(bytes);
     const generation = this.generations[this.generations.length - 1];
     assert(at !== null && generation !== undefined, 'the journal has no room');
     const { salt } = generation;
@@ -374,7 +374,7 @@ export class Journal {
 
   /**
    * Whether a new record leaves the kept ones intact. This only looks at the records themselves, so
-   * that it doesn't share a mistake with placeFor() or `head`.
+   * that it doesn't share a mistake with offsetFor() or `head`.
    */
   private isClear(record: JournalRecord): boolean {
     const oldest = this.kept[0];
@@ -397,7 +397,7 @@ export class Journal {
    * Returns the position for a record, or null if there is no space. Records follow each other. A
    * record that does not fit at the end is written at the beginning.
    */
-  private placeFor(bytes: number): number | null {
+  private offsetFor(bytes: number): number | null {
     const { head } = this;
     const end = this.size.length;
     const fits = head + bytes <= end;
@@ -480,7 +480,7 @@ export class Journal {
 
   private entriesOf(record: Kept, run: Buffer, runAt: number): Entry[] {
     const entries = recordEntries(run, record.at - runAt, record.salt);
-    // If the disk has lost a write, an intact record from an earlier lap may be in its place.
+    // If the disk has lost a write, an intact record from an earlier lap may be there instead.
     if (entries?.[0]?.index !== record.firstIndex) {
       throw this.unreadable(`entry ${record.firstIndex} is damaged`);
     }

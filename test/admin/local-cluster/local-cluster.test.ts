@@ -12,7 +12,7 @@ import {
   clusterFileIn,
   clusterIn,
   nodeArguments,
-  nodePlaces,
+  nodeLocations,
   readClusterFile,
   writeClusterFile,
 } from '../../../src/admin/local-cluster/cluster-file.js';
@@ -66,7 +66,7 @@ describe('the cluster file', () => {
   });
 
   it('places node i at base port + i - 1, in DIR/n<i>', () => {
-    const places = nodePlaces(dir, file);
+    const places = nodeLocations(dir, file);
     expect(places[1]).toMatchObject({ id: 'n2', dataDir: path.join(dir, 'n2') });
     expect([places[2]!.client.port, places[2]!.peer.port, places[2]!.http.port]).toEqual([
       7003, 17003, 8003,
@@ -79,7 +79,7 @@ describe('the cluster file', () => {
   });
 
   it('lets no node form a second cluster once the first one has grown', () => {
-    const places = nodePlaces(dir, file);
+    const places = nodeLocations(dir, file);
     const grown = { ...file, hasGrown: true };
     const words = nodeArguments(places[0]!, places, grown).join(' ');
     expect(words).toContain('--join 127.0.0.1:17002,127.0.0.1:17003');
@@ -94,7 +94,7 @@ describe('the cluster file', () => {
     expect(nextSteps({ id: 'n3', dataDir }, 'node.yaml')).toContain('start --config node.yaml');
     writeClusterFile(dir, file);
     expect(nextSteps({ id: 'n3', dataDir })).toContain(clusterCommand(dir, 'scale', '3'));
-    const { places, file: next } = LocalCluster.open(dir, { say: () => {} });
+    const { locations: places, file: next } = LocalCluster.open(dir, { say: () => {} });
     expect(nodeArguments(places[0]!, places, next)).toContain('--join');
   });
 
@@ -107,7 +107,7 @@ describe('the cluster file', () => {
     first.update(() => ({ nodes: 4, hasGrown: true }));
     second.markState('stopped');
     expect(readClusterFile(dir)).toEqual({ ...file, nodes: 4, hasGrown: true, state: 'stopped' });
-    expect(second.places).toHaveLength(4);
+    expect(second.locations).toHaveLength(4);
     first.wipe();
     second.markState('stopped');
     expect(readClusterFile(dir)).toBeNull();
@@ -153,7 +153,7 @@ describe('cluster scale', () => {
   });
 
   it('removes a member whose directory is gone', async () => {
-    cluster.startNode(cluster.places[0]!);
+    cluster.startNode(cluster.locations[0]!);
     await scaleCluster(cluster, 1);
     expect(removed).toEqual(['n2']);
   });
@@ -161,20 +161,20 @@ describe('cluster scale', () => {
   it('leaves a node to other commands until its data is deleted', async () => {
     mkdirSync(path.join(dir, 'n2'));
     cluster.reload();
-    expect(cluster.places.map(({ id }) => id)).toEqual(['n1', 'n2']);
-    cluster.startNode(cluster.places[0]!);
-    cluster.startNode(cluster.places[1]!);
+    expect(cluster.locations.map(({ id }) => id)).toEqual(['n1', 'n2']);
+    cluster.startNode(cluster.locations[0]!);
+    cluster.startNode(cluster.locations[1]!);
     expect(cluster.running()).toHaveLength(2);
-    signalNode(cluster.places[1]!, 'SIGKILL');
+    signalNode(cluster.locations[1]!, 'SIGKILL');
     await scaleCluster(cluster, 1);
     expect(removed).toEqual(['n2']);
-    expect(cluster.places.map(({ id }) => id)).toEqual(['n1']);
+    expect(cluster.locations.map(({ id }) => id)).toEqual(['n1']);
   });
 
   it('says so if all nodes end before a member is removed', async () => {
-    vi.spyOn(cluster, 'awake')
-      .mockReturnValueOnce(cluster.places)
-      .mockReturnValueOnce(cluster.places);
+    vi.spyOn(cluster, 'requireAwake')
+      .mockReturnValueOnce(cluster.locations)
+      .mockReturnValueOnce(cluster.locations);
     await expect(scaleCluster(cluster, 1)).rejects.toThrow(/^no node of the cluster in .* is runn/);
     expect(readClusterFile(dir)?.removed).toEqual(['n2']);
   });
@@ -184,7 +184,7 @@ describe('node processes', () => {
   it('are found, paused, resumed and killed by their pid file', async () => {
     const script = path.join(dir, 'idle.mjs');
     writeFileSync(script, 'setInterval(() => {}, 1000); console.log("here");');
-    const [place] = nodePlaces(dir, file);
+    const [place] = nodeLocations(dir, file);
     spawnNode(place!, [place!], file, script);
     try {
       expect(processState(place!)).toBe('running');
@@ -203,7 +203,7 @@ describe('node processes', () => {
   it('another process with the old id is not mistaken for the node', async () => {
     const other = spawn(process.execPath, ['-e', 'setInterval(() => {}, 1000)']);
     try {
-      const [place] = nodePlaces(dir, file);
+      const [place] = nodeLocations(dir, file);
       writeFileSync(place!.pidFile, JSON.stringify({ pid: other.pid, startedAt: '1' }));
       expect(pidOf(place!)).toBeNull();
       expect(signalNode(place!, 'SIGKILL')).toBe(false);

@@ -32,7 +32,7 @@ class FakeSource implements KeysAndChanges {
     this.sink = sink;
   }
 
-  async copy(save: SaveCopy, place: () => void): Promise<void> {
+  async copy(save: SaveCopy, onAligned: () => void): Promise<void> {
     this.copies++;
     await this.beforeKeys();
     const text = `keys ${this.copies}`;
@@ -42,7 +42,7 @@ class FakeSource implements KeysAndChanges {
         yield Buffer.from(text.slice(2));
       })(),
     );
-    place();
+    onAligned();
     this.afterKeys();
   }
 

@@ -12,7 +12,7 @@ const alive = new Set<string>();
 function peerManager(options: Record<string, string>, core: RaftCore | null = null) {
   const given = Object.entries({ id: 'n1', 'data-dir': 'd', ...options });
   const seen: string[][] = [];
-  const places: (readonly PeerPlace[])[] = [];
+  const peerLists: (readonly PeerPlace[])[] = [];
   const warnings: string[] = [];
   const made = new PeerManager({
     memory: () => ({ limitBytes: 2 ** 30, isSet: false, ioProcesses: 0 }),
@@ -33,10 +33,10 @@ function peerManager(options: Record<string, string>, core: RaftCore | null = nu
     logger: { info: () => {}, warn: (text: unknown) => warnings.push(String(text)) },
     onPeers: (peers) => {
       seen.push(peers.map(({ id }) => id));
-      places.push(peers);
+      peerLists.push(peers);
     },
   });
-  return { made, seen, places, warnings };
+  return { made, seen, places: peerLists, warnings };
 }
 
 function coreOf(configuration: Parameters<typeof configurationOf>[0], commit = 1): RaftCore {
@@ -109,7 +109,7 @@ describe('PeerManager', () => {
 
   it('looks for members also where a peer that knows a newer configuration says', () => {
     const core = coreOf(['n1', 'n2', 'n3']);
-    const { made, places } = peerManager({}, core);
+    const { made, places: peerLists } = peerManager({}, core);
     made.started(core);
     const members = three.members.map((each) =>
       each.id === 'n2' ? { ...each, peerAddress: 'moved:2' } : each,
@@ -120,7 +120,7 @@ describe('PeerManager', () => {
       configuration: { ...three, members },
       configurationIndex: 7,
     };
-    const others = () => places.at(-1)!.find(({ id }) => id === 'n2')!.otherAddresses;
+    const others = () => peerLists.at(-1)!.find(({ id }) => id === 'n2')!.otherAddresses;
     made.peerUp({ ...hello, clusterId: 'another' });
     expect(others()).toEqual([]);
     made.peerUp(hello);

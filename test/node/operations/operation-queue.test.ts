@@ -21,7 +21,7 @@ const lost = {
   read: Buffer.from('read lost'),
 };
 
-interface Place {
+interface Position {
   readonly index: number;
   readonly term: number;
 }
@@ -60,11 +60,11 @@ class World {
     return run !== null;
   }
 
-  propose(): Place {
-    const place = { index: this.nextIndex++, term: 3 };
+  propose(): Position {
+    const position = { index: this.nextIndex++, term: 3 };
     this.queue.finishBatch(0, 0);
-    this.queue.batchLogged(place, refusal);
-    return place;
+    this.queue.batchLogged(position, refusal);
+    return position;
   }
 
   /** The log refuses the batch. */
@@ -73,11 +73,11 @@ class World {
     this.queue.batchLogged(null, refusal);
   }
 
-  commit(place: Place): void {
-    const batch = this.queue.takeBatch(place.index, place.term);
+  commit(position: Position): void {
+    const batch = this.queue.takeBatch(position.index, position.term);
     expect(batch).not.toBeNull();
     let at = 0;
-    this.queue.walk(batch!, () => this.events.push(`apply ${place.index}.${at++}`));
+    this.queue.walk(batch!, () => this.events.push(`apply ${position.index}.${at++}`));
   }
 }
 
@@ -145,22 +145,22 @@ describe('OperationQueue', () => {
 
   describe('gathers commands', () => {
     /** Proposes one batch after another while the queue wants to. */
-    function fill(world: World, batchesMax: number): Place[] {
-      const places: Place[] = [];
-      while (places.length < batchesMax) {
+    function fill(world: World, batchesMax: number): Position[] {
+      const positions: Position[] = [];
+      while (positions.length < batchesMax) {
         world.queue.pushWrite(new TestOrigin('a'), write, argsOf('set', 'k', 'v'));
         if (!world.queue.wantsToEndBatch) break;
-        places.push(world.propose());
+        positions.push(world.propose());
       }
-      return places;
+      return positions;
     }
 
     it('while enough batches are on their way to the disks', () => {
       const world = new World();
       expect(world.queue.wantsToEndBatch).toBe(false);
-      const places = fill(world, 100);
-      expect(places).toHaveLength(nodeLimits.batchesInFlightMax);
-      world.queue.committedThrough(places[0]!.index);
+      const positions = fill(world, 100);
+      expect(positions).toHaveLength(nodeLimits.batchesInFlightMax);
+      world.queue.committedThrough(positions[0]!.index);
       expect(world.queue.wantsToEndBatch).toBe(true);
     });
 
@@ -171,7 +171,7 @@ describe('OperationQueue', () => {
         for (let at = 0; at < commands; at++) push();
         return world.propose();
       };
-      const places = [proposeOf(3), proposeOf(1)];
+      const positions = [proposeOf(3), proposeOf(1)];
       const wanted: boolean[] = [];
       for (let commands = 1; commands <= 3; commands++) {
         push();
@@ -180,21 +180,21 @@ describe('OperationQueue', () => {
       expect(wanted).toEqual([false, false, true]);
       world.propose();
       push();
-      world.queue.committedThrough(places[1]!.index);
+      world.queue.committedThrough(positions[1]!.index);
       expect(world.queue.wantsToEndBatch).toBe(false);
-      world.queue.committedThrough(places[1]!.index + 1);
+      world.queue.committedThrough(positions[1]!.index + 1);
       expect(world.queue.wantsToEndBatch).toBe(true);
     });
 
     it('while enough batches wait to be applied', () => {
       const world = new World();
-      const places: Place[] = [];
+      const positions: Position[] = [];
       for (let more = fill(world, 1); more.length > 0; more = fill(world, 1)) {
-        places.push(...more);
-        world.queue.committedThrough(places.at(-1)!.index);
+        positions.push(...more);
+        world.queue.committedThrough(positions.at(-1)!.index);
       }
-      expect(places).toHaveLength(nodeLimits.batchesUnappliedMax);
-      world.commit(places[0]!);
+      expect(positions).toHaveLength(nodeLimits.batchesUnappliedMax);
+      world.commit(positions[0]!);
       expect(world.queue.wantsToEndBatch).toBe(true);
     });
 
@@ -326,13 +326,13 @@ describe('OperationQueue', () => {
     const a = new TestOrigin('a');
     const b = new TestOrigin('b');
     world.queue.pushWrite(a, write, argsOf('SET', 'x', '1'));
-    const place = world.propose();
+    const position = world.propose();
     world.queue.pushRead(a, read, argsOf('GET', 'x'));
     world.queue.pushRead(b, read, argsOf('GET', 'y'));
     world.queue.assignToken(7);
     world.queue.confirm(7);
     expect(world.events).toEqual(['b read y']);
-    world.commit(place);
+    world.commit(position);
     expect(world.events).toEqual(['b read y', 'apply 10.0', 'a read x']);
     expect(world.queue.waiting).toBe(0);
   });
@@ -366,8 +366,8 @@ describe('OperationQueue', () => {
     const world = new World();
     const a = new TestOrigin('a');
     world.queue.pushWrite(a, write, argsOf('SET', 'x', '1'));
-    const place = world.propose();
-    expect(world.queue.takeBatch(place.index, place.term + 1)).toBeNull();
+    const position = world.propose();
+    expect(world.queue.takeBatch(position.index, position.term + 1)).toBeNull();
   });
 
   it('requirement 36: gives deferred replies in their place', () => {

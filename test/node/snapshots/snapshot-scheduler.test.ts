@@ -27,7 +27,7 @@ class World {
   })(this.delays);
   readonly turn: SnapshotScheduler;
 
-  constructor(place: number) {
+  constructor(membersAhead: number) {
     this.turn = new SnapshotScheduler({
       clock: Object.assign(this.clock, {
         every: (_: number, run: () => void) => {
@@ -39,7 +39,7 @@ class World {
       }),
       logBytes: () => this.logBytes,
       due: () => 100,
-      place: () => place,
+      membersAhead: () => membersAhead,
       stateBytes: () => stateBytes,
       hasShrunk: () => this.hasShrunk,
       begin: (isOverdue) => {

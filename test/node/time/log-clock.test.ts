@@ -59,11 +59,11 @@ describe('LogClock', () => {
     const clock = new FakeClock();
     const log = leaderClockOf(clock);
     const stamp = log.now() + hourMs;
-    log.led(stamp);
+    log.catchUpTo(stamp);
     clock.pass(10_000);
     expect(log.now()).toBeGreaterThanOrEqual(stamp + 9900);
     const before = log.now();
-    log.led(before - 1000);
+    log.catchUpTo(before - 1000);
     expect(log.now()).toBe(before);
   });
 
@@ -90,14 +90,14 @@ describe('LogClock', () => {
     const clock = new FakeClock();
     const log = leaderClockOf(clock);
     const first = log.now();
-    log.led(first);
+    log.catchUpTo(first);
     clock.pass(10_000);
     log.observed(first + 1);
     expect(log.now()).toBeGreaterThanOrEqual(first + 9800);
   });
 
   it('counts how long an entry waited here for the leader that committed it', () => {
-    for (const heard of ['led', 'observed'] as const) {
+    for (const heard of ['catchUpTo', 'observed'] as const) {
       const clock = new FakeClock();
       const log = logClockOf(clock);
       const stamp = clock.wall + hourMs;
@@ -138,7 +138,7 @@ describe('LogClock', () => {
   it('is not faster than a leader that leans towards an earlier wall clock', () => {
     const [slow, fast] = [new FakeClock(), new FakeClock()];
     const [leader, follower] = [leaderClockOf(slow), logClockOf(fast)];
-    leader.led(leader.now());
+    leader.catchUpTo(leader.now());
     slow.wall -= hourMs;
     fast.wall += hourMs;
     for (let second = 0; second < 3600; second++) {

@@ -108,7 +108,7 @@ const bugs: Record<string, Bug> = {
   'a record wraps around without looking at the tail': {
     plant: replace(
       Journal,
-      'placeFor',
+      'offsetFor',
       () =>
         function (this: Inside, bytes: number) {
           if (bytes > this.size.length) return null;

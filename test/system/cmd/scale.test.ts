@@ -67,7 +67,7 @@ class Writer {
 }
 
 const open = () => LocalCluster.open(dir, { say: () => {}, script: program });
-const idsNow = () => open().places.map(({ id }) => id);
+const idsNow = () => open().locations.map(({ id }) => id);
 
 it('adds nodes with new ids, removes stopped nodes first, and continues after a kill', async () => {
   basePort = await freeBasePort(6);

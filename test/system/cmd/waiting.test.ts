@@ -79,7 +79,7 @@ it('stops waiting for a node without progress', async () => {
   writeClusterFile(dir, { ...file, version: 1, state: 'running' });
   const cluster = LocalCluster.open(dir, { script, say: () => {}, stillMsMax: 300 });
   try {
-    cluster.startNode(cluster.places[0]!);
+    cluster.startNode(cluster.locations[0]!);
     await expect(cluster.becomeReady()).rejects.toThrow(
       /the cluster is not ready, with no progress for 0\.3 s; see .*node\.log/,
     );

@@ -7,7 +7,7 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import {
   type ClusterFile,
   type NodeLocation,
-  nodePlaces,
+  nodeLocations,
 } from '../../../../src/admin/local-cluster/cluster-file.js';
 import {
   pidOf,
@@ -29,8 +29,8 @@ const file: ClusterFile = {
 };
 const { platform } = process;
 let dir: string;
-let places: readonly NodeLocation[];
-let place: NodeLocation;
+let locations: readonly NodeLocation[];
+let location: NodeLocation;
 let node: ChildProcess;
 
 const localStartTime = (pid: number) =>
@@ -46,11 +46,11 @@ beforeEach(() => {
   dir = mkdtempSync(path.join(tmpdir(), 'tgcache josé '));
   const script = path.join(dir, 'idle.mjs');
   writeFileSync(script, 'setInterval(() => {}, 1000);');
-  places = nodePlaces(dir, file);
-  place = places[0]!;
+  locations = nodeLocations(dir, file);
+  location = locations[0]!;
   Object.defineProperty(process, 'platform', { value: 'darwin' });
   vi.stubEnv('TZ', 'CET-1');
-  node = spawnNode(place, places, file, script);
+  node = spawnNode(location, locations, file, script);
 });
 
 afterEach(() => {
@@ -63,34 +63,34 @@ afterEach(() => {
 it.each(['the current release', '0.11.0'])(
   'a node started by %s is paused and stopped from another time zone',
   async (release) => {
-    if (release === '0.11.0') writeOldPidFile(place, node.pid!);
+    if (release === '0.11.0') writeOldPidFile(location, node.pid!);
     vi.stubEnv('TZ', 'EST5');
-    expect(pidOf(place)).toBe(node.pid);
-    signalNode(place, 'SIGSTOP');
-    expect(await waitForPause(place, 60_000)).toBe(true);
-    expect(processState(place)).toBe('paused');
-    expect(signalNode(place, 'SIGKILL')).toBe(true);
-    expect(await waitForEnd(place, 60_000)).toBe(true);
+    expect(pidOf(location)).toBe(node.pid);
+    signalNode(location, 'SIGSTOP');
+    expect(await waitForPause(location, 60_000)).toBe(true);
+    expect(processState(location)).toBe('paused');
+    expect(signalNode(location, 'SIGKILL')).toBe(true);
+    expect(await waitForEnd(location, 60_000)).toBe(true);
   },
 );
 
 it('the pid file keeps the local start time, which the tools of 0.11.0 compare', () => {
-  const { startedAt } = JSON.parse(readFileSync(place.pidFile, 'utf8'));
+  const { startedAt } = JSON.parse(readFileSync(location.pidFile, 'utf8'));
   expect(startedAt).toBe(localStartTime(node.pid!));
 });
 
 it('another process that has taken over the pid is left alone', () => {
-  const written = JSON.parse(readFileSync(place.pidFile, 'utf8'));
+  const written = JSON.parse(readFileSync(location.pidFile, 'utf8'));
   const earlier = { ...written, startedAtUtc: 'Thu Jan  1 00:00:00 2026' };
-  writeFileSync(place.pidFile, JSON.stringify(earlier));
-  expect(pidOf(place)).toBeNull();
+  writeFileSync(location.pidFile, JSON.stringify(earlier));
+  expect(pidOf(location)).toBeNull();
 
-  writeOldPidFile(places[1]!, node.pid!);
-  expect(pidOf(places[1]!)).toBeNull();
+  writeOldPidFile(locations[1]!, node.pid!);
+  expect(pidOf(locations[1]!)).toBeNull();
   const other = spawn(process.execPath, ['-e', 'setInterval(() => {}, 1000)']);
   try {
-    writeOldPidFile(place, other.pid!);
-    expect(signalNode(place, 'SIGKILL')).toBe(false);
+    writeOldPidFile(location, other.pid!);
+    expect(signalNode(location, 'SIGKILL')).toBe(false);
   } finally {
     other.kill('SIGKILL');
   }
@@ -103,11 +103,11 @@ it('a node is still found if Ctrl-C interrupts ps', () => {
     exec ${real} "$@"`;
   writeFileSync(path.join(dir, 'ps'), script, { mode: 0o755 });
   vi.stubEnv('PATH', dir);
-  expect(pidOf(place)).toBe(node.pid);
+  expect(pidOf(location)).toBe(node.pid);
   expect(existsSync(path.join(dir, 'ps.ran'))).toBe(true);
 });
 
 it('a node is not reported as down when ps fails', () => {
   vi.stubEnv('PATH', dir);
-  expect(() => processState(place)).toThrow(/can't tell whether process \d+ is running/);
+  expect(() => processState(location)).toThrow(/can't tell whether process \d+ is running/);
 });
