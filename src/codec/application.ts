@@ -4,8 +4,11 @@
  * decoder. The two `forward...` kinds are in forwarding.ts. Decoders throw TgError PROTOCOL if a
  * message is malformed.
  */
-import type { GroupId } from '../raft/types.js';
+import type { GroupId, NodeId } from '../raft/types.js';
 import { ByteReader, GrowingWriter } from './byte-cursor.js';
+
+/** Sends an application message to a peer. Returns false if it was certainly not sent. */
+export type SendToPeer = (to: NodeId, ...payload: readonly Uint8Array[]) => boolean;
 
 /** Don't reuse 2, 3 and 5, which releases up to 0.3.0 used. */
 export const ApplicationKind = {
@@ -186,9 +189,9 @@ export function decodePublished(reader: ByteReader): Published {
 
 /**
  * Builds a message that tells a peer how many Pub/Sub subscribers this node has, per channel or
- * pattern. The caller can watch `length` to split a long list across several messages. `messageType` is a
- * header byte that the caller defines: it marks the message as a request for the peer's list, the
- * start of a full list, or an update (node/members/subscriber-exchange.ts).
+ * pattern. The caller can watch `length` to split a long list across several messages.
+ * `messageType` is a header byte that the caller defines: it marks the message as a request for the
+ * peer's list, the start of a full list, or an update (node/members/subscriber-exchange.ts).
  */
 export class SubscribersWriter {
   private readonly message = begin('listeners');

@@ -4,8 +4,8 @@
  * 30 MB or so that a node logs. Entries of ordinary size share pages, and a large one has its own
  * page.
  *
- * Bytes have one owner at a time. take() gives them to the caller, handToLog() passes them to the log,
- * and release() returns them to the pool. Code that needs them for longer calls lendBytes() or
+ * Bytes have one owner at a time. take() gives them to the caller, handToLog() passes them to the
+ * log, and release() returns them to the pool. Code that needs them for longer calls lendBytes() or
  * keepBytes(). Whenever it's unclear if a page is still in use, it is left to the garbage
  * collector.
  */

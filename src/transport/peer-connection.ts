@@ -13,11 +13,11 @@ import { readHostPort, withoutMapping } from '../net/host-port.js';
 import { PeerProof } from '../net/peer-proof.js';
 import { nameLookups } from '../net/sockets.js';
 import { isEncrypted } from '../net/tls/is-encrypted.js';
-import type { Clock, MessageMemory, PeerHello } from '../ports.js';
+import type { Clock, PeerHello } from '../ports.js';
 import type { NodeId } from '../raft/types.js';
 import { BulkLane } from './bulk-lane.js';
 import { frameType } from './frame.js';
-import { FrameSocket } from './frame-socket.js';
+import { FrameSocket, type FrameSocketEvents } from './frame-socket.js';
 import type { PeerTls } from './peer-tls.js';
 
 export interface PeerConnectionEvents {
@@ -30,7 +30,7 @@ export interface PeerConnectionEvents {
   onOpen(connection: PeerConnection): void;
   /** The peer has sent a changed hello. */
   onRenewed(connection: PeerConnection): void;
-  memory(): MessageMemory | undefined;
+  memory: FrameSocketEvents['memory'];
   onFrame(connection: PeerConnection, type: number, payload: Uint8Array): void;
   /**
    * The peer has shown that it is alive while a large message is in transit in either direction.

@@ -235,7 +235,7 @@ describe('bytes of the releases', () => {
       { table: 0, count: 2, name: 'a\xfe' },
       { table: 1, count: 2, name: 'p*' },
     ];
-    expect(decodeSubscribers(readerOf(listeners))).toEqual({ says: 1, all });
+    expect(decodeSubscribers(readerOf(listeners))).toEqual({ messageType: 1, all });
     expect(hexOf(encodeTouchesMessage(Buffer.from([1, 2])))).toBe('010102');
     expect(hexOf(decodeTouchesMessage(readerOf('010102')))).toBe('0102');
   });

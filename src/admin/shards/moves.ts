@@ -39,7 +39,8 @@ type Say = Operator['say'];
 const rangesShown = 4;
 
 export function moveText({ from, to, slots }: Wanted): string {
-  return `${countSlots(slots)} slots (${slotsText(slots, { rangesMax: rangesShown })}) from ${from} to ${to}`;
+  const ranges = slotsText(slots, { rangesMax: rangesShown });
+  return `${countSlots(slots)} slots (${ranges}) from ${from} to ${to}`;
 }
 
 export function progressText(move: MoveRow): string {

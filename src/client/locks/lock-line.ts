@@ -11,9 +11,9 @@ import type { Keyspace } from '../keyspace.js';
 import { Script } from '../script.js';
 
 /**
- * Unless it is renewed, a position in line expires after the lock's TTL, clamped to these limits. All
- * of a crashed process's positions expire within that time, so however many it had, they block other
- * waiters for about as long as one crashed holder would.
+ * Unless it is renewed, a position in line expires after the lock's TTL, clamped to these limits.
+ * All of a crashed process's positions expire within that time, so however many it had, they block
+ * other waiters for about as long as one crashed holder would.
  */
 const positionTtlMs = { min: 1000, max: 15_000 };
 /** A position in line is renewed this many times within its TTL. */
@@ -57,8 +57,8 @@ end
 `;
 
 /**
- * ARGV[2] is the lock's TTL in ms. ARGV[3] is the TTL of the caller's position in line if the lock is
- * taken, or 0 if the caller doesn't want to wait.
+ * ARGV[2] is the lock's TTL in ms. ARGV[3] is the TTL of the caller's position in line if the lock
+ * is taken, or 0 if the caller doesn't want to wait.
  */
 const takeScript = new Script(`${shared}
 local holder = redis.call('GET', lock) or pass() or own

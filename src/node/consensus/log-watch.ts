@@ -191,7 +191,6 @@ export class LogWatch implements LogReport {
     this.untimed = 0;
   }
 
-
   private get core(): RaftCore {
     return this.options.consensus.driver!.core;
   }

@@ -7,8 +7,8 @@ import { assert } from '../../errors.js';
 import { limits } from '../../limits.js';
 import type { Clock, LogStore } from '../../ports.js';
 import type { LogWrite } from '../../raft/effects.js';
-import type { RunSkippedTicks } from '../callbacks.js';
 import type { DiskWatch } from '../health/disk-watch.js';
+import type { RunSkippedTicks } from '../time/ticker.js';
 
 export interface LogWritesOptions {
   readonly logStore: Pick<LogStore, 'write'>;

@@ -22,11 +22,10 @@ import type {
   SnapshotMeta,
   Term,
 } from '../../raft/types.js';
-import type { RunSkippedTicks } from '../callbacks.js';
 import type { DiskWatch } from '../health/disk-watch.js';
 import { nodeLimits } from '../limits.js';
 import type { Arrivals } from '../time/arrivals.js';
-import { tickMs } from '../time/ticker.js';
+import { type RunSkippedTicks, tickMs } from '../time/ticker.js';
 import { ApplyRest } from './apply-rest.js';
 import { LogWrites } from './log-writes.js';
 import { RaftStopwatch } from './raft-times.js';

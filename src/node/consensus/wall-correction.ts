@@ -8,8 +8,7 @@
 import { Level } from '../../levels.js';
 import type { Clock } from '../../ports.js';
 import { encodeWallClock } from '../../statemachine/api/entries.js';
-import type { AgreedWallMs } from '../callbacks.js';
-import { clockToleranceMs } from '../time/wall-clocks.js';
+import { type AgreedWallMs, clockToleranceMs } from '../time/wall-clocks.js';
 import type { AppliedState } from './applied-state.js';
 import type { Consensus } from './consensus.js';
 

@@ -6,7 +6,12 @@
  * Measurements are grouped into periods of `nodeLimits.healthPeriodMs`.
  */
 
-import { ApplicationKind, decodeHealth, encodeHealth } from '../../codec/application.js';
+import {
+  ApplicationKind,
+  decodeHealth,
+  encodeHealth,
+  type SendToPeer,
+} from '../../codec/application.js';
 import type { ByteReader } from '../../codec/byte-cursor.js';
 import type { OwnHealth } from '../../group/group.js';
 import type { Ailment, NodeHealth, Readiness } from '../../group/node-reports.js';
@@ -19,7 +24,6 @@ import {
 import type { Clock, PeerHello } from '../../ports.js';
 import type { RaftCore } from '../../raft/raft.js';
 import type { LogIndex, NodeId } from '../../raft/types.js';
-import type { SendToPeer } from '../callbacks.js';
 import { nodeLimits } from '../limits.js';
 import { sleepTicksMax, tickMs } from '../time/ticker.js';
 import { BacklogWatch } from './backlog-watch.js';

@@ -7,10 +7,10 @@
 import type { Logger } from '../../log.js';
 import type { Clock } from '../../ports.js';
 import type { NodeId, Term } from '../../raft/types.js';
-import type { StoringMembers } from '../callbacks.js';
 import type { RaftDriver } from '../consensus/raft-driver.js';
 import type { Health } from '../health/health.js';
 import { nodeLimits } from '../limits.js';
+import type { StoringMembers } from './callbacks.js';
 import { transferTargetOf } from './hand-over.js';
 import type { Holdable } from './hold.js';
 

@@ -7,7 +7,7 @@
 import type { Logger } from '../../log.js';
 import type { Clock, PeerHello, SnapshotStore } from '../../ports.js';
 import type { NodeId, SnapshotMeta, Term } from '../../raft/types.js';
-import type { ConnectedPeers } from '../callbacks.js';
+import type { ConnectedPeers } from './callbacks.js';
 
 /** Time between two transfers to the same node. */
 const retryMs = 2000;

@@ -7,7 +7,7 @@
 import type { Logger } from '../../log.js';
 import type { Clock, PeerHello } from '../../ports.js';
 import type { Member } from '../../raft/types.js';
-import type { Introduce } from '../callbacks.js';
+import type { Introduce } from './callbacks.js';
 import { memberOf } from './configuration-changes.js';
 
 const waitMinMs = 200;

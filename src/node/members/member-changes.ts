@@ -17,10 +17,10 @@ import type { Clock } from '../../ports.js';
 import type { RaftCore } from '../../raft/raft.js';
 import type { Configuration, Member } from '../../raft/types.js';
 import { parseMember } from '../../settings/node-config.js';
-import type { StoringMembers } from '../callbacks.js';
 import type { RaftDriver } from '../consensus/raft-driver.js';
 import type { Health } from '../health/health.js';
 import { until } from '../time/until.js';
+import type { StoringMembers } from './callbacks.js';
 import type { ClusterView } from './cluster-view.js';
 import {
   keepsQuorum,

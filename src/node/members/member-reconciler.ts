@@ -10,7 +10,7 @@ import type { PeerHello } from '../../ports.js';
 import type { Message } from '../../raft/messages.js';
 import type { RaftCore } from '../../raft/raft.js';
 import type { Configuration, Member, NodeId, RaftStatus } from '../../raft/types.js';
-import type { StoringMembers } from '../callbacks.js';
+import type { StoringMembers } from './callbacks.js';
 import { CatchUp } from './catch-up.js';
 import {
   keepsQuorum,

@@ -14,7 +14,7 @@ import { isIP } from 'node:net';
 import { isAnyHost, isLoopback, readHostPort } from '../../net/host-port.js';
 import type { Clock } from '../../ports.js';
 import type { Member, NodeId } from '../../raft/types.js';
-import type { Introduce } from '../callbacks.js';
+import type { Introduce } from './callbacks.js';
 
 export interface MovedMembersOptions {
   readonly introduce: Introduce;

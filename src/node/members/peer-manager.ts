@@ -12,7 +12,7 @@ import type { RaftCore } from '../../raft/raft.js';
 import type { Configuration, LogIndex, Member, NodeId } from '../../raft/types.js';
 import type { NodeConfig } from '../../settings/node-config.js';
 import type { Identity } from '../../storage/identity-file.js';
-import type { Introduce } from '../callbacks.js';
+import type { Introduce } from './callbacks.js';
 import { memberOf } from './configuration-changes.js';
 import { addCommand, hasRestoreFrom } from './formation.js';
 import { idTaken, Joiner } from './joiner.js';

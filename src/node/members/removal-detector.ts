@@ -7,7 +7,7 @@
 import type { PeerHello } from '../../ports.js';
 import type { RaftCore } from '../../raft/raft.js';
 import type { Configuration, LogIndex, Member } from '../../raft/types.js';
-import type { ConnectedPeers } from '../callbacks.js';
+import type { ConnectedPeers } from './callbacks.js';
 import { memberOf } from './configuration-changes.js';
 
 interface Known {

@@ -8,13 +8,13 @@ import {
   decodeRpcResponse,
   encodeRpcRequest,
   encodeRpcResponse,
+  type SendToPeer,
 } from '../../codec/application.js';
 import type { ByteReader } from '../../codec/byte-cursor.js';
 import type { PeerRpc, RpcMethod, RpcParams, RpcResult, RpcResults } from '../../group/peer-rpc.js';
 import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { NodeId } from '../../raft/types.js';
-import type { SendToPeer } from '../callbacks.js';
 import { nodeLimits } from '../limits.js';
 
 export interface RpcEndpointOptions {

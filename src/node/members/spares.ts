@@ -16,9 +16,9 @@ import type { Logger } from '../../log.js';
 import type { Clock } from '../../ports.js';
 import type { RaftCore } from '../../raft/raft.js';
 import type { Configuration, NodeId, RaftStatus } from '../../raft/types.js';
-import type { StoringMembers } from '../callbacks.js';
 import { nodeLimits } from '../limits.js';
 import { until } from '../time/until.js';
+import type { StoringMembers } from './callbacks.js';
 import { keepsQuorum, memberOf, replaced } from './configuration-changes.js';
 import type { MemberReconciler } from './member-reconciler.js';
 

@@ -9,10 +9,10 @@ import { isCatchingUp } from '../../group/node-status.js';
 import type { Logger } from '../../log.js';
 import type { Clock } from '../../ports.js';
 import type { NodeId } from '../../raft/types.js';
-import type { StoringMembers } from '../callbacks.js';
 import type { RaftDriver } from '../consensus/raft-driver.js';
 import { type Health, isMajority } from '../health/health.js';
 import { nodeLimits } from '../limits.js';
+import type { StoringMembers } from './callbacks.js';
 import { handOver, transferTargetOf } from './hand-over.js';
 import type { Holdable } from './hold.js';
 

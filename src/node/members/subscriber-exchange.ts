@@ -7,7 +7,7 @@
  * either the sender notices and sends everything again, or the receiver asks it to.
  */
 
-import { decodeSubscribers, SubscribersWriter } from '../../codec/application.js';
+import { decodeSubscribers, type SendToPeer, SubscribersWriter } from '../../codec/application.js';
 import { type ByteReader, damaged } from '../../codec/byte-cursor.js';
 import {
   ClusterSubscribers,
@@ -16,7 +16,6 @@ import {
 } from '../../group/cluster-subscribers.js';
 import type { Clock } from '../../ports.js';
 import type { NodeId } from '../../raft/types.js';
-import type { SendToPeer } from '../callbacks.js';
 import { nodeLimits } from '../limits.js';
 
 export interface SubscriberExchangeOptions {

@@ -23,6 +23,7 @@
  * snapshot includes the batch's effects.
  */
 
+import type { SendToPeer } from '../../codec/application.js';
 import type { ByteReader } from '../../codec/byte-cursor.js';
 import { encodeForwardBatch, readBatchRefusal } from '../../codec/forwarding.js';
 import { assert } from '../../errors.js';
@@ -38,7 +39,6 @@ import {
   restampBatch,
 } from '../../statemachine/api/entries.js';
 import type { StateMachine } from '../../statemachine/state-machine.js';
-import type { SendToPeer } from '../callbacks.js';
 import type { AppliedState } from '../consensus/applied-state.js';
 import type { ChangeSignal } from '../consensus/change-signal.js';
 import type { Consensus } from '../consensus/consensus.js';

@@ -4,6 +4,7 @@
  * each one once it has been applied.
  */
 
+import type { SendToPeer } from '../../codec/application.js';
 import type {
   SettingOutcome,
   SettingPairs,
@@ -13,13 +14,12 @@ import type {
 import type { Clock } from '../../ports.js';
 import { encodeSettings } from '../../statemachine/api/entries.js';
 import type { StateMachine } from '../../statemachine/state-machine.js';
-import type { CatchUp, SendToPeer } from '../callbacks.js';
 import type { AppliedState } from '../consensus/applied-state.js';
 import type { ChangeSignal } from '../consensus/change-signal.js';
 import type { Consensus } from '../consensus/consensus.js';
 import type { Holds } from '../members/hold.js';
 import type { CurrentUsers } from './current-users.js';
-import { SharedChanges } from './shared-changes.js';
+import { type CatchUp, SharedChanges } from './shared-changes.js';
 
 export interface ReplicatedSettingsOptions {
   readonly clock: Clock;

@@ -10,16 +10,22 @@ import {
   decodeSharedChanged,
   encodeSharedChange,
   encodeSharedChanged,
+  type SendToPeer,
 } from '../../codec/application.js';
 import { type ByteReader, damaged } from '../../codec/byte-cursor.js';
 import type { SettingOutcome, SettingPairs, SharedSettings } from '../../group/group.js';
 import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { NodeId } from '../../raft/types.js';
-import type { CatchUp, SendToPeer } from '../callbacks.js';
 import type { Consensus } from '../consensus/consensus.js';
 import type { Holds } from '../members/hold.js';
 import type { CurrentUsers } from './current-users.js';
+
+/**
+ * Resolves to true once everything that was acknowledged before the call is applied here, or to
+ * false on a timeout.
+ */
+export type CatchUp = () => Promise<boolean>;
 
 export interface SharedChangesOptions {
   readonly clock: Pick<Clock, 'monotonicMs' | 'after'>;

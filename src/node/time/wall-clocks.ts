@@ -9,6 +9,9 @@ import type { Logger } from '../../log.js';
 import type { Clock } from '../../ports.js';
 import type { NodeId } from '../../raft/types.js';
 
+/** Returns the Unix time in ms according to the cluster's wall clocks, or null if it is unknown. */
+export type AgreedWallMs = () => number | null;
+
 export interface WallClocksOptions {
   readonly self: NodeId;
   readonly clock: Pick<Clock, 'wallMs' | 'monotonicMs' | 'elapsedMs'>;

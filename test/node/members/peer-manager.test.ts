@@ -36,7 +36,7 @@ function peerManager(options: Record<string, string>, core: RaftCore | null = nu
       peerLists.push(peers);
     },
   });
-  return { made, seen, places: peerLists, warnings };
+  return { made, seen, peerLists, warnings };
 }
 
 function coreOf(configuration: Parameters<typeof configurationOf>[0], commit = 1): RaftCore {
@@ -109,7 +109,7 @@ describe('PeerManager', () => {
 
   it('looks for members also where a peer that knows a newer configuration says', () => {
     const core = coreOf(['n1', 'n2', 'n3']);
-    const { made, places: peerLists } = peerManager({}, core);
+    const { made, peerLists } = peerManager({}, core);
     made.started(core);
     const members = three.members.map((each) =>
       each.id === 'n2' ? { ...each, peerAddress: 'moved:2' } : each,
