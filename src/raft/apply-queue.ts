@@ -25,8 +25,6 @@ export class ApplyQueue {
   }
 
   private get mayHandOut(): boolean {
-    // Nothing is applied while a snapshot is being installed, or while the node waits for one to
-    // repair its state.
     const { log, restoring, awaitsRepair } = this.state;
     if (restoring !== null || awaitsRepair) return false;
     return log.applied === log.handedOut && log.handedOut < this.target;

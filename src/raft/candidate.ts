@@ -11,24 +11,26 @@ import type { CoreState } from './state.js';
 import type { Transitions } from './transitions.js';
 import type { NodeId, Term } from './types.js';
 
+/** A `pre-vote` only asks, and a `transfer` is an election that the leader requested (3.10). */
+type CampaignKind = 'pre-vote' | 'election' | 'transfer';
+
 export class Candidate {
   private readonly votes = new Map<NodeId, boolean>();
+  private readonly preVote: boolean;
+  private readonly transfer: boolean;
 
-  /**
-   * `preVote` means that the node only asks. `transfer` means that the leader requested the
-   * election (3.10).
-   */
   constructor(
     private readonly state: CoreState,
     private readonly roles: Transitions,
-    private readonly preVote: boolean,
-    private readonly transfer: boolean,
-  ) {}
+    kind: CampaignKind,
+  ) {
+    this.preVote = kind === 'pre-vote';
+    this.transfer = kind === 'transfer';
+  }
 
   start(): void {
     const { state, preVote, transfer, votes } = this;
     const kind = { term: this.askedTerm, preVote, isHandOver: transfer };
-    // An Election only records what happens, for operators. No decision depends on it.
     state.election = new Election(state, state.timer.now, kind, votes);
     this.requestVotes();
     if (this.preVote) this.count(this.state.id, true);
@@ -67,7 +69,6 @@ export class Candidate {
   private voteResponse(response: VoteResponse): void {
     const mine = response.preVote === this.preVote && response.requestTerm === this.askedTerm;
     if (!mine) return;
-    // Remember how long earlier leases may last, because a new leader has to wait for them.
     this.state.leases.bind(response.leaseMs ?? 0);
     this.count(response.from, response.granted);
   }
@@ -83,8 +84,7 @@ export class Candidate {
     if (outcome === 'lost') this.roles.becomeFollower(this.state.term, null);
     if (outcome !== 'won') return;
     if (!this.preVote) this.roles.becomeLeader();
-    // The driver may postpone the election, for example while this node is unhealthy.
-    else if (this.state.config.mayLead()) this.roles.becomeCandidate(false);
+    else if (this.state.config.mayLead()) this.roles.becomeCandidate();
   }
 
   private get askedTerm(): Term {

@@ -23,10 +23,7 @@ export class ConfirmedAnswers {
   private hasLeaderReportedMajority = false;
   private readonly waiting: Pick<HeartbeatRequest, 'round' | 'answered'>[] = [];
 
-  /**
-   * `round` is the heartbeat's own round, and `answered` is the newest round whose answer from this
-   * follower the leader has received.
-   */
+  /** Takes note of a heartbeat from the leader. */
   record({ round, answered, majorityAnswered }: HeartbeatRequest): void {
     if (majorityAnswered === undefined) {
       // A leader of an older release never reports its majority, so we have to trust it. A newer

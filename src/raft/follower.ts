@@ -131,15 +131,10 @@ export class Follower {
     this.state.forgetCandidates();
   }
 
-  /**
-   * Handles a heartbeat, and keeps it as `state.leaderStatus`. `message.answered` is the newest
-   * round for which the leader has this node's response. `state.answeredBeforeBusy` is the newest
-   * round that this node had answered when it last finished applying a slow entry.
-   */
+  /** Handles a heartbeat, and keeps it as `state.leaderStatus`. */
   private heartbeat(message: HeartbeatRequest): void {
     const { state } = this;
     state.leaderStatus = message;
-    // Track the newest answer of this node after which a majority still followed the leader.
     state.confirmedAnswers.record(message);
     // The leader has received a response that this node sent after applying its last slow entry. So
     // the leader has finished that entry too, and needs no more grace.
@@ -155,7 +150,6 @@ export class Follower {
       // starting node assumes that there is such a lease, unless it has no term on disk and so
       // appears to be new. So don't respond until the first term is stored.
       if (state.durability.term === 0) return;
-      // Remember how long leases may last, so that this node can pass that on in a vote.
       state.leases.bind(message.leaseMs);
     }
     state.answeredRound = Math.max(state.answeredRound, message.round);

@@ -28,6 +28,9 @@ import { Transfer } from './transfer.js';
 import type { Transitions } from './transitions.js';
 import type { Configuration, Contact, Entry, EntryKind, LogIndex, NodeId } from './types.js';
 
+/** A lease request waits among the reads, but nothing looks at its token. */
+const noToken = 0;
+
 const noBytes = new Uint8Array(0);
 
 export class Leader {
@@ -65,9 +68,8 @@ export class Leader {
     this.reads = new LeaderReads(state.config.readTokensMax);
     this.rounds = new RoundClock(2 * state.config.electionTicks);
     this.lastHeartbeatTick = state.timer.now;
-    // A node that the newest configuration removes may still hold a lease. It isn't among the
-    // peers, so null stands in for it, and makes this leader wait until earlier leases have
-    // expired.
+    // A node that the newest configuration removes may still hold a lease, although it isn't among
+    // the peers.
     const unknown = this.latestIsCommitted ? [] : [null];
     this.promises = new LeasePromises(state, [...this.replicator.peers.keys(), ...unknown]);
   }
@@ -88,13 +90,9 @@ export class Leader {
     return this.flushWanted || this.heartbeatWanted;
   }
 
-  /**
-   * Advances the timeouts. promises.tick() returns true if a lease that may have delayed a commit
-   * has ended.
-   */
+  /** Advances the timeouts. */
   tick(): void {
     const { timer, config, log } = this.state;
-    // The result is true if some followers' entries were waiting for this tick.
     if (this.replicator.tick()) this.flushWanted = true;
     this.announceCommit(log.applied);
     this.transfer.tick();
@@ -127,7 +125,6 @@ export class Leader {
   /** Ticks until the next heartbeat, or 1 if anything waits for the next tick. */
   get nextWork(): number {
     const { timer, config, log } = this.state;
-    // `isSettled` means that all reachable followers have every entry and the commit index.
     const isAnnounced = this.commitDue >= log.committed && this.replicator.isSettled;
     const canSkipTicks =
       isAnnounced &&
@@ -167,7 +164,6 @@ export class Leader {
     const progress = this.replicator.peers.get(to);
     if (progress === undefined || !isVoter(state.configurations.latest, to)) return false;
     if (!this.transfer.start(to)) return false;
-    // Ask the target to start its election if it already has the whole log.
     this.transfer.progressed(progress);
     progress.isDue = true;
     this.flushWanted = true;
@@ -181,7 +177,6 @@ export class Leader {
       this.answerRead(token, from, -1);
       return;
     }
-    // Early reads wait until this leader has committed an entry of its own term.
     if (!this.readyToServe) reads.addEarly(token, from, readFloor);
     else reads.add(token, from, Math.max(state.log.committed, readFloor));
     this.flushWanted = true;
@@ -196,16 +191,14 @@ export class Leader {
     if (!this.readyToServe || !this.latestIsCommitted || reads.full) return;
     const { holder, askedMs } = request;
     if (from !== null) {
-      // A removed peer is `leaving` while it still gets messages. give() begins the promise, or
-      // returns false if the peer must not get a lease now.
+      // A removed peer still gets messages for a while, but no new lease.
       const progress = replicator.isLeaving(from) ? undefined : replicator.peers.get(from);
       if (progress === undefined || !this.promises.give(progress, holder)) return;
     }
     const lease = { holder, askedMs, logMs: Math.ceil(state.config.logMs()) };
-    // Unless the two nodes form a majority, the lease waits for a round like a read does. Its
-    // token, 0, is unused.
+    // Unless the two nodes form a majority, the lease waits for a round like a read does.
     if (from !== null && this.isMajorityWith(from)) this.grant(lease, from, state.log.committed);
-    else reads.add(0, from, state.log.committed, lease);
+    else reads.add(noToken, from, state.log.committed, lease);
     this.flushWanted = true;
   }
 
@@ -217,7 +210,7 @@ export class Leader {
     state.send({ kind: 'lease-grant', group, from: id, to, term, index, ...lease });
   }
 
-  /** Handles a peer's message. `state.election` only records the election, for operators. */
+  /** Handles a peer's message. */
   step(message: Message): void {
     switch (message.kind) {
       case 'append-response':
@@ -308,15 +301,11 @@ export class Leader {
     if (!this.reads.isEmpty) this.confirmReads();
     const heartbeats = this.heartbeatWanted || this.roundDue ? this.nextHeartbeatRound() : null;
     this.heartbeatWanted = false;
-    // Lease holders get new entries immediately, because commits wait for them.
     this.promises.markDue();
     this.replicator.flush(heartbeats, commitMax);
   }
 
-  /**
-   * Starts a round. With `everyone`, it goes to all peers, including learners. `only` lists the
-   * voters to ask, or is null for all. quick.at() returns the recently quickest voters, or null.
-   */
+  /** Starts a round. */
   private nextHeartbeatRound(): HeartbeatRound {
     const { reads, quick, heartbeatWanted } = this;
     const { now } = this.state.timer;
@@ -337,8 +326,7 @@ export class Leader {
 
   unreachable(peer: NodeId): void {
     const progress = this.replicator.peers.get(peer);
-    // `true` pauses appends until the peer responds again.
-    if (progress?.state === 'replicate') progress.becomeProbe(progress.matchIndex + 1, true);
+    if (progress?.state === 'replicate') progress.becomePausedProbe(progress.matchIndex + 1);
     this.replicator.resetEagerFollowers();
     this.flushWanted = true;
   }
@@ -357,7 +345,7 @@ export class Leader {
   snapshotSent(to: NodeId, snapshotIndex: LogIndex | null): void {
     const progress = this.replicator.peers.get(to);
     if (progress?.state !== 'snapshot') return;
-    progress.becomeProbe((snapshotIndex ?? progress.matchIndex) + 1, true);
+    progress.becomePausedProbe((snapshotIndex ?? progress.matchIndex) + 1);
   }
 
   /** The age in ticks of the newest round that a majority has answered, or Infinity. */
@@ -488,15 +476,13 @@ export class Leader {
     return areMajority(this.state.configurations.latest, this.state.id, other);
   }
 
-  /**
-   * What this leader knows about the commit index: an upper bound on it, the newest heartbeat round
-   * that was sent, and the newest round that a majority has answered.
-   */
+  /** What this leader knows about the commit index. */
   get contact(): Omit<Contact, 'term'> {
     const { log } = this.state;
     const committed = this.readyToServe ? log.committed : log.lastIndex;
     const confirmed = this.replicator.confirmedRound;
-    // `acknowledged` is a weaker form of `confirmed`, which only differs from it on a follower.
+    // A leader's own answer is the sending of the round, so the majority always comes after it.
+    // Every acknowledged round is therefore confirmed too.
     return { committed, round: this.reads.round, confirmed, acknowledged: confirmed };
   }
 

@@ -103,7 +103,6 @@ export class LeasePromises {
     const refusedUntilMs = this.refusedUntilMs.get(progress.id) ?? Number.NEGATIVE_INFINITY;
     if (this.lags(progress, nowMs) || nowMs < refusedUntilMs) return false;
     this.given.set(holder, { progress, untilMs: nowMs + config.leaseMs });
-    // Remember how long the lease may last, so that heartbeats and votes can pass that on.
     leases.bind(config.leaseMs);
     return true;
   }

@@ -147,15 +147,21 @@ export class Progress {
     if (this.state === 'snapshot' || refused <= this.matchIndex) return false;
     if (this.state === 'probe' && refused !== this.nextIndex - 1) return false;
     const next = Math.min(refused, hint + 1);
-    this.becomeProbe(next, false);
+    this.becomeProbe(next);
     return true;
   }
 
-  becomeProbe(nextIndex: LogIndex, paused: boolean): void {
+  becomeProbe(nextIndex: LogIndex): void {
     this.state = 'probe';
     this.nextIndex = Math.max(nextIndex, this.matchIndex + 1);
-    this.paused = paused;
+    this.paused = false;
     this.inflights.reset();
+  }
+
+  /** Like becomeProbe(), but sends nothing until the follower responds again. */
+  becomePausedProbe(nextIndex: LogIndex): void {
+    this.becomeProbe(nextIndex);
+    this.paused = true;
   }
 
   becomeSnapshot(floor: LogIndex): void {

@@ -194,24 +194,20 @@ export class RaftCore {
 
   /**
    * Returns what this node knows about the cluster's commit index, or null if it hasn't heard from
-   * a leader within the minimum election timeout. On a follower, `round` is the newest heartbeat
-   * round that it has answered. `confirmed` is the newest round whose answer reached the leader,
-   * and after which a majority still followed that leader. `acknowledged` is weaker: a majority has
-   * answered that round, but possibly before this node did.
+   * a leader within the minimum election timeout.
    */
   get contact(): Contact | null {
     const { leader } = this.roles;
     const { id, term, leaderStatus, answeredRound, confirmedAnswers, configurations } = this.state;
     if (leader !== null) return { term, ...leader.contact };
     if (leaderStatus === null || !this.recentLeaderContact) return null;
-    // `answered` is the newest round for which the leader says that it has received our answer.
-    // That leader may have been replaced without knowing it. So unless it and this node form a
-    // majority, the round is only confirmed once a majority has answered a later round
-    // (`confirmedAnswers`).
+    // The leader may have been replaced without knowing it. So unless it and this node form a
+    // majority, a round is only confirmed once a majority has answered a later one.
     const { from, committed, answered } = leaderStatus;
     const acknowledged = Math.min(answered, confirmedAnswers.majorityRound);
-    // If the two form a majority, `answered` should be enough. But our member list may be out of
-    // date, so we also wait for the leader to report a majority for that round (`acknowledged`).
+    // If the two form a majority, the leader's receipt of our answer should be enough. But our
+    // member list may be out of date, so we also wait for the leader to report a majority for that
+    // round.
     const isMajority = areMajority(configurations.latest, id, from);
     const confirmed = isMajority ? acknowledged : Math.min(answered, confirmedAnswers.newest);
     return { term, committed, round: answeredRound, confirmed, acknowledged };

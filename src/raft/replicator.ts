@@ -169,8 +169,8 @@ export class Replicator {
    */
   flush(heartbeats: HeartbeatRound | null, commitMax: LogIndex): void {
     const { log, configurations } = this.state;
-    // `areReplaced` means that enough followers are due for their entries anyway to reach a commit.
-    // The eager followers can then wait until the next tick.
+    // If enough followers for a commit are getting their entries anyway, the eager followers can
+    // wait until the next tick.
     const usesEager = !this.eager.areReplaced;
     for (const progress of this.peers.values()) {
       const maySend = this.maySendNow(progress) || (usesEager && this.eager.has(progress.id));
@@ -206,7 +206,7 @@ export class Replicator {
     if (!progress.resume(this.state.log.lastIndex)) return;
     const prev = progress.nextIndex - 1;
     const prevTerm = this.termAt(progress, prev);
-    if (prevTerm === null) progress.becomeProbe(progress.matchIndex + 1, false);
+    if (prevTerm === null) progress.becomeProbe(progress.matchIndex + 1);
     else this.sendAppend(progress, prev, prevTerm, []);
   }
 
@@ -388,8 +388,7 @@ export class Replicator {
     const alive =
       progress.hasAnswered && timer.now - progress.lastContactTick < config.electionTicks;
     if (!alive) {
-      // Pause appends until the peer responds again.
-      progress.becomeProbe(progress.nextIndex, true);
+      progress.becomePausedProbe(progress.nextIndex);
       return;
     }
     // The snapshot covers at least the entries that are no longer on disk.

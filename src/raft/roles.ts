@@ -24,38 +24,38 @@ export class Roles implements Transitions {
     const wasLeader = this.leader !== null;
     if (term !== state.term || leader !== state.leader || wasLeader) this.failAllReads();
     if (term !== state.term) state.setTerm(term, null);
-    // Remember when a majority was last in contact with this node as leader.
     if (this.leader !== null) state.ledTick = this.leader.lastContactTick;
     this.leader = null;
     this.candidate = null;
     if (leader !== state.leader) state.timer.endGracePeriod();
     state.leader = leader;
     state.lastLeader = leader ?? state.lastLeader;
-    // Forget what the last leader's heartbeats said, and which of its rounds this node answered.
     state.leaderStatus = null;
     state.answeredRound = 0;
     state.confirmedAnswers.clear();
-    // This is `follower` for a voter, and `learner` otherwise.
     state.role = state.restingRole;
     if (!wasLeader) return;
     state.timer.reset();
-    // Drop the requests for old entries and snapshots, which only a leader may make.
     state.clearRequests();
   }
 
-  /** Starts a pre-vote. Candidate's two boolean arguments are `preVote` and `transfer`. */
+  /** Starts a pre-vote. */
   campaign(): void {
-    this.standAs('pre-candidate', new Candidate(this.state, this, true, false));
+    this.standAs('pre-candidate', new Candidate(this.state, this, 'pre-vote'));
   }
 
   /** Starts an election without a pre-vote, for a leadership transfer. */
   campaignNow(): void {
-    if (this.state.mayCampaign) this.becomeCandidate(true);
+    if (this.state.mayCampaign) this.startElection('transfer');
   }
 
-  becomeCandidate(transfer: boolean): void {
+  becomeCandidate(): void {
+    this.startElection('election');
+  }
+
+  private startElection(kind: 'election' | 'transfer'): void {
     this.state.setTerm(this.state.term + 1, this.state.id);
-    this.standAs('candidate', new Candidate(this.state, this, false, transfer));
+    this.standAs('candidate', new Candidate(this.state, this, kind));
   }
 
   becomeLeader(): void {
@@ -86,10 +86,7 @@ export class Roles implements Transitions {
     else this.follower.step(message);
   }
 
-  /**
-   * Requests a read index. Here and in requestLease(), we pass null to the leader as the sender,
-   * which means that the request comes from this node.
-   */
+  /** Requests a read index. */
   requestRead(token: number): void {
     if (this.leader !== null) this.leader.requestRead(token, null);
     else this.follower.requestRead(token);
@@ -144,7 +141,6 @@ export class Roles implements Transitions {
   private standAs(role: 'pre-candidate' | 'candidate', candidate: Candidate): void {
     const { state } = this;
     this.failAllReads();
-    // Restart the election timer, and record that this node has voted or has asked for pre-votes.
     if (role === 'candidate') state.timer.voted();
     else state.timer.asked();
     this.candidate = candidate;

@@ -48,9 +48,6 @@ export class CoreState {
   leaderStatus: HeartbeatRequest | null = null;
   /** Newest heartbeat round of the current leader that this node answered, or 0. */
   answeredRound = 0;
-  /**
-   * Finds this node's newest heartbeat response after which a majority still followed the leader.
-   */
   readonly confirmedAnswers = new ConfirmedAnswers();
   /**
    * The value of `answeredRound` when this node last finished a slow entry. Once the leader
@@ -88,9 +85,7 @@ export class CoreState {
   readFloor: LogIndex = 0;
   messages: Message[] = [];
   reads: ReadReady[] = [];
-  /** Requests for the driver to read entries from disk, because they are no longer in memory. */
   oldEntries: OldEntriesRequest[] = [];
-  /** The followers to which the driver must send a snapshot. */
   snapshots: NodeId[] = [];
   /** True if any configuration in the log named this node. */
   wasMember: boolean;
@@ -112,7 +107,6 @@ export class CoreState {
     this.configurations = new ConfigurationHistory(restored.snapshot, restored.configurations);
     this.durability = new Durability(this.log, restored.hardState, config.logWritesMax);
     this.timer = new ElectionTimer(config);
-    // A node in term 0 is new, so it can't have helped to confirm a lease before this start.
     this.leases = new Leases(config, this.term === 0);
     this.role = this.restingRole;
     const known = [restored.snapshot, ...restored.configurations];

@@ -21,7 +21,6 @@ export function statusOf(state: CoreState, leader: Leader | null): RaftStatus {
     firstLogIndex: Math.min(log.firstOnDisk, log.firstIndex),
     snapshotIndex: log.snapshotIndex,
     uncommittedBytes: leader?.uncommittedBytes ?? 0,
-    // The average size of the entries in memory.
     entryBytes: log.bytes / Math.max(1, log.lastIndex - log.beforeIndex),
     configuration: configurations.latest,
     committedConfiguration: configurations.at(log.committed),

@@ -7,8 +7,8 @@ import type { NodeId, Term } from './types.js';
 
 export interface Transitions {
   becomeFollower(term: Term, leader: NodeId | null): void;
-  /** `transfer` is true if the leader requested this election, to hand over its leadership. */
-  becomeCandidate(transfer: boolean): void;
+  /** Starts the election after this node has won its pre-vote. */
+  becomeCandidate(): void;
   becomeLeader(): void;
   /** Starts a pre-vote after an election timeout, to find out whether this node could win. */
   campaign(): void;

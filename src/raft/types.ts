@@ -118,9 +118,9 @@ export interface Contact {
    */
   readonly confirmed: number;
   /**
-   * Like `confirmed`, but a follower doesn't wait for a second round with the majority. The
-   * majority may then have answered before this node did, by as long as a heartbeat takes to
-   * arrive.
+   * The newest round that the leader has seen both this node and a majority answer. On a follower,
+   * this is known one round earlier than `confirmed`, but it proves less: the majority may have
+   * answered before this node did, by as long as a heartbeat takes to arrive.
    */
   readonly acknowledged: number;
 }
@@ -139,9 +139,7 @@ export interface PeerStatus {
 /** The newest election in which a node was a candidate. Ticks are those of its own clock. */
 export interface ElectionStatus {
   readonly term: Term;
-  /** True if the node only asks whether it could win. */
   readonly preVote: boolean;
-  /** True if the previous leader requested the election. */
   readonly isHandOver: boolean;
   /** The previous leader, or null if this node has known none since its start. */
   readonly before: NodeId | null;

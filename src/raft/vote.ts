@@ -43,7 +43,6 @@ export function answerVoteRequest(state: CoreState, request: VoteRequest): void 
     state.vote(request.from);
     state.timer.voted();
   }
-  // A vote tells the candidate how much longer the leases of earlier leaders may last.
   const leaseMs = cast ? state.leases.boundMs : 0;
   const response: VoteResponse = {
     kind: 'vote-response',
@@ -56,13 +55,11 @@ export function answerVoteRequest(state: CoreState, request: VoteRequest): void 
     requestTerm: requestedTerm(request),
     ...(leaseMs === 0 ? {} : { leaseMs }),
   };
-  // hold() keeps the response back until the vote is on disk.
   if (cast && !state.voteIsDurable) state.durability.hold(response);
   else state.send(response);
 }
 
 function grantsPreVote(state: CoreState, request: VoteRequest): boolean {
-  // A node that is new or has lost its data directory may not vote.
   if (!state.mayVote || requestedTerm(request) <= state.term) return false;
   return isUpToDate(state, request) && !goesFirst(state, request);
 }

@@ -160,7 +160,6 @@ export class Args {
 
   /** Like clone(), but a large command takes over its owner's buffer instead of being copied. */
   keep(): Args {
-    // `takenBytesMin` is the size from which a command counts as large.
     if (this.owner === null || this.byteLength < limits.takenBytesMin) return this.clone();
     this.owner.letGo();
     this.owner = null;

@@ -3,6 +3,10 @@
  * whitespace, and quoting works as in Redis's sdssplitargs().
  */
 
+const DOUBLE_QUOTE = 0x22;
+const SINGLE_QUOTE = 0x27;
+const BACKSLASH = 0x5c;
+
 const escapes: Readonly<Record<string, number>> = { n: 10, r: 13, t: 9, b: 8, a: 7 };
 
 /** Returns null if the quotes are not balanced. */
@@ -25,9 +29,8 @@ function readWord(line: Buffer, from: number, word: number[]): number {
   let at = from;
   while (at < line.length && !isBlank(line[at]!)) {
     const char = line[at]!;
-    // 34 is a double quote and 39 a single quote. In the functions below, 92 is a backslash.
-    if (char === 34) at = readDouble(line, at + 1, word);
-    else if (char === 39) at = readSingle(line, at + 1, word);
+    if (char === DOUBLE_QUOTE) at = readDouble(line, at + 1, word);
+    else if (char === SINGLE_QUOTE) at = readSingle(line, at + 1, word);
     else {
       word.push(char);
       at++;
@@ -42,8 +45,8 @@ function readWord(line: Buffer, from: number, word: number[]): number {
 function readDouble(line: Buffer, from: number, word: number[]): number {
   for (let at = from; at < line.length; at++) {
     const char = line[at]!;
-    if (char === 34) return at + 1;
-    if (char !== 92 || at + 1 >= line.length) {
+    if (char === DOUBLE_QUOTE) return at + 1;
+    if (char !== BACKSLASH || at + 1 >= line.length) {
       word.push(char);
       continue;
     }
@@ -62,8 +65,8 @@ function readDouble(line: Buffer, from: number, word: number[]): number {
 function readSingle(line: Buffer, from: number, word: number[]): number {
   for (let at = from; at < line.length; at++) {
     const char = line[at]!;
-    if (char === 39) return at + 1;
-    if (char === 92 && line[at + 1] === 39) at++;
+    if (char === SINGLE_QUOTE) return at + 1;
+    if (char === BACKSLASH && line[at + 1] === SINGLE_QUOTE) at++;
     word.push(line[at]!);
   }
   return -1;

@@ -38,10 +38,7 @@ export class Push {
   }
 }
 
-/**
- * Encodes a push message with `length` elements, which `write` must write. The buffer's push()
- * writes the header before them.
- */
+/** Encodes a push message with `length` elements, which `write` must write. */
 export function encodePush(
   protocol: 2 | 3,
   length: number,

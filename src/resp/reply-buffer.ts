@@ -2,7 +2,7 @@
  * Encodes replies as RESP2 or RESP3, and collects them until the connection writes them to its
  * socket. Small replies share a buffer, whose unused remainder serves the next event loop
  * iteration. Once a buffer is large, it is set aside as a finished "part" instead of being copied
- * into a larger one. Streamed replies, which this file also calls "late", hold their place among
+ * into a larger one. Streamed replies, which this file also calls "late", keep their position among
  * the parts, and are produced when the client is ready to receive them.
  */
 
@@ -10,6 +10,15 @@ import { agreedLimits } from '../agreed-limits.js';
 import { textOfDouble } from './double-text.js';
 import type { ReplyMemory } from './reply-memory.js';
 import { type ReplySink, type StreamedReply, verbatimFormat } from './reply-sink.js';
+
+/** The characters with which RESP begins each type. */
+const BULK = 0x24; // $
+const MAP = 0x25; // %
+const ARRAY = 0x2a; // *
+const INTEGER = 0x3a; // :
+const VERBATIM = 0x3d; // =
+const PUSH = 0x3e; // >
+const SET = 0x7e; // ~
 
 /** The smallest and largest size in bytes of a buffer that is allocated for small replies. */
 const smallest = 512;
@@ -237,14 +246,15 @@ export class ReplyBuffer implements ReplySink {
   }
 
   integer(value: number | bigint): void {
-    if (typeof value === 'number' && value === (value | 0) && value >= 0) this.header(58, value);
+    if (typeof value === 'number' && value === (value | 0) && value >= 0)
+      this.header(INTEGER, value);
     else this.latin1(`:${value}\r\n`);
   }
 
   bulk(bytes: Uint8Array, start: number, end: number): void {
     const length = end - start;
     this.room(headerBytesMax + length + 2);
-    this.header(36, length);
+    this.header(BULK, length);
     const { buffer } = this;
     let at = this.used;
     if (length <= 48) {
@@ -259,7 +269,7 @@ export class ReplyBuffer implements ReplySink {
   }
 
   text(value: string): void {
-    this.header(36, value.length);
+    this.header(BULK, value.length);
     this.latin1(`${value}\r\n`);
   }
 
@@ -272,34 +282,32 @@ export class ReplyBuffer implements ReplySink {
   }
 
   array(length: number): void {
-    this.header(42, length);
+    this.header(ARRAY, length);
   }
 
   map(length: number): void {
-    if (this.protocol === 3) this.header(37, length);
-    else this.header(42, length * 2);
+    if (this.protocol === 3) this.header(MAP, length);
+    else this.header(ARRAY, length * 2);
   }
 
   set(length: number): void {
-    this.header(this.protocol === 3 ? 126 : 42, length);
+    this.header(this.protocol === 3 ? SET : ARRAY, length);
   }
 
-  /** Begins an array of pairs, which RESP2 flattens. Call pair() before each of them. */
   pairs(length: number): void {
-    this.header(42, this.protocol === 3 ? length : length * 2);
+    this.header(ARRAY, this.protocol === 3 ? length : length * 2);
   }
 
   pair(): void {
-    if (this.protocol === 3) this.header(42, 2);
+    if (this.protocol === 3) this.header(ARRAY, 2);
   }
 
-  /** Begins a map that RESP2 sends as an array of pairs. Call nested() before each key. */
   nestedMap(length: number): void {
-    this.header(this.protocol === 3 ? 37 : 42, length);
+    this.header(this.protocol === 3 ? MAP : ARRAY, length);
   }
 
   nested(): void {
-    if (this.protocol === 2) this.header(42, 2);
+    if (this.protocol === 2) this.header(ARRAY, 2);
   }
 
   /**
@@ -307,7 +315,7 @@ export class ReplyBuffer implements ReplySink {
    * may call this. It uses a separate buffer, so that the message can't land inside a reply.
    */
   push(length: number): void {
-    this.header(this.protocol === 3 ? 62 : 42, length);
+    this.header(this.protocol === 3 ? PUSH : ARRAY, length);
   }
 
   double(value: number, text = textOfDouble(value)): void {
@@ -327,7 +335,7 @@ export class ReplyBuffer implements ReplySink {
 
   verbatim(format: string, text: string): void {
     if (this.protocol === 2) return this.text(text);
-    this.header(61, text.length + 4);
+    this.header(VERBATIM, text.length + 4);
     this.latin1(`${verbatimFormat(format)}:${text}\r\n`);
   }
 
@@ -365,10 +373,7 @@ export class ReplyBuffer implements ReplySink {
     return taken;
   }
 
-  /**
-   * Writes a line such as `*3`. `type` is the ASCII code of RESP's type character: 36 is `$`, 37 is
-   * `%`, 42 is `*`, 58 is `:`, 61 is `=`, 62 is `>` and 126 is `~`.
-   */
+  /** Writes a line such as `*3`. */
   private header(type: number, length: number): void {
     this.room(headerBytesMax);
     const { buffer } = this;

@@ -27,7 +27,6 @@ export class ReplyPiece extends ReplyBuffer {
   }
 
   private copy(part: Buffer): readonly Buffer[] {
-    // raw() copies the bytes into this buffer, and takeParts() removes and returns them.
     this.raw(part);
     return this.takeParts();
   }

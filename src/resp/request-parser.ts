@@ -216,7 +216,6 @@ export class RequestParser implements ArgsOwner {
     // Leave space for whatever arrives along with the command's end, to avoid another copy.
     const behind = limits.clientReadBytes;
     const most = needed * growthMax;
-    // A command counts as huge once `wholeRoomFromBytes` of it have arrived.
     if (needed < limits.wholeRoomFromBytes) {
       return announced > needed
         ? Math.min(Math.max(announced + behind, needed * 2), most)
@@ -259,7 +258,7 @@ export class RequestParser implements ArgsOwner {
       this.bulkBytes = noBulk;
       this.argumentsLeft--;
     }
-    // Setting `owner` allows the log to take over our buffer by calling letGo().
+    // Allow the log to take over our buffer.
     if (this.owned) this.args.owner = this;
     this.isReusable &&= this.buffer.length < limits.takenBytesMin;
     return true;

@@ -107,7 +107,6 @@ export class StateMachine {
   private readonly localContext: LocalReadContext;
   private readonly silentReadContext: LocalReadContext;
   private readonly preparation: Preparation;
-  /** The keys in the running write's arguments, which that write must not evict. */
   private readonly namedKeys: NamedKeys;
   /** Records the reply to a write of TGCACHE ONCE, so that a retry can get the same one. */
   private readonly recorder = new AnswerRecorder();
@@ -133,8 +132,6 @@ export class StateMachine {
     this.appliedIndex = appliedIndex;
     this.scripts = new Scripts(specByName, keyspace.budget);
     const { store } = this.scripts;
-    // A snapshot stores scripts among its settings. restore() takes those, and returns true for
-    // them.
     const own = settings.filter(([name, value]) => !store.restore(name, value));
     this.settings = new SharedSettingsMap(own);
     this.parts = new Parts({ keyspace, settings: this.settings }, partSource);
@@ -167,9 +164,7 @@ export class StateMachine {
 
   /**
    * A running total of the background work, such as expiry and compaction, measured in commands. It
-   * counts toward `applyCommandsPerIterationMax`. `cowBytesTotal` is the data that was copied for
-   * open views, `Steps.move` is what compaction counts for moving one block, and `freeingEntries`
-   * counts the entries that had flushed keys to free.
+   * counts toward `applyCommandsPerIterationMax`.
    */
   get maintenanceWork(): number {
     const { expired, expiredMembers, evicted, cowBytesTotal, compactionSteps } =
@@ -198,7 +193,6 @@ export class StateMachine {
     this.localContext.misses = 0;
   }
 
-  /** Called with the record of each key that a local read used. */
   set onTouch(run: ((record: number) => void) | null) {
     this.localContext.onTouch = run;
   }
@@ -270,13 +264,11 @@ export class StateMachine {
     this.announced = 0;
     this.command = null;
     this.prng.seed(reader.seed ^ index);
-    // Move the log's time forward, and do this entry's share of expiry, eviction and compaction.
     this.keyspace.advance(reader.stampMs, data.length);
     if (reader.kind !== PayloadKind.batch) {
       this.remaining = 0;
       this.applyOther(reader.kind, reader.rest());
     } else this.remaining = reader.count;
-    // Tell the keyspace's listener that this group of changes is complete.
     this.keyspace.settled();
     return this.remaining;
   }
@@ -330,7 +322,6 @@ export class StateMachine {
     const { sessions, nowMs } = this;
     const known = sessions.find(attempt);
     if (known !== null) return replayAnswer(known, reply);
-    // True if the reply must be held until the client confirms it (see `heldRecorder`).
     const holds = isHeld(spec, this.level);
     if (holds && !sessions.makeRoomToHold(nowMs)) return reply.error(noSpaceToHold);
     const recorder = holds ? this.heldRecorder : this.recorder;
@@ -343,7 +334,7 @@ export class StateMachine {
       slotRefusal(this.keyspace, spec, this.args) === null;
     if (isRefused) recorder.error(outOfMemoryText(spec, fullText(this.keyspace)));
     else this.carryOut(spec, recorder, watcher);
-    // Store the reply for retries. `shortAnswer` is an error instead if the reply is too long.
+    // Store the reply for retries.
     sessions.keep(recorder.shortAnswer);
     if (holds) sessions.hold(recorder.answer, nowMs);
   }
@@ -379,7 +370,6 @@ export class StateMachine {
 
   private applied(index: number): void {
     this.appliedIndex = index;
-    // `history` remembers recent removals by log index, in order to refuse stale cache fills.
     if (this.level >= Level.guardedFills)
       this.keyspace.history.endEntry(index, this.keyspace.changes);
   }
@@ -398,7 +388,6 @@ export class StateMachine {
     hash = mix(hash, this.settings.fingerprint);
     hash = mix(hash, this.parts.fingerprint);
     hash = mix(hash, this.scripts.store.fingerprint);
-    // `scriptTally` sums the steps and memory that scripts have counted since the last summary.
     hash = mix(hash, keyspace.budget.scriptTally);
     keyspace.budget.scriptTally = 0;
     return hash;
@@ -467,7 +456,6 @@ export class StateMachine {
       case PayloadKind.check:
         return;
       case PayloadKind.touches: {
-        // `validAt` is the keyspace's change counter at the time when the reads were collected.
         const { records, validAt, missed = [] } = decodeTouches(body, 0, body.length);
         for (const hash of missed) this.keyspace.misses?.missed(hash);
         return this.keyspace.applyTouches(records, validAt);
@@ -479,7 +467,6 @@ export class StateMachine {
       case PayloadKind.level:
         return this.raiseLevel(decodeSettings(body));
       case PayloadKind.wallClock:
-        // The entry says how far the wall clock is ahead of the log's time.
         return this.keyspace.correctWall(decodeWallClock(body));
       default:
         throw new TgError('UNKNOWN_FORMAT', `an entry of kind ${kind}`);
@@ -495,7 +482,7 @@ export class StateMachine {
     // A policy flag is a shared setting that selects an eviction policy, but only from a certain
     // level on. Clear the flags that would take effect now, so that an upgrade doesn't change the
     // policy. A new cluster logs its settings before its level, so flags up to the level at which
-    // it was formed (`formedSetting`) stay.
+    // it was formed stay.
     const earlier = Math.max(before, Number(this.settings.get(formedSetting)));
     for (const flag of policyFlagsBetween(earlier, level)) this.settings.set(flag, '');
     this.settingsEntries++;
@@ -525,8 +512,6 @@ export class StateMachine {
     if (policyNumbers[policy] === undefined) {
       throw new TgError('UNKNOWN_FORMAT', `the log asks for the policy ${policy}`);
     }
-    // limitOfKeys() subtracts the search indexes' share. `memoryCapacity` is the memory for data on
-    // the smallest voter, and `memoryHeadroom` is that voter's spare memory beyond it.
     this.keyspace.configure({
       maxmemory: this.indexes.limitOfKeys(number('maxmemory')),
       maxkeys: number('maxkeys'),
@@ -538,7 +523,6 @@ export class StateMachine {
       memoryHeadroom: number(memoryHeadroomSetting),
     });
     this.keyspace.protectPrefixes(this.protectedPrefixes);
-    // Queues that match `evictable-queues` lose their protection from eviction.
     this.keyspace.setEvictableQueues(this.evictableQueues);
     this.applyContext.defaultTtlMs = number('default-ttl') * 1000;
     this.applyContext.databaseCount = Number(this.settings.get('databases') ?? DATABASES_MAX);
@@ -582,7 +566,6 @@ export class StateMachineRestorer {
   private readonly parts = new PartsRestorer();
   private readonly keyspace: KeyspaceRestorer;
 
-  /** `mode` says whether to validate the keyspace's chunks, load them, or do both. */
   constructor(mode?: RestoreMode) {
     this.keyspace = new KeyspaceRestorer(mode);
   }

@@ -62,7 +62,7 @@ const disk: Input = {
 interface Facts {
   /** Each committed entry's term, and the term in which it was committed. */
   readonly committed: { readonly term: number; readonly inTerm: number }[];
-  /** The voters' places when the last of them was committed. */
+  /** The voters' positions when the last of them was committed. */
   voters: readonly number[];
   readonly leaders: Record<number, NodeId>;
   /** For each open read, how many entries were committed when it began. */
@@ -183,7 +183,7 @@ class Model {
     return this.settle(next ?? { ...state, network }, deaf);
   }
 
-  /** Calls `visit` with each possible input, its node's place, and the state's new `used`. */
+  /** Calls `visit` with each possible input, its node's position, and the state's new `used`. */
   forEachMove(
     { nodes, network, used }: State,
     visit: (at: number, input: Input, used: number) => void,

@@ -17,7 +17,6 @@ export const timing = { electionTicks: 1000, heartbeatTicks: 500 };
 /** The time that all cores read. It is set before each step. */
 let nowMs = 0;
 
-/** Returns a node's position in the cluster. */
 export const placeOf = (id: NodeId) => Number(id.slice(1)) - 1;
 
 export class Machine {
@@ -65,7 +64,7 @@ export interface Input {
   readonly id: number;
   readonly label: string;
   readonly message?: Message;
-  /** The place of the message's receiver. */
+  /** The position of the message's receiver. */
   readonly to?: number;
   /** The token of the read that this input requests. */
   readonly token?: number;

@@ -150,7 +150,7 @@ describe('progress', () => {
     const progress = new Progress('n2', 5, 0, bounds);
     progress.acked(9);
     expect(progress.acked(4)).toBe(false);
-    progress.becomeProbe(2, false);
+    progress.becomeProbe(2);
     expect([progress.matchIndex, progress.nextIndex]).toEqual([9, 10]);
   });
 

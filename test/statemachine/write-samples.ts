@@ -60,7 +60,7 @@ const bits = (draw: Draw) => `b${draw.below(6)}`;
 const offset = (draw: Draw) => String(draw.below(500));
 const database = (draw: Draw) => String(draw.below(4));
 
-/** Keys for strings too, which then take the place of a hash. */
+/** Keys for strings too, which then replace a hash. */
 const hash = (draw: Draw) => draw.of([`h${draw.below(6)}`, `h${draw.below(6)}`, draw.key()]);
 const field = (draw: Draw) => `f${draw.below(400)}`;
 /** Enough pairs for trees of several levels, in some of the keys. */

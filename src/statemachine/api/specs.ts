@@ -24,6 +24,5 @@ export {
   usesOf,
   withKeysOfLevel,
 } from '../specs/key-arguments.js';
-// The Redis data types that tgcache doesn't support, and the explanation for their commands.
 export { lackingTypes, whyLacking } from '../specs/lacking-types.js';
 export { allKeys, noKeys, oneKey, withKeyUses } from '../specs/spec-helpers.js';

@@ -1,8 +1,6 @@
 /**
- * For code that serves blocking commands, such as BLPOP. An element that is popped for a blocked
- * client is *handed out* (`handOutSpec`), and is recorded as `Handed` until it is *settled*
- * (`settleSpec`): either confirmed as sent, or put back. `keepSpec` protects the keys that clients
- * have blocked on from eviction.
+ * For code that serves blocking commands, such as BLPOP. parts/handed-out describes how their
+ * elements are delivered.
  */
 export {
   attemptName,

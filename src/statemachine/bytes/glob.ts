@@ -114,17 +114,14 @@ export class LimitedGlob {
   }
 
   /**
-   * Call after the last text. Returns the error if the work was too much, or null. `isStreamed` is
-   * true if the reply is produced piece by piece while it is sent. Nodes that don't have the client
-   * may then skip this work.
+   * Call after the last text. Returns the error if the work was too much, or null. If the reply is
+   * streamed, nodes that don't have the client may skip this work.
    */
-  finish(isStreamed = false): string | null {
+  finish(reply: 'immediate' | 'streamed' = 'immediate'): string | null {
     const steps = (this.given - this.left) / patternBytesPerStep;
     // Report the steps to any enclosing transaction or script, which has a limit of its own. The
-    // budget counts at most one of the two calls below. Below level 10, a transaction with writes
-    // only counts work that every node does (visitedByAll). Other transactions count all the work
-    // for the reply (visitedForReply), as a script does.
-    if (!isStreamed) this.budget.visitedByAll(steps);
+    // budget counts at most one of the two calls below.
+    if (reply === 'immediate') this.budget.visitedByAll(steps);
     if (this.left < 0) return this.budget.refuseWork();
     this.budget.visitedForReply(steps);
     return null;

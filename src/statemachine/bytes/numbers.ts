@@ -4,6 +4,9 @@
  */
 import { textOfBytes } from './latin1.js';
 
+const MINUS = 0x2d;
+const ZERO = 0x30;
+
 export type Int64 = number | bigint;
 
 const int64Max = 2n ** 63n - 1n;
@@ -14,15 +17,14 @@ const int64Min = -(2n ** 63n);
  * zeros.
  */
 export function parseInt64(bytes: Uint8Array, start: number, end: number): Int64 | null {
-  // 45 is the minus sign, and 48 is the digit 0.
-  const negative = start < end && bytes[start] === 45;
+  const negative = start < end && bytes[start] === MINUS;
   const first = negative ? start + 1 : start;
   const digits = end - first;
   if (digits < 1 || digits > 19) return null;
-  if (bytes[first] === 48) return digits === 1 && !negative ? 0 : null;
+  if (bytes[first] === ZERO) return digits === 1 && !negative ? 0 : null;
   let value = 0;
   for (let at = first; at < end; at++) {
-    const digit = bytes[at]! - 48;
+    const digit = bytes[at]! - ZERO;
     if (digit < 0 || digit > 9) return null;
     value = value * 10 + digit;
   }
@@ -66,7 +68,7 @@ export function writeDigits(bytes: Uint8Array, end: number, value: number): numb
 function writePart(bytes: Uint8Array, end: number, part: number, least: number): number {
   let at = end;
   for (let rest = part | 0; rest > 0 || at > end - least; rest = (rest / 10) | 0) {
-    bytes[--at] = 48 + (rest % 10);
+    bytes[--at] = ZERO + (rest % 10);
   }
   return at;
 }

@@ -60,7 +60,6 @@ export class PackedStrings {
 
   private charge(allowance: Allowance, start: number, end: number): void {
     const bytes = end - start + endBytes;
-    // `countsRealCost` is true since `Level.realCosts`. take() charges one string and its memory.
     if (!allowance.budget.countsRealCost) return allowance.take(growthCopies * bytes);
     const before = start + this.count * endBytes;
     allowance.take(counted(before + bytes) - counted(before));

@@ -101,11 +101,10 @@ function restore(context: ApplyContext, args: Args, reply: ReplySink): void {
   const type = knownType(context, payload);
   const { keyspace } = context;
   const reader = openDump(payload, stringBytesMax, context.level);
-  // Only trees are charged to the budget while they are unpacked. A string's length was checked
-  // before this function was called, using `resultBytes` in the spec below.
+  // Only trees are charged to the budget while they are unpacked. A string's length has already
+  // been checked.
   if (type !== null && isTree(type.code)) reader.budget = keyspace.budget;
   const value = type?.restore(reader, keyspace) ?? null;
-  // The payload's strings decompress to more than `unpackedBytesMax` in total.
   if (reader.isTooLong) return reply.error(keyspace.budget.noteLimit(tooLong));
   if (type === null && context.level >= Level.valkeyPayloads) return reply.error(unsupported);
   if (type === null || value === null) return reply.error(reader.refusal ?? 'ERR Bad data format');
@@ -116,7 +115,7 @@ function restore(context: ApplyContext, args: Args, reply: ReplySink): void {
     return reply.error(context.keyspace.budget.noteLimit(largerThanMemory));
   }
   // Count the work of reading the payload and building the value. Each divisor is the number of
-  // bytes per step. For a tree, `value` is the handle, from which chargeIn() reads its charge.
+  // bytes per step.
   keyspace.budget.visited(
     payload.length / 4 + (isTree(type.code) ? chargeIn(value, 0) / 2 : value.length / 16),
   );
@@ -143,7 +142,6 @@ function knownType({ level }: ReadContext, payload: Uint8Array): ValueType | nul
 
 /** Returns the level that all members need to restore the same value from a payload. */
 function levelOfDump(payload: Uint8Array): number {
-  // True for Valkey's own kinds, which reuse Redis's numbers and so are renumbered by kindOfDump().
   const isRevised = kindOfDump(payload, newestLevel()) !== payload[0];
   return isRevised ? Level.valkeyPayloads : (typeOfDump(payload)?.level ?? firstLevel);
 }
@@ -151,7 +149,7 @@ function levelOfDump(payload: Uint8Array): number {
 /**
  * Returns the length of the value in a payload. It only measures trees if `ofTrees` is true, and
  * otherwise only strings. It returns 0 for other values and for a damaged payload, such as one that
- * claims to expand by more than `growthMax`, the highest possible compression ratio.
+ * claims to expand by more than the highest possible compression ratio.
  */
 function restoredBytes(context: ReadContext, args: Args, ofTrees: boolean): number {
   const payload = args.view(3);
@@ -169,7 +167,7 @@ function unpackedGrowth(context: ReadContext, args: Args): number {
   const payload = args.view(3);
   const type = typeOfDump(payload, context.level);
   if (type === null || !isTree(type.code)) return 1;
-  // `growthMax` covers decompression. A stream may also store a payload's field names repeatedly.
+  // Besides being decompressed, a stream's field names may be stored repeatedly.
   const repeated = type.repeatedBytes?.(openDump(payload, undefined, context.level)) ?? 0;
   return growthMax + repeated / args.byteLength;
 }

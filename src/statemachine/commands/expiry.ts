@@ -82,8 +82,7 @@ function expireSpec(opcode: number, name: string, unit: ExpireUnit, word: string
     },
     (args) => {
       const found = conditions(args);
-      // `false` accepts zero and negative times, which delete the key.
-      return typeof found === 'string' ? found : checkExpire(args, 2, unit, name, false);
+      return typeof found === 'string' ? found : checkExpire(args, 2, unit, name, 'any');
     },
     (context, args, reply) => expire(context, args, unit, reply),
   );
@@ -98,7 +97,6 @@ function ttlSpec(
   value: (context: ReadContext, dueMs: number) => number,
 ): ReadSpec {
   return readSpec(opcode, name, 2, { group, since, summary }, (context, args, reply) => {
-    // inspectKey() finds the key without counting a use for eviction.
     const record = inspectKey(context, args, 1);
     if (record === ABSENT) return reply.integer(-2);
     const due = context.keyspace.dueMs(record);

@@ -69,7 +69,6 @@ export function nameNeedsSpace(level: number, args: Args): boolean {
 function hasSpaceForName(context: ApplyContext, args: Args, record: number): boolean {
   const growth = args.length(2) - args.length(1);
   const { keyspace, level, isAdmitted } = context;
-  // `isAdmitted` means that the enclosing transaction's memory was already checked as a whole.
   if (isAdmitted || !nameNeedsSpace(level, args)) return true;
   const { maxmemory, usedBytes, protectedBytes } = keyspace;
   if (maxmemory === 0 || usedBytes + growth <= maxmemory) return true;
@@ -137,7 +136,6 @@ function copy(context: ApplyContext, args: Args, reply: ReplySink): void {
     if (target < 0) return reply.error(outOfRange);
   }
   if (target === database && sameArgument(args, 1, 2)) return reply.error(sameObject);
-  // lookUp() is like peek(), but reports a miss if the key doesn't exist.
   const record = lookUp(context, args, 1);
   if (record === ABSENT) return reply.integer(0);
   const held = keyspace.find(args.bytes, args.start(2), args.end(2), target);
@@ -206,7 +204,6 @@ function putAs(
   if (edited) keyspace.markEdited(record);
   if (staysProtected) keyspace.protectKey(record);
   if (!wasExempt || keyspace.isExempt(record)) return record;
-  // This applies `default-ttl` and `max-ttl` to the deadline.
   const limited = context.limited(due);
   if (limited !== due) keyspace.setDue(record, limited);
   return record;
@@ -303,7 +300,6 @@ export const keyCommands: readonly KeyspaceSpec[] = [
       summary: 'Counts how many of the given keys exist.',
       syntax: 'key [key ...]',
     },
-    // inspectKey() finds a key without counting a use or a miss for eviction.
     countFound(inspectKey),
   ),
   readSpec(
@@ -318,8 +314,7 @@ export const keyCommands: readonly KeyspaceSpec[] = [
       summary: 'Marks keys as used for eviction, and counts how many of them exist.',
       syntax: 'key [key ...]',
     },
-    // `false` says that the client doesn't want the value, so eviction ignores a miss.
-    countFound((context, args, index) => context.find(args, index, false)),
+    countFound((context, args, index) => context.find(args, index, 'key-only')),
   ),
   readSpec(
     34,

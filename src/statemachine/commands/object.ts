@@ -11,6 +11,8 @@ import type { KeySpec, ReadContext, ReadSpec, SpecBase } from '../specs/command-
 import { notAnInteger, readSpec, syntaxError } from '../specs/spec-helpers.js';
 import { typeOfValue } from './value-types.js';
 
+const MINUS = 0x2d;
+
 const secondKey: KeySpec = { first: 2, last: 2, step: 1, uses: ['RO'] };
 const noFrequency =
   'ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that ' +
@@ -30,8 +32,7 @@ const sharedDigitsMax = 4;
 
 /** Returns true if Redis would share this value. The value must be an integer. */
 function isSmallNumber(keyspace: KeyspaceView, record: number): boolean {
-  // 45 is the ASCII code of '-'.
-  const isNegative = keyspace.valueBuffer(record)[keyspace.valueStart(record)] === 45;
+  const isNegative = keyspace.valueBuffer(record)[keyspace.valueStart(record)] === MINUS;
   return keyspace.valueLength(record) <= sharedDigitsMax && !isNegative;
 }
 
@@ -87,7 +88,6 @@ const objectReads: readonly ReadSpec[] = [
     },
     91,
     ofKey(nil, ({ keyspace }, record, reply) => {
-      // This is null if the eviction policy doesn't count uses.
       const uses = keyspace.useCount(record);
       if (uses === null) reply.error(noFrequency);
       else reply.integer(uses);

@@ -15,6 +15,8 @@ import { invalidCursor, parseCursor, scanBytesMax, scanOptions } from '../values
 import { type KeyTest, replyKeys } from '../values/streamed-replies.js';
 import { typeNamed } from './value-types.js';
 
+const STAR = 0x2a;
+
 /** Number of skipped records that count as one step of a script's work. */
 const skippedPerStep = 16;
 
@@ -35,15 +37,12 @@ function replyKeyNames(keyspace: KeyspaceView, records: readonly number[], reply
 function keys(context: ReadContext, args: Args, reply: ReplySink): void {
   const { keyspace, database } = context;
   const pattern = new Uint8Array(args.view(1));
-  // 42 is `*`, which matches every key.
-  const all = pattern.length === 1 && pattern[0] === 42;
+  const all = pattern.length === 1 && pattern[0] === STAR;
   // KEYS is charged two steps per record, whether or not the record holds a key.
   keyspace.budget.visited(2 * keyspace.recordLimit);
   const glob = new LimitedGlob(pattern, keyspace.budget);
   const wants: KeyTest = (...key) => all || glob.matches(...key);
-  // After the last key, finish() returns an error if matching took too much work. Its argument says
-  // that the reply is streamed.
-  replyKeys(keyspace, database, wants, reply, undefined, () => glob.finish(true));
+  replyKeys(keyspace, database, wants, reply, undefined, () => glob.finish('streamed'));
 }
 
 function scan(context: ReadContext, args: Args, reply: ReplySink): void {
@@ -79,7 +78,6 @@ function scan(context: ReadContext, args: Args, reply: ReplySink): void {
     found.push(record);
   }
   if (skipped > 0) keyspace.budget.visited(skipped / skippedPerStep);
-  // finish() charges the matching to the budget, and returns an error if it took too much work.
   const refusal = glob?.finish() ?? null;
   if (refusal !== null) return reply.error(refusal);
   reply.array(2);

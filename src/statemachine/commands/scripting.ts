@@ -37,7 +37,6 @@ import { noCheck, noKeys, notAnInteger, withFullShape } from '../specs/spec-help
 /** The index of the `numkeys` argument. */
 const countAt = 2;
 
-/** With `allOrNone`, a call with fewer arguments than `numkeys` counts as having no keys. */
 const scriptKeys: KeySpec = { first: 3, last: -1, step: 1, countAt, allOrNone: true };
 const flags: readonly CommandFlag[] = [
   'noscript',
@@ -109,8 +108,7 @@ function isShared({ isApplied, level }: ReadContext, writes: ApplyContext | null
 }
 
 const evaluate: Run = (context, writes, args, reply) => {
-  // Compile the script, and store it for EVALSHA if every node runs this command.
-  const script = scriptsOf(context).load(args, 1, isShared(context, writes));
+  const script = scriptsOf(context).load(args, 1, isShared(context, writes) ? 'cached' : 'local');
   if (typeof script === 'string') return reply.error(script);
   scriptsOf(context).run(script, givenIn(context, args), context, writes, reply);
 };
@@ -126,10 +124,7 @@ const evaluateKnown: Run = (context, writes, args, reply) => {
 const call: Run = (context, writes, args, reply) =>
   scriptsOf(context).call(args.text(1), givenIn(context, args), context, writes, reply);
 
-/**
- * Creates the spec of a command whose script may write. withFullShape() only adds the missing
- * properties as undefined, because V8 is faster if all specs have the same shape.
- */
+/** Creates the spec of a command whose script may write. */
 function writing(
   opcode: number,
   described: Described & Pick<WriteSpec, 'isQuick'>,
@@ -321,8 +316,7 @@ function storeLibrary(context: ApplyContext, args: Args, reply: ReplySink): void
   }
   // Writing a snapshot copies all libraries' sources. Refuse this library if those copies would
   // then exceed the memory limit of one command.
-  // `false` says that the other stored libraries stay, and so count too.
-  const bytes = store.libraryBytesWith([read.library], false);
+  const bytes = store.libraryBytesWith([read.library], 'keep-others');
   if (!context.keyspace.budget.admits(0, bytes, reply)) return;
   functions.add(read);
   reply.text(name);
@@ -421,7 +415,7 @@ function restoreLibraries(context: ApplyContext, args: Args, reply: ReplySink): 
   const clash = checksFinalNames ? findClash(libraries, others) : null;
   if (clash !== null) return reply.error(clash);
   const added = libraries.map(({ library }) => library);
-  const bytes = store.libraryBytesWith(added, policy === 'FLUSH');
+  const bytes = store.libraryBytesWith(added, policy === 'FLUSH' ? 'drop-others' : 'keep-others');
   if (!context.keyspace.budget.admits(0, bytes, reply)) return;
   if (policy === 'FLUSH') functions.flush();
   for (const library of libraries) functions.add(library);
@@ -496,8 +490,7 @@ export const scriptSubcommands: readonly KeyspaceSpec[] = [
     }),
     noCheck,
     (context, args, reply) => {
-      // The flags say to store the script on all nodes, and that it came from SCRIPT LOAD.
-      const loaded = scriptsOf(context).load(args, 2, true, true);
+      const loaded = scriptsOf(context).load(args, 2, 'loaded');
       if (typeof loaded === 'string') reply.error(loaded);
       else reply.text(loaded.sha);
     },

@@ -75,11 +75,7 @@ const noBytes = new Uint8Array(0);
  */
 const lookUpsMax = 20_000;
 
-/**
- * Returns the number of key lookups that BY and GET need for a value with `count` members. `by` is
- * the position of the BY pattern or 0, and `gets` lists those of the GET patterns. `isSorted` is
- * false if BY has no `*`, which tells SORT not to sort.
- */
+/** Returns the number of key lookups that BY and GET need for a value with `count` members. */
 function lookUps(options: SortOptions, count: number): number {
   const weighed = options.isSorted && options.by > 0 ? count : 0;
   return weighed + options.gets.length * limited(options, count).count;
@@ -95,7 +91,6 @@ function sort(context: ReadContext, args: Args, reply: ReplySink, options: SortO
   const members = openMembers(context, args, reply, options);
   if (members === undefined) return;
   if (members === null) return reply.array(0);
-  // `patternAt` is 0 unless a BY or GET pattern may read other keys.
   const wanted = options.patternAt === 0 ? 0 : lookUps(options, members.collection.count);
   if (wanted > lookUpsMax && !context.isApplied) {
     return reply.error(
@@ -106,16 +101,14 @@ function sort(context: ReadContext, args: Args, reply: ReplySink, options: SortO
     );
   }
   const isLong = members.collection.tree.charge > agreedLimits.streamedPieceBytes;
-  // levelOfRead() is the cluster's level for a logged command, and otherwise the newest level.
   const isFixed = context.scripts.isRunning && levelOfRead(context) >= Level.redis8Replies;
   const used = isFixed ? withFixedOrder(options, members) : options;
   sendStreamed(new SortReply(new Sorting(context, args, used, members)), isLong, reply);
 }
 
-/** SORT ... STORE writes the result to a list. Passing `true` to sortOptions() allows STORE. */
+/** SORT ... STORE writes the result to a list. */
 function sortAndStore(context: ApplyContext, args: Args, reply: ReplySink): void {
-  const options = sortOptions(args, true) as SortOptions;
-  // `storeAt` is the position of the STORE destination, or 0 without one.
+  const options = sortOptions(args, 'sort') as SortOptions;
   if (options.storeAt === 0) return sort(context, args, reply, options);
   const members = openMembers(context, args, reply, options);
   if (members === undefined) return;
@@ -170,7 +163,7 @@ const sortRo: ReadSpec = {
       syntax,
     },
     (context, args, reply) => {
-      const options = sortOptions(args, false);
+      const options = sortOptions(args, 'sort_ro');
       if (typeof options === 'string') reply.error(options);
       else sort(context, args, reply, options);
     },
@@ -191,7 +184,7 @@ const sortWrite: WriteSpec = {
       syntax: `${syntax} [STORE destination]`,
     },
     (args) => {
-      const options = sortOptions(args, true);
+      const options = sortOptions(args, 'sort');
       return typeof options === 'string' ? options : null;
     },
     sortAndStore,
@@ -213,10 +206,9 @@ const sortWithoutStore: ReadSpec = {
 
 /** Returns the read to run instead of logging this SORT, or null if it has to be logged. */
 const readFor: WriteSpec['readFor'] = (args, keyspace, database) => {
-  const options = sortOptions(args, true) as SortOptions;
+  const options = sortOptions(args, 'sort') as SortOptions;
   if (options.storeAt > 0) return null;
   if (options.patternAt === 0) return sortWithoutStore;
-  // A snapshot has replaced this keyspace, so its keys can no longer be read.
   if (keyspace.isReleased) return null;
   const record = keyspace.find(args.bytes, args.start(1), args.end(1), database);
   if (record === ABSENT) return sortWithoutStore;

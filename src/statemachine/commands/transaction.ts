@@ -284,7 +284,6 @@ export class TransactionBuilder {
       else at = writeParts(block, args, at, gap);
     }
     writeParts(this.newest, args, at, gap);
-    // Only arguments with an `owner` may have their buffer taken over.
     if (isLong) args.owner = ownerOfCopy;
     return args;
   }

@@ -191,7 +191,6 @@ export class BatchWriter {
     memory: PayloadMemory | null = null,
   ): void {
     assert(!this.isTaken, 'commands follow one whose bytes became the batch');
-    // `takenBytesMin` is the size from which a buffer is taken over instead of copied.
     this.isTaken = this.isEmpty && commands.length >= limits.takenBytesMin;
     // Build the batch around large commands in place if possible. Otherwise, copy them into a
     // buffer that finish() can return without copying them again.
@@ -247,7 +246,6 @@ export class BatchWriter {
    */
   private take(code: number, args: Args): boolean {
     const last = args.count - 1;
-    // Without an `owner`, the arguments only borrow their buffer, so it can't be taken over.
     if (args.owner === null || last < 1 || args.byteLength < limits.takenBytesMin) return false;
     // The attempt may be in the part of the buffer that is overwritten below, so it is copied.
     const attempt = args.attempt?.clone() ?? null;
@@ -259,7 +257,6 @@ export class BatchWriter {
       varintBytes(args.length(1));
     const from = args.start(1) - head - payloadHeaderBytes;
     if (from < batchRoomBytes || !hasGaps(args)) return false;
-    // Tell the buffer's owner to stop using it, because it now belongs to the batch.
     args.owner.letGo();
     args.owner = null;
     this.buffer = args.bytes;

@@ -41,7 +41,7 @@ export class SpaceReclaimer {
 
   constructor(
     private readonly state: KeyspaceState,
-    /** Changes and removes keys with their values. It has nothing to do with log entries. */
+    /** Changes and removes keys with their values. */
     private readonly entries: Entries,
     private readonly policy: EvictionPolicy,
     private readonly names: ProtectedNames,
@@ -297,7 +297,6 @@ export class SpaceReclaimer {
     if (this.names.hasWaitedFor && (!records.hasDue(record) || records.isDueImposed(record))) {
       nums[Num.evictedWithoutTtl] = nums[Num.evictedWithoutTtl]! + 1;
     }
-    // A key is shared if a link copies it to or from another cluster.
     if (!this.entries.isShared(record)) nums[Num.evictedUnlinked] = nums[Num.evictedUnlinked]! + 1;
   }
 
@@ -308,7 +307,6 @@ export class SpaceReclaimer {
     let moves = Math.max(most, agreedLimits.cascadePerEntryMax);
     for (let left = most; left > 0; ) {
       const record = wheel.nextDue(nowMs, moves);
-      // `stepsTaken` is how many keys that call moved between the wheel's levels.
       moves -= wheel.stepsTaken;
       if (record === ABSENT) break;
       left -= this.expireDue(record, left);
@@ -338,8 +336,7 @@ export class SpaceReclaimer {
       // expecting this loop to subtract it later.
       ints[WALL_SHIFT_AT] = record + 2;
       this.entries.setDue(record, records.isDueImposed(record) ? imposed(due) : due);
-      // `true` means that the key already had a deadline.
-      this.policy.dueChanged(record, true);
+      this.policy.dueChanged(record);
       moves++;
     }
     ints[WALL_SHIFT_AT] = record >= ints[Int.recordLimit]! ? 0 : record + 1;
@@ -353,7 +350,6 @@ export class SpaceReclaimer {
     for (let record = from; record < to; record++) {
       if (!this.state.records.isHeld(record) || this.freeIfFlushed(record)) continue;
       this.policy.adopt(record);
-      // If the key is now protected, it loses any deadline that a setting imposed.
       this.entries.exempt(record);
     }
     this.ints[Int.sweepAt] = to === end ? -1 : to;

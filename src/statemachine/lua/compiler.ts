@@ -49,7 +49,7 @@ type Target =
       readonly name: string;
     };
 
-/** A place in the source where an error can occur, with the details for the error message. */
+/** A position in the source where an error can occur, with the details for the error message. */
 export interface Site {
   readonly line: number;
   /** The names of the operands. It is empty if they have none. */
@@ -92,6 +92,9 @@ const libraries: ReadonlySet<string> = new Set(
     .map((name) => `global '${name}'`),
 );
 
+/** The left precedence of `..`. An expression that is parsed with it ends at the next `..`. */
+const concatenationLeft = 5;
+
 /** A binary operator's precedence on each side, and the operation in machine.ts that it calls. */
 interface Operator {
   readonly left: number;
@@ -108,7 +111,7 @@ const operators: ReadonlyMap<string, Operator> = new Map([
   ['>=', { left: 3, right: 3, call: 'ge' }],
   ['~=', { left: 3, right: 3, call: '!eq' }],
   ['==', { left: 3, right: 3, call: 'eq' }],
-  ['..', { left: 5, right: 4, call: 'concat' }],
+  ['..', { left: concatenationLeft, right: 4, call: 'concat' }],
   ['+', { left: 6, right: 6, call: 'add' }],
   ['-', { left: 6, right: 6, call: 'sub' }],
   ['*', { left: 7, right: 7, call: 'mul' }],
@@ -175,10 +178,7 @@ export function compileChunk(source: string, options: CompilerOptions): Compiled
   return cells.includes(true) ? new Compiler(source, options, cells).compile() : compiled;
 }
 
-/**
- * `scope` tracks the function that is being compiled. takeSlot() returns code for its next free
- * frame slot, such as `F[3]`, and `top` is that slot's number, so lowering `top` frees slots.
- */
+/** Compiles one chunk. */
 class Compiler {
   private readonly lexer: Lexer;
   private token: Token;
@@ -234,7 +234,6 @@ class Compiler {
     return this.ahead;
   }
 
-  /** A token's `mark` is its text if it is a keyword or symbol, and is otherwise empty. */
   private is(text: string): boolean {
     return this.token.mark === text;
   }
@@ -246,7 +245,6 @@ class Compiler {
   }
 
   private fail(what: string): never {
-    // `near` is the token's source text.
     throw new SyntaxFault(what, this.token.line, this.token.near);
   }
 
@@ -344,22 +342,14 @@ class Compiler {
     return this.options.isBounded && this.scope.parserBytes > freeParserBytesMax;
   }
 
-  /**
-   * Emits the current function's maker, and returns an expression that refers to it. deep() wraps
-   * it in checks that the script has left enough stack for V8's parser.
-   */
+  /** Emits the current function's maker, and returns an expression that refers to it. */
   private maker(js: string): string {
     const name = `M${this.makers.length}`;
     this.makers.push(`function ${name}(U){return ${js}}`);
     return this.isDeep ? `deep(${name},${this.scope.parserBytes - freeParserBytesMax})` : name;
   }
 
-  /**
-   * Wraps a body in a function with its prologue. `first` initializes the first frame slots. A call
-   * costs one step, plus one per Site in the function. V.entered() charges for a large frame.
-   * `scope.bytes` estimates the stack space from the variables, and `scope.registerBytes` from V8's
-   * registers.
-   */
+  /** Wraps a body in a function with its prologue. `first` initializes the first frame slots. */
   private functionAround(parameters: readonly string[], first: readonly string[], body: string) {
     const { scope, options } = this;
     // A function that calls no other one cannot be paused.
@@ -510,7 +500,6 @@ class Compiler {
 
   /** Drops the variables of a loop, and those of the blocks that `break` has left. */
   private afterLoop(from: number): string {
-    // `variablesEnd` is the first slot that no variable has used so far.
     this.scope.top = Math.max(from, this.scope.variablesEnd);
     return this.cleared('', from);
   }
@@ -575,8 +564,7 @@ class Compiler {
     const to = single(this.expression());
     const step = this.take(',') ? single(this.expression()) : '1';
     this.need('do');
-    // `loops` is the nesting depth, and `counters` collects these names for the prologue to
-    // declare.
+    // Each nesting depth has its own variables, which the prologue declares.
     const at = `I${loops}`;
     const last = `J${loops}`;
     const by = `S${loops}`;
@@ -761,8 +749,7 @@ class Compiler {
   /** Concatenates a whole chain at once, as Lua does. */
   private concatenation(left: Code, line: number): Code {
     const parts = [left];
-    // 5 is the left precedence of `..`, so each part ends at the next `..`.
-    do parts.push(this.expression(5));
+    do parts.push(this.expression(concatenationLeft));
     while (this.take('..'));
     const site = this.site(
       line,
@@ -965,7 +952,6 @@ class Compiler {
     const items: Item[] = [];
     // Holds the table while its elements are evaluated, if they must be added one by one.
     const held = this.scope.takeTemporary();
-    // The nesting depth of table constructors counts toward the function's stack space.
     this.scope.constructors++;
     while (!this.is('}')) {
       items.push(this.item());

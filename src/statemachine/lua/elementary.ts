@@ -10,7 +10,6 @@ const usual = 200n;
 
 /** Converts to a fixed-point number with `bits` fractional bits. */
 function fixed(value: number, bits: bigint): bigint {
-  // fractionOf() returns a double's exact value, as whole / 2^shift.
   const { whole, shift } = fractionOf(Math.abs(value));
   const scaled = (whole << bits) >> shift;
   return value < 0 ? -scaled : scaled;
@@ -27,7 +26,6 @@ function rounded(value: bigint, power: number): number {
   const kept = value >> BigInt(spare);
   // The bits that were cut off decide whether a tie is rounded up.
   const rest = kept << BigInt(spare) === value ? 0n : 1n;
-  // scaledBy(x, n) is x * 2^n, even if 2^n itself is out of range.
   return scaledBy(Number((kept << 1n) | rest), power + spare - 1);
 }
 

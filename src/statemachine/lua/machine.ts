@@ -48,6 +48,8 @@ interface Place extends Omit<Site, 'isStatement'> {
   readonly chunk: string;
 }
 
+/** Stands for a Site where there is none. An error then has no position in its message. */
+export const noSite = -1;
 /** V8 has a stack of 984 KB, and less in some environments. */
 export const stackBytes = 400_000;
 /** Stack space for the runtime's own calls between an operation and its metamethod. */
@@ -85,8 +87,8 @@ export class Machine {
   steps = 0;
   /** Stack space that is left. */
   stackLeft = stackBytes;
-  /** The number of the current call's Site (compiler.ts), or -1 if there is none. */
-  site = -1;
+  /** The number of the current call's Site (compiler.ts), or `noSite`. */
+  site = noSite;
   /** The table with the methods of strings. */
   strings: Table | null = null;
   /** The function next(). Loops that use it can iterate over a table without calling it. */
@@ -116,8 +118,8 @@ export class Machine {
   private stepsGiven = 0;
   private readonly places: Place[] = [];
   /**
-   * For each place, whether it is a call whose results are discarded. This is a separate array for
-   * speed, because calls read it, and the objects in `places` are scattered in memory.
+   * For each Site, whether it is a call whose results are discarded. This is a separate array for
+   * speed, because calls read it, and the objects in `locations` are scattered in memory.
    */
   private readonly areStatements: boolean[] = [];
   private readonly operations: Operations;
@@ -144,7 +146,7 @@ export class Machine {
     this.stepsGiven = steps;
     this.bytesLeft = bytes;
     this.stackLeft = stackBytes;
-    this.site = -1;
+    this.site = noSite;
     this.running = null;
     this.hasCoroutines = false;
     this.keptBytes = 0;
@@ -181,7 +183,6 @@ export class Machine {
 
   /** Counts a list of values that was just made, and returns it. */
   listed<List extends readonly Held[]>(values: List): List {
-    // Lists of up to `shortListMax` values are covered by an operation's fixed cost.
     if (values.length <= shortListMax || !this.isBounded) return values;
     const { frame, budget } = this;
     this.hold(values);
@@ -252,15 +253,12 @@ export class Machine {
     this.areStatements.length = count;
   }
 
-  /**
-   * Compiles a chunk. `isLibrary` is true for a function library (see LibraryMemory).
-   * @throws SyntaxFault
-   */
+  /** @throws SyntaxFault */
   compile(
     source: string,
     chunk: string,
     globals: Table,
-    isLibrary = false,
+    kind: 'script' | 'library' = 'script',
     /** The stack space left for V8's parser, which is less if a running script is compiling. */
     parserBytesLeft = Number.POSITIVE_INFINITY,
   ): LuaFunction {
@@ -273,7 +271,7 @@ export class Machine {
       canPause,
       hasArg,
       isBounded,
-      isLibrary,
+      isLibrary: kind === 'library',
       parserBytesLeft,
     };
     const { js, sites } = compileChunk(source, options);
@@ -341,7 +339,7 @@ export class Machine {
     return numberOf(value);
   }
 
-  /** Like Table.nextPlace(), but charges for the removed keys that it skips. */
+  /** Like Table.nextPosition(), but charges for the removed keys that it skips. */
   nextPlace(table: Table, from: number): number {
     const place = table.nextPlace(from);
     if (place === from) return place;
@@ -355,7 +353,7 @@ export class Machine {
     return this.site >= 0 && this.areStatements[this.site] === true;
   }
 
-  /** Creates an error that begins with the position in the script, unless `site` is -1. */
+  /** Creates an error that begins with the position in the script, if there is one. */
   fault(text: string, site = this.site): LuaError {
     if (site >= 0) this.site = site;
     return new LuaError(`${this.placeOf(site)}${text}`);
@@ -722,8 +720,8 @@ function deepMaker(V: Machine, make: Maker, parserBytes: number): Maker {
       return results;
     };
   return (captured) => {
-    // Skip the check for a chunk's main function (`captured` is null). V8 has just parsed that,
-    // perhaps while no script was running.
+    // Skip the check for a chunk's main function. V8 has just parsed that, perhaps while no script
+    // was running.
     if (captured !== null && V.stackLeft < parserBytes) V.end();
     const made = make(captured);
     const run: LuaFunction = checked(made);
@@ -749,8 +747,7 @@ function callsOf(V: Machine): Operations {
       return run;
     },
     deep: (make: Maker, parserBytes: number) => deepMaker(V, make, parserBytes),
-    // A cell that is created while a function library loads is fixed. assigning() saves such a
-    // cell's value before it changes, so that it can be restored after the call.
+    // A cell that is created while a function library loads is fixed.
     cell: (value: Value) => new Cell(value, V.library?.isLoaded === false),
     assigning: (cell: Cell) => V.library?.assigning(cell),
     listed: (values: readonly Held[]) => V.listed(values),
@@ -865,7 +862,6 @@ function operationsOf(V: Machine): Operations {
       const called = what === 'initial' ? 'initial value' : what;
       throw V.fault(`'for' ${called} must be a number`, site);
     },
-    // This builds a table whose constructor depends on its order, such as `{'a', [1] = 'b'}`.
     filling: () => new Filling(V),
     table: (list: readonly Value[], pairs: Value[], site: number) => {
       V.steps -= tableSteps;
@@ -875,7 +871,6 @@ function operationsOf(V: Machine): Operations {
       if (list.length > shortListMax && V.isBounded) {
         V.budget.work(list.length / copiedValuesPerStep);
       }
-      // adopt() takes over a short array of distinct names and their values, or else returns false.
       if (pairs.length === 0 || table.adopt(pairs)) return table;
       const { frame } = V;
       V.hold(table);

@@ -68,9 +68,13 @@ export class Matcher {
     return this.text.slice(start, end);
   }
 
-  /** Returns the captures. If there are none and `wholeIfNone` is true, returns the whole match. */
-  found(start: number, end: number, wholeIfNone: boolean): Value[] {
-    if (this.captures.length === 0 && wholeIfNone) return [this.text.slice(start, end)];
+  /** Returns the captures, or the whole match if the pattern has none. */
+  capturesOrMatch(start: number, end: number): Value[] {
+    if (this.captures.length === 0) return [this.text.slice(start, end)];
+    return this.allCaptures(start, end);
+  }
+
+  allCaptures(start: number, end: number): Value[] {
     return this.captures.map((_, at) => this.captured(at, start, end));
   }
 

@@ -94,7 +94,7 @@ export class Reachable {
 
   private addString(text: string): void {
     const { length } = text;
-    // The size is 0 for a short string, which costs nothing beyond the place that stores it.
+    // The size is 0 for a short string, which costs nothing beyond the slot that stores it.
     const size = sizeOfString(length);
     if (size === 0 || this.isAboveLimit) return;
     const others = length > hashedLengthMax ? (this.collisions.get(length) ?? 0) : 0;

@@ -1,7 +1,8 @@
 /**
  * How many bytes each Lua value counts toward a script's memory (bytes/budget.ts), which is roughly
  * its size in V8. A number or short string only stays in memory while something refers to it. So
- * creating one is free, and each place that can store a value includes the size of one.
+ * creating one is free, and each variable or table element that can store a value includes the size
+ * of one.
  */
 import { Lexer, SyntaxFault } from './lexer.js';
 
@@ -9,7 +10,7 @@ export const sizes = {
   table: 112,
   /** An element of a list, a variable that a function captures, or a field of a constructor. */
   place: 48,
-  /** A place without its value. */
+  /** A variable or table element without its value. */
   slot: 16,
   /** The spare capacity that V8 reserves when a short list first grows. */
   shortList: 128,
@@ -27,7 +28,7 @@ export const sizes = {
   sourceByte: 16,
 } as const;
 
-/** Strings up to this length cost nothing beyond the place that stores them. */
+/** Strings up to this length cost nothing beyond the slot that stores them. */
 const shortStringMax = 12;
 
 export function sizeOfString(length: number): number {

@@ -69,10 +69,9 @@ export class Table {
   /** The table's own memory, excluding its list's values, and any objects and long strings. */
   get ownBytes(): number {
     const { length } = this.list;
-    // A field that is added later costs `sizes.field`, which includes its share of `positions`.
+    // The size of a field that is added later includes its share of `positions`.
     const fields = this.placeCount - length;
     if (!this.hasGrown) return sizes.table + length * sizes.slot + fields * sizes.place;
-    // `shortList` is the spare capacity that V8 reserves when a short list first grows.
     const least = length > 0 ? sizes.slot + sizes.shortList : 0;
     return sizes.table + Math.max(least, length * sizes.slot) + fields * sizes.field;
   }

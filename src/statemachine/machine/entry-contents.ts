@@ -44,7 +44,6 @@ export function listCommands(payload: Uint8Array): LoggedCommand[] {
   };
   const args = new Args();
   for (let left = reader.count; left > 0; left--) {
-    // This points `args` at the next command, and returns its opcode and database in one number.
     const code = reader.next(args);
     add(opcodeOf(code), args, databaseOf(code));
   }

@@ -21,7 +21,6 @@ export function isExec(spec: SpecBase): boolean {
 const byOpcode = indexByOpcode([
   ...keyspaceSpecs,
   ...keyspaceSubcommands,
-  // The variants of EVAL and FCALL that carry a restricted user's ACL rules.
   ...scriptsAsUser.values(),
   execSpec,
   ...allParts.flatMap(({ commands }) => commands),

@@ -15,7 +15,7 @@ import { imposed, isImposed } from '../keyspace/records/deadline.js';
 import type { EventClass } from '../keyspace/records/key-listener.js';
 import { CHARGE_OVERHEAD_BYTES } from '../keyspace/state/keyspace-state.js';
 import type { Scripts } from '../scripts/scripts.js';
-import type { ApplyContext, KnownParts, ReadContext } from '../specs/command-spec.js';
+import type { ApplyContext, KnownParts, ReadContext, Wanted } from '../specs/command-spec.js';
 
 /** Receives a key that a local read has missed, as an argument of that read. */
 export type MissListener = (args: Args, index: number, database: number) => void;
@@ -61,16 +61,12 @@ export class LocalReadContext implements ReadContext {
     return this.keyspace.nowMs;
   }
 
-  /**
-   * Returns the key's record or ABSENT, and counts a hit or miss. If `wantsValue` is false, as for
-   * TOUCH, eviction doesn't learn of a miss.
-   */
-  find(args: Args, index: number, wantsValue = true): number {
+  find(args: Args, index: number, wanted: Wanted = 'value'): number {
     const record = this.peek(args, index);
     const isCounted = !isBookkeeping(args, index);
     if (record === ABSENT) {
       if (isCounted) this.misses++;
-      this.missed(args, index, wantsValue);
+      this.missed(args, index, wanted);
     } else {
       if (isCounted) this.hits++;
       if (this.counts) this.onTouch?.(record);
@@ -78,8 +74,8 @@ export class LocalReadContext implements ReadContext {
     return record;
   }
 
-  missed(args: Args, index: number, wantsValue = true): void {
-    if (this.counts && wantsValue) this.onMiss?.(args, index, this.database);
+  missed(args: Args, index: number, wanted: Wanted = 'value'): void {
+    if (this.counts && wanted === 'value') this.onMiss?.(args, index, this.database);
     const { listener } = this.keyspace;
     if (listener?.event === undefined) return;
     listener.event('m', 'keymiss', args.bytes, args.start(index), args.end(index), this.database);
@@ -94,22 +90,14 @@ export class LocalReadContext implements ReadContext {
 export class LogApplyContext implements ApplyContext {
   readonly isApplied = true;
   database = 0;
-  /** The log index of the entry that is being applied. */
   entryIndex = 0;
   databaseCount = DATABASES_MAX;
   /** Default TTL in milliseconds; 0 means none. */
   defaultTtlMs = 0;
   maxTtlMs = 0;
-  /** True while elements that were popped for a blocked client are being put back. */
   returnsElements = false;
-  /** True while a transaction runs writes whose memory has already been checked together. */
   isAdmitted = false;
-  /**
-   * The running write's arguments. find() doesn't count a use of their keys, because each gets one
-   * use anyway: when the write first changes it, or else after the write (specs/key-uses.ts).
-   */
   writeArgs: Args | null = null;
-  /** Limits the total size of the elements that are popped for a client that had to wait. */
   answerBytes = Number.POSITIVE_INFINITY;
   /** The key and the value that are being written. The same two objects serve all writes. */
   private readonly key = new ByteRange();
@@ -147,17 +135,16 @@ export class LogApplyContext implements ApplyContext {
     return this.prng.next();
   }
 
-  find(args: Args, index: number, wantsValue = true): number {
+  find(args: Args, index: number, wanted: Wanted = 'value'): number {
     const record = this.peek(args, index);
-    if (record === ABSENT) this.missed(args, index, wantsValue);
+    if (record === ABSENT) this.missed(args, index, wanted);
     else if (args !== this.writeArgs) this.keyspace.touch(record);
     return record;
   }
 
-  missed(args: Args, index: number, wantsValue = true): void {
+  missed(args: Args, index: number, wanted: Wanted = 'value'): void {
     const { keyspace } = this;
-    if (wantsValue || this.level < Level.valueMissesOnly) {
-      // `misses` is null unless the eviction policy learns from misses.
+    if (wanted === 'value' || this.level < Level.valueMissesOnly) {
       keyspace.misses?.missed(keyspace.hashOf(args, index, this.database));
     }
     this.notify('m', 'keymiss', args, index);
@@ -179,7 +166,6 @@ export class LogApplyContext implements ApplyContext {
     const start = args.start(index);
     const end = args.end(index);
     const record = this.keyspace.find(args.bytes, start, end, this.database);
-    // Tell the listener that a logged command found no such key, perhaps because it was evicted.
     if (record === ABSENT) this.keyspace.listener?.lacked?.(args.bytes, start, end, this.database);
     return record;
   }
@@ -213,7 +199,6 @@ export class LogApplyContext implements ApplyContext {
     this.keyspace.setDue(record, this.keyspace.isExempt(record) ? dueMs : this.capped(dueMs));
   }
 
-  /** Returns the deadline after applying `default-ttl` and `max-ttl`. 0 means no deadline. */
   limited(dueMs: number): number {
     if (dueMs !== 0 || this.defaultTtlMs === 0) return this.capped(dueMs);
     return this.capped(this.imposedIn(this.defaultTtlMs));

@@ -86,7 +86,6 @@ export class Parts implements KnownParts {
     for (const watcher of this.watchers) watcher.swapped(one, other);
   }
 
-  /** Sets a savepoint, which keepChanges() or undoChanges() ends. */
   beginUndoable(): void {
     for (const watcher of this.watchers) watcher.beginUndoable();
   }

@@ -63,7 +63,6 @@ export class Preparation {
       this.entry = data;
       this.inspect(data);
     }
-    // `ready` prefaults the buffers for large values, and step() returns true when it is done.
     if (this.pagesWanted === 0) return this.keyspace.ready.step();
     this.pagesWanted--;
     this.keyspace.pages.makeReady();
@@ -99,8 +98,6 @@ export class Preparation {
 
   private command(spec: KeyspaceSpec, args: Args, database: number): void {
     if (spec.kind !== 'write') return;
-    // `resultBytes` and `treeBytes` predict the size of the value and of the added members. With
-    // `movesValue`, the second key gets the first key's value, as in RENAME.
     const { resultBytes, treeBytes, movesValue, keys } = spec;
     if (movesValue) {
       // The value needs new memory under its new name.
@@ -166,7 +163,6 @@ export class Preparation {
         : Math.min(machineLimits.readyBytesMax, maxmemory);
     if (this.wantedBytes + bytes > most) return false;
     // In a full cache, further values must use the memory of the keys that they evict.
-    // `overdraftBytes` is how far the data may exceed its memory until eviction catches up.
     const spare = capacity.freeMemoryBytes + capacity.overdraftBytes / 2;
     if (this.wantedBytes > 0 && this.wantedBytes + bytes > spare) return false;
     this.wantedBytes += bytes;

@@ -171,10 +171,7 @@ export class DumpReader {
     return latin1Bytes(String(wide ? view.getInt32(at, true) : view.getInt16(at, true)));
   }
 
-  /**
-   * Reads an LZF string. `growthMax` is the highest compression ratio that LZF can reach.
-   * budget.refusal() takes steps and bytes of memory, and returns an error if they don't fit.
-   */
+  /** Reads an LZF string. */
   private compressed(): Uint8Array | null {
     const packed = this.length();
     const length = this.length();

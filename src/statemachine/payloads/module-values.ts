@@ -84,8 +84,6 @@ export class ModuleReader {
   skipString(): number {
     const { payload } = this;
     if (payload.number() !== Field.string) return -1;
-    // openString() returns the string's stored length, and sets `openedLength` to its uncompressed
-    // length.
     return payload.take(payload.openString()) === null ? -1 : payload.openedLength;
   }
 

@@ -130,8 +130,7 @@ function simpleOf(name: string, words: readonly string[], level: number): Simple
 }
 
 /**
- * Reports a command to MONITOR, which is active if `host.isWatched` is true. Call it before the
- * command runs, which may change its arguments.
+ * Reports a command to MONITOR. Call it before the command runs, which may change its arguments.
  */
 function show(run: ScriptRun, name: string, args: Args): void {
   run.host.called(name, args, run.context.database, run.context.isApplied, run);
@@ -186,7 +185,7 @@ export class ScriptCommands {
     const command = this.lookUp(words);
     // The cache is bounded, because a script can spell one name in many mixes of case.
     if (command !== null && fullName(command.spec) === name && this.known.size < knownMax)
-      // intern() stops the cached word from keeping alive a longer string that it was sliced from.
+      // Keep the cached word from pinning a longer string that it was sliced from.
       this.known.set(intern(word), command);
     return command;
   }
@@ -266,7 +265,6 @@ export function callOther(
   }
   const command = commands.lookUp(words);
   if (command !== null) return callCommand(run, command, words, reply);
-  // whyLacking() returns an explanation if the command belongs to an unsupported data type.
   const why =
     commands.level >= Level.reasonsForMissingCommands ? whyLacking(name, commands.level) : null;
   // The search commands exist outside scripts, so they are "not allowed" rather than unknown.
@@ -293,7 +291,6 @@ export function callCommand(
   if (spec.kind === 'read') {
     if (run.host.isWatched) show(run, fullName(spec), args);
     spec.read(run.context, args, reply);
-    // Tell the node that the script has read these keys.
     run.host.read(spec, args);
     return null;
   }

@@ -97,7 +97,6 @@ export class Engine {
     this.guard(globals);
     // The order of the globals must not depend on whether a script has run.
     this.releaseArguments();
-    // `environment.fixed` lists the standard libraries' tables.
     for (const table of [...this.environment.fixed, this.redis.table]) table.isFixed = true;
   }
 
@@ -154,21 +153,19 @@ export class Engine {
     const places = machine.placeCount;
     const database = running?.context.database ?? 0;
     let replyBytes = 0;
-    // The running Lua function's frame, which must be restored after an error.
     const { frame } = machine;
     // A script's reply may exceed the per-command memory limit by borrowing memory that the data
     // isn't using. Inside a transaction, the script can't, because the transaction borrows for all
     // its replies.
     const borrows = this.level >= Level.realCosts && budget.isCommandAlone;
     const spareBytes = borrows ? this.borrowedBytes : noBytes;
-    // `running` is null while a function library is being loaded. Every table that it creates then
-    // stays in memory, so we pass no function for measuring what is still reachable.
+    // While a function library is being loaded, every table that it creates stays in memory, so
+    // there is no point in measuring what is still reachable.
     budget.beginScript(running !== null && this.level >= Level.realCosts ? this.countMemory : null);
     try {
       const value = work();
       if (running !== null && budget.isLimited)
         replyBytes = measureResult(value, machine, spareBytes);
-      // This tells the host about a failed command whose error the script didn't return.
       redis.end(value);
       this.keep(running);
       return value;

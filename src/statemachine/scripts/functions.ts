@@ -90,16 +90,13 @@ export class Functions {
     const forLoading = new Table();
     define(machine, forLoading, { register_function: (given) => this.register(engine, given) });
     for (const name of ['log', ...constantNames]) forLoading.set(name, redis.table.get(name));
-    // Make these tables read-only, and make reading a missing name an error.
     engine.guard(forLoading);
     const loading = new Table();
-    // Expose the table as the global `redis`, and at newer levels also as `server`.
     engine.nameApi(loading, forLoading);
     engine.guard(loading);
     // Globals resolve to a minimal API during loading, and to the full one while a function runs.
     const globals = new Table();
     globals.meta = new Table();
-    // `index` reads a table's field as Lua does, including its metatable.
     const { index } = machine;
     globals.meta.set('__index', (_table, name) =>
       index.call(machine, this.registering === null ? engine.globals : loading, name),
@@ -205,7 +202,7 @@ export class Functions {
     engine.setArguments(null);
     machine.library = memory;
     const value = engine.run(name, running, () => {
-      // Charge what loading the library cost. keep() counts memory until the script ends.
+      // Charge what loading the library cost.
       machine.bytesLeft -= cost.bytes;
       machine.took(cost.steps);
       machine.keep(cost.memoryBytes);
@@ -235,14 +232,13 @@ export class Functions {
     const memory = new LibraryMemory();
     try {
       const source = bodyOf(library.source);
-      // `true` compiles the source as a function library.
-      const main = known?.main ?? engine.compile(source, chunkName, this.globalsOf(engine), true);
+      const main =
+        known?.main ?? engine.compile(source, chunkName, this.globalsOf(engine), 'library');
       this.registering = functions;
       machine.library = memory;
       const ended = engine.run(library.name, null, () => first(main()));
       if (!isFailure(ended)) {
         const cost = engine.costOfRun();
-        // `keptBytes` estimates the memory of the engine's sources and loaded libraries.
         engine.keptBytes += cost.memoryBytes;
         // This is the state to which the library is reset after each call.
         memory.loaded();

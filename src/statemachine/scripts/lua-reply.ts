@@ -123,7 +123,6 @@ export class LuaSink implements ReplySink {
     const elements = new Table();
     const whole = kind === 'list' ? elements : tableWith(kind, elements);
     if (left === 0) return this.put(whole);
-    // `shortList` is the spare capacity that V8 reserves when a short list first grows.
     this.memoryBytes += sizes.table + sizes.shortList;
     if (!this.budget.fits(this.memoryBytes)) return;
     this.open = new Open(kind, elements, whole, left, this.open);
@@ -144,7 +143,6 @@ export class LuaSink implements ReplySink {
     write(this, this.protocol);
   }
 
-  /** Called by a command to report work that the script must be charged for. */
   worked(steps: number): void {
     this.workSteps += steps;
   }
@@ -202,7 +200,6 @@ export class LuaSink implements ReplySink {
     this.beginAggregate('set', length);
   }
 
-  /** Begins an array of pairs, which RESP2 flattens. pair() begins each pair. */
   pairs(length: number): void {
     this.array(this.protocol === 2 ? length * 2 : length);
   }
@@ -211,7 +208,6 @@ export class LuaSink implements ReplySink {
     if (this.protocol === 3) this.array(2);
   }
 
-  /** Begins a map that RESP2 sends as an array of pairs. nested() begins each pair. */
   nestedMap(length: number): void {
     if (this.protocol === 2) this.array(length);
     else this.map(length);

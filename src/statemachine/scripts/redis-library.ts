@@ -191,7 +191,6 @@ export class RedisLibrary {
       throw this.failure('redis.call/pcall can only be called inside a script invocation');
     }
     const { costs, sink } = this;
-    // `site` is this call's position in the script, for error messages.
     const { site, budget } = machine;
     let reply: Value;
     let isError = true;
@@ -202,7 +201,6 @@ export class RedisLibrary {
         machine.steps -= callSteps;
         if (commands.level >= Level.stepsForArguments) machine.worked(length);
       }
-      // This looks the command up. It is null for one that is unknown or doesn't need the keyspace.
       const command = commands.sent(words);
       costs?.calling(command === null ? null : command.cost, words, length);
       // A command must not be interrupted by a stack overflow, so the space is checked before.
@@ -219,7 +217,6 @@ export class RedisLibrary {
         if (running.effects.hasWritten) checkChanges(running);
         costs.called(sink, length);
       }
-      // `discardsResults` is true if the call is a statement, so that nothing keeps its reply.
       const isKept = sink.memoryBytes > 0 && !machine.discardsResults;
       machine.making(sink.bytes, isKept ? sink.memoryBytes : 0);
       if (costs === null) {
@@ -328,10 +325,7 @@ function lengthOf(words: readonly string[]): number {
   return length;
 }
 
-/**
- * Returns the memory of the effects that are held back until the script has ended.
- * `undoExcessBytes` is how far the data and the copies for undoing it exceed the memory for data.
- */
+/** Returns the memory of the effects that are held back until the script has ended. */
 function undoMemoryOf({ writes, effects }: ScriptRun): number {
   return (
     effects.heldBytes +

@@ -48,7 +48,6 @@ class ReplyBudget {
  */
 export function measureResult(value: Value, machine: Machine, spareBytes: () => number): number {
   machine.hold(value);
-  // `reply.ownBytes` adds up the memory that is allocated from here on.
   const reply = machine.holdAllocations();
   count(value, new ReplyBudget(machine.budget, spareBytes), 0);
   return reply.ownBytes;
@@ -78,7 +77,6 @@ function countFields(table: Table, budget: ReplyBudget, depth: number): void {
   const map = table.get('map');
   const members = map instanceof Table ? map : table.get('set');
   if (!(members instanceof Table)) return;
-  // `placeCount` is the number of positions that an iteration visits, including removed keys.
   budget.work(members.placeCount);
   for (const [key, value] of pairsOf(members)) {
     count(key, budget, depth);

@@ -146,7 +146,6 @@ export class ScriptStore {
   /** Removes scripts other than `sha` until the rest fits. */
   private evict(sha: string, memoryBytes: number): void {
     const { scripts, cached } = this;
-    // `scriptBytesMax` limits the total length of the sources.
     const isWithin = (count: number, bytes: number, share = 1) =>
       bytes <= agreedLimits.scriptBytesMax * share &&
       bytes * storedCopies + count * storedOverheadBytes <= memoryBytes * share;
@@ -202,8 +201,8 @@ export class ScriptStore {
   }
 
   /** Returns the memory that a snapshot needs for the libraries, if these are added. */
-  libraryBytesWith(added: readonly Library[], replacesAll: boolean): number {
-    const all = new Map(replacesAll ? [] : this.libraries);
+  libraryBytesWith(added: readonly Library[], others: 'keep-others' | 'drop-others'): number {
+    const all = new Map(others === 'drop-others' ? [] : this.libraries);
     for (const library of added) all.set(library.name, library);
     let bytes = all.size * storedOverheadBytes;
     for (const { source } of all.values()) bytes += source.length * storedCopies;

@@ -32,7 +32,6 @@ export interface Script {
   readonly shaBytes: Uint8Array;
   readonly engine: Engine;
   readonly main: LuaFunction;
-  /** The flags from the script's `#!` line, or null if it has no such line. */
   readonly flags: readonly ScriptFlag[] | null;
   readonly source: string;
   readonly bytes: Uint8Array;
@@ -172,19 +171,21 @@ export class Scripts implements KnownScripts {
   }
 
   /**
-   * Compiles the source in argument `at`, or returns an error text if it is invalid. If `keeps` is
-   * true, EVALSHA finds the script from now on at all nodes. `isLoaded` is true for SCRIPT LOAD.
+   * Compiles the source in argument `at`, or returns an error text if it is invalid. A `local`
+   * script stays on this node. EVALSHA finds the others on all nodes from now on, whether EVAL has
+   * `cached` them or SCRIPT LOAD has `loaded` them.
    */
-  load(args: Args, at: number, keeps: boolean, isLoaded = false): Script | string {
+  load(args: Args, at: number, storage: 'local' | 'cached' | 'loaded'): Script | string {
     const refusal = sourceRefusal(this.budget, args.length(at), () => args.text(at));
     if (refusal !== null) return refusal;
     const script = this.sentBefore(args, at) ?? this.compile(args.text(at));
     if (typeof script === 'string') return script;
     this.byLength.set(script.source.length, script);
     // When the store is full, it first removes scripts that only came from EVAL, because their
-    // clients will send them again. `isCached` distinguishes those from scripts of SCRIPT LOAD.
-    const isCached = !isLoaded && this.clusterLevel >= Level.evalScriptMarks;
-    if (keeps) this.store.add(script.sha, script.source, this.budget.bytesMax, isCached);
+    // clients will send them again.
+    const isCached = storage === 'cached' && this.clusterLevel >= Level.evalScriptMarks;
+    if (storage !== 'local')
+      this.store.add(script.sha, script.source, this.budget.bytesMax, isCached);
     return script;
   }
 
@@ -335,8 +336,6 @@ export class Scripts implements KnownScripts {
     }
     const { rights, host, args, outbox } = this;
     const allowed = onlyReads ? null : writes;
-    // `heldBytes` estimates the memory of `messages`, which the script publishes but which are held
-    // back until it ends. It counts each message's channel and payload, plus a fixed overhead.
     const effects = { hasWritten: false, messages: [], heldBytes: 0 };
     return {
       name,

@@ -9,6 +9,5 @@ import { sizeOfSource, sizes } from '../lua/sizes.js';
 export function sourceRefusal(budget: Budget, length: number, read: () => string): string | null {
   // Compiling takes memory per token and per source byte. At worst, every byte is a token.
   if (length * (sizes.token + sizes.sourceByte) <= budget.bytesLeft) return null;
-  // refusal() takes steps and bytes, and returns an error if they exceed the budget, or null.
   return budget.refusal(0, length * sizes.sourceByte) ?? budget.refusal(0, sizeOfSource(read()));
 }

@@ -24,7 +24,6 @@ export const largerThanMemory = `${outOfMemory}: it is larger by itself.`;
 /** Returns the error for a write that needs memory when no key may be evicted. */
 export function fullText(keyspace: StreamedView): string {
   const { protectedKeys, policy, level, capacity, budget } = keyspace;
-  // `capacity.refusal` is the error for a capacity that has been reached, or null.
   const refusal = level < Level.nodeCapacities ? null : capacity.refusal;
   if (refusal !== null) return budget.noteLimit(refusal);
   if (protectedKeys === 0 || policy === 'noeviction') return `${outOfMemory}.`;
@@ -67,10 +66,8 @@ function isHarmlessRename(context: ReadContext, { name }: WriteSpec, args: Args)
   if (record === ABSENT) return false;
   const { policy, maxmemory } = keyspace;
   if (policy === 'noeviction' || (isVolatile(policy) && keyspace.dueMs(record) === 0)) return true;
-  // True if the new name is configured as a queue that may be evicted.
   const isEvictableQueue = keyspace.names.isEvictableQueue(args.bytes, args.start(2), args.end(2));
   if (keyspace.protection(record) === Protection.waitedFor && !isEvictableQueue) return true;
-  // The setting `keep-prefixes` lists prefixes whose keys are never evicted.
   if (keyspace.names.hasPrefix(args.bytes, args.start(2), args.end(2))) return true;
   return isTree(keyspace.typeOf(record)) && keyspace.charge(record) > maxmemory;
 }
@@ -80,7 +77,6 @@ function resultCharge(context: ReadContext, spec: WriteSpec, args: Args): number
   const { resultBytes, treeBytes, movesValue, keys } = spec;
   if (resultBytes === undefined && movesValue === undefined) return null;
   const key = movesValue ? 2 : keys.first;
-  // heldBytes() is the length of the source key's current value, excluding a tree's members.
   const bytes = resultBytes?.(context, args) ?? heldBytes(context, args, 1);
   const inTree = treeBytes?.(context, args) ?? (movesValue ? movedTreeBytes(context, args) : 0);
   return chargeFor(args.length(key), bytes + inTree);
@@ -150,7 +146,6 @@ export function applyWrite(
     spec.apply(context, args, reply);
   } else applyWithinCapacity(context, spec, args, reply);
   if (before !== null) endUses(context, spec, args, before);
-  // Expire, evict and free in proportion to what this write has allocated.
   context.keyspace.keepPace();
   context.keyspace.listener?.applied?.(spec, args);
 }

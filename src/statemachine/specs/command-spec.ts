@@ -213,7 +213,6 @@ export function neededLevel(
   { level = firstLevel, levelOf }: Pick<SpecBase, 'level' | 'levelOf'>,
   args: Args,
 ): number {
-  // `attempt` is set if the command was wrapped in TGCACHE ONCE, which needs its own level.
   const least = args.attempt === null ? level : Math.max(level, Level.onceSessions);
   return levelOf === undefined ? least : Math.max(least, levelOf(args));
 }
@@ -282,6 +281,9 @@ export interface DatabaseWatcher {
   undoChanges(): void;
 }
 
+/** What a read wants from a key. TOUCH, EXISTS and TTL, for example, don't want its value. */
+export type Wanted = 'value' | 'key-only';
+
 /** The commands' view of the parts, which hold the state other than keys (parts/part.ts). */
 export interface KnownParts extends WriteGuard, DatabaseWatcher {
   /** Returns the state of a part by its class, for the commands of that part. */
@@ -306,14 +308,14 @@ export interface ReadContext {
   /**
    * Looks up a key argument, and counts that as a use for eviction. Returns its record or ABSENT.
    */
-  find(args: Args, index: number, wantsValue?: boolean): number;
+  find(args: Args, index: number, wanted?: Wanted): number;
   /** Looks up a key argument without recording a use (TYPE, TTL, EXISTS ...). */
   peek(args: Args, index: number): number;
   /**
    * Reports that a read found no key, which sends a `keymiss` notification. Eviction counts it as a
-   * miss, unless `wantsValue` is false. find() calls this itself.
+   * miss if the value was wanted. find() calls this itself.
    */
-  missed(args: Args, index: number, wantsValue?: boolean): void;
+  missed(args: Args, index: number, wanted?: Wanted): void;
   /**
    * Returns a random unsigned 32-bit number. For a logged command, it is derived from a seed in the
    * log entry, so that all nodes get the same one.

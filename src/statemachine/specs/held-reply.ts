@@ -22,11 +22,7 @@ const segmentElements = 4096;
 /** A larger reply is sent in pieces, so that it is never in memory twice. */
 const copiedBytesMax = 1024 * 1024;
 
-/**
- * ReplySink's methods, grouped by whether they take a number, nothing or bytes. `pairs` and
- * `nestedMap` begin replies that RESP2 and RESP3 nest differently, and `pair` and `nested` begin
- * one of their elements. `raw` writes bytes that are already encoded.
- */
+/** ReplySink's methods, grouped by whether they take a number, nothing or bytes. */
 type Counted = 'integer' | 'double' | 'array' | 'map' | 'set' | 'pairs' | 'nestedMap';
 type Bare = 'ok' | 'nil' | 'nilArray' | 'pair' | 'nested';
 type WithBytes = 'bulk' | 'raw' | 'simple' | 'error' | 'bigNumber' | 'verbatim';
@@ -62,7 +58,6 @@ export interface HeldReplyOptions {
 }
 
 export class HeldReply implements ReplySink, StreamedReply {
-  /** The reply's total size in bytes, where 0 means that it isn't known in advance. */
   readonly length = 0;
   /** The memory charged so far. Above `bytesMax`, the reply is incomplete and must be closed. */
   bytes = 0;

@@ -31,8 +31,7 @@ export function lookUp(context: ReadContext, args: Args, index: number): number 
 /** Like lookUp(), for a command that doesn't ask for the value, such as EXISTS or TTL. */
 export function inspectKey(context: ReadContext, args: Args, index: number): number {
   const record = context.peek(args, index);
-  // `false` sends the `keymiss` notification, but keeps eviction from counting the miss.
-  if (record === ABSENT) context.missed(args, index, false);
+  if (record === ABSENT) context.missed(args, index, 'key-only');
   return record;
 }
 

@@ -16,7 +16,6 @@ import { hasOneKey, keyPositions } from './key-arguments.js';
 export function beginUses(context: ApplyContext, spec: WriteSpec, args: Args): number | null {
   if (context.level < Level.usesOfAllWrites || runsOtherCommands(spec)) return null;
   context.writeArgs = args;
-  // Until endCommand(), only the first change of each key counts as a use.
   return context.keyspace.beginCommand();
 }
 

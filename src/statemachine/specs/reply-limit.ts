@@ -14,11 +14,7 @@ import { cancelUses } from './key-uses.js';
 /** The name of the limit above which the result for one argument is streamed. */
 type PerArgument = 'streamedValueBytesMin' | 'streamedPieceBytes';
 
-/**
- * Returns how much unused data memory a reply may borrow, on top of the per-command limit.
- * `spareBytes` is the memory that neither the data nor the undo log is using, and
- * `borrowingBytesMax` caps the limit and the borrowed memory together.
- */
+/** Returns how much unused data memory a reply may borrow, on top of the per-command limit. */
 export function borrowedBytes({ budget, savepoints }: StreamedView): number {
   return Math.max(
     0,
@@ -83,10 +79,7 @@ export function limitedWrite(each: PerArgument, apply: WriteSpec['apply']): Writ
   };
 }
 
-/**
- * Runs a write that replies to `held`. It is undone and refused if it meets a limit.
- * refusalIn() returns the message of a CapacityError, and rethrows any other exception.
- */
+/** Runs a write that replies to `held`. It is undone and refused if it meets a limit. */
 export function applyOnTrial(
   context: ApplyContext,
   held: HeldReply,

@@ -26,8 +26,6 @@ export function commonSlot(one: number, other: number): number {
 }
 
 export function slotOfKeys(spec: Pick<SpecBase, 'keys'>, args: Args): number {
-  // `storedAt` finds a STORE destination, and `countAt` is the position of `numkeys`. `isFree`
-  // recognizes arguments that aren't real keys, such as change feeds, which have no hash slot.
   const { first, last, storedAt, isFree, countAt } = spec.keys;
   if (first === 0) return NO_SLOT;
   const isPlain = storedAt === undefined && isFree === undefined && countAt === undefined;
@@ -40,10 +38,7 @@ export function slotOfKeys(spec: Pick<SpecBase, 'keys'>, args: Args): number {
   return slot;
 }
 
-/**
- * Returns the error for a result of slotOfKeys(), or null. `shard.uses` says for each hash slot
- * whether this shard serves it, has paused it for a migration, or doesn't own it.
- */
+/** Returns the error for a result of slotOfKeys(), or null. */
 export function refusalOfSlot(shard: SlotUses, slot: number): string | null {
   if (slot < 0) return slot === MANY_SLOTS ? crossSlot : null;
   return shard.uses[slot] === SlotUse.served ? null : shard.refusalFor(slot);
@@ -55,7 +50,7 @@ export function slotRefusal(
   spec: SpecBase,
   args: Args,
 ): string | null {
-  // `shard` is null if the cluster isn't sharded. A transaction checks its commands itself.
+  // A transaction checks its commands itself.
   if (shard === null || spec.name === 'exec') return null;
   const slot = slotOfKeys(spec, args);
   if (slot === NO_SLOT) return databasesRefusal(shard, spec);

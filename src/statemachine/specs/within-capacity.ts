@@ -99,14 +99,13 @@ export function applyWithinCapacity(
 function memoryRefusal(context: ApplyContext, spec: WriteSpec, args: Args): string | null {
   const { keyspace } = context;
   const { capacity } = keyspace;
-  // `isOverdrawn` means that the data has used up the overdraft too.
   if (capacity.isOverdrawn && needsMemory(spec, args) && !keyspace.canEvict()) {
     // The writes of scripts are checked one by one.
     if (spec.group !== 'scripting') return memoryFullText;
   }
   if (spec.resultBytes === undefined || !needsMemory(spec, args)) return null;
   const bytes = spec.resultBytes(context, args);
-  // Allow a result that is no longer than the key's current value, whose length is heldBytes().
+  // Allow a result that is no longer than the key's current value.
   if (!capacity.isTooLarge(bytes) || bytes <= heldBytes(context, args, spec.keys.first))
     return null;
   // A string above the maximum length can never fit, so let the command report its own error.
@@ -128,14 +127,12 @@ export function admitsTogether(
   const { capacity, usedBytes } = keyspace;
   // Nodes that COPY has shared are copied when they change.
   const unshared = Math.min(count * MEMBER_CHANGE_BYTES, 2 * usedBytes);
-  // chargeOf(0) is the overhead of one tree item, which each argument might become.
+  // Each argument might become a tree item, with that item's overhead.
   const needed = growthMax * (bytes + count * chargeOf(0)) + unshared;
-  // `pagesToGrow` is the number of new pages that writes which add data may still use.
   if (needed > (capacity.pagesToGrow - roundingPages) * SLAB_PAGE_BYTES) return false;
   if (!adds) return true;
   if (capacity.isOverdrawn && !keyspace.canEvict()) return false;
-  // With 0 blocks, hasRoomForBlocks() just checks the key count and the total charge. While all
-  // data together is below `fullTreeBytesMin`, no single tree can have reached its size limit.
+  // While all data together is below a tree's size limit, no single tree can have reached it.
   return capacity.hasRoomForBlocks(0) && usedBytes < capacity.limits.fullTreeBytesMin;
 }
 
@@ -152,12 +149,9 @@ function pagesInMemory(context: ApplyContext, spec: WriteSpec, args: Args): numb
 
 function checkAndApply(context: ApplyContext, spec: WriteSpec, args: Args, reply: ReplySink): void {
   const { capacity } = context.keyspace;
-  // `lastRefusal` is an error text once the key count or the total charge is too close to its fixed
-  // maximum for another write to be safe. Otherwise, it is null.
   const refusal = capacity.lastRefusal ?? treeRefusal(context, spec, args);
   if (refusal !== null && mayAdd(spec, args))
     return reply.error(context.keyspace.budget.noteLimit(refusal));
-  // The number of new pages that a write which adds data may still use.
   const { pagesToGrow } = capacity;
   const inMemory = pagesInMemory(context, spec, args);
   const free = (pagesToGrow - roundingPages) * SLAB_PAGE_BYTES;
@@ -255,12 +249,11 @@ function applyWithPages(
   reply: ReplySink,
 ): void {
   const { blocks } = context.keyspace.nodes;
-  // `blocks` is the slab. It throws once more than `pagesAllowed` of its pages would have memory.
   blocks.pagesAllowed = blocks.openPages + Math.max(0, pages);
   const isForMemory = pages < context.keyspace.capacity.pagesToGrow;
   // If the limit comes from the node's free memory, apply it to separate buffers too, in which
   // large members are stored. The size of a large string was already checked by memoryRefusal().
-  // `budget.bytesMax` is infinite if commands have no memory limit, which turns this off too.
+  // This is off if commands have no memory limit.
   if (isForMemory && context.keyspace.budget.bytesMax < Number.POSITIVE_INFINITY) {
     blocks.longBytesAllowed = pages * SLAB_PAGE_BYTES;
   }

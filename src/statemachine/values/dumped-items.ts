@@ -45,17 +45,13 @@ export function replyPayload(
 }
 
 class DumpedItems implements StreamedReply {
-  /** The reply's total size in bytes, where 0 means that it isn't known in advance. */
   readonly length = 0;
   /** The encoded strings, in parts of about one piece each. `part` is the one being filled. */
   private readonly parts: Uint8Array[] = [];
   private part = new Uint8Array(1024);
   private used = 0;
   private encodedBytes = 0;
-  /**
-   * Null until all items are encoded. Its add() passes a part through while computing the checksum,
-   * and finish() returns the footer.
-   */
+  /** Null until all items are encoded. */
   private payload: DumpWriter | null = null;
 
   constructor(

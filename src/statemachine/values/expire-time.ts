@@ -21,20 +21,20 @@ export function inSeconds(unit: ExpireUnit): boolean {
 }
 
 /**
- * Validates an expiry time, and returns an error text or null. `positive` rejects zero and negative
- * times, as SET, SETEX and GETEX do.
+ * Validates an expiry time, and returns an error text or null. SET, SETEX and GETEX only allow
+ * positive times, whereas EXPIRE takes any other as a request to delete the key.
  */
 export function checkExpire(
   args: Args,
   index: number,
   unit: ExpireUnit,
   command: string,
-  positive: boolean,
+  allowed: 'positive' | 'any',
 ): string | null {
   const value = parseInt64(args.bytes, args.start(index), args.end(index));
   if (value === null) return notAnInteger;
   const isValid =
-    !(positive && value <= 0) && (typeof value === 'number' || fitsInt64(value, unit));
+    (allowed === 'any' || value > 0) && (typeof value === 'number' || fitsInt64(value, unit));
   return isValid ? null : `ERR invalid expire time in '${command}' command`;
 }
 

@@ -143,7 +143,6 @@ function begin({ isPaired, isNested = false, count }: ItemStrings, reply: ReplyS
 }
 
 class ItemsReply implements StreamedReply {
-  /** The reply's total size in bytes, where 0 means that it isn't known in advance. */
   readonly length = 0;
   /** The index of the string being sent, within the current item. */
   private nth = 0;

@@ -11,17 +11,16 @@ import type { JsonForm } from './value-type.js';
 export function arrayJson(
   type: string,
   kind: number,
-  isSet: boolean,
+  duplicates: 'keep-duplicates' | 'drop-duplicates',
   readStrings: (payload: DumpReader, add: (string: Uint8Array) => unknown) => void,
 ): JsonForm {
-  // `jsonOf` converts a member's bytes to a JSON value, and `bytesOf` converts a string back.
   const members = (payload: DumpReader, jsonOf: (bytes: Uint8Array) => unknown) => {
     const found: unknown[] = [];
     readStrings(payload, (string) => found.push(jsonOf(string)));
     return found;
   };
   const write: JsonForm['write'] = (value, bytesOf) => {
-    const texts = isSet ? [...new Set(textsIn(value))] : textsIn(value);
+    const texts = duplicates === 'drop-duplicates' ? [...new Set(textsIn(value))] : textsIn(value);
     const strings = texts.map((text) => dumpedString(bytesOf(text)));
     return dumpOfMembers(type, kind, strings);
   };

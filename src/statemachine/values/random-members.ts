@@ -41,7 +41,7 @@ export interface RandomWanted {
 export function randomWanted(
   { keyspace }: ReadContext,
   args: Args,
-  word: string,
+  word = '',
 ): RandomWanted | string {
   const parsed = parseInt64(args.bytes, args.start(2), args.end(2));
   if (parsed === null) return notAnInteger;
@@ -126,7 +126,6 @@ export class LivePlaces {
     private readonly collection: Collection,
     private readonly isExpired: ExpiredTest | null,
   ) {
-    // livePlaces() lists the live members' tree indexes, or returns null if none has expired.
     if (choosesByVisit(context)) this.all = collection.livePlaces();
     this.count = collection.liveCount;
   }
@@ -179,10 +178,7 @@ function distinct(context: ReadContext, wanted: number, count: number): Readonly
   return found;
 }
 
-/**
- * Selects the members at these indexes. A `Choice` returns how many of the next `most` members to
- * skip before a selected one, or `most` if none of them is selected.
- */
+/** Selects the members at these indexes. */
 function listed(numbers: Iterable<number>): Choice {
   const sorted = Float64Array.from(numbers).sort();
   let [at, visited] = [0, 0];

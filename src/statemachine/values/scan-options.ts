@@ -56,7 +56,6 @@ export function scanOptions(
       const count = parseInt64(args.bytes, args.start(at + 1), args.end(at + 1));
       if (count === null) return notAnInteger;
       if (count < 1) return syntaxError;
-      // Cap COUNT at `scanRecordsMax`, which bounds the keys or members that one call visits.
       found.count = Math.min(Number(count), agreedLimits.scanRecordsMax);
     } else return syntaxError;
   }

@@ -40,6 +40,11 @@ export function sendStreamed(
   late.close();
 }
 
+/** Like sendStreamed(), for a reply that is known to be long. */
+export function sendLong(late: StreamedReply, reply: ReplySink): void {
+  sendStreamed(late, true, reply);
+}
+
 /** Replies with bytes from..to of a value as a bulk string. */
 export function replyRange(
   keyspace: StreamedView,
@@ -169,13 +174,11 @@ export function countKeys(
 }
 
 function giveKeys(late: OfKeys, keyspace: StreamedView, reply: ReplySink): void {
-  // A walk visits every record number below `recordLimit`.
   sendStreamed(late, keyspace.recordLimit > agreedLimits.streamedPieceKeys, reply);
 }
 
 /** The base class for streamed replies that walk over the keys of a database. */
 abstract class OfKeys implements StreamedReply {
-  /** The reply's total size in bytes, where 0 means that it isn't known in advance. */
   readonly length = 0;
   heldBytes = overheadBytes;
   protected count = 0;

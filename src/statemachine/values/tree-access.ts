@@ -90,7 +90,6 @@ export function changeTree<Opened extends Collection>(
     return reply.error(context.keyspace.budget.noteLimit(largerThanMemory));
   if (record === ABSENT) collection.create();
   else keyspace.openTree(record, collection);
-  // The listener, if there is one, receives the names of the members that change.
   collection.listener = keyspace.listener?.members ?? null;
   let names: ReturnType<typeof change>;
   try {
@@ -143,8 +142,8 @@ export function storeTree(
 
 /**
  * Returns false if growing by `more` bytes would make this value alone exceed `maxmemory`. The
- * check is skipped while popped elements are put back (`returnsElements`), and if the transaction's
- * memory has already been checked (`isAdmitted`).
+ * check is skipped while popped elements are put back, and if the transaction's memory has already
+ * been checked.
  */
 export function fitsMemory(context: ApplyContext, record: number, more: number): boolean {
   const { keyspace, returnsElements, isAdmitted } = context;

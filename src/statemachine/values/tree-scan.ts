@@ -75,7 +75,6 @@ export function replyScan(
       return bytes >= bytesMax;
     };
     next = items.scan(cursor, options.count, visit, isPaged);
-    // finish() charges the matching to the budget, and returns an error if it took too much work.
     const refusal = glob?.finish() ?? null;
     if (refusal !== null) return reply.error(refusal);
   }

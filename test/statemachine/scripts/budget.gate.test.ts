@@ -196,7 +196,7 @@ it.each([
   };
   const warm = limit(empty(), 0, 100_000);
   if (where === 'the log') warm.exec(together(['EVAL_RO', source, '0'], ['SET', 'a', '1']));
-  else warm.machine.scripts.load(argsOf(source), 0, false);
+  else warm.machine.scripts.load(argsOf(source), 0, 'local');
   const cold = restored(warm);
   const write = "local s = ('x'):rep(70000) return redis.call('set', 'k', math.random(1e9))";
   const replies = warm.exec(together(['EVALSHA_RO', sha, '0'], ['EVAL', write, '0']));

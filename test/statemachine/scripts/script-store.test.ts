@@ -55,7 +55,7 @@ it('4,000 scripts stay compiled on a node of 2 GiB, and not on one of 512 MiB', 
     const { scripts } = limitedMachine(0).machine;
     scripts.fitInto(commandMiB * 2 ** 20);
     const load = (at: number) =>
-      scripts.load(argsOf(`local v = ${at} ${line.repeat(14)}`), 0, false);
+      scripts.load(argsOf(`local v = ${at} ${line.repeat(14)}`), 0, 'local');
     return times(4000, load)[0] === load(0);
   };
   expect([staysCompiled(130), staysCompiled(55)]).toEqual([true, false]);

@@ -104,7 +104,7 @@ it('has a sample of each command whose keys are found by a word or a count', () 
 type Names = Readonly<Record<string, string>>;
 const plain: Names = { $a: 'a', $b: 'b', $c: 'c', $x: 'x', $y: 'y' };
 
-/** Returns ways to put one or two keywords, or a count, in the place of the names in `form`. */
+/** Returns ways to put one or two keywords, or a count, in place of the names in `form`. */
 function namesFor({ name, syntax }: KeyspaceSpec, form: string): Names[] {
   const keywords = new Set([name, '2', ...(syntax.match(/\b[A-Z]{2,}\b/g) ?? [])]);
   const used = Object.keys(plain).filter((place) => form.includes(place));

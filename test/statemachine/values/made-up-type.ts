@@ -45,7 +45,7 @@ const bagType: ValueType = {
     strings,
     isOrdered: true,
   }),
-  json: arrayJson('bag', kind, false, read),
+  json: arrayJson('bag', kind, 'keep-duplicates', read),
   encodingOf: () => 'cloth',
   dump: (keyspace, slot, reply) =>
     replyDumped(keyspace, open(keyspace, slot), kind, strings, reply),

@@ -58,8 +58,8 @@ async function replayIn(
 }
 
 /**
- * Replays the log in each place, and fails at the first entry that differs. What `expected` leaves
- * out is compared with the last place.
+ * Replays the log in each environment, and fails at the first entry that differs. What `expected`
+ * leaves out is compared with the last environment.
  */
 async function expectAgreement(
   log: readonly Uint8Array[],

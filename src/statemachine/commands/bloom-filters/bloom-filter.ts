@@ -70,8 +70,7 @@ export class BloomFilter extends Collection implements Shape {
   private readonly view = new DataView(this.item.buffer);
 
   constructor(nodes: Nodes) {
-    // `true` keeps the tree's items sorted by their bytes.
-    super(nodes, true);
+    super(nodes, 'sorted');
   }
 
   protected override reset(): void {
@@ -120,7 +119,6 @@ export class BloomFilter extends Collection implements Shape {
     const { item, tree } = this;
     this.view.setUint32(0, number);
     tree.seek(item, 0, numberBytes);
-    // holds() is true if the item that seek() moved to starts with these bytes.
     return tree.holds(item, 0, numberBytes);
   }
 
@@ -242,7 +240,6 @@ export class BloomFilter extends Collection implements Shape {
   /** Seeks to the first stored block at or after `number`. Returns how many items remain. */
   seekBlock(number: number): number {
     this.find(number);
-    // rank() is the number of items before the cursor.
     return this.tree.exists() ? this.count - this.tree.rank() : 0;
   }
 

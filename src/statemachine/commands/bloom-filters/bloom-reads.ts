@@ -30,7 +30,6 @@ function exists(context: ReadContext, args: Args, reply: ReplySink, isMultiple: 
 
 function card(context: ReadContext, args: Args, reply: ReplySink): void {
   const filter = openFilter(context, args, reply);
-  // openFilter() returns null for a missing key, and undefined after an error reply.
   if (filter !== undefined) reply.integer(filter === null ? 0 : sumOf(filter, 'members'));
 }
 

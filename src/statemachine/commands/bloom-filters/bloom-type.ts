@@ -10,7 +10,6 @@ import {
   bloomName,
   dumpFilter,
   filterJson,
-  // Returns the size of a payload's bits without unpacking them.
   restoredBytes,
   restoreFilter,
 } from './bloom-payload.js';
@@ -27,27 +26,21 @@ function open(keyspace: StreamedView, record: number): BloomFilter {
 export const bloomType: ValueType = {
   code: bloomCode,
   name: bloomName,
-  // Redis implements this type in the module of that name.
   module: 'bf',
   level: Level.bloomFilters,
   commands: [...bloomWrites, ...bloomReads, ...chunkCommands],
-  // Clients can't block on a filter.
   isQueue: false,
   // Equal filters have equal tree items, so links use the items as members in their digests.
   openMembers: (keyspace, record) => ({
     collection: open(keyspace, record),
-    // Each item is read as one string, like a list's element.
     strings: elements,
     isOrdered: true,
   }),
-  // SORT refuses a filter, although it has members in the sense above.
   isUnsortable: true,
   json: filterJson,
-  // Links send the changed chunks instead of a whole large filter.
   memberCommands: changedChunks,
   encodingOf: () => 'raw',
   dump: (keyspace, record, reply) => dumpFilter(keyspace, open(keyspace, record), reply),
-  // The RDB type byte of the payloads, which all module types share.
   dumpKinds: [moduleKind],
   restore: restoreFilter,
   restoredBytes,

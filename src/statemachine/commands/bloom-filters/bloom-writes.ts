@@ -107,8 +107,6 @@ function create(context: ApplyContext, filter: BloomFilter, options: Options): s
 }
 
 function reserve(context: ApplyContext, args: Args, reply: ReplySink): void {
-  // The filter has no layers if the key is missing. The callback returns true if it has changed the
-  // filter, and the keyspace event `bf.reserve` is then sent.
   changeFilter(context, args, reply, 'bf.reserve', (filter) => {
     const isNew = filter.layers.length === 0;
     const options = reserveOptions(args) as Options;
@@ -147,7 +145,6 @@ function addItems(
     const isNew = !filter.has(args.bytes, args.start(at), args.end(at));
     const error = isNew ? makeSpace(context, filter) : null;
     if (error !== null) return [...results, error];
-    // This adds the member that has() has just failed to find.
     if (isNew) filter.addMissing();
     results.push(isNew);
   }

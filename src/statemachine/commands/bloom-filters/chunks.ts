@@ -132,9 +132,8 @@ function loadChunk(context: ApplyContext, args: Args, reply: ReplySink): void {
 }
 
 /**
- * Builds the chunk that a link sends. For other types, commandsFor() gets the names of the changed
- * members. A filter has no members, so each of its `names` instead encodes a list of changed byte
- * ranges, which rangesIn() decodes.
+ * Builds the chunk that a link sends. A filter has no members, so the changed names encode byte
+ * ranges instead (see reportChanges()).
  */
 export const changedChunks: MemberCommands = {
   names: ['bf.loadchunk'],

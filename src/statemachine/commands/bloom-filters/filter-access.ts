@@ -30,10 +30,7 @@ export const describedWrite = {
     1,
 } as const;
 
-/**
- * `grows` is false because growthRefusal() checks the memory instead. `d` is the module class of
- * keyspace notifications.
- */
+/** The commands check the memory themselves, with growthRefusal(), so the kind doesn't grow. */
 const kind: TreeKind = { code: bloomCode, event: 'd', grows: false };
 
 /** Returns null if there is no such key, or undefined after an error reply. */
@@ -79,7 +76,6 @@ export function growthRefusal(
 ): string | null {
   const bytes = layers.reduce((sum, layer) => sum + layer.bytes, sumOf(filter, 'bytes'));
   if (bytes > agreedLimits.bloomBytesMax) return keyspace.budget.noteLimit(tooLarge);
-  // `protectedBytes` is the total charge of the keys that are never evicted.
   const { maxmemory, protectedBytes, policy } = keyspace;
   const more = layers.reduce((sum, layer) => sum + chargeOfLayer(layer), 0);
   if (maxmemory === 0 || more === 0) return null;

@@ -13,7 +13,6 @@ export class HeldBits {
 
   /** Preserves the blocks from `firstBlock` onward. Pass this object to replyPieces(). */
   constructor(keyspace: StreamedView, filter: BloomFilter, firstBlock: number) {
-    // seekBlock() moves to the first stored block from there on, and returns how many items remain.
     this.held = keyspace.holdTree(filter.tree, filter.seekBlock(firstBlock));
   }
 
@@ -27,7 +26,6 @@ export class HeldBits {
       const piece = new Uint8Array(blocks * blockBytes);
       for (; held.exists(); held.next()) {
         held.read();
-        // Each item starts with its block's number, which takes `numberBytes`.
         const nth = numberAt(held.bytes, held.start) - first;
         if (nth >= blocks) break;
         piece.set(held.bytes.subarray(held.start + numberBytes, held.end), nth * blockBytes);

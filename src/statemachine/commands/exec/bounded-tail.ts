@@ -95,7 +95,6 @@ export class BoundedTail {
   /** True if a write in the tail gives one key's value to another key, as RENAME does. */
   private moves = false;
 
-  /** The arguments of each command are read into `queued`. */
   constructor(
     private readonly args: Args,
     private readonly commandOf: CommandOf,

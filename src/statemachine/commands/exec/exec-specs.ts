@@ -33,13 +33,11 @@ export function makeExecSpec(commandOf: CommandOf): WriteSpec {
     },
   } as const;
   const apply: WriteSpec['apply'] = (context, args, reply) => {
-    // Abort if a key of WATCH has changed.
     if (!watchesHold(context, args)) return reply.nilArray();
     const elsewhere = refusalOfShard(context, args, commandOf);
     if (elsewhere !== null) return reply.error(elsewhere);
     const refusal = refusalOfParts(context, args, commandOf);
     if (refusal !== null) return reply.error(discardedText(refusal));
-    // The second argument is the context for writes, which is null in a read-only transaction.
     new TransactionRun(context, context, args, commandOf).run(reply);
   };
   const isQuick: WriteSpec['isQuick'] = (args, scripts) => {
@@ -97,7 +95,6 @@ function refusalOfShard(
   commandOf: CommandOf,
 ): string | null {
   const { shard } = keyspace.slots;
-  // `shard` is null if the cluster isn't sharded.
   if (shard === null) return null;
   let slot = NO_SLOT;
   forEachQueued(args, (opcode, queued) => {

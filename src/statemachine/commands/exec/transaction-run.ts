@@ -61,7 +61,6 @@ export class TransactionRun {
   private runOneByOne(reply: ReplySink): void {
     const { args, context } = this;
     reply.array(args.count - 2);
-    // admitsQueued() sends an error instead once the transaction has used up its steps.
     while (this.next < args.count) {
       if (isLiteral(args, this.next) || context.keyspace.budget.admitsQueued(reply))
         this.runNext(reply);
@@ -94,7 +93,6 @@ export class TransactionRun {
    */
   private runOnTrial(tail: BoundedTail, reply: ReplySink): string | null {
     const { writes } = this;
-    // With `isUnread`, the client is on another node, so the replies are only measured.
     const held = new HeldReply({
       of: writes === null ? 'read' : 'write',
       isUnread: reply === nullSink,
@@ -127,7 +125,7 @@ export class TransactionRun {
     if ((changes?.undoBytes ?? 0) > scriptUndoBytesMax) {
       return `ERR the transaction changes more than ${scriptUndoBytesMax} bytes: split it`;
     }
-    // Held replies may use this much unused data memory without counting towards the budget.
+    // Held replies may use unused data memory without counting towards the budget.
     const borrowed = borrowedBytes(keyspace);
     // Tell the budget how much memory the replies and the undo log are already using.
     budget.setHeld(Math.max(0, held.bytes - borrowed), changes?.undoExcessBytes ?? 0);
@@ -135,13 +133,9 @@ export class TransactionRun {
     return budget.bytesLeft < 0 ? budget.refuseMemory('transaction') : null;
   }
 
-  /**
-   * Runs the next command, and returns the error of a limit that has stopped it, or null.
-   * refusalIn() returns the message of such an error, and rethrows any other exception.
-   */
+  /** Runs the next command, and returns the error of a limit that has stopped it, or null. */
   private tryNext(held: HeldReply): string | null {
     const { budget } = this.context.keyspace;
-    // These record the next command's last error from one of our limits, and its last error reply.
     budget.limitError = held.lastError = null;
     try {
       return this.limitOf(this.runNext(held), held);
@@ -168,7 +162,6 @@ export class TransactionRun {
     const code = readQueued(args, index, queued);
     const spec = this.commandOf(opcodeOf(code));
     context.database = databaseOf(code);
-    // readServed() runs the read, or replies with an error if this shard doesn't serve its keys.
     if (spec.kind === 'read') readServed(context, spec, queued, reply);
     else {
       assert(writes !== null, 'a transaction of reads has a write');

@@ -108,7 +108,6 @@ function each(
 
 function geodist(context: ReadContext, args: Args, reply: ReplySink): void {
   if (args.count > 5) return reply.error(syntaxError);
-  // This is the unit's length in meters, or an error text.
   const unit = args.count === 5 ? unitAt(args, 4) : 1;
   if (typeof unit === 'string') return reply.error(unit);
   const set = openSortedSet(context, args, reply);
@@ -129,7 +128,6 @@ function openSearch(context: ReadContext, args: Args, reply: ReplySink, form: Se
   const set =
     record === ABSENT ? null : new SortedSetItems(keyspace.collection(SortedSetItems).tree.nodes);
   if (set !== null) keyspace.openTree(record, set);
-  // levelOfRead() gives the cluster's level for a logged command, and otherwise the newest level.
   const options = searchOptions(args, form, set, levelOfRead(context));
   if (typeof options !== 'string') return { set, options };
   if (options === tooManyVertices) keyspace.budget.noteLimit(options);
@@ -163,7 +161,6 @@ function searchAndStore(form: SearchForm, event: string) {
     const opened = openSearch(context, args, reply, form);
     if (opened === null) return;
     const { set, options } = opened;
-    // `storeAt` is the position of the destination key, or 0 without one.
     if (options.storeAt === 0) {
       if (set === null) reply.array(0);
       else replyFound(context, set, options, reply);
@@ -171,7 +168,6 @@ function searchAndStore(form: SearchForm, event: string) {
     }
     const result = context.keyspace.collection(SortedSetItems);
     const found = set === null ? null : new GeoSearch(context.keyspace, set, options);
-    // Run the search to its end. collectAll() returns false if it has replied with an error.
     const isCollected = found === null || collectAll(found.run(), reply);
     // Charge the search to an enclosing transaction. That is only safe for work that every node
     // does, which is the case here because the result is stored.
@@ -205,7 +201,6 @@ const older = [
 
 function olderCommands(): readonly KeyspaceSpec[] {
   return older.flatMap(({ name, center, arity, from }, at) => {
-    // `source` is the position of the key to search, and `center` says how the centre is given.
     const form: SearchForm = { name, source: 1, center, mayStore: true };
     const what = center === 'member' ? 'a member' : 'a position';
     const summary = `Returns the members within a distance from ${what}.`;
@@ -231,8 +226,6 @@ function olderCommands(): readonly KeyspaceSpec[] {
         flags: ['denyoom', 'movablekeys'],
         keys: {
           ...withKeyUses(oneKey, 'RO access'),
-          // The destination key follows one of the options in `storedAfter`, and storedAt() finds
-          // it.
           storedAt,
           storedAfter: ['STORE', 'STOREDIST'],
         },

@@ -50,7 +50,6 @@ export class GeoSearch {
     set: SortedSetItems,
     private readonly options: SearchOptions,
   ) {
-    // Each match is charged these steps and bytes, in addition to the memory for its name.
     this.allowance = new Allowance(keyspace.budget, foundSteps, 3 * foundBytes);
     this.members = new PackedStrings(this.allowance);
     const cells: HeldTree[] = [];
@@ -132,7 +131,6 @@ export class GeoSearch {
 
 /** The reply of a search that stores nothing. */
 export class FoundMembers implements StreamedReply {
-  /** The reply's total size in bytes, where 0 means that it isn't known in advance. */
   readonly length = 0;
   readonly mayFail = true;
   private readonly steps: Generator<void, void>;
@@ -153,7 +151,6 @@ export class FoundMembers implements StreamedReply {
   next(reply: ReplySink): boolean {
     const { order, members } = this.search;
     if (!this.isDone) {
-      // Run until the next pause. 'refused' means that a limit was hit and its error was sent.
       const outcome = collectStep(this.steps, reply);
       if (outcome !== 'done') return outcome === 'refused';
       this.isDone = true;

@@ -40,7 +40,6 @@ const Result = { noField: -2, noDeadline: -1, unchanged: 0, done: 1, deleted: 2 
 
 type Condition = 'NX' | 'XX' | 'GT' | 'LT';
 
-/** The options start at argument `first`, and each field takes `step` arguments. */
 const form: OptionForm = { first: 3, words: ['NX', 'XX', 'GT', 'LT'], step: 1 };
 
 function conditionOf(args: Args): Condition | null {
@@ -93,8 +92,6 @@ function hexpire(
   const deadline = dueOf(context, args, 2, unit);
   const condition = conditionOf(args);
   const first = fieldsAt(args, level) + 2;
-  // `changed` collects the argument positions of the changed fields, or is null if no listener
-  // needs them.
   changeHash(context, args, reply, (hash, changed) => {
     // All fields get the same deadline, so they all have the same outcome.
     let outcome: ReturnType<typeof expireField> | null = null;
@@ -123,13 +120,11 @@ function expireSpec(opcode: number, command: string, unit: ExpireUnit, word: str
       ...described,
       flags: ['denyoom', 'fast'],
       keys: withKeyUses(oneKey, 'RW update'),
-      // Adding or removing a field's deadline moves its value to new memory. Report the longest
-      // value among the given fields, so that this memory can be prepared in advance.
+      // Adding or removing a field's deadline moves its value to new memory.
       resultBytes: (context, given) => {
         const args = withOptionsFirst(given, form, context.level);
         return longestValue(context, args, fieldsAt(args, context.level) + 2);
       },
-      // Options that come after the fields, rather than before them, need a newer level.
       levelOf: levelOfOrder(form),
       summary: `Makes hash fields expire ${expiryPhrases[unit]}.`,
       syntax: `key ${word} [NX | XX | GT | LT] FIELDS numfields field [field ...]`,

@@ -67,7 +67,6 @@ export function dumpHash(keyspace: StreamedView, hash: HashItems, reply: ReplySi
   }
   const { tree, count, liveCount } = hash;
   const now = nowOf(keyspace);
-  // `nextDueMs` is the earliest deadline among the fields.
   const firstMs = wallTimeOf(hash.nextDueMs, now);
   const strings = new TimedStrings(hash, firstMs, now);
   const head = Uint8Array.of(Kind.timed, ...dumpedTime(firstMs), ...dumpedLength(liveCount));

@@ -81,8 +81,8 @@ function hrandfield(context: ReadContext, args: Args, reply: ReplySink): void {
   if (hash === undefined) return;
   if (wanted !== null) {
     if (hash === null) return reply.array(0);
-    // The last argument is `isPaired`, which gives each field and value their own array in RESP3.
-    const strings = new HashStrings(hash, wanted.hasValues ? 'both' : 'fields', wanted.hasValues);
+    const isPaired = wanted.hasValues;
+    const strings = new HashStrings(hash, isPaired ? 'both' : 'fields', isPaired);
     return replyRandom(context, hash, wanted, strings, reply);
   }
   if (hash === null || hash.liveCount === 0) return reply.nil();
@@ -101,8 +101,6 @@ function hscan(context: ReadContext, args: Args, reply: ReplySink): void {
     return { items: hash, tree: hash.tree, strings: new HashStrings(hash, 'both'), isCompact };
   };
   const knowsNoValues = !context.isApplied || context.level >= Level.hscanNoValues;
-  // The last argument selects the syntax. `fields` accepts the NOVALUES option. `members` rejects
-  // it, as a logged HSCAN must while the cluster may have older releases that don't know it.
   replyScan(context, args, reply, open, knowsNoValues ? 'fields' : 'members');
 }
 

@@ -48,7 +48,6 @@ const json: JsonForm = {
   members(payload, jsonOf, unixMs) {
     const fields: unknown[] = [];
     readFields(payload, (field, value, timeMs) => {
-      // `timeMs` is the Unix time at which the field expires, or 0. `unixMs` is the current time.
       const ttl = timeMs === 0 ? {} : { ttlMs: Math.max(1, Math.round(timeMs - unixMs)) };
       return fields.push({ field: jsonOf(field), value: jsonOf(value), ...ttl });
     });
@@ -60,7 +59,6 @@ const json: JsonForm = {
       if (typeof text === 'string') return [...name, ...dumpedString(bytesOf(text))];
       throw new Error(`the value of the field '${field}' is not a string: put it in quotes`);
     });
-    // `Kind.strings` is the RDB type that stores each field and value as a separate string.
     return dumpOfMembers('hash', Kind.strings, fields);
   },
 };
@@ -71,8 +69,7 @@ const memberCommands: MemberCommands = {
     const hash = open(keyspace, record);
     const { nodes } = hash.tree;
     const timed: Words[] = [];
-    // The callback returns a field's HSET arguments, or null to put the field in the HDEL. A field
-    // with a deadline gets its own HSETEX, so it adds no arguments.
+    // A field with a deadline gets its own HSETEX, so it adds no arguments to the HSET.
     const changes = changesOf('hset', 'hdel', fields, (field) => {
       if (!hash.find(field, 0, field.length)) return null;
       const { deadline } = hash;
@@ -93,11 +90,9 @@ export const hashType: ValueType = {
   level: Level.hashes,
   commands: [...hashWrites, ...hashReads, ...fieldExpiry, ...valuesWithExpiry],
   isQueue: false,
-  // Adjusts the fields' deadlines when the key moves to a shard with a different log time.
   shiftTimes: shiftFieldDeadline,
   openMembers: (keyspace, record) => {
     const hash = open(keyspace, record);
-    // `both` selects each item's field and its value.
     return { collection: hash, strings: new HashStrings(hash, 'both'), isOrdered: false };
   },
   isUnsortable: true,
@@ -106,7 +101,6 @@ export const hashType: ValueType = {
   encodingOf,
   dump: (keyspace: StreamedView, record: number, reply: ReplySink) =>
     dumpHash(keyspace, open(keyspace, record), reply),
-  // Valkey has its own format for fields with deadlines. Null means that no conversion is needed.
   dumpForValkey: (payload) => (isTimed(payload) ? payloadForValkey(payload) : null),
   dumpKinds: Object.values(Kind),
   restore: (payload, keyspace) =>

@@ -29,8 +29,6 @@ function checkPairs(name: string): WriteSpec['check'] {
 function setFields(context: ApplyContext, args: Args, reply: ReplySink): number | null {
   let added: number | null = null;
   changeHash(context, args, reply, (hash, changed) => {
-    // `changed` collects the argument positions of the changed fields, unless no listener needs
-    // them.
     added = 0;
     for (let at = 2; at < args.count; at += 2) {
       if (setField(hash, args, at, args.bytes, args.start(at + 1), args.end(at + 1))) added++;
@@ -52,7 +50,6 @@ function hmset(context: ApplyContext, args: Args, reply: ReplySink): void {
 
 function hsetnx(context: ApplyContext, args: Args, reply: ReplySink): void {
   changeHash(context, args, reply, (hash, changed) => {
-    // True if the field already exists.
     const isHeld = hash.find(args.bytes, args.start(2), args.end(2));
     reply.integer(isHeld ? 0 : 1);
     if (isHeld) return null;
@@ -86,7 +83,7 @@ function heldValue(hash: HashItems, args: Args): Uint8Array | null {
 
 function storeNumber(hash: HashItems, args: Args, text: string): void {
   const bytes = latin1Bytes(text);
-  // Unlike setField(), this keeps the field's deadline.
+  // The field keeps its deadline.
   updateField(hash, args, 2, bytes, 0, bytes.length);
 }
 

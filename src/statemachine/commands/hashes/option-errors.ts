@@ -12,10 +12,6 @@ export const noFieldCount = 'ERR Parameter `numFields` should be greater than 0'
 const fieldCountMax = 2 ** 31 - 1;
 
 interface Grammar {
-  /**
-   * The options' names (`words`), the position of the `first`, and the arguments per field
-   * (`step`).
-   */
   readonly form: OptionForm;
   /** Returns an error text if `left`, the number of arguments after FIELDS, is too small. */
   shortError(left: number): string | null;

@@ -40,7 +40,6 @@ const described = {
 } as const;
 
 const units = ['EX', 'PX', 'EXAT', 'PXAT'];
-/** The options start at argument `first`, and each field takes `step` arguments. */
 const setForm: OptionForm = {
   first: 2,
   words: [...units, 'KEEPTTL', 'FNX', 'FXX', 'NX', 'XX'],
@@ -130,7 +129,6 @@ function hsetex(context: ApplyContext, given: Args, reply: ReplySink): void {
   const deadline = unit === null ? 0 : dueOf(context, args, timeAt, unit);
   const isNewKey = context.peek(args, 1) === ABSENT;
   let isEmptied = false;
-  // `changed` collects the argument positions of the changed fields, unless no listener needs them.
   changeHash(context, args, reply, (hash, changed) => {
     if (ofKey !== null && isNewKey !== (ofKey === 'NX')) {
       reply.integer(0);
@@ -251,7 +249,6 @@ export const valuesWithExpiry: readonly WriteSpec[] = [
         const args = withOptionsFirst(given, getForm, context.level);
         return longestValue(context, args, readFieldsAt(args) + 2);
       },
-      // Options that come after the fields need a newer level.
       levelOf: levelOfOrder(getForm),
       summary: 'Reads hash fields, and optionally sets or removes their TTLs.',
       syntax:

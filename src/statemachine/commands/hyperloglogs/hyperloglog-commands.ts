@@ -63,7 +63,6 @@ function valueIn(
 function store(context: ApplyContext, args: Args, record: number, value: HyperLogLog): void {
   const { keyspace } = context;
   const { bytes } = value;
-  // Mark the cardinality that is cached in the value as outdated.
   value.forgetCached();
   if (record !== ABSENT) keyspace.replaceValue(record, bytes, 0, bytes.length);
   keyspace.markEdited(record === ABSENT ? context.put(args, 1, bytes, 0) : record);
@@ -144,7 +143,6 @@ function pfmerge(context: ApplyContext, args: Args, reply: ReplySink): void {
   context.keyspace.budget.visited(8 * mergeSteps);
   if (isDense) value.makeDense();
   for (const [register, count] of registers.entries()) {
-    // raise() sets the register, unless it is already higher.
     if (count > 0) value.raise(register, count);
   }
   store(context, args, record, value);

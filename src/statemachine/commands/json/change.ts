@@ -25,7 +25,7 @@ const GROWTH_MAX = 3;
 export interface ChangeOptions {
   /** The position of the key among the arguments. */
   readonly key: number;
-  /** The length of the packed values that are added at each place. */
+  /** The length of the packed values that are added at each location. */
   readonly addedBytes: number;
   /** True if the command makes a single edit of bounded cost, so it may not need a draft. */
   readonly isSimple: boolean;
@@ -91,8 +91,8 @@ export class Change {
   }
 
   /**
-   * Calls `edit` for each place that earlier edits haven't removed. If `edit` throws a Refusal, it
-   * must do so before changing anything.
+   * Calls `edit` for each location that earlier edits haven't removed. If `edit` throws a Refusal,
+   * it must do so before changing anything.
    */
   forEach(places: readonly Place[], edit: (place: Place, nth: number) => void): void {
     if (places.length === 1 && this.stored === null) edit(places[0]!, 0);
@@ -162,7 +162,6 @@ export class Change {
       if (this.removesKey) keyspace.remove(record);
       else this.paths?.report();
     }
-    // `d` is Redis's class of keyspace notifications for module types.
     context.notify('d', event, args, key);
   }
 }

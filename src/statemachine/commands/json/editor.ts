@@ -1,7 +1,7 @@
 /**
  * Edits a paged document (see pages.ts). An edit rewrites the page that holds the value, and any
- * ancestor pages whose counts change. Every edit invalidates all existing Place objects. New values
- * must be packed, and must not point into keyspace memory.
+ * ancestor pages whose counts change. Every edit invalidates all existing JsonLocation objects. New
+ * values must be packed, and must not point into keyspace memory.
  */
 import { equalBytes } from '../../bytes/byte-ranges.js';
 import type { DropNodes } from '../../keyspace/trees/item-tree.js';
@@ -49,8 +49,8 @@ interface Splice {
 /** Receives each change before it is made (json-links.ts). */
 export interface EditListener {
   /**
-   * The change affects `place`, or its child at `step`. `=` means that the value is set. `-` means
-   * that the member is removed or, in an array, that this and all later elements change.
+   * The change affects `location`, or its child at `step`. `=` means that the value is set. `-`
+   * means that the member is removed or, in an array, that this and all later elements change.
    */
   editing(sign: '=' | '-', place: Place, step?: Step): void;
 }
@@ -62,7 +62,7 @@ export class Editor extends Reader {
     private readonly document: Document,
     work: Work,
     private readonly drop: DropNodes,
-    private readonly listener: EditListener | null,
+    private readonly listener: EditListener | null = null,
   ) {
     super(document, work);
     this.writer = new PageWriter(document.tree, work);
@@ -92,7 +92,6 @@ export class Editor extends Reader {
 
   /** Inserts `count` values, which follow each other in these bytes. */
   insert(array: Place, index: number, values: Uint8Array, count: number): void {
-    // For an array, `-` means that the elements from this index on have changed.
     this.listener?.editing('-', array, index);
     const { page, at, rank } = this.element(array, index);
     const isPacked = array.tag === Tag.array;
@@ -133,7 +132,7 @@ export class Editor extends Reader {
     let next: Splice | null = isPacked ? this.splicePacked(first) : first;
     while (next?.container) next = this.spliceLeaf(next, next.container);
     // The change has reached the document's root value, so overwrite page 0, which holds it.
-    if (next !== null) this.writer.put(0, true, entries.bytes, 0, entries.length);
+    if (next !== null) this.writer.put(0, 'overwrite', entries.bytes, 0, entries.length);
     entries.clear();
     content.clear();
   }
@@ -188,10 +187,9 @@ export class Editor extends Reader {
     let [page, height] = [leaf, 0];
     for (; ; page = page.above, height++) {
       references.clear();
-      // split() stores `content` as one or more pages, and adds them to `references`. With `true`,
-      // the first one overwrites the old page.
       if (content.length === 0) this.dropPages(page.rank, 1);
-      else this.writer.split(references, content, { isObject, height, rank: page.rank }, true);
+      else
+        this.writer.split(references, content, { isObject, height, rank: page.rank }, 'overwrite');
       if (page.above === null) break;
       if (!this.editReference(page, page.above, isObject) && added === 0) return null;
     }

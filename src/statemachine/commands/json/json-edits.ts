@@ -32,7 +32,7 @@ interface Edit<Result> {
   readonly path: Path;
   /** Returns whether the command applies to this value, such as an array for JSON.ARRPOP. */
   readonly fits: (place: Place) => boolean;
-  /** The length of the packed values that it adds at each place. */
+  /** The length of the packed values that it adds at each location. */
   readonly addedBytes?: number;
   /** True if the edit shifts array elements, so nested values must be edited first. */
   readonly moves?: boolean;
@@ -59,7 +59,6 @@ function editAll<Result>(call: WriteCall, wanted: Edit<Result>): Edited<Result> 
   const hasFound = places.length > 0;
   const edited: Edited<Result> = { all: selected.map(() => null), last: null, hasFound };
   if (!hasFound) return edited;
-  // `key` is the key's position among the arguments.
   const change = new Change(call, opened, { key: 1, addedBytes, isSimple: places.length === 1 });
   let isChanged = false;
   const editOne = (place: Place, nth: number) => {
@@ -304,7 +303,6 @@ export function trim(call: WriteCall): Answer {
         [0, from],
       ] as const) {
         for (let left = count; left > 0; ) {
-          // remove() stops at the end of a page, and returns how many elements it removed.
           left -= editor.remove(editor.element(editor.find(steps)!, index), left);
         }
       }

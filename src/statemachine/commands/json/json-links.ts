@@ -63,14 +63,12 @@ export class ChangedPaths implements EditListener {
     const steps = [...this.reader.stepsTo(place), ...(step === undefined ? [] : [step])];
     const cut = steps.findIndex((each) => !isPlain(each));
     const path = pathOf(cut < 0 ? steps : steps.slice(0, cut));
-    // A link tracks at most `linkMembersMax` changes per value.
     const isMany = this.names.length >= limits.linkMembersMax || path.length > PATH_BYTES_MAX;
     if (isMany || path === '$') this.names = null;
     else this.names.push((cut < 0 ? sign : '=') + path);
   }
 
   report(): void {
-    // manyChanged() tells the listener that the changes can't be listed.
     if (this.names === null) return this.listener.manyChanged();
     for (const name of this.names) this.listener.changed(latin1Bytes(name), 0, name.length);
   }

@@ -56,7 +56,7 @@ function jsonAnswer(
 
 /**
  * Parses JSON.GET's arguments, in which anything other than an option is a path. The default path
- * is the root, `.`. `compact` is the default layout, whose keys are the layout options' names.
+ * is the root, `.`.
  */
 function getOptions(call: Call): { paths: Path[]; layout: Layout; format: Format | null } {
   const { args } = call;
@@ -180,8 +180,7 @@ function arrayIndex(call: Call): Answer {
     let element: Place | null = null;
     for (let index = from; index < end; index++) {
       element = element === null ? reader.element(array, index) : reader.nextElement(element);
-      // With `true`, the comparison is strict, so 1.0 doesn't match 1.
-      if (areEqual(reader, element, wanted, true)) return index;
+      if (areEqual(reader, element, wanted, 'strict')) return index;
     }
     return -1;
   };
@@ -236,8 +235,6 @@ function spec(
 ) {
   const complexity = 'O(N) for the values that the path visits';
   const all = { ...described, complexity, syntax: 'key [path]', ...more };
-  // limitedRead() limits the reply's size, and answering() limits the command's steps and sends its
-  // Answer or Refusal. The strings name limits in `agreedLimits`.
   const limited = limitedRead('streamedPieceBytes', answering('jsonReadStepsMax', read));
   return readSpec(opcode, `json.${name}`, arity, all, limited);
 }

@@ -172,7 +172,6 @@ export function multipleSet(call: WriteCall): Answer {
       });
     }
     const { maxmemory } = call.context.keyspace;
-    // `grownCharge` is a key's new charge, or 0 if its document hasn't grown.
     const charge = [...changed].reduce((sum, change) => sum + change.grownCharge, 0);
     if (maxmemory > 0 && charge > maxmemory) throw new LimitRefusal(largerThanMemory);
   } catch (error) {

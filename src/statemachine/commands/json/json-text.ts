@@ -104,8 +104,8 @@ export class TextWriter {
   }
 
   /**
-   * Writes an array or an object. A null in `places` is not an entry, but a request to pause, which
-   * the reader makes while it sorts a large object's members.
+   * Writes an array or an object. A null in `locations` is not an entry, but a request to pause,
+   * which the reader makes while it sorts a large object's members.
    */
   private *entries(opening: number, places: Iterable<Place | null>): Generator<undefined> {
     this.open(opening);

@@ -74,15 +74,13 @@ function restore(payload: DumpReader, keyspace: MutableTrees & StreamedView): Ui
     value = packedIn(payload);
   } catch (error) {
     if (!(error instanceof Refusal)) throw error;
-    // RESTORE replies with `payload.refusal`, if it is set, instead of calling the payload damaged.
     if ([tooDeep, tooLarge, otherVersion].includes(error.message)) payload.refusal = error.message;
     return null;
   }
   const document = keyspace.collection(Document);
   document.create();
   const drop = (root: number, charge: number) => keyspace.dropNodes(root, charge);
-  // The last argument is null because no listener needs to be notified of this edit.
-  const editor = new Editor(document, new Work(), drop, null);
+  const editor = new Editor(document, new Work(), drop);
   editor.replace(editor.root(), value);
   return handleOf(document);
 }
@@ -101,7 +99,6 @@ function refuseRounded(_name: string, value: unknown): unknown {
 
 /** A document is exported as text, because JavaScript values lose digits, `.0` and member order. */
 const json: JsonForm = {
-  // An import passes a string to write() unchanged, instead of parsing the JSON in it first.
   isText: true,
   read: (payload, toText) => toText(textIn(payload)),
   members: (payload, jsonOf) => [jsonOf(textIn(payload))],
@@ -120,13 +117,10 @@ const json: JsonForm = {
 export const jsonType: ValueType = {
   code: jsonCode,
   name,
-  // Redis implements this type in the module of that name.
   module: 'ReJSON',
   level: Level.json,
   commands: [...jsonWrites, ...jsonReads],
-  // Clients can't block on a document.
   isQueue: false,
-  // The pages are in document order, and not sorted by their bytes.
   hasOwnOrder: true,
   // Equal documents can have different pages, so links compare their DUMP payloads instead.
   openMembers: null,
@@ -134,7 +128,6 @@ export const jsonType: ValueType = {
   memberCommands,
   encodingOf: () => 'raw',
   dump,
-  // The RDB type byte of the payloads, which all module types share.
   dumpKinds: [moduleKind],
   restore,
   // Estimate an eighth of the text's length. The stored form has no quotes, commas or white space,

@@ -27,10 +27,7 @@ function isQuick(args: Args): boolean {
 
 type Described = Parameters<typeof writeSpec>[3];
 
-/**
- * The arguments are checked when the command is applied, so that JSON is parsed only once.
- * answering() runs `write` under the named step limit, and sends its answer or refusal.
- */
+/** The arguments are checked when the command is applied, so that JSON is parsed only once. */
 function spec(
   [opcode, name, arity, syntax]: readonly [number, string, number, string],
   more: Described,

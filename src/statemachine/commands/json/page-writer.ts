@@ -17,6 +17,9 @@ import {
 import { HASH_SHIFT, hashOfName, PAGE_BYTES, REFERENCE_BYTES } from './pages.js';
 import type { Work } from './work.js';
 
+/** A page is either inserted at its rank, or overwrites the page that is there. */
+type WriteMode = 'insert' | 'overwrite';
+
 /**
  * An exclusive upper bound on the number of members in an object. To sort them, members() packs a
  * name's hash and the member's index into a double's 53 bits. The hash takes 32 - HASH_SHIFT of
@@ -55,13 +58,12 @@ export class PageWriter {
     private readonly work: Work,
   ) {}
 
-  /** Inserts a page at this rank, or overwrites the page there if `replaces` is true. */
-  put(rank: number, replaces: boolean, bytes: Uint8Array, start: number, end: number): void {
+  put(rank: number, mode: WriteMode, bytes: Uint8Array, start: number, end: number): void {
     const { tree, work } = this;
     work.add(PAGE_STEPS);
     work.addBytes(end - start);
     tree.seekAt(rank);
-    if (replaces) tree.replace(bytes, start, end);
+    if (mode === 'overwrite') tree.replace(bytes, start, end);
     else tree.insert(bytes, start, end);
   }
 
@@ -77,7 +79,7 @@ export class PageWriter {
     }
     const count = countOf(bytes, at);
     if (bytes[at] === Tag.string) {
-      this.put(rank, false, bytes, at, end);
+      this.put(rank, 'insert', bytes, at, end);
       addStub(out, { tag: Tag.stringStub, count, weight: 1, height: 0, next: 0 });
       return 1;
     }
@@ -85,7 +87,7 @@ export class PageWriter {
     const entries = isObject ? this.members(bytes, at, rank) : this.elements(bytes, at, rank);
     const level = { isObject, height: 0, rank };
     const references = new ByteBuffer();
-    this.split(references, entries, level, false);
+    this.split(references, entries, level, 'insert');
     const { weight, height } = this.addTop(references, level);
     const tag = isObject ? Tag.objectStub : Tag.arrayStub;
     addStub(out, { tag, count, weight, height, next: count });
@@ -136,10 +138,10 @@ export class PageWriter {
   }
 
   /**
-   * Stores entries as pages of similar size, and appends their references to `out`. If `replaces`
-   * is true, the first page overwrites the existing page at `level.rank`.
+   * Stores entries as pages of similar size, and appends their references to `out`. `mode` applies
+   * to the first page, and the others are inserted after it.
    */
-  split(out: ByteBuffer, entries: Entries, level: Level, replaces: boolean): void {
+  split(out: ByteBuffer, entries: Entries, level: Level, mode: WriteMode): void {
     const { bytes, length } = entries;
     const { isObject, height } = level;
     const wanted = length / Math.ceil(length / PAGE_BYTES);
@@ -164,7 +166,7 @@ export class PageWriter {
         last = at;
         at = end;
       }
-      this.put(rank, replaces && start === 0, bytes, start, at);
+      this.put(rank, start === 0 ? mode : 'insert', bytes, start, at);
       setWordAt(out.reserve(REFERENCE_BYTES), out.length, weight);
       setWordAt(out.bytes, out.length + 4, isObject ? keyAt(start) : count);
       out.length += REFERENCE_BYTES;
@@ -179,7 +181,7 @@ export class PageWriter {
     let top = references;
     while (top.length > REFERENCE_BYTES) {
       const above = new ByteBuffer();
-      this.split(above, top, { ...level, height: ++height }, false);
+      this.split(above, top, { ...level, height: ++height }, 'insert');
       top = above;
     }
     return { weight: wordAt(top.bytes, 0), height };

@@ -103,7 +103,7 @@ export class Place {
   }
 }
 
-/** Returns a Place for a standalone packed value. `rank` locates its pages, if it has any. */
+/** Returns the location of a standalone packed value. `rank` locates its pages, if it has any. */
 export function placeOf(bytes: Uint8Array, at = 0, rank = 0): Place {
   return new Place(new Page(-1, bytes, at, endOf(bytes, at)), at, at, rank, null, -1);
 }
@@ -111,8 +111,7 @@ export function placeOf(bytes: Uint8Array, at = 0, rank = 0): Place {
 export class Document extends Collection implements Pages {
   /** `count` is 1 if there is a document, whatever it contains. */
   constructor(nodes: Nodes) {
-    // `false` says that the tree's items aren't sorted by their bytes.
-    super(nodes, false);
+    super(nodes, 'unsorted');
   }
 
   /** Creates the document `null`. */

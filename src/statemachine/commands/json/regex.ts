@@ -107,7 +107,6 @@ export class Regex {
       const firsts = patterns.map((part) => this.add(part, next));
       return firsts.reduce((one, other) => this.instruction(null, one, other));
     }
-    // These are the minimum and maximum number of repetitions.
     const { least, most } = pattern;
     let first = next;
     if (most === Number.POSITIVE_INFINITY) {

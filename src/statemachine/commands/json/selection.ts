@@ -113,7 +113,7 @@ export class Selection {
 
   private relates(one: Place, operator: Exclude<Operator, '!='>, other: Place): boolean {
     const { reader } = this;
-    if (operator === '==') return areEqual(reader, one, other, false);
+    if (operator === '==') return areEqual(reader, one, other, 'loose');
     if (operator === '=~') return this.matches(one, other);
     const order = orderOf(reader, one, other);
     if (operator === '<') return order < 0;
@@ -153,10 +153,16 @@ function orderOf(reader: Reader, one: Place, other: Place): number {
   return compare(left.bytes, start, left.end, right.bytes, otherStart, right.end);
 }
 
-/** The order of members does not matter. If `isStrict` is true, 1.0 differs from 1. */
-export function areEqual(reader: Reader, one: Place, other: Place, isStrict: boolean): boolean {
+/** The order of members does not matter. In a strict comparison, 1.0 differs from 1. */
+export function areEqual(
+  reader: Reader,
+  one: Place,
+  other: Place,
+  comparison: 'strict' | 'loose',
+): boolean {
   if (!isContainer(one)) {
-    const isOtherKind = isStrict && (one.tag === Tag.double) !== (other.tag === Tag.double);
+    const isOtherKind =
+      comparison === 'strict' && (one.tag === Tag.double) !== (other.tag === Tag.double);
     return orderOf(reader, one, other) === 0 && !isOtherKind;
   }
   reader.work.add(1);
@@ -167,7 +173,7 @@ export function areEqual(reader: Reader, one: Place, other: Place, isStrict: boo
     if (!isEqual) return;
     if (entry.index > 0) twin = reader.nextElement(twin!);
     else twin = reader.child(one, entry.index === 0 ? 0 : reader.name(entry));
-    isEqual = twin !== null && areEqual(reader, twin, entry, isStrict);
+    isEqual = twin !== null && areEqual(reader, twin, entry, comparison);
   });
   return isEqual;
 }

@@ -36,8 +36,7 @@ export function innermostFirst(reader: Reader, places: readonly Place[], level: 
   const { work } = reader;
   const targets = places.map((place, nth) => ({ steps: reader.stepsTo(place), nth }));
   if (level < Level.fixedJsonSortCost) {
-    // These levels charge for each comparison, so all nodes must make the same ones. sortAsNode24()
-    // makes those of Node.js 24's sort, whichever version is running.
+    // These levels charge for each comparison, so all nodes must make the same ones.
     return sortAsNode24(targets, (one, other) => {
       work.add(one.steps.length);
       return compareTargets(one, other);

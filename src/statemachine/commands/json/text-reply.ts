@@ -56,19 +56,16 @@ export function replyText(wanted: Text, reply: ReplySink): number {
   });
   // DUMP is never refused, because keys must be able to leave the cluster.
   const allowance = frame === undefined ? new Allowance(budget) : null;
-  // Estimate the memory as three times the size of the values that are stored inline. admits()
-  // replies with an error if the budget doesn't have that much.
+  // Estimate the memory as three times the size of the values that are stored inline.
   if (allowance !== null && !budget.admits(0, 3 * inlineBytes, reply)) return 0;
-  // Most pages are at least half full, and most values are longer as text. defers() returns true
-  // if a reply of that size should be streamed, by passing it to late().
+  // Most pages are at least half full, and most values are longer as text.
   if (weight > 0 && reply.defers((weight * PAGE_BYTES) / 2))
     return streamed(wanted, allowance, reply);
   const writer = new TextWriter(new Reader(document, new Work()), text.clear(), layout);
   const parts: Uint8Array[] = [];
   try {
     for (const steps = writer.write(shown); !steps.next().done; ) {
-      // `taken` counts the bytes that have been moved to `parts`. If the very first part turns out
-      // to be large, discard it and stream the reply instead.
+      // If the very first part turns out to be large, discard it and stream the reply instead.
       if (writer.taken === 0 && reply.defers(text.length)) {
         text.clear();
         return streamed(wanted, allowance, reply);
@@ -154,7 +151,6 @@ function streamed(
 }
 
 class TextReply implements StreamedReply {
-  /** The reply's total size in bytes, where 0 means that it isn't known in advance. */
   readonly length = 0;
   private reply!: ReplySink;
   private readonly steps = this.write();

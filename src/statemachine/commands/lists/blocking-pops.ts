@@ -6,7 +6,7 @@ import { timeoutError } from '../../specs/blocking.js';
 import type { Waiting, WriteSpec } from '../../specs/command-spec.js';
 import { twoKeys, withKeyUses, writeSpec } from '../../specs/spec-helpers.js';
 import { checkMultiplePop, firstKeyIn, popCount, popsFirstEnd } from '../../values/multiple-pop.js';
-import { checkMove, ends, lmpop, move, takeElements } from './list-removals.js';
+import { checkMove, endAt, ends, lmpop, move, takeElements } from './list-removals.js';
 import { changeList, listCode, shrinking } from './list-values.js';
 
 const described = { group: 'list', level: Level.blockingCommands, acl: ['blocking'] } as const;
@@ -16,7 +16,6 @@ const moves: Waiting = { type: listCode, timeoutAt: -1, targetAt: 2, undoneBy: (
 
 function pop(atStart: boolean): WriteSpec['apply'] {
   return (context, args, reply) => {
-    // This is the position of the first key that exists, or 0 if none does.
     const key = firstKeyIn(context, args, 1, args.count - 1);
     if (key === 0) return reply.nilArray();
     changeList(
@@ -85,7 +84,6 @@ export const blockingListPops: readonly WriteSpec[] = [
       type: listCode,
       timeoutAt: 1,
       countIn: (args) => popCount(withoutTimeout(args), ends),
-      // `ends` holds the keywords LEFT and RIGHT, in that order.
       undoneBy: (args) => (popsFirstEnd(withoutTimeout(args), ends) ? 'lpush' : 'rpush'),
     },
   },
@@ -104,7 +102,7 @@ export const blockingListPops: readonly WriteSpec[] = [
         isQuick: () => true,
       },
       (args) => checkMove(args) ?? timeoutError(args, 5),
-      (context, args, reply) => move(context, args, reply, args.is(3, 'LEFT'), args.is(4, 'LEFT')),
+      (context, args, reply) => move(context, args, reply, endAt(args, 3), endAt(args, 4)),
     ),
     waiting: moves,
   },
@@ -123,8 +121,7 @@ export const blockingListPops: readonly WriteSpec[] = [
         isQuick: () => true,
       },
       (args) => timeoutError(args, 3),
-      // Move the source's last element to the start of the destination.
-      (context, args, reply) => move(context, args, reply, false, true),
+      (context, args, reply) => move(context, args, reply, 'right', 'left'),
     ),
     waiting: moves,
   },

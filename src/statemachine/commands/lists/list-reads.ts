@@ -30,7 +30,6 @@ function lrange(context: ReadContext, args: Args, reply: ReplySink): void {
   if (list === undefined) return;
   const range = rangeOf(first, last, list?.count ?? 0);
   reply.array(range.count);
-  // `elements` is the ItemStrings for lists, where each item is one string of the reply.
   if (list !== null) replyItems(context.keyspace, list.tree, elements, reply, range);
 }
 

@@ -86,8 +86,6 @@ export function takeElements(
 export const ends: Ends = ['LEFT', 'RIGHT'];
 
 export function lmpop(context: ApplyContext, args: Args, reply: ReplySink): void {
-  // `isFirst` is true for LEFT. `key` is the position of the first key that exists, or 0 if none
-  // does.
   const { key, isFirst: atStart, count } = multiplePopIn(context, args, ends);
   if (key === 0) return reply.nilArray();
   const take = (list: ListItems) => {
@@ -178,6 +176,12 @@ function removeEqual(
 export const checkMove = (args: Args) =>
   [3, 4].every((at) => args.is(at, 'LEFT') || args.is(at, 'RIGHT')) ? null : syntaxError;
 
+type ListEnd = 'left' | 'right';
+
+/** Returns the end that an argument names. It must be LEFT or RIGHT. */
+export const endAt = (args: Args, index: number): ListEnd =>
+  args.is(index, 'LEFT') ? 'left' : 'right';
+
 /**
  * Moves an element from the list in argument 1 to the list in argument 2. As in Redis, the
  * destination's events are emitted first.
@@ -186,9 +190,11 @@ export function move(
   context: ApplyContext,
   args: Args,
   reply: ReplySink,
-  fromStart: boolean,
-  toStart: boolean,
+  fromEnd: ListEnd,
+  toEnd: ListEnd,
 ): void {
+  const fromStart = fromEnd === 'left';
+  const toStart = toEnd === 'left';
   const { keyspace } = context;
   const lists = keyspace.collection(ListItems);
   const source = context.peek(args, 1);
@@ -214,7 +220,7 @@ export function move(
     list.insert(toStart ? 0 : list.count, element, 0, element.length);
     return toStart ? 'lpush' : 'rpush';
   };
-  // `shrinking` only skips the memory check, which was done above with the element's real size.
+  // The memory was checked above with the element's real size, so skip the check here.
   changeList(context, args, reply, put, shrinking, 2);
   if (source === target) context.notify('l', fromStart ? 'lpop' : 'rpop', args, 1);
   // Growing the destination may have evicted the source list.
@@ -300,7 +306,7 @@ export const listRemovals: readonly WriteSpec[] = [
       isQuick: () => true,
     },
     checkMove,
-    (context, args, reply) => move(context, args, reply, args.is(3, 'LEFT'), args.is(4, 'LEFT')),
+    (context, args, reply) => move(context, args, reply, endAt(args, 3), endAt(args, 4)),
   ),
   writeSpec(
     312,
@@ -316,6 +322,6 @@ export const listRemovals: readonly WriteSpec[] = [
       isQuick: () => true,
     },
     noCheck,
-    (context, args, reply) => move(context, args, reply, false, true),
+    (context, args, reply) => move(context, args, reply, 'right', 'left'),
   ),
 ];

@@ -90,7 +90,6 @@ const stepBytes = 16;
 const indexBytes = 8;
 
 class ElementSearch implements StreamedReply {
-  /** The reply's total size in bytes, where 0 means that it isn't known in advance. */
   readonly length = 0;
   readonly mayFail = true;
   private readonly found: number[] = [];
@@ -117,7 +116,6 @@ class ElementSearch implements StreamedReply {
     return overheadBytes + this.held.heldBytes + indexBytes * this.found.length;
   }
 
-  /** If the search exceeds the budget, it throws, and refusalIn() extracts the error reply. */
   next(reply: ReplySink): boolean {
     const { found, wanted } = this;
     if (!this.isSearched) {

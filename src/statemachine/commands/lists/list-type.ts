@@ -80,15 +80,13 @@ export const listType: ValueType = {
   level: Level.lists,
   commands: [...listWrites, ...listReads, ...blockingListPops],
   isQueue: true,
-  // The items are in list order, and not sorted by their bytes.
   hasOwnOrder: true,
   openMembers: (keyspace, record) => ({
     collection: open(keyspace, record),
     strings: elements,
     isOrdered: true,
   }),
-  // A list's JSON form is an array of strings. `false` says that it isn't a set.
-  json: arrayJson('list', Kind.strings, false, readElements),
+  json: arrayJson('list', Kind.strings, 'keep-duplicates', readElements),
   encodingOf,
   dump,
   dumpKinds: Object.values(Kind),

@@ -78,14 +78,11 @@ type SortedItems = Pick<
   'bytes' | 'start' | 'end' | 'heldBytes' | 'exists' | 'read' | 'next' | 'skipTo' | 'close'
 >;
 
-/** Reads one of the merge's inputs (`operand`), which is a sorted set if it `hasScores`. */
+/** Reads one of the merge's inputs. */
 export class TreeCursor extends Cursor {
   private readonly items: SortedItems;
 
-  /**
-   * If `isHeld`, the cursor reads a frozen view, so the set may change in the meantime. holdTree()
-   * takes the number of items to read, so Infinity means all of them.
-   */
+  /** If `isHeld`, the cursor reads a frozen view, so the set may change in the meantime. */
   constructor(
     keyspace: StreamedView,
     private readonly operand: Operand,
@@ -151,8 +148,7 @@ class PresentItems implements SortedItems {
   private readonly tree: ItemTree;
 
   constructor({ nodes, root, charge }: ItemTree) {
-    // This is a separate cursor over the same tree. `true` says that its items are sorted.
-    this.tree = new ItemTree(nodes, true);
+    this.tree = new ItemTree(nodes, 'sorted');
     this.tree.open(root, charge);
     this.tree.seekAt(0);
     this.isPresent = this.tree.exists();

@@ -12,10 +12,7 @@ import { Cursor, compareMembers, END, type MemberKey } from './member-cursors.js
 /** Memory of a member in addition to its bytes. */
 export const tableMemberBytes = 64;
 
-/**
- * After sort(), the inherited fields `hash`, `bytes`, `start`, `end` and `score` describe the
- * current member. `hash` is END once all members have been read.
- */
+/** The table is also a cursor over its members, once sort() has been called. */
 export class MemberTable extends Cursor {
   /** Each member's combined score so far. */
   readonly scores: number[] = [];

@@ -27,8 +27,7 @@ export function admitsKeys(budget: Budget, count: number, reply: ReplySink): boo
 
 /**
  * Returns false after an error reply. A null in `sets` is a missing key. `isCopied` is true if the
- * result may start as a copy of a set that the others only change slightly. mainPart() returns that
- * set, if there is one, and only the other sets then cost work.
+ * result may start as a copy of a set that the others only change slightly.
  */
 export function admitsOperands(
   budget: Budget,
@@ -57,14 +56,14 @@ export function stepsPerResult(budget: Budget, operation: Operation, sets: Opera
 
 /**
  * Estimates the worst-case cost, excluding the cost of the result. Clusters below `Level.realCosts`
- * charge all of this up front. `isStored` is admitsOperands()'s `isCopied`.
+ * charge all of this up front.
  */
 function estimate(
   operation: Operation,
   sets: Operands,
-  isStored: boolean,
+  isCopied: boolean,
 ): readonly [steps: number, bytes: number] {
-  const main = isStored ? mainPart(operation, sets) : null;
+  const main = isCopied ? mainPart(operation, sets) : null;
   const held = sets.filter((set) => set !== null);
   const sum = (of: (set: Operand) => number) =>
     held.reduce((total, set) => (set === main ? total : total + of(set)), 0);

@@ -10,7 +10,6 @@ const overheadBytes = 1000;
 
 /** Collects all members before it replies, because the reply begins with their number. */
 export class MergedMembers implements StreamedReply {
-  /** The reply's total size in bytes, where 0 means that it isn't known in advance. */
   readonly length = 0;
   readonly mayFail = true;
   private readonly steps: Generator<void, void>;
@@ -33,14 +32,12 @@ export class MergedMembers implements StreamedReply {
   next(reply: ReplySink): boolean {
     const { members } = this;
     if (!this.isMerged) {
-      // Run until the next pause. 'refused' means that a limit was hit and its error was sent.
       const outcome = collectStep(this.steps, reply);
       if (outcome !== 'done') return outcome === 'refused';
       this.isMerged = true;
       this.merge.close();
       reply.set(members.count);
     }
-    // Send about one piece of members, starting at index `sent`. This returns the next index.
     this.sent = members.reply(this.sent, agreedLimits.streamedPieceBytes, reply);
     return this.sent === members.count;
   }
@@ -52,7 +49,6 @@ export class MergedMembers implements StreamedReply {
 
 /** Counts the result's members, stopping at `limit` unless that is 0. */
 export class MergedCount implements StreamedReply {
-  /** The reply's total size in bytes, where 0 means that it isn't known in advance. */
   readonly length = 0;
   readonly mayFail = true;
   private readonly steps: Generator<void, void>;

@@ -67,7 +67,6 @@ export function forEachMember(
   const { nodes } = tree;
   const item = new MemberItem();
   tree.seekAt(0);
-  // This call also moves on to the next leaf, if the position is at the end of one.
   tree.exists();
   for (let left = operand.count; left > 0; left--, tree.next()) {
     if (set instanceof SetItems) {

@@ -75,7 +75,6 @@ export class SetMerge {
   ) {
     const { budget } = keyspace;
     const { steps, bytes } = options.sorting ?? { steps: 0, bytes: 0 };
-    // The last two arguments are the steps and the extra memory for each member of the result.
     this.allowance = new Allowance(
       budget,
       stepsPerResult(budget, operation, operands) + steps,
@@ -158,7 +157,7 @@ export class SetMerge {
     };
     for (; nth < sets.length; nth++) {
       forEachMember(this.keyspace, sets[nth]!, combine);
-      // `probes` measures the work of the hash table's lookups. Four probes count as one step.
+      // Four probes of the hash table count as one step.
       this.steps += table.probes / 4;
       table.probes = 0;
       this.countSteps();

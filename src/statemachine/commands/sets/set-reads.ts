@@ -10,7 +10,7 @@ import { replyLimited } from '../../specs/reply-limit.js';
 import { allKeys, oneKey, readSpec, syntaxError, withKeyUses } from '../../specs/spec-helpers.js';
 import { replyItem, replyItems } from '../../values/item-replies.js';
 import { randomWanted, replyRandom } from '../../values/random-members.js';
-import { sendStreamed } from '../../values/streamed-replies.js';
+import { sendLong } from '../../values/streamed-replies.js';
 import { replyScan } from '../../values/tree-scan.js';
 import { HashStrings } from '../hashes/hash-values.js';
 import { MergedCount, MergedMembers } from './merged-replies.js';
@@ -57,8 +57,7 @@ function smismember(context: ReadContext, args: Args, reply: ReplySink): void {
 
 function srandmember(context: ReadContext, args: Args, reply: ReplySink): void {
   if (args.count > 3) return reply.error(syntaxError);
-  // Parse the count. The empty string means that no option such as WITHVALUES may follow it.
-  const wanted = args.count === 2 ? null : randomWanted(context, args, '');
+  const wanted = args.count === 2 ? null : randomWanted(context, args);
   if (typeof wanted === 'string') return reply.error(wanted);
   const set = openSet(context, args, reply);
   if (set === undefined) return;
@@ -91,10 +90,9 @@ function combine(operation: Operation): ReadSpec['read'] {
     if (sets === null) return;
     const { keyspace } = context;
     if (areLarge(operation, sets)) {
-      // `isHeld` reads frozen views of the sets, because other commands run between the steps.
+      // Other commands run between the steps, so read frozen views of the sets.
       const merge = new SetMerge(keyspace, operation, sets, { isHeld: true });
-      // `true` says that the reply is large enough to be streamed.
-      return sendStreamed(new MergedMembers(merge), true, reply);
+      return sendLong(new MergedMembers(merge), reply);
     }
     let [count, length] = [0, 0];
     visitResult(keyspace, operation, sets, (_bytes, start, end) => {
@@ -102,7 +100,6 @@ function combine(operation: Operation): ReadSpec['read'] {
       length += end - start;
       return true;
     });
-    // This sends an error instead if the reply is too large.
     replyLimited(keyspace, length, reply, (sink) => {
       sink.set(count);
       visitResult(keyspace, operation, sets, (bytes, start, end) => {
@@ -139,10 +136,9 @@ function sintercard(context: ReadContext, args: Args, reply: ReplySink): void {
   if (sets === null) return;
   if (areLarge('inter', sets)) {
     const merge = new SetMerge(context.keyspace, 'inter', sets, { isHeld: true });
-    return sendStreamed(new MergedCount(merge, limit), true, reply);
+    return sendLong(new MergedCount(merge, limit), reply);
   }
   let count = 0;
-  // Returning false stops the visit.
   visitResult(context.keyspace, 'inter', sets, () => ++count !== limit);
   reply.integer(count);
 }

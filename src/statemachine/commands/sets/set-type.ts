@@ -118,7 +118,6 @@ const memberCommands: MemberCommands = {
   commandsFor(keyspace, record, members) {
     const set = open(keyspace, record);
     const isHeld = (member: Uint8Array) => set.find(member, 0, member.length);
-    // The callback returns SADD's arguments for a member, or null if it must be removed with SREM.
     return changesOf('sadd', 'srem', members, (member) => (isHeld(member) ? [member] : null));
   },
 };
@@ -134,8 +133,7 @@ export const setType: ValueType = {
     // A set stores its members like a hash's fields.
     return { collection: set, strings: new HashStrings(set, 'fields'), isOrdered: false };
   },
-  // The JSON form is an array of strings, and `true` removes duplicates when one is imported.
-  json: arrayJson('set', Kind.strings, true, readMembers),
+  json: arrayJson('set', Kind.strings, 'drop-duplicates', readMembers),
   memberCommands,
   encodingOf,
   dump,

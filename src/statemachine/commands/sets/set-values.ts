@@ -37,8 +37,7 @@ export function openSet(
 
 /**
  * Returns the sets in arguments `first` to `end`, with null for missing keys. If a key has another
- * type or the budget refuses the operation, sends an error reply and returns null. `isStored` is
- * true for commands that store their result, such as SUNIONSTORE.
+ * type or the budget refuses the operation, sends an error reply and returns null.
  */
 export function findSets(
   context: ReadContext,
@@ -47,7 +46,7 @@ export function findSets(
   end: number,
   reply: ReplySink,
   operation: Operation,
-  isStored = false,
+  result: 'reply' | 'store' = 'reply',
 ): Operands | null {
   const { keyspace } = context;
   if (!admitsKeys(keyspace.budget, end - first, reply)) return null;
@@ -58,7 +57,7 @@ export function findSets(
     sets.push(operandAt(keyspace, record));
   }
   const { budget } = keyspace;
-  if (!admitsOperands(budget, operation, sets, isStored, reply)) return null;
+  if (!admitsOperands(budget, operation, sets, result === 'store', reply)) return null;
   // Small sets are combined by looking up each member, which is charged here. Large ones are merged
   // instead.
   if (!budget.countsRealCost || areLarge(operation, sets)) return sets;

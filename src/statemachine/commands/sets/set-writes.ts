@@ -72,7 +72,7 @@ function smove(context: ApplyContext, args: Args, reply: ReplySink): void {
     return 'srem';
   });
   const add = () => (addMember(sets, ...member) ? 'sadd' : null);
-  // `shrinking` skips the memory check, which could refuse after the member has been removed.
+  // Skip the memory check, which could refuse after the member has been removed.
   changeTree(context, args, reply, shrinking, sets, add, 2);
 }
 
@@ -121,11 +121,9 @@ function spop(context: ApplyContext, args: Args, reply: ReplySink): void {
 function store(operation: Operation): WriteSpec['apply'] {
   return (context, args, reply) => {
     const { keyspace } = context;
-    // `true` says that the result is stored, which affects its cost. Null follows an error reply.
-    const sources = findSets(context, args, 2, args.count, reply, operation, true);
+    const sources = findSets(context, args, 2, args.count, reply, operation, 'store');
     if (sources === null) return;
     const result = keyspace.collection(SetItems);
-    // If one set is far larger than the rest, the result starts as a copy of it.
     const main = mainPart(operation, sources);
     if (main === null) result.create();
     if (main !== null) changeCopy(keyspace, operation, main, sources, result);
@@ -173,7 +171,7 @@ function createMerged(
   const { budget } = keyspace;
   const steps = stepsPerResult(budget, operation, sources);
   const countMax = budget.stepsLeft / steps;
-  // No other command runs during this merge, so it needs no frozen views (`isHeld`).
+  // No other command runs during this merge, so it needs no frozen views.
   const merge = new SetMerge(keyspace, operation, sources, { isHeld: false });
   const refusal =
     merge.visitAll(({ bytes, start, end }) => {

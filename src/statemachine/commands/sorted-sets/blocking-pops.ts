@@ -18,7 +18,6 @@ const waiting: Waiting = { type: sortedSetCode, timeoutAt: -1, undoneBy: () => '
 
 function pop(isMax: boolean): WriteSpec['apply'] {
   return (context, args, reply) => {
-    // This is the position of the first key that exists, or 0 if none does.
     const key = firstKeyIn(context, args, 1, args.count - 1);
     if (key === 0) return reply.nilArray();
     changeSortedSet(
@@ -29,7 +28,6 @@ function pop(isMax: boolean): WriteSpec['apply'] {
       (set) => {
         reply.array(3);
         reply.bulk(args.bytes, args.start(key), args.end(key));
-        // Pop one member. `flat` writes it and its score directly into the array above.
         return takeMembers(context, set, isMax, 1, 'flat', reply);
       },
       key,
@@ -76,7 +74,6 @@ export const blockingSortedSetPops: readonly WriteSpec[] = [
         summary: 'Like ZMPOP, but blocks while all the sorted sets are empty (timeout in seconds).',
         syntax: 'timeout numkeys key [key ...] <MIN | MAX> [COUNT count]',
       },
-      // `ends` holds the keywords MAX and MIN.
       (args, level) => timeoutError(args, 1) ?? checkMultiplePop(ends)(withoutTimeout(args), level),
       (context, args, reply) => zmpop(context, withoutTimeout(args), reply),
     ),

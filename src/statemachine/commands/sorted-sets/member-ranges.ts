@@ -68,8 +68,8 @@ function countBefore(set: SortedSetItems, args: Args, at: number, isMax: boolean
   if (args.is(at, '+')) return set.count;
   const start = args.start(at);
   const isOpen = args.bytes[start] === roundBracket;
-  // The last argument says whether a member that equals the bound is counted too.
-  return set.countBefore(args.bytes, start + 1, args.end(at), isMax !== isOpen);
+  const countsEqual = isMax !== isOpen;
+  return set.countBefore(args.bytes, start + 1, args.end(at), countsEqual);
 }
 
 /** The options that a command's name implies. */
@@ -95,15 +95,15 @@ interface RangeOptions {
 
 /**
  * Parses `key min max [options]`, where the key is in argument `key`. Returns an error text if the
- * arguments are invalid. `isStored` is true for ZRANGESTORE, which doesn't accept WITHSCORES.
+ * arguments are invalid. ZRANGESTORE, which stores its result, doesn't accept WITHSCORES.
  */
 export function wantedRange(
   args: Args,
   key: number,
   fixed: FixedRange,
-  isStored: boolean,
+  result: 'reply' | 'store',
 ): WantedRange | string {
-  const options = rangeOptions(args, key + 3, fixed, isStored);
+  const options = rangeOptions(args, key + 3, fixed, result);
   if (typeof options === 'string') return options;
   const { kind = 'rank', isReversed = false, hasScores, offset, limit } = options;
   if (limit !== -1 && kind === 'rank') {
@@ -131,7 +131,7 @@ function rangeOptions(
   args: Args,
   first: number,
   fixed: FixedRange,
-  isStored: boolean,
+  result: 'reply' | 'store',
 ): RangeOptions | string {
   const options: RangeOptions = {
     kind: fixed.kind,
@@ -141,7 +141,7 @@ function rangeOptions(
     limit: -1,
   };
   for (let at = first; at < args.count; at++) {
-    if (!isStored && args.is(at, 'WITHSCORES')) options.hasScores = true;
+    if (result === 'reply' && args.is(at, 'WITHSCORES')) options.hasScores = true;
     else if (args.is(at, 'LIMIT') && at + 2 < args.count) {
       const offset = integerAt(args, at + 1);
       const limit = integerAt(args, at + 2);

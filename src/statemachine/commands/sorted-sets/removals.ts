@@ -100,8 +100,6 @@ function pop(isMax: boolean): WriteSpec['apply'] {
 export const ends: Ends = ['MAX', 'MIN'];
 
 export function zmpop(context: ApplyContext, args: Args, reply: ReplySink): void {
-  // `isFirst` is true if the command names the first of `ends`. `key` is the position of the first
-  // key that exists, or 0 if none does.
   const { key, isFirst: isMax, count } = multiplePopIn(context, args, ends);
   if (key === 0) return reply.nilArray();
   const take = (set: SortedSetItems) => {

@@ -105,7 +105,6 @@ const overheadBytes = 1000;
 
 /** The reply of ZUNION, ZINTER and ZDIFF. */
 export class MergedScores implements StreamedReply {
-  /** The reply's total size in bytes, where 0 means that it isn't known in advance. */
   readonly length = 0;
   readonly mayFail = true;
   private readonly result: ScoredMembers;
@@ -128,8 +127,6 @@ export class MergedScores implements StreamedReply {
   next(reply: ReplySink): boolean {
     const { result, hasScores } = this;
     if (!this.isSorted) {
-      // Run the merge and the sort up to their next pause. If they hit a limit, collectStep() sends
-      // the error and returns `refused`, which completes the reply.
       const outcome = collectStep(this.steps, reply);
       if (outcome !== 'done') return outcome === 'refused';
       this.isSorted = true;

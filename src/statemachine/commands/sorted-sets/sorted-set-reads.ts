@@ -76,8 +76,7 @@ function count(kind: RangeKind): ReadSpec['read'] {
 /** ZRANGE, and the older commands that have some of its options in their names. */
 function range(fixed: FixedRange): ReadSpec['read'] {
   return (context, args, reply) => {
-    // The key is argument 1, and `false` means that the result is returned rather than stored.
-    const wanted = wantedRange(args, 1, fixed, false);
+    const wanted = wantedRange(args, 1, fixed, 'reply');
     if (typeof wanted === 'string') return reply.error(wanted);
     const set = openSortedSet(context, args, reply);
     if (set === undefined) return;
@@ -131,11 +130,9 @@ function zscan(context: ReadContext, args: Args, reply: ReplySink): void {
     // Redis returns all members of a compact encoding in one call, whatever COUNT is.
     const isCompact = set.encoding === Encoding.listpack;
     const numberText = isCompact ? textOfDouble : longText;
-    // With 'flat', members and scores alternate, even in RESP3.
     const strings = new MemberStrings('flat');
     return { items: set, tree: set.tree, strings, numberText, isCompact };
   };
-  // levelOfRead() gives the cluster's level for a logged command, and otherwise the newest level.
   replyScan(context, args, reply, open, scanned(levelOfRead(context)));
 }
 

@@ -40,7 +40,6 @@ function encodingOf(keyspace: StreamedView, record: number): string {
 
 function dump(keyspace: StreamedView, record: number, reply: ReplySink): void {
   const set = open(keyspace, record);
-  // With 'flat', each item yields its member and then its score, without an array around them.
   const strings = new MemberStrings('flat');
   // Redis writes the members of large sets from the last one to the first.
   if (set.encoding !== Encoding.listpack) {
@@ -51,7 +50,6 @@ function dump(keyspace: StreamedView, record: number, reply: ReplySink): void {
   const found: Uint8Array[] = [];
   for (let more = set.at(0); more; more = tree.next()) {
     tree.read();
-    // This sets `start` and `end` of `strings` to the member's name, and `number` to its score.
     strings.locate(1, nodes.bytes, nodes.start, nodes.end);
     found.push(nodes.bytes.subarray(strings.start, strings.end));
     found.push(latin1Bytes(textOfDouble(strings.number!)));
@@ -129,8 +127,6 @@ const memberCommands: MemberCommands = {
   names: ['zadd', 'zrem'],
   commandsFor(keyspace, record, members) {
     const set = open(keyspace, record);
-    // The callback returns ZADD's arguments for a member, or null to remove it. A missing member's
-    // score is NaN.
     return changesOf('zadd', 'zrem', members, (member) => {
       const score = set.score(member, 0, member.length);
       return Number.isNaN(score) ? null : [textOfDouble(score), member];

@@ -86,12 +86,7 @@ export function removeRange(
  */
 export type MemberForm = 'member' | 'flat' | 'pairs' | 'arrays';
 
-/**
- * Finds the member, and its score if that is wanted, in the items of a sorted set. Each item gives
- * the reply `count` values. `locate(0, ...)` sets `start` and `end` to the member's name, and
- * `locate(1, ...)` also sets `number` to its score. `isPaired` wraps the two in their own array in
- * RESP3 only, and `isNested` in both protocols.
- */
+/** Finds the member's name in the items of a sorted set, and then its score if that is wanted. */
 export class MemberStrings implements ItemStrings {
   start = 0;
   end = 0;

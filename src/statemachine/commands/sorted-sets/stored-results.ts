@@ -80,9 +80,8 @@ function openSources(
     const hasScores = record !== ABSENT && keyspace.typeOf(record) === sortedSetCode;
     return operandAt(keyspace, record, hasScores, options.weights[nth]!);
   });
-  // If one set is far larger than the rest, a stored result can start as a copy of it.
   const main = use === 'store' ? mainPart(operation, sources) : null;
-  // A copy keeps its scores, so it can't be used with a weight or AGGREGATE COUNT (`isCounted`).
+  // A copy keeps its scores, so it can't be used with a weight or AGGREGATE COUNT.
   const copied = main?.hasScores && main.weight === 1 && !options.isCounted ? main : null;
   if (!admitsOperands(keyspace.budget, operation, sources, copied !== null, reply)) return null;
   return { sources, copied, options };
@@ -109,8 +108,7 @@ function combine(name: string, operation: Operation, use: 'reply' | 'count'): Re
     const { sources, options } = opened;
     const isLong = sources.reduce((sum, source) => sum + (source?.count ?? 0), 0) > fewMembers;
     const { aggregate, isCounted } = options;
-    // `isHeld` reads frozen views of the sets, because other commands run between the steps.
-    // `sorting` holds the work and memory to charge per member for sorting the result.
+    // Other commands run between the steps, so read frozen views of the sets.
     const merge = new SetMerge(context.keyspace, operation, sources, {
       isHeld: true,
       aggregate,
@@ -182,7 +180,6 @@ function changeCopy(
       result.delete(bytes, start, end);
       return true;
     }
-    // The score is NaN if the copy doesn't have this member.
     const before = result.score(bytes, start, end);
     // Like Redis, add the largest set's score last, because the order affects rounding.
     const after = Number.isNaN(before) ? score : aggregate(score, before);
@@ -201,8 +198,7 @@ function checkKeys(name: string): WriteSpec['check'] {
 
 function zrangestore(context: ApplyContext, args: Args, reply: ReplySink): void {
   const { keyspace } = context;
-  // The name ZRANGESTORE implies no options such as REV (`{}`), and the result is stored (`true`).
-  const wanted = wantedRange(args, 2, {}, true) as WantedRange;
+  const wanted = wantedRange(args, 2, {}, 'store') as WantedRange;
   const record = ofType(sortedSetCode, context, context.find(args, 2), reply);
   if (record === null) return;
   const result = keyspace.collection(SortedSetItems);
@@ -239,7 +235,6 @@ const storeKeys: KeySpec = {
   last: -1,
   step: 1,
   countAt: 2,
-  // Argument 1 is the destination key.
   storesFirst: true,
   uses: ['RO access'],
 };
@@ -317,7 +312,7 @@ export const sortedSetResults: readonly KeyspaceSpec[] = [
       syntax: 'destination source min max [BYSCORE | BYLEX] [REV] [LIMIT offset count]',
     },
     (args) => {
-      const wanted = wantedRange(args, 2, {}, true);
+      const wanted = wantedRange(args, 2, {}, 'store');
       return typeof wanted === 'string' ? wanted : null;
     },
     zrangestore,

@@ -24,7 +24,7 @@ export interface SortOptions {
 }
 
 /** Returns an error text if the options are invalid. */
-export function sortOptions(args: Args, canStore: boolean): SortOptions | string {
+export function sortOptions(args: Args, command: 'sort' | 'sort_ro'): SortOptions | string {
   const found: SortOptions = {
     by: 0,
     isSorted: true,
@@ -47,7 +47,7 @@ export function sortOptions(args: Args, canStore: boolean): SortOptions | string
       );
       if (limits.includes(null)) return notAnInteger;
       [found.start, found.count] = limits.map(Number) as [number, number];
-    } else if (canStore && args.is(at, 'STORE') && left >= 1) found.storeAt = ++at;
+    } else if (command === 'sort' && args.is(at, 'STORE') && left >= 1) found.storeAt = ++at;
     else if (args.is(at, 'BY') && left >= 1) useBy(found, args, ++at);
     else if (args.is(at, 'GET') && left >= 1) {
       found.gets.push(++at);
@@ -66,12 +66,12 @@ function useBy(found: SortOptions, args: Args, at: number): void {
 
 /** Returns the position of the key to which SORT writes its result, or 0. */
 export function storedAt(args: Args): number {
-  const options = sortOptions(args, true);
+  const options = sortOptions(args, 'sort');
   return typeof options === 'string' ? 0 : options.storeAt;
 }
 
 /** Returns the position of the first pattern for keys to read, or 0. */
 export function patternAt(args: Args): number {
-  const options = sortOptions(args, true);
+  const options = sortOptions(args, 'sort');
   return typeof options === 'string' ? 0 : options.patternAt;
 }

@@ -44,8 +44,6 @@ export class Sorting {
     options: SortOptions,
     { collection, strings, isOrdered }: Members,
   ) {
-    // In `options`, `isSorted` is false if BY has no `*`, `gets` lists the positions of the GET
-    // patterns, and `patternAt` is 0 unless a pattern may read other keys.
     const { tree, count, membersFrom } = collection;
     const { from, count: chosen } = limited(options, count);
     // If no sorting is needed, read only the elements that LIMIT selects.
@@ -125,7 +123,6 @@ export class Sorting {
 const overheadBytes = 1000;
 
 export class SortReply implements StreamedReply {
-  /** The reply's total size in bytes, where 0 means that it isn't known in advance. */
   readonly length = 0;
   readonly mayFail = true;
   private readonly steps: Generator<void, string | null>;

@@ -43,10 +43,6 @@ export class SortedElements {
     private readonly strings: ItemStrings,
     private readonly context: ReadContext,
     args: Args,
-    /**
-     * `by` is the position of the BY pattern, or 0. `isSorted` is false if that has no `*`, which
-     * tells SORT not to sort. `isAlpha` compares strings instead of numbers.
-     */
     private readonly options: Pick<SortOptions, 'by' | 'isSorted' | 'isAlpha' | 'isDescending'>,
   ) {
     this.allowance = new Allowance(context.keyspace.budget, 0, sortingBytes);

@@ -93,10 +93,7 @@ function checkClaim(args: Args): string | null {
   return typeof options === 'string' ? options : null;
 }
 
-/**
- * Returns the delivery time that IDLE or TIME specifies, converted to the log's clock. storedMs()
- * is the current log time in whole milliseconds, and wallMs() is the current Unix time.
- */
+/** Returns the delivery time that IDLE or TIME specifies, converted to the log's clock. */
 function deliveredMsOf(context: ApplyContext, { idleMs, timeMs }: ClaimOptions): number {
   const nowMs = storedMs(context);
   const given = timeMs === null ? nowMs - (idleMs ?? 0) : timeMs - (wallMs(context) - nowMs);
@@ -120,7 +117,6 @@ function xclaim(context: ApplyContext, args: Args, reply: ReplySink): void {
       }
       if (pending === null && !isForced) return false;
       if (pending !== null && !isIdle(pending, nowMs, minIdleMs)) return false;
-      // onceMore() adds one to the delivery count.
       const before = pending?.deliveries ?? 1n;
       const deliveries = options.deliveries ?? (onlyIds ? before : onceMore(context, before));
       const delivery = { id, deliveredMs: deliveredMsOf(context, options), deliveries };
@@ -232,7 +228,6 @@ function takeOver(
       claimed.push(entry);
     }
   };
-  // `entriesMax` caps one command's work, and `pieceEntries` is how many are read at a time.
   let checksLeft = Math.min(count * checksPerEntry, entriesMax);
   for (let from = first; ; ) {
     const found = groups.pendingFrom(group, from, pieceEntries);

@@ -48,7 +48,6 @@ interface Wanted {
 type Delivered = (stream: StreamItems, reply: ReplySink) => void;
 
 function checkRead(args: Args, level: number): string | null {
-  // XREAD uses the same parser, and `true` selects the syntax of XREADGROUP.
   const options = readOptionsIn(args, true, level);
   return typeof options === 'string' ? options : null;
 }
@@ -56,7 +55,6 @@ function checkRead(args: Args, level: number): string | null {
 /** Never blocks, even with BLOCK. Waiting is done by the server, and only outside transactions. */
 function xreadgroup(context: ApplyContext, args: Args, reply: ReplySink): void {
   const options = readOptionsIn(args, true) as ReadOptions;
-  // `streams` is the number of keys. One ID per key follows them.
   const { keysAt, streams, groupAt } = options;
   const all: Wanted[] = [];
   for (let key = keysAt; key < keysAt + streams; key++) {
@@ -78,8 +76,6 @@ function xreadgroup(context: ApplyContext, args: Args, reply: ReplySink): void {
       stream.groups.saveConsumer(group, consumer);
       return events;
     };
-    // This opens the group, runs `change` and saves the group. `undefined` selects the default
-    // error for a missing group.
     changeGroup(context, args, reply, change, undefined, key, groupAt);
   }
   if (served.length === 0) return reply.nilArray();
@@ -134,7 +130,6 @@ function deliver(
   consumer: Consumer,
   { most, noAck }: ReadOptions,
 ): Delivered | null {
-  // `most` is the COUNT option, and `entriesMax` caps what one command may deliver.
   const found = stream.ids(group.lastId + 1n, Math.min(most, entriesMax));
   const ids = within(context.answerBytes, stream, found);
   if (ids.length === 0) return null;
@@ -152,17 +147,15 @@ function claimAndDeliver(
   { most, noAck, claimMs }: ReadOptions,
 ): Delivered | null {
   const { groups } = stream;
-  // storedMs() is the current log time, in whole milliseconds.
   const [nowMs, wanted] = [storedMs(context), Math.min(most, entriesMax)];
   const idle = idleEntries(stream, group, nowMs - claimMs!, wanted);
   const all = [...idle, ...stream.ids(group.lastId + 1n, wanted - idle.length)];
   const ids = within(context.answerBytes, stream, all);
   if (ids.length === 0) return null;
   const entries = stream.pick(ids).map((entry, nth): RepliedEntry => {
-    // With CLAIM, the reply adds two `numbers` to each entry: its idle time and its delivery count.
+    // With CLAIM, the reply adds two numbers to each entry: its idle time and its delivery count.
     if (nth >= idle.length) return { ...entry, numbers: [0, 0n] };
     const held = groups.findPending(group, entry.id)!;
-    // onceMore() adds one to the count, unless XNACK FATAL has set it to the maximum.
     const deliveries = onceMore(context, held.deliveries);
     groups.assign(group, { id: entry.id, deliveredMs: nowMs, deliveries }, held, consumer);
     consumer.activeMs = nowMs;
@@ -181,9 +174,8 @@ function claimAndDeliver(
 /** Returns up to `most` idle entries. Deleted ones stay pending, but leave the time index. */
 function idleEntries(stream: StreamItems, group: Group, untilMs: number, most: number): StreamId[] {
   const { groups } = stream;
-  // Build the group's time index, unless it already has one.
   groups.sortByTime(group);
-  // If deleted entries leave us with too few, try again and read `more` extra IDs: as many as we
+  // If deleted entries leave us with too few, try again and read extra IDs: as many as we
   // have skipped so far, but at least a batch of `pieceEntries`.
   for (let [skipped, more] = [0, 0]; ; more = Math.max(skipped, pieceEntries)) {
     const found = stream.pick(groups.idleIds(group, untilMs, most + more));
@@ -208,7 +200,6 @@ function assignNew(
   const mayBePending = groups.pendingFrom(group, ids[0]!, 1).length > 0;
   const deliveredMs = storedMs(context);
   for (const id of ids) {
-    // Update `entries-read` for the delivery of this entry.
     group.read = readWith(context, stream, firstId, group, id);
     group.lastId = id;
     if (noAck) continue;
@@ -319,7 +310,6 @@ const xreadgroupSpec: WriteSpec = {
       syntax:
         'GROUP group consumer [COUNT count] [BLOCK milliseconds] [CLAIM min-idle-time] [NOACK] ' +
         'STREAMS key [key ...] id [id ...]',
-      // The CLAIM option needs a newer level.
       levelOf: levelIf((args) => {
         const options = readOptionsIn(args, true);
         return typeof options !== 'string' && options.claimMs !== null;
@@ -333,7 +323,6 @@ const xreadgroupSpec: WriteSpec = {
     checkRead,
     limitedWrite('streamedPieceBytes', xreadgroup),
   ),
-  // The timeout comes from `reads.timeoutMs()`, which takes precedence over `timeoutAt`.
   waiting: { type: streamCode, timeoutAt: -1, undoneBy: () => null, reads },
 };
 

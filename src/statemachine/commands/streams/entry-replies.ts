@@ -96,7 +96,6 @@ abstract class EntriesReply extends SteppedReply {
   /** Writes an entry of the current block. The caller adds `more` elements to its array. */
   protected *writeEntry(block: StreamBlock, entry: StreamEntry, more = 0): Generator<undefined> {
     const { held, reply } = this;
-    // These are the start and end offsets of each field name and value, relative to the block.
     const strings = block.stringsOf(entry, held.bytes, held.start);
     reply!.array(2 + more);
     reply!.text(entry.idText);
@@ -168,7 +167,6 @@ class RangeReply extends EntriesReply {
     let found = 0;
     for (let nth = 1; found < most && counted.exists(); nth++) {
       counted.read();
-      // `left` is the number of blocks that remain, including this one.
       const { bytes, start, left } = counted;
       // The range can only begin or end within the first and the last block.
       const isInside = nth > 1 && left > 1;

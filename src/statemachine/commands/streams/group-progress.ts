@@ -19,9 +19,8 @@ export function progressOf(keyspace: StreamedView, stream: StreamItems): StreamP
     oldestMs: firstMs >= clockMsMin && firstMs <= keyspace.unixMs + 1000 ? firstMs : null,
     groupCount: groups.count,
     groupsAfter(name, most) {
-      // The list omits groups whose names are longer than 1 KiB. It borrows that limit,
-      // `waitedNameBytesMax`, from the names of keys that clients block on. `seenMs` is null for a
-      // group with too many consumers to check.
+      // The list omits groups whose names are longer than 1 KiB. It borrows that limit from the
+      // names of keys that clients block on.
       const after = name === null ? null : latin1Bytes(name);
       return groups
         .after(after, most, agreedLimits.waitedNameBytesMax)

@@ -6,6 +6,7 @@ import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import type { HeldTree } from '../../keyspace/trees/held-tree.js';
 import {
+  anyConsumer,
   type Group,
   isSelected,
   noConsumer,
@@ -25,7 +26,7 @@ import {
   syntaxError,
   withKeyUses,
 } from '../../specs/spec-helpers.js';
-import { sendStreamed } from '../../values/streamed-replies.js';
+import { sendLong } from '../../values/streamed-replies.js';
 import { replyEntries, replyPicked } from './entry-replies.js';
 import { entriesMax, lagOf, type OpenGroup, openGroup, pieceEntries } from './group-values.js';
 import { SteppedReply } from './stepped-reply.js';
@@ -94,7 +95,6 @@ function replySummary(
   reply.text(textOfId(groups.pendingFrom(group, 0n, 1)[0]!.id));
   reply.text(textOfId(groups.lastPending(group)));
   keyspace.budget.visited(group.consumers * consumerSteps);
-  // These are the consumers that have pending entries.
   const busy = groups.busyConsumers(group);
   reply.array(busy.length);
   for (const { name, pending } of busy) {
@@ -123,10 +123,9 @@ function replyPending(
   if (first > last || (consumerAt > 0 && consumer === null)) return reply.array(0);
   const nowMs = Math.floor(context.clockMs);
   const untilMs = minIdleMs <= 0 ? Number.POSITIVE_INFINITY : nowMs - minIdleMs;
-  // Select entries that were last delivered by `untilMs`. Consumer 0 stands for all consumers.
-  const filter: PendingFilter = { consumer: consumer?.number ?? 0, untilMs };
+  const filter: PendingFilter = { consumer: consumer?.number ?? anyConsumer, untilMs };
   const items = groups.pendingItems(group, first, last);
-  // This gives up and returns null if it has to check too many entries. The reply is then streamed.
+  // If too many entries have to be checked, the reply is streamed instead.
   const found = groups.selectPending(group, items, filter, count, checkedAtOnce());
   if (found !== null) {
     const names = new Map<number, Uint8Array>();
@@ -149,7 +148,7 @@ function replyPending(
     return context.keyspace.holdTree(tree, items.count);
   };
   const wanted = { idAt: items.idAt, filter, count, names, nowMs };
-  sendStreamed(new PendingReply(hold(), hold(), wanted), true, reply);
+  sendLong(new PendingReply(hold(), hold(), wanted), reply);
   context.keyspace.budget.visited(group.consumers * consumerSteps + items.count / 2);
 }
 
@@ -217,7 +216,6 @@ class PendingReply extends SteppedReply {
     const { idAt, filter } = this.wanted;
     const isWanted = (bytes: Uint8Array, start: number) => isSelected(bytes, start + idAt, filter);
     for (let work = 0; held.exists(); ) {
-      // `left` is the number of items that remain, so its decrease is how many were skipped.
       const { left } = held;
       const isFound = held.findInLeaf(isWanted);
       work += (left - held.left) / skippedPerWritten + (isFound ? 1 : 0);

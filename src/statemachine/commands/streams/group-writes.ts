@@ -23,6 +23,8 @@ import { idAt, idsFrom, invalidId } from './stream-id-arguments.js';
 import { changeStream, growing, shrinking } from './stream-values.js';
 import { type DeletedIds, Deletion, deletedIdsIn } from './stream-writes.js';
 
+/** XGROUP's key follows the subcommand. */
+const groupKeyAt = 2;
 const described = { group: 'stream', level: Level.streams, since: '5.0.0' } as const;
 
 // XGROUP
@@ -75,20 +77,17 @@ function create(context: ApplyContext, args: Args, reply: ReplySink): void {
       reply.error('BUSYGROUP Consumer Group name already exists');
       return null;
     }
-    // `groups.next` is the number that the new group would get.
     const most = agreedLimits.streamNumberMax;
     if (context.level >= Level.nodeCapacities && stream.groups.next > most) {
       const refusal = capacityText(`at most ${most} groups are ever created in one stream`);
       reply.error(context.keyspace.budget.noteLimit(refusal));
       return null;
     }
-    // boundedRead() caps ENTRIESREAD at the number of entries that were ever added.
     stream.groups.add(args.view(3), id ?? stream.lastId, boundedRead(context, stream, read));
     reply.ok();
     return 'xgroup-create';
   };
-  // The last argument is the key's position.
-  changeStream(context, args, reply, growing, add, 2);
+  changeStream(context, args, reply, growing, add, groupKeyAt);
 }
 
 /** Changes the group in argument 3 of the key in argument 2. */
@@ -124,14 +123,13 @@ function destroy(context: ApplyContext, args: Args, reply: ReplySink): void {
     reply.integer(group === null ? 0 : 1);
     return group === null ? null : 'xgroup-destroy';
   };
-  changeStream(context, args, reply, shrinking, remove, 2);
+  changeStream(context, args, reply, shrinking, remove, groupKeyAt);
 }
 
 function createConsumer(context: ApplyContext, args: Args, reply: ReplySink): void {
   changeNamed(context, args, reply, (stream, group) => {
     const events: string[] = [];
     const isHeld = stream.groups.findConsumer(group, args.view(4)) !== null;
-    // consumerFor() creates the missing consumer, and adds its notification to `events`.
     if (!isHeld) consumerFor(context, stream, group, args.view(4), events);
     reply.integer(isHeld ? 0 : 1);
     return isHeld ? null : events;
@@ -161,7 +159,6 @@ function xack(context: ApplyContext, args: Args, reply: ReplySink): void {
 }
 
 function xackdel(context: ApplyContext, args: Args, reply: ReplySink): void {
-  // `references` is the choice of KEEPREF, DELREF or ACKED.
   const { ids, references } = deletedIdsIn(args, 3) as DeletedIds;
   const absent = () => {
     reply.array(ids.length);
@@ -174,13 +171,11 @@ function xackdel(context: ApplyContext, args: Args, reply: ReplySink): void {
     reply.array(ids.length);
     for (const id of ids) {
       const wasPending = acknowledge(stream, group, id);
-      // deleteEntry() returns true if it deleted the entry, false if the entry doesn't exist, and
-      // null if it was kept because a group still refers to it.
       const outcome = wasPending && deleteEntry(stream, all, id, references);
       if (wasPending) acknowledged++;
-      if (outcome === true) deleted++;
+      if (outcome === 'deleted') deleted++;
       if (!wasPending) reply.integer(Deletion.none);
-      else reply.integer(outcome === null ? Deletion.referenced : Deletion.deleted);
+      else reply.integer(outcome === 'referenced' ? Deletion.referenced : Deletion.deleted);
     }
     return acknowledged === 0 ? null : deleted > 0 ? ['xdel'] : [];
   };

@@ -15,8 +15,7 @@ const timeBytes = 8;
 
 /**
  * `payload` must come from dumpStream(). `onLost` receives a description of each kind of state that
- * is dropped, such as "the state of entries that XNACK has released". These texts are in
- * `newerParts`, keyed by the command that sets that state.
+ * is dropped, such as "the state of entries that XNACK has released".
  */
 export function olderDump(payload: DumpReader, onLost: (part: string) => void): Uint8Array {
   const parts: Uint8Array[] = [];
@@ -30,8 +29,7 @@ export function olderDump(payload: DumpReader, onLost: (part: string) => void): 
     return result;
   }
   const { groups } = copy(() => {
-    // Each block of entries is two strings: an ID and a listpack. readHead() then reads the
-    // stream's metadata, which ends with the number of groups.
+    // Each block of entries is two strings: an ID and a listpack.
     for (let left = 2 * payload.length(); left > 0; left--) payload.string();
     return readHead(payload)!;
   });
@@ -44,7 +42,6 @@ export function olderDump(payload: DumpReader, onLost: (part: string) => void): 
   if (seconds !== usualSettings.seconds || messagesMax !== usualSettings.messagesMax) {
     onLost(newerParts.xcfgset);
   }
-  // `Kind.counted` is Redis 7.0's stream format.
   return dumpOf(Kind.counted, parts);
 }
 

@@ -14,10 +14,7 @@ import {
 import { dumpedLength, dumpedString, dumpedWide } from '../../payloads/dump-format.js';
 import type { DumpReader } from '../../payloads/dump-reader.js';
 
-/**
- * Encodes the messages that haven't expired at the wall-clock time `unixMs`. `usualSettings` holds
- * Redis's defaults, for a stream that has never used IDMP.
- */
+/** Encodes the messages that haven't expired at the wall-clock time `unixMs`. */
 export function dumpedProducers(producers: StreamProducers, unixMs: number): Uint8Array[] {
   const settings = producers.settings ?? usualSettings;
   const byProducer = new Map<string, Message[]>();

@@ -33,7 +33,7 @@ type Named = Omit<Message, 'id'>;
 /** Returns the ID of a message that the stream remembers, or null. */
 function knownId(context: ApplyContext, { producers }: StreamItems, named: Named): StreamId | null {
   const id = producers.find(named.producer, named.name);
-  // An expired message may still be stored. oldestKept() is the lowest ID that hasn't expired.
+  // An expired message may still be stored.
   return id !== null && id >= oldestKept(producers.settings!, wallMs(context)) ? id : null;
 }
 

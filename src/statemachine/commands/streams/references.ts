@@ -41,20 +41,21 @@ export function acknowledge({ groups }: StreamItems, group: Group, id: StreamId)
   return pending !== null;
 }
 
-/** Deletes an entry. Returns false if it does not exist, or null if it is still referenced. */
+/** Deletes an entry, unless there is none with this ID or it is still referenced. */
 export function deleteEntry(
   stream: StreamItems,
   all: readonly Group[],
   id: StreamId,
   references: References,
-): boolean | null {
-  if (references === 'acked' && stream.has(id) && isReferenced(stream, all, id)) return null;
+): 'deleted' | 'none' | 'referenced' {
+  if (references === 'acked' && stream.has(id) && isReferenced(stream, all, id))
+    return 'referenced';
   for (const group of references === 'delete' ? all : []) {
     if (acknowledge(stream, group, id)) stream.groups.save(group);
   }
-  if (!stream.delete(id)) return false;
+  if (!stream.delete(id)) return 'none';
   if (id > stream.deletedId) stream.deletedId = id;
-  return true;
+  return 'deleted';
 }
 
 /** Removes the references to all entries from `first` to before `end`. */
@@ -75,7 +76,7 @@ export function forgetBetween(
 /**
  * Removes the oldest entries as XTRIM does, but skips those that are still referenced. Returns how
  * many it removed. Beyond the first referenced entry it has to delete one by one, which is slow, so
- * it removes at most `entriesMax` (10,000) that way.
+ * it removes at most `entriesMax` that way.
  */
 export function trimAcknowledged(
   stream: StreamItems,
@@ -83,7 +84,6 @@ export function trimAcknowledged(
   drop: DropNodes,
   budget: Budget,
 ): number {
-  // `most` is the maximum number of entries to remove, and may be infinite.
   const { minId, maxLength = 0, most } = options;
   const { groups } = stream;
   const all = groups.all();
@@ -100,7 +100,6 @@ export function trimAcknowledged(
       if (pending !== undefined && pending.id < free) free = pending.id;
     }
     const isByLength = minId === undefined && stream.countBefore(free) > wanted;
-    // `isCoarse` would only remove whole blocks, as `~` does.
     const first = { isCoarse: false, most, ...(isByLength ? { maxLength } : { minId: free }) };
     removed = stream.trim(first, drop);
   }

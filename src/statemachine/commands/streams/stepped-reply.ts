@@ -6,7 +6,6 @@ import type { HeldTree } from '../../keyspace/trees/held-tree.js';
 const overheadBytes = 1000;
 
 export abstract class SteppedReply implements StreamedReply {
-  /** The reply's total size in bytes, where 0 means that it isn't known in advance. */
   readonly length = 0;
   /** The sink for the current piece, which next() sets before it resumes the generator. */
   protected reply: ReplySink | null = null;

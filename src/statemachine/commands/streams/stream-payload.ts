@@ -72,7 +72,6 @@ export class BlockNodes implements ItemStrings {
       return found;
     };
     const entries = block.entries.map((entry): NodeEntry => {
-      // This has four offsets per field: the start and end of its name, and then of its value.
       const strings = block.stringsOf(entry, bytes, start);
       const { id, isSame } = entry;
       return { id, isSame, strings: stringsAt(strings, isSame ? 2 : 0, isSame ? 4 : 2) };
@@ -235,7 +234,6 @@ export function readEntries(payload: DumpReader, add: AddEntry): boolean {
 export function repeatedNameBytes(payload: DumpReader): number {
   let bytes = 0;
   for (let strings = 2 * payload.length(); strings > 0; strings--) {
-    // Skip a string as it is stored. `openedLength` is then its uncompressed length.
     if (payload.take(payload.openString()) === null) break;
     const length = payload.openedLength;
     bytes += (length / entryBytesMin) * Math.min(length / 4, BLOCK_BYTES_MAX);

@@ -62,19 +62,15 @@ function rangeIn(args: Args, isReversed: boolean): EntryRange | string {
 
 // XREAD
 
-/** The keys are the first half of the arguments after the keyword in `behind`. */
 const keysOfRead: KeySpec = { first: 1, last: -1, step: 1, behind: 'STREAMS' };
 
 /** Never blocks, even with BLOCK. Waiting is done by the server, and only outside transactions. */
 function xread(context: ReadContext, args: Args, reply: ReplySink): void {
-  // A read in the log only accepts the options of the cluster's level. Any other read accepts all.
   const options = readOptionsIn(args, false, levelOfRead(context));
   if (typeof options === 'string') return reply.error(options);
-  // `streams` is the number of keys. One ID per key follows them.
   const { keysAt, streams } = options;
   for (let key = keysAt; key < keysAt + streams; key++) {
-    // A feed is a name such as `tgcache:changes:PREFIX`, under which the server presents changes to
-    // keys as a stream. It isn't a key, so the state machine can't read it.
+    // A feed isn't a key, so the state machine can't read it.
     if (isFeed(args, key)) return reply.error(noFeeds);
   }
   const { keyspace } = context;
@@ -144,8 +140,7 @@ export function replyNews(
     .map((id, nth) => ({ key: keysAt + nth, id }))
     .filter(({ key, id }) => isOpen(key) && stream.lastId > id && stream.newestId > id);
   if (served.length === 0) return false;
-  // This sends an error instead if the reply needs too much memory. The second argument is a rough
-  // upper bound on that memory: one piece per stream, since larger results are streamed.
+  // Allow one piece per stream, since larger results are streamed.
   replyLimited(keyspace, served.length * agreedLimits.streamedPieceBytes, reply, (sink) => {
     sink.nestedMap(served.length);
     for (const { key, id } of served) {

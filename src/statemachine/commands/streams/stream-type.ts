@@ -54,7 +54,6 @@ const json: JsonForm = {
     // This form can't express empty streams, groups, producers, or a deleted last ID that must not
     // be reused. Those streams need a DUMP payload.
     const facts = readHead(payload);
-    // `Kind.counted` is Redis 7.0's format, which has no idempotent producers.
     const isPlain = payload.kind === Kind.counted && facts?.groups === 0;
     const isWhole = isPlain && entries.length > 0 && facts.lastId === newestId;
     return isWhole ? entries : null;
@@ -71,7 +70,7 @@ const json: JsonForm = {
     const nodes = entries.flatMap(({ id, words }) => {
       const strings = words.map(bytesOf);
       // A payload groups entries into nodes, whose entries can share one list of field names. Here,
-      // each entry gets its own node and spells out its field names, so `isSame` is false.
+      // each entry gets its own node and spells out its field names.
       return dumpedNode(id, [], [{ id, isSame: false, strings }]);
     });
     const ids = [entries.at(-1)!.id, entries[0]!.id, 0n].flatMap(dumpedId);
@@ -86,7 +85,6 @@ const json: JsonForm = {
 function* entriesInBlock(bytes: Uint8Array, start: number): Generator<Uint8Array> {
   const block = new StreamBlock(bytes, start);
   for (const entry of block.entries) {
-    // These are the start and end offsets of each field name and value, relative to the block.
     const strings = block.stringsOf(entry, bytes, start);
     const parts = [latin1Bytes(textOfId(entry.id))];
     for (let at = 0; at < strings.length; at += 2) {
@@ -143,8 +141,7 @@ const memberCommands: MemberCommands = {
   commandsFor(keyspace, record, members, sent) {
     const stream = open(keyspace, record);
     const names = members.map((member) => latin1Text(member));
-    // For a stream, each "member" describes a change. It starts with the kind of change
-    // (`Reported`), followed by what it affects, so `+5-0` means that the entry 5-0 was added.
+    // For a stream, each "member" describes a change (see `Reported`).
     const idsAfter = (mark: string) =>
       names
         .flatMap((name) => (name.startsWith(mark) ? (parseId(name.slice(1)) ?? []) : []))
@@ -211,16 +208,13 @@ export const streamType: ValueType = {
   name: 'stream',
   level: Level.streams,
   isQueue: true,
-  // Adjusts the groups' timestamps when the key moves to a shard with a different log time.
   shiftTimes: shiftGroupTimes,
   openMembers: (keyspace, record) => ({
     collection: open(keyspace, record),
     strings: new BlockNodes(),
     isOrdered: true,
-    // One item holds several entries, so links compare these instead of the items.
     membersIn: entriesInBlock,
   }),
-  // Reports how far the consumer groups have come, for monitoring queues.
   progress: (keyspace, record) => progressOf(keyspace, open(keyspace, record)),
   isUnsortable: true,
   commands: [
@@ -237,7 +231,6 @@ export const streamType: ValueType = {
   memberCommands,
   encodingOf: () => 'stream',
   dump: (keyspace, record, reply) => dumpStream(keyspace, open(keyspace, record), reply),
-  // Converts a payload for servers that lack IDMP or XNACK.
   olderDump,
   dumpKinds: Object.values(Kind),
   restore: (payload, keyspace) =>
@@ -248,13 +241,10 @@ export const streamType: ValueType = {
           fields.map((bytes) => new ByteRange(bytes)),
         ),
       );
-      // readFacts() restores the metadata, groups and producers that follow the entries. The oldest
-      // format lacks a group's `entries-read`, so that is estimated from its last ID.
+      // The oldest format lacks a group's `entries-read`, so that is estimated from its last ID.
       const estimate = (id: StreamId) => addedUpTo(stream, stream.firstId, id);
       return isWhole && readFacts(payload, stream, estimate, keyspace.wallAheadMs);
     }),
   restoredBytes: (payload) => payload.byteLength,
-  // A payload stores field names once for many entries, but RESTORE may have to copy them into
-  // several blocks. This returns an upper bound on the extra memory.
   repeatedBytes: repeatedNameBytes,
 };

@@ -37,14 +37,10 @@ const zeroId = 'ERR The ID specified in XADD must be greater than 0-0';
 const exhausted = 'ERR The stream has exhausted the last possible ID, unable to add more items';
 const notNewer = 'ERR The ID specified in XADD is equal or smaller than the target stream top item';
 
-/**
- * Returns true if an XADD has IDMP or IDMPAUTO, which need a newer level. trimOptionsIn() parses
- * XADD's options if its second argument is true, and otherwise XTRIM's.
- */
+/** Returns true if an XADD has IDMP or IDMPAUTO, which need a newer level. */
 function hasProducer(args: Args): boolean {
   // Most calls have no options, so skip parsing them again.
-  const options = args.is(2, '*') ? '' : trimOptionsIn(args, true);
-  // `producerAt` is the position of IDMP or IDMPAUTO, or 0.
+  const options = args.is(2, '*') ? '' : trimOptionsIn(args, 'xadd');
   return typeof options !== 'string' && options.producerAt > 0;
 }
 
@@ -60,18 +56,16 @@ function messageIn(args: Args, { producerAt, end }: TrimOptions) {
 }
 
 function checkAdd(args: Args, level: number): string | null {
-  const options = trimOptionsIn(args, true, level);
+  const options = trimOptionsIn(args, 'xadd', level);
   if (typeof options === 'string') return options;
-  // `options.end` is the position of the ID, which the fields follow.
   const strings = args.count - options.end - 1;
   if (strings < 2 || strings % 2 !== 0) return "ERR wrong number of arguments for 'xadd' command";
-  // `id` is null for `*`, and `isPartial` is true for an ID such as `5-*`.
   const { id, isPartial } = newIdAt(args, options.end)!;
   return id === 0n && !isPartial ? zeroId : null;
 }
 
 function xadd(context: ApplyContext, args: Args, reply: ReplySink): void {
-  const options = trimOptionsIn(args, true) as TrimOptions;
+  const options = trimOptionsIn(args, 'xadd') as TrimOptions;
   if (options.noMakeStream && context.peek(args, 1) === ABSENT) return reply.nil();
   changeStream(context, args, reply, growing, (stream) => {
     const message = messageIn(args, options);
@@ -108,14 +102,14 @@ function newIdFor(lastId: StreamId, { id, isPartial }: NewId, nowMs: bigint): St
 // XTRIM
 
 function checkTrim(args: Args): string | null {
-  const options = trimOptionsIn(args, false);
+  const options = trimOptionsIn(args, 'xtrim');
   return typeof options === 'string' ? options : null;
 }
 
 function xtrim(context: ApplyContext, args: Args, reply: ReplySink): void {
   if (context.peek(args, 1) === ABSENT) return reply.integer(0);
   changeStream(context, args, reply, shrinking, (stream) => {
-    const removed = trim(context, stream, trimOptionsIn(args, false) as TrimOptions);
+    const removed = trim(context, stream, trimOptionsIn(args, 'xtrim') as TrimOptions);
     reply.integer(removed);
     return removed > 0 ? 'xtrim' : null;
   });
@@ -128,8 +122,10 @@ const checkIds = (args: Args) => (idsFrom(args, 2) === null ? invalidId : null);
 function xdel(context: ApplyContext, args: Args, reply: ReplySink): void {
   if (context.peek(args, 1) === ABSENT) return reply.integer(0);
   changeStream(context, args, reply, shrinking, (stream) => {
-    // `keep` (KEEPREF) leaves the consumer groups alone, so their list can be empty.
-    const deleted = idsFrom(args, 2)!.filter((id) => deleteEntry(stream, [], id, 'keep')).length;
+    // KEEPREF leaves the consumer groups alone, so they needn't be listed.
+    const deleted = idsFrom(args, 2)!.filter(
+      (id) => deleteEntry(stream, [], id, 'keep') === 'deleted',
+    ).length;
     reply.integer(deleted);
     return deleted > 0 ? 'xdel' : null;
   });
@@ -167,17 +163,12 @@ function xdelex(context: ApplyContext, args: Args, reply: ReplySink): void {
   changeStream(context, args, reply, shrinking, (stream) => {
     const all = stream.groups.all();
     context.keyspace.budget.visited(groupSteps * all.length * ids.length);
-    // An outcome is true if the entry was deleted, false if it doesn't exist, and null if a
-    // consumer group still refers to it.
     const outcomes = ids.map((id) => deleteEntry(stream, all, id, references));
     reply.array(ids.length);
-    for (const outcome of outcomes) {
-      if (outcome === null) reply.integer(Deletion.referenced);
-      else reply.integer(outcome ? Deletion.deleted : Deletion.none);
-    }
-    // DELREF may have removed pending entries without deleting any entry, and `[]` saves the stream
+    for (const outcome of outcomes) reply.integer(Deletion[outcome]);
+    // DELREF may have removed pending entries without deleting any entry. The stream is then saved
     // without an event.
-    return outcomes.includes(true) ? 'xdel' : references === 'delete' ? [] : null;
+    return outcomes.includes('deleted') ? 'xdel' : references === 'delete' ? [] : null;
   });
 }
 
@@ -280,10 +271,10 @@ export const streamWrites: readonly WriteSpec[] = [
       since: '5.0.0',
       complexity: 'O(N) with N removed entries.',
       summary: 'Removes the oldest entries of a stream.',
-      // `most` is the maximum number of entries to remove. It is normally finite with `~`, which
-      // also only removes whole blocks, and so is fast.
+      // With `~`, the number of entries to remove is normally limited, and only whole blocks are
+      // removed, which is fast.
       isQuick: (args) => {
-        const options = trimOptionsIn(args, false);
+        const options = trimOptionsIn(args, 'xtrim');
         return typeof options === 'string' || options.most < Number.POSITIVE_INFINITY;
       },
       syntax: `key ${trimSyntax} ${referencesSyntax}`,

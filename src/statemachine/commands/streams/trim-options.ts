@@ -43,12 +43,13 @@ type Found = { -readonly [Name in keyof TrimOptions]: TrimOptions[Name] } & {
   limit: number | null;
 };
 
-/** Parses the options, or returns an error text. `isAdd` is true for XADD. */
+/** Parses the options, or returns an error text. */
 export function trimOptionsIn(
   args: Args,
-  isAdd: boolean,
+  command: 'xadd' | 'xtrim',
   level = newestLevel(),
 ): TrimOptions | string {
+  const isAdd = command === 'xadd';
   const found: Found = {
     end: 0,
     producerAt: 0,
@@ -152,7 +153,6 @@ export function trim(context: ApplyContext, stream: StreamItems, options: TrimOp
   const removed = stream.trim({ minId, maxLength, isCoarse, most }, drop);
   if (references === 'delete' && removed > 0) {
     const end = stream.count === 0 ? stream.lastId + 1n : stream.firstId;
-    // Remove the consumer groups' references to the trimmed entries.
     forgetBetween(stream, first, end, drop);
   }
   return removed;

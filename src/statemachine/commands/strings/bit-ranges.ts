@@ -4,6 +4,8 @@ import { type Int64, parseInt64 } from '../../bytes/numbers.js';
 import { countOnes, onesIn, skipBytes } from '../../bytes/word-scans.js';
 import { stringBytesMax } from '../../specs/spec-helpers.js';
 
+const NUMBER_SIGN = 0x23;
+
 export const badBitOffset = 'ERR bit offset is not an integer or out of range';
 
 /**
@@ -11,8 +13,8 @@ export const badBitOffset = 'ERR bit offset is not an integer or out of range';
  * times `fieldBits`. Commands that don't allow that form pass 0 for `fieldBits`.
  */
 export function bitOffset(args: Args, index: number, fieldBits: number): number {
-  // 35 is the ASCII code of '#'.
-  const inFields = fieldBits > 0 && args.length(index) > 0 && args.bytes[args.start(index)] === 35;
+  const inFields =
+    fieldBits > 0 && args.length(index) > 0 && args.bytes[args.start(index)] === NUMBER_SIGN;
   const value = parseInt64(args.bytes, args.start(index) + (inFields ? 1 : 0), args.end(index));
   if (value === null) return -1;
   // Redis multiplies in 64 bits, where the product may wrap around.

@@ -15,6 +15,10 @@ import {
 import { badBitOffset, bitOffset } from './bit-ranges.js';
 import { extended, findString, peekString, stringBytes } from './string-values.js';
 
+/** The letters with which a type such as i16 or u8 begins. */
+const SIGNED = 0x69;
+const UNSIGNED = 0x75;
+
 const badType =
   'ERR Invalid bitfield type. ' +
   'Use something like i16 u8. Note that u64 is not supported but i64 is.';
@@ -92,9 +96,8 @@ function operationAt(args: Args, at: number, left: number): FieldOperation['name
 /** Parses a type such as i16 in argument `index` and the offset in the next one. */
 function fieldAt(args: Args, index: number): Field | string {
   const sign = args.length(index) > 0 ? args.bytes[args.start(index)] : 0;
-  // 105 is 'i', and 117 is 'u'.
-  const signed = sign === 105;
-  if (!signed && sign !== 117) return badType;
+  const signed = sign === SIGNED;
+  if (!signed && sign !== UNSIGNED) return badType;
   const bits = parseInt64(args.bytes, args.start(index) + 1, args.end(index));
   if (bits === null || bits < 1 || bits > (signed ? 64 : 63)) return badType;
   const offset = bitOffset(args, index + 1, Number(bits));

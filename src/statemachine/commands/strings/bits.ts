@@ -64,7 +64,6 @@ function setBit(context: ApplyContext, args: Args, reply: ReplySink): void {
   const byte = offset >>> 3;
   const grows = found === ABSENT || byte >= keyspace.valueLength(found);
   if (grows || bit !== before) {
-    // Create or pad the string as needed, and make this byte writable.
     const record = extended(context, args, 1, found, byte, byte + 1);
     const at = keyspace.valueStart(record) + byte;
     const mask = 0x80 >>> (offset & 7);
@@ -97,10 +96,7 @@ function countRange(args: Args, level: number): BitRange | null | string {
   return inBits === null ? syntaxError : { from, to, inBits };
 }
 
-/**
- * Returns true if the range's error is sent before the key lookup. Older levels send it after.
- * levelOfRead() is the cluster's level for a logged read, and otherwise the newest level.
- */
+/** Returns true if the range's error is sent before the key lookup. Older levels send it after. */
 function failsAtOnce(context: ReadContext, range: BitRange | string | null): boolean {
   return typeof range === 'string' && levelOfRead(context) >= Level.redis8Replies;
 }
@@ -386,7 +382,6 @@ export const bitCommands: readonly KeyspaceSpec[] = [
       complexity: 'O(N)',
       summary: 'Counts the 1 bits in a string.',
       syntax: 'key [start [end [BYTE | BIT]]]',
-      // A start without an end is newer syntax, so it needs `Level.redis8Options`.
       levelOf: levelIf((args) => args.count === 3),
     },
     bitCount,

@@ -77,10 +77,8 @@ function checkMsetEx(args: Args): string | null {
   if (endOfPairs(args) > args.count) return 'ERR wrong number of key-value pairs';
   const options = stringOptions(args, endOfPairs(args), 'msetex');
   if (options === null) return syntaxError;
-  // `unit` is EX, PX, EXAT, PXAT or null, and `expireAt` is the position of its time.
   const { unit, expireAt } = options;
-  // `true` rejects times that are zero or negative.
-  return unit === null ? null : checkExpire(args, expireAt, unit, 'msetex', true);
+  return unit === null ? null : checkExpire(args, expireAt, unit, 'msetex', 'positive');
 }
 
 function msetEx(context: ApplyContext, args: Args, reply: ReplySink): void {

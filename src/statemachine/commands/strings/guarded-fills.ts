@@ -1,7 +1,10 @@
 /**
  * Implements IFUNCHANGED for SET and DELEX, which stops a slow cache fill from overwriting newer
  * data. The write only succeeds if the key hasn't changed since a log position that TGCACHE GET
- * returned: `INDEX`, or `INDEX@SHARD@EPOCH` in a sharded cluster.
+ * returned: `INDEX`, or `INDEX@SHARD@EPOCH` in a sharded cluster. SHARD is the ID of the shard
+ * whose log the index belongs to. EPOCH is the epoch of the key's hash slot, which grows whenever
+ * the slot changes its owner. So a position is no longer accepted after the slot has moved, even if
+ * it has come back, because the key may have changed in the other shard.
  */
 import type { Args } from '../../../resp/args.js';
 import { ByteRange } from '../../bytes/byte-ranges.js';

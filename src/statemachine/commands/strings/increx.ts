@@ -137,8 +137,7 @@ function check(args: Args): string | null {
   const change = options.float > 0 ? floatChange(args, options) : integerChange(args, options);
   if (typeof change === 'string') return change;
   const { unit, expireAt } = options;
-  // The last argument rejects times that are zero or negative.
-  return unit === null ? null : checkExpire(args, expireAt, unit, 'increx', true);
+  return unit === null ? null : checkExpire(args, expireAt, unit, 'increx', 'positive');
 }
 
 function apply(context: ApplyContext, args: Args, reply: ReplySink): void {
@@ -215,11 +214,10 @@ function store(
   const expires = unit !== null && !(onlyWithoutTtl && hasTtl);
   const due = expires ? dueOf(context, args, expireAt, unit) : 0;
   if (expires && due <= nowMs) {
-    // If the key doesn't exist, this calls invalidateAbsent() instead of removing it.
     removeOrInvalidate(context, args, 1, record);
     return;
   }
-  // `held` is the key's record. An existing key keeps its TTL.
+  // An existing key keeps its TTL.
   const held = storeNumber(context, args, record, text);
   context.notify('$', float > 0 ? 'incrbyfloat' : 'incrby', args, 1);
   if (expires) setDeadline(context, args, held, due);

@@ -188,7 +188,6 @@ const columnBytes = 9;
 const cellsAtOnce = 256 * 1024;
 
 class LcsReply implements StreamedReply {
-  /** The reply's total size in bytes, where 0 means that it isn't known in advance. */
   readonly length = 0;
 
   constructor(

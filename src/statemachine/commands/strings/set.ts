@@ -23,9 +23,6 @@ import { conditionAt, valueConditionHolds } from './value-condition.js';
 const setKeys: KeySpec = {
   ...withKeyUses(oneKey, 'RW access update'),
   useOf: (args) => (returnsOldValue(args) ? 'RW access update' : 'OW update'),
-  // `GUARD key value` makes the SET depend on another key having that value. `guardsAt` finds those
-  // keys, which are compared but never written. `shownUseOf` is the use that COMMAND
-  // GETKEYSANDFLAGS shows, which is Redis's and may need fewer permissions than `useOf`.
   // GUARD requires IFUNCHANGED and its position, so a SET with a guard has at least 8 arguments.
   guardsAt: (args) => (args.count < 8 ? null : (stringOptions(args, 3, 'set')?.guardsAt ?? null)),
   shownUseOf: (args) => {
@@ -81,7 +78,6 @@ export function setExpiring(
       invalidateAbsent(context, args, key);
       context.notify('n', 'new', args, key);
     } else {
-      // The last argument tells the listener whether the old value had a different type.
       keyspace.listener?.overwritten?.(
         args.view(key),
         context.database,
@@ -95,7 +91,7 @@ export function setExpiring(
   if (expired) context.notify('x', 'expired', args, key);
 }
 
-/** `positionAt` is the index of IFUNCHANGED's log position, or 0 without that option. */
+/** Returns the cluster level that SET's options need. */
 function levelOfOptions({ positionAt, noEvict }: StringOptions): number {
   return positionAt !== 0 || noEvict ? Level.guardedFills : firstLevel;
 }
@@ -115,7 +111,7 @@ function checkSet(args: Args, level: number): string | null {
   if (error !== null) return error;
   return options.unit === null
     ? null
-    : checkExpire(args, options.expireAt, options.unit, 'set', true);
+    : checkExpire(args, options.expireAt, options.unit, 'set', 'positive');
 }
 
 /** Applies SET. With WITHPOSITION, a successful one replies with its log position instead of OK. */
@@ -168,9 +164,7 @@ function storeSet(context: ApplyContext, args: Args, options: StringOptions, rec
   if (unit !== null) {
     setExpiring(context, args, 1, 2, dueOf(context, args, expireAt, unit));
   } else setPair(context, args, 1, 2, keepTtl && record !== ABSENT ? keyspace.deadline(record) : 0);
-  // Tell the listener that a guarded fill has stored a missing key.
   if (options.positionAt !== 0 && record === ABSENT) keyspace.listener?.filled?.();
-  // NOEVICT protects the key from eviction until it expires.
   const stored = options.noEvict ? context.peek(args, 1) : ABSENT;
   if (stored !== ABSENT) keyspace.protectUntilDue(stored);
 }
@@ -188,7 +182,7 @@ function setWithTtl(opcode: number, name: string, unit: ExpireUnit, word: string
     name,
     4,
     described,
-    (args) => checkExpire(args, 2, unit, name, true),
+    (args) => checkExpire(args, 2, unit, name, 'positive'),
     (context, args, reply) => {
       setExpiring(context, args, 1, 3, dueOf(context, args, 2, unit));
       reply.ok();

@@ -8,7 +8,7 @@ import type { KeyspaceView, StreamedView } from '../../keyspace/keyspace-view.js
 import type { HeldValue } from '../../keyspace/state/streamed-reads.js';
 import { DumpWriter, dumpedLength, dumpedString, dumpOf } from '../../payloads/dump-format.js';
 import { copyValue } from '../../specs/key-access.js';
-import { bulkHeader, lineEnd, ReplyOfValue, sendStreamed } from '../../values/streamed-replies.js';
+import { bulkHeader, lineEnd, ReplyOfValue, sendLong } from '../../values/streamed-replies.js';
 import type { ValueType } from '../../values/value-type.js';
 import { bitFieldCommands } from './bitfield.js';
 import { bitCommands } from './bits.js';
@@ -39,8 +39,7 @@ function encodingOf(keyspace: KeyspaceView, record: number): 'int' | 'embstr' | 
 
 function dump(keyspace: StreamedView, record: number, reply: ReplySink): void {
   if (keyspace.valueLength(record) > agreedLimits.streamedPieceBytes) {
-    // `true` says that the reply is long enough to be sent in pieces.
-    return sendStreamed(new DumpReply(keyspace.holdValue(record)), true, reply);
+    return sendLong(new DumpReply(keyspace.holdValue(record)), reply);
   }
   const payload = dumpString(copyValue(keyspace, record));
   reply.bulk(payload, 0, payload.length);

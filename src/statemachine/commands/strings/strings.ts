@@ -126,7 +126,6 @@ function append(context: ApplyContext, args: Args, reply: ReplySink): void {
   }
   const length = keyspace.valueLength(record);
   if (length + added > stringBytesMax) return reply.error(tooLong);
-  // Grow the string, and make the new bytes writable.
   extended(context, args, 1, record, length, length + added);
   keyspace.valueBuffer(record).set(args.view(2), keyspace.valueStart(record) + length);
   context.notify('$', 'append', args, 1);
@@ -177,8 +176,7 @@ function getEx(context: ApplyContext, args: Args, reply: ReplySink): void {
   const record = findString(context, args, 1, reply);
   if (record === null) return;
   const { unit, expireAt: timeAt, persist } = stringOptions(args, 2, 'getex')!;
-  // The last argument rejects times that are zero or negative.
-  const error = unit === null ? null : checkExpire(args, timeAt, unit, 'getex', true);
+  const error = unit === null ? null : checkExpire(args, timeAt, unit, 'getex', 'positive');
   if (record === ABSENT) {
     if (unit !== null && error === null && dueOf(context, args, timeAt, unit) <= context.nowMs) {
       invalidateAbsent(context, args, 1);

@@ -73,7 +73,6 @@ export class BlockCompaction {
   private beginPass(): void {
     const { nums } = this;
     const { blocks } = this.state;
-    // `gainBytes` is the size of the holes that emptying these pages would remove.
     const { pages, gainBytes } = sparsePages(blocks);
     this.budget.left -= blocks.openPages * Steps.read;
     nums[Num.settledHoleBytes] = blocks.holeBytes;
@@ -106,8 +105,7 @@ export class BlockCompaction {
     const isLarge = records.isLarge(record);
     const keyLength = records.keyLength(record);
     let address = records.get(record, Field.address);
-    // The 1 is the number of references, because a key's block is never shared.
-    if (!isLarge && mover.mustMove(address, 1)) {
+    if (!isLarge && mover.mustMove(address)) {
       address = mover.moveBlock(address, keyLength + records.get(record, Field.valueLength));
       records.set(record, Field.address, address);
     }
@@ -121,7 +119,6 @@ export class BlockCompaction {
       blocks.guard(address, isLarge, keyLength, keyLength + 4);
       setRootIn(blocks.buffer(address, isLarge), handleAt, root);
     }
-    // This returns the item at which to resume if the steps run out, or null when it is done.
     const next = mover.moveBelow(root, nums[Num.movingItem]!);
     nums[Num.movingItem] = next ?? 0;
     return next === null;

@@ -1,7 +1,7 @@
 /** Moves blocks out of evacuated pages: those of keys, and the nodes and long items of trees. */
 import { agreedLimits } from '../../../agreed-limits.js';
 import { SIZE_CLASSES } from '../memory/header.js';
-import { type BlockStore, PAGE_SHIFT, PageMeta } from '../memory/slab.js';
+import { type BlockStore, IN_PAGE, PAGE_SHIFT, PageMeta } from '../memory/slab.js';
 import { LONG_HEAD_BYTES, type Nodes } from '../trees/nodes.js';
 import { type Budget, Steps } from './steps.js';
 
@@ -20,7 +20,7 @@ export class BlockMover {
    * each reference its own copy, which could multiply the data. So it only moves if the copies
    * would fit in one page even if every block in its page had as many references.
    */
-  mustMove(address: number, references: number): boolean {
+  mustMove(address: number, references = 1): boolean {
     const { blocks } = this;
     const page = address >>> PAGE_SHIFT;
     if (!blocks.isEvacuated(page)) return false;
@@ -28,7 +28,7 @@ export class BlockMover {
     if (references === 1) return blocks.hasFreeBlockLike(page) || this.pagesLeft > 0;
     // The copy of a node may need copies of its children, which can have any size.
     if (this.pagesLeft < SIZE_CLASSES) return false;
-    // `pageBlocks` is the number of blocks per page. Pages store their size class plus 1.
+    // Pages store their size class plus 1.
     const fitting = blocks.pageBlocks[blocks.meta(page, PageMeta.sizeClass) - 1]!;
     return references * blocks.meta(page, PageMeta.used) <= fitting;
   }
@@ -43,8 +43,7 @@ export class BlockMover {
   /** Moves a block of which `length` bytes are used, and returns its new address. */
   moveBlock(address: number, length: number): number {
     const moved = this.blocks.copy(address, length);
-    // `false` says that this is a slab block, not a separate buffer.
-    this.blocks.free(address, false);
+    this.blocks.free(address, IN_PAGE);
     this.charge(length);
     return moved;
   }
@@ -73,7 +72,6 @@ export class BlockMover {
     const { nodes, budget } = this;
     if (nodes.level(node) === 0) return this.moveLongItems(node, from);
     const count = nodes.count(node);
-    // placeAt() also sets `nodes.passed` to the number of items below the earlier children.
     const first = nodes.placeAt(node, from);
     for (let place = first, passed = nodes.passed; place < count; place++) {
       if (place > first && budget.left <= 0) return passed;
@@ -100,14 +98,12 @@ export class BlockMover {
     return null;
   }
 
-  /**
-   * Moves a long item if necessary. Its block starts with a reference count (`LONG_HEAD_BYTES`).
-   */
+  /** Moves a long item if necessary. */
   private moveLongItem(node: number, place: number): void {
     const { nodes, blocks } = this;
     const { address, length } = nodes.longItem(node, place);
     this.budget.left -= Steps.inspect;
-    if (blocks.isLarge(LONG_HEAD_BYTES + length) || !this.mustMove(address, 1)) return;
+    if (blocks.isLarge(LONG_HEAD_BYTES + length) || !this.mustMove(address)) return;
     if (!this.mustMove(address, nodes.longReferences(address))) return;
     this.charge(length);
     nodes.relocateLong(node, place);

@@ -63,13 +63,11 @@ export class RecordCompaction {
     }
     const page = (nums[Num.packingPage]! - 1) | 0;
     this.visit(page);
-    // Advance to the next page, or end the pass after the last one.
     this.state.records.passPage(page);
   }
 
   private visit(page: number): void {
     const { records } = this.state;
-    // A record is used if it has a key or is a timer.
     const used = records.usedRecords(page);
     const count = records.recordCount(page);
     this.budget.left -= Steps.page + count * Steps.record;

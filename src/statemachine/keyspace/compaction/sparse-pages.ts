@@ -29,7 +29,7 @@ function addOf(blocks: BlockStore, sizeClass: number, chosen: SparsePages): void
   const order = Float64Array.from(open, (page) => usedIn(page) * PAGE_RANGE + page).sort();
   const pages = Array.from(order, (both) => both % PAGE_RANGE);
   const used = sum(pages, usedIn);
-  // `pageBlocks` is the number of blocks that fit in a page. The fullest pages are last, and stay.
+  // The fullest pages are last, and stay.
   let staying = Math.ceil(used / blocks.pageBlocks[sizeClass]!);
   // If even the last page would be mostly holes, its blocks move to a new one.
   if (staying === 1 && 2 * used < reachedIn(pages.at(-1)!)) staying = 0;

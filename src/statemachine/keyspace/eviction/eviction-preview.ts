@@ -91,7 +91,6 @@ export class EvictionPreview {
     let steps = 0;
     let staying = 0;
     for (const key of this.policy.preview()) {
-      // `previewStepsMax` limits how many keys are checked, including those that aren't listed.
       if (found.length >= count || ++steps > machineLimits.previewStepsMax) break;
       if (this.state.flushed.has(key.record)) continue;
       staying = key.leaves ? staying : staying + 1;

@@ -96,8 +96,8 @@ export interface EvictionPolicy {
   inserted(record: number): void;
   /** The key was used. */
   touched(record: number): void;
-  /** The due time has changed. `had` tells whether there was one before. */
-  dueChanged(record: number, had: boolean): void;
+  /** The due time has changed. */
+  dueChanged(record: number): void;
   /** Called before a key is removed because it expired or was deleted. */
   leaving(record: number): void;
   /** Moves a key from where the previous policy queued it to where this policy wants it. */

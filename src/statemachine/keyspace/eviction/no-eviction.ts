@@ -9,10 +9,9 @@ import type { EvictionPolicy } from './eviction.js';
 import type { TlruPolicy } from './tlru.js';
 
 export class NoEvictionPolicy implements EvictionPolicy {
-  /** This policy doesn't learn from reads of missing keys, so it has no observer for them. */
   readonly misses = null;
 
-  /** `places` is the TLRU policy that keeps each key's place in the queues up to date. */
+  /** `queues` is the TLRU policy that keeps the queues up to date. */
   constructor(private readonly places: TlruPolicy) {}
 
   inserted(record: number): void {
@@ -23,12 +22,10 @@ export class NoEvictionPolicy implements EvictionPolicy {
     this.places.touched(record);
   }
 
-  /** Called when a key's deadline changes. `had` is true if it had one before. */
-  dueChanged(record: number, had: boolean): void {
-    this.places.dueChanged(record, had);
+  dueChanged(record: number): void {
+    this.places.dueChanged(record);
   }
 
-  /** Called before a key is removed because it expired or was deleted. */
   leaving(record: number): void {
     this.places.leaving(record);
   }
@@ -47,7 +44,6 @@ export class NoEvictionPolicy implements EvictionPolicy {
     return [];
   }
 
-  /** Called before the key that victim() returned is evicted. */
   evicting(_record: number): void {}
 
   canEvict(): boolean {

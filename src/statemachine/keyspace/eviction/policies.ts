@@ -8,23 +8,22 @@ import { TlruPolicy } from './tlru.js';
 import { DuePolicy } from './tlru-due.js';
 import { VolatileTtlPolicy } from './volatile-ttl.js';
 
-/** The boolean that the policies take is true if they may only evict keys with a TTL. */
 export function createPolicy(name: PolicyName, state: KeyspaceState): EvictionPolicy {
   switch (name) {
     case 'allkeys-tlru':
-      return new TlruPolicy(state, false);
+      return new TlruPolicy(state, 'allkeys');
     case 'volatile-tlru':
-      return new TlruPolicy(state, true);
+      return new TlruPolicy(state, 'volatile');
     case 'allkeys-lru':
-      return new LruPolicy(state, false);
+      return new LruPolicy(state, 'allkeys');
     case 'volatile-lru':
-      return new LruPolicy(state, true);
+      return new LruPolicy(state, 'volatile');
     case 'tlru-due':
       return new DuePolicy(state);
     case 'volatile-ttl':
       return new VolatileTtlPolicy(state);
     case 'noeviction':
       // The inner policy only maintains the queues, so that a later switch to it has their history.
-      return new NoEvictionPolicy(new TlruPolicy(state, false));
+      return new NoEvictionPolicy(new TlruPolicy(state, 'allkeys'));
   }
 }

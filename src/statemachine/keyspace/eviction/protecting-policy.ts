@@ -33,14 +33,12 @@ export class ProtectingPolicy implements EvictionPolicy {
     this.policy.touched(record);
   }
 
-  /** Called when a key's due time has changed. `had` is true if it had one before. */
-  dueChanged(record: number, had: boolean): void {
+  dueChanged(record: number): void {
     const protection = this.state.records.protection(record);
-    if (protection === Protection.none) this.policy.dueChanged(record, had);
+    if (protection === Protection.none) this.policy.dueChanged(record);
     else if (protection === Protection.untilDue) this.adopt(record);
   }
 
-  /** Called before a key is removed because it expired or was deleted. */
   leaving(record: number): void {
     if (!this.isProtected(record)) this.policy.leaving(record);
   }
@@ -91,7 +89,6 @@ export class ProtectingPolicy implements EvictionPolicy {
     }
   }
 
-  /** Called before the key that victim() returned is evicted. */
   evicting(record: number): void {
     this.policy.evicting(record);
   }

@@ -12,7 +12,6 @@ import type { KeyspaceState } from '../state/keyspace-state.js';
 import type { EvictionPolicy, Previewed } from './eviction.js';
 
 export class DuePolicy implements EvictionPolicy {
-  /** This policy doesn't learn from reads of missing keys, so it has no observer for them. */
   readonly misses = null;
 
   constructor(protected readonly state: KeyspaceState) {}
@@ -31,8 +30,7 @@ export class DuePolicy implements EvictionPolicy {
     else if (queue === Queue.probation && this.hasPostponed) this.requeue(record);
   }
 
-  /** `_had` says whether the key had a due time before, which makes no difference here. */
-  dueChanged(record: number, _had: boolean): void {
+  dueChanged(record: number): void {
     this.requeue(record);
   }
 
@@ -41,7 +39,6 @@ export class DuePolicy implements EvictionPolicy {
     this.inserted(record);
   }
 
-  /** Called before a key is removed because it expired or was deleted. */
   leaving(_record: number): void {}
 
   adopt(record: number): void {
@@ -103,7 +100,6 @@ export class DuePolicy implements EvictionPolicy {
     }
   }
 
-  /** Called before the key that victim() returned is evicted. */
   evicting(_record: number): void {}
 
   canEvict(): boolean {

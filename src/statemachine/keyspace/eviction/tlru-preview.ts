@@ -85,8 +85,7 @@ export class TlruPreview {
    */
   private *untilOneLeaves(shortage: Shortage): Generator<Previewed, number | null> {
     const { state } = this;
-    // By rule 4, the search turns to the other queue after `allowed` steps. At step `last`, it
-    // evicts the next key regardless of its uses.
+    // See rule 4 in README.md.
     const allowed = stepsAllowed(state, this.spentSteps);
     const last = lastStep(state, allowed);
     for (let step = 0, stepsInMain = 0; ; step++) {
@@ -108,9 +107,6 @@ export class TlruPreview {
       const usesForSize = fromProbation ? Math.min(uses, first) : 0;
       const stays = fromProbation ? isProven(uses) : left >= 0;
       if (!stays || step >= last) {
-        // `rounds-given`: the key has enough uses, but this eviction may spare no more keys.
-        // `unproven`: it has too few uses to leave probation. `unpaid`: it has too few for another
-        // round in the main queue.
         const why: EvictionCause = stays ? 'rounds-given' : fromProbation ? 'unproven' : 'unpaid';
         yield { record, uses, usesForSize, leaves: true, why };
         this.spentSteps = spentAfter(this.spentSteps, step);
@@ -118,8 +114,6 @@ export class TlruPreview {
         return charge;
       }
       this.moved.push({ record, uses: left });
-      // The key stays. It leaves probation thanks to its size alone (`small`) or because it was
-      // used (`proven`), or it has `paid` for another round in the main queue.
       const why = fromProbation ? (usesForSize === uses ? 'small' : 'proven') : 'paid';
       yield { record, uses, usesForSize, leaves: false, why };
     }
@@ -174,8 +168,8 @@ export class TlruPreview {
 
   /**
    * Returns true for a key that victim() does not consider, because it has expired, or because it
-   * has no TTL and the policy only evicts keys with one (`volatileOnly`). Such a key can still be
-   * in a queue from before the policy was changed.
+   * has no TTL and the policy only evicts keys with one. Such a key can still be in a queue from
+   * before the policy was changed.
    */
   private isPassedOver(record: number, charge: number): boolean {
     const { records, header } = this.state;

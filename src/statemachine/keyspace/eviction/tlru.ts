@@ -36,10 +36,15 @@ import {
 } from './tlru-rules.js';
 
 export class TlruPolicy implements EvictionPolicy, MissObserver {
+  /** True if the policy may only evict keys with a TTL. */
+  protected readonly volatileOnly: boolean;
+
   constructor(
     protected readonly state: KeyspaceState,
-    protected readonly volatileOnly: boolean,
-  ) {}
+    keys: 'allkeys' | 'volatile',
+  ) {
+    this.volatileOnly = keys === 'volatile';
+  }
 
   inserted(record: number): void {
     if (this.isPersistent(record)) this.state.setAside(record);
@@ -52,10 +57,9 @@ export class TlruPolicy implements EvictionPolicy, MissObserver {
     const { state } = this;
     const { records, duel } = state;
     const hash = records.get(record, Field.hash);
-    // This returns true if the key is to be inserted in thrash mode.
     const isInLoop = duel.countInsert(hash);
     const ghost = this.takeGhost(hash);
-    // During a loop, isLucky() picks one new key in 32 (rule 6).
+    // During a loop, a few new keys are favored (rule 6).
     const isChosen = ghost !== Ghost.none || (isInLoop && duel.isLucky());
     const uses = ghost === Ghost.hot ? USE_MAX : isChosen ? PROVEN_USE : this.initialUse(record);
     if (uses > records.use(record)) records.setUse(record, uses);
@@ -63,10 +67,7 @@ export class TlruPolicy implements EvictionPolicy, MissObserver {
     state.share.countInsert();
   }
 
-  /**
-   * Removes the key's ghost entry, and returns its kind. `cold` means that the key was evicted,
-   * `missed` that a read has looked for it since, and `hot` that it was useful.
-   */
+  /** Removes the key's ghost entry, and returns its kind. */
   private takeGhost(hash: number): number {
     const { ghosts, share } = this.state;
     const ghost = ghosts.takeAny(hash);
@@ -94,8 +95,7 @@ export class TlruPolicy implements EvictionPolicy, MissObserver {
     if (use < USE_MAX) records.setUse(record, use + 1);
   }
 
-  /** Called after a key's due time has changed. `_had` says whether it had one before. */
-  dueChanged(record: number, _had: boolean): void {
+  dueChanged(record: number): void {
     if (!this.volatileOnly) return;
     const { state } = this;
     if (!state.records.hasDue(record)) return state.setAside(record);
@@ -105,7 +105,7 @@ export class TlruPolicy implements EvictionPolicy, MissObserver {
     else state.pushProbation(record, true);
   }
 
-  /** Called before a key expires or is deleted. If it was useful, we remember it (rule 5). */
+  /** Remembers the key if it was useful (rule 5). */
   leaving(record: number): void {
     const { records, ghosts, header } = this.state;
     // Without a limit nothing is evicted, so ghosts would be a waste of memory.
@@ -126,10 +126,6 @@ export class TlruPolicy implements EvictionPolicy, MissObserver {
     }
   }
 
-  /**
-   * Returns the key to evict, or ABSENT (rule 4). After `allowed` steps, the search tries the other
-   * queue, and at step `last`, it takes the next key regardless of its uses.
-   */
   victim(protectedRecord: number, shortage: Shortage): number {
     const { state } = this;
     const { nums } = state.header;
@@ -156,10 +152,7 @@ export class TlruPolicy implements EvictionPolicy, MissObserver {
     return record === ABSENT || this.isPersistent(record) ? ABSENT : record;
   }
 
-  /**
-   * Moves a victim that rule 7 protects to the head of a queue. `inRow` counts these calls since
-   * the last eviction. Up to POSTPONED_IN_PLACE of them leave the key in its own queue.
-   */
+  /** Moves a victim that rule 7 protects to the head of a queue. */
   postpone(record: number, inRow: number): void {
     const { state } = this;
     const queue = state.records.queue(record) === Queue.main ? state.main : state.probation;
@@ -177,7 +170,6 @@ export class TlruPolicy implements EvictionPolicy, MissObserver {
     return new TlruPreview(this.state, this.volatileOnly).keys();
   }
 
-  /** Called before the key that victim() returned is evicted. */
   evicting(record: number): void {
     const { records, ghosts } = this.state;
     ghosts.countEviction();

@@ -35,7 +35,6 @@ export class VolatileTtlPolicy extends DuePolicy {
 
   override *preview(): Generator<Previewed> {
     for (const key of super.preview()) {
-      // `ends-first` is the reason for keys that are chosen because no other key expires sooner.
       if (key.why !== 'ends-first' || !this.state.records.hasDue(key.record)) return;
       yield key;
     }

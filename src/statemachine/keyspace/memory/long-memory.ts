@@ -37,11 +37,10 @@ export class LongMemory {
 
   private poolFor(length: number): PageMemory {
     const size = roundedBytes(length);
-    // From `unsharedPageBytesMin` on, each page gets an arena to itself.
     const { unsharedPageBytesMin, pageArenaBytes } = machineLimits;
     const arenaBytes = size >= unsharedPageBytesMin ? size : pageArenaBytes;
-    // The 0 makes all of the pool's pages come from arenas, rather than from separate buffers.
-    const pool = this.pools.get(size) ?? new PageMemory(size, 0, arenaBytes);
+    const aloneMax = 0;
+    const pool = this.pools.get(size) ?? new PageMemory(size, aloneMax, arenaBytes);
     this.pools.set(size, pool);
     return pool;
   }

@@ -170,7 +170,6 @@ export class PageMemory {
   /** True if so many pages of arenas are unused that some should be returned. */
   get hasSurplus(): boolean {
     const unused = this.allocatedBytes - this.usedBytes - this.spare.length * this.pageBytes;
-    // `sparePagesBytes` of unused pages are tolerated however few are in use.
     const most = Math.max(machineLimits.sparePagesBytes, this.usedBytes * spareShare);
     return this.leaving !== null || unused > (this.taken === 0 ? 0 : most);
   }

@@ -58,7 +58,6 @@ class Copies {
   private makeRoom(bytes: number): void {
     if (this.used + bytes > this.buffer.maxByteLength) this.nextBuffer(bytes);
     const { maxByteLength } = this.buffer;
-    // The buffer grows by at least `snapshotCopiesStepBytes` at a time.
     const step = Math.max(bytes, machineLimits.snapshotCopiesStepBytes);
     this.buffer.resize(Math.min(this.used + step, maxByteLength));
   }
@@ -299,7 +298,6 @@ export class PagedRegion {
   dropPage(page: number): void {
     const bytes = this.bytes[page]!;
     if (this.views.active) this.saveAll(page, !this.mayLend(page));
-    // keepPage() returns true if the undo log takes over the memory, which then can't be reused.
     if (!this.undo.keepPage(page)) this.release(bytes);
     if (bytes.length > this.pageBytes) this.longPages--;
     this.bytes[page] = NO_BYTES;

@@ -42,7 +42,6 @@ export class PrefaultedMemory {
     const next = this.buffers.find(({ bytes, touched }) => touched < bytes.length);
     if (next === undefined) return true;
     const { bytes } = next;
-    // `readyPieceBytes` is how much one step prefaults.
     const end = Math.min(bytes.length, next.touched + machineLimits.readyPieceBytes);
     prefault(bytes, next.touched, end);
     next.touched = end;
@@ -51,7 +50,6 @@ export class PrefaultedMemory {
 
   /** Returns memory filled with zeros, or null if no buffer of about this length is prepared. */
   take(length: number): Uint8Array | null {
-    // A prepared buffer may be up to `readySlackBytes` larger than needed.
     const most = length + machineLimits.readySlackBytes;
     const fits = ({ bytes }: Ready) => bytes.length >= length && bytes.length <= most;
     const at = this.buffers.findIndex(fits);

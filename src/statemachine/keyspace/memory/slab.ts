@@ -19,6 +19,9 @@ const UNIT_SHIFT = 3;
 export const PAGE_SHIFT = 17;
 export const OFFSET_MASK = (1 << PAGE_SHIFT) - 1;
 
+/** The `large` argument for a block that is known to be in a page, not in a separate buffer. */
+export const IN_PAGE = false;
+
 /** The words that describe a page of the slab. They are part of the snapshot format. */
 export const PageMeta = {
   /** Size class + 1, or 0 if the page has no memory. */
@@ -48,10 +51,6 @@ export const LARGE_META_WORDS = 2;
 /** The most spare capacity that a growing value's separate buffer gets. */
 const OWN_GROWTH_BYTES_MAX = 1024 * 1024;
 
-/**
- * For each size class, `ints[CLASS_PAGES + sizeClass]` is the head of its list of pages with free
- * blocks, as page number + 1, or 0 if the list is empty.
- */
 export class BlockStore {
   private readonly ints: Int32Array;
   private readonly nums: Float64Array;
@@ -123,7 +122,7 @@ export class BlockStore {
    * all replicas. Pass `growing` if the value is being extended, so that a separate buffer gets
    * spare capacity.
    */
-  allocate(length: number, growing: boolean): number {
+  allocate(length: number, growing = false): number {
     if (!this.isLarge(length)) return this.allocateBlock(sizeClassOf(length));
     this.longBytesAllowed -= length;
     if (this.longBytesAllowed < 0) throw new CapacityError(noFreePage);

@@ -45,11 +45,8 @@ export interface UndoableRegion {
   readonly bytes: readonly Uint8Array[];
   readonly words: readonly Int32Array[];
   stateOf(page: number): PageState;
-  /** Gives the page back the memory that it had at the savepoint. */
   restorePage(page: number, state: PageState): void;
-  /** Removes all pages from number `count` on. */
   cutTo(count: number): void;
-  /** Makes a page's memory available for reuse. */
   release(bytes: Uint8Array): void;
 }
 
@@ -123,7 +120,7 @@ class Savepoint {
     this.clear();
   }
 
-  /** Appends a run of `length` words from `source`. `name` and `place` are its two head words. */
+  /** Appends a run of `length` words from `source`. `name` and `extent` are its two head words. */
   add(name: number, place: number, source: Int32Array, start: number, length: number): void {
     if (this.used + HEAD_WORDS + length > this.piece.length) this.nextPiece();
     const { piece } = this;

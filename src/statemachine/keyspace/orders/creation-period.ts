@@ -56,8 +56,6 @@ export class CreationPeriod {
    */
   includes(record: number, isChange: boolean): boolean {
     const { records } = this;
-    // These hold the newest key version when the current period began, and when the previous one
-    // did.
     const mark = isChange ? Num.creationAfter : Num.lastCreationAfter;
     if (!this.hasChangedSince(record, mark)) return false;
     // Outside probation, only a persistent key counts as new. That is a key without a TTL, which

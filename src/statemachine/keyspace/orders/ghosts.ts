@@ -108,7 +108,6 @@ export class GhostTable {
   /** Call for each evicted key. It advances the clock of the ghosts. */
   countEviction(): void {
     const { ints } = this;
-    // `ghostTickLeft` is the number of evictions until the next tick.
     const left = ints[Int.ghostTickLeft]! - 1;
     ints[Int.ghostTickLeft] = left;
     if (left > 0) return;
@@ -198,7 +197,6 @@ export class GhostTable {
    */
   private scrub(): void {
     const { ints, table } = this;
-    // `ghostScrub` is the next set to check.
     const set = ints[Int.ghostScrub]! % ints[Int.ghostSets]!;
     ints[Int.ghostScrub] = set + 1;
     for (let way = set * WAYS; way < (set + 1) * WAYS; way++) {

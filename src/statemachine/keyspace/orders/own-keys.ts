@@ -31,14 +31,10 @@ export class OwnKeys {
     const { nums } = this;
     const changes = this.ints[Int.changes]! >>> 0;
     this.named = named;
-    // Keys with versions after `ownAfter` are protected, and those after `lastWriteAfter` belong to
-    // this write. `ownReleaseStep` is how many versions releaseOldest() releases next, or 0 if no
-    // key is protected.
     nums[Num.lastWriteAfter] = changes;
     if (areEvictionsOwed && nums[Num.ownReleaseStep] !== 0) return;
     nums[Num.ownAfter] = changes;
     nums[Num.ownReleaseStep] = 1;
-    // This counts the protected keys that eviction has skipped in a row.
     nums[Num.postponedInRow] = 0;
   }
 

@@ -23,7 +23,6 @@ export class ThrashDuel {
     this.ints = header.ints;
   }
 
-  /** True if group A's counter (`duelA`) is clearly higher than group B's (`duelB`). */
   get seesLoop(): boolean {
     return this.ints[Int.duelA]! * 2 > this.ints[Int.duelB]! * 3 + 1024;
   }

@@ -34,10 +34,6 @@ export const Measure = {
 } as const;
 export type Measure = (typeof Measure)[keyof typeof Measure];
 
-/**
- * The header holds the map at DATABASE_MAP, and each database's count of keys and of TTLs at
- * DATABASE_SIZES and DATABASE_TTLS. A database's generation increases with each FLUSHDB ASYNC.
- */
 export class Databases {
   private readonly ints: Int32Array;
   private readonly nums: Float64Array;

@@ -249,14 +249,12 @@ export class RecordTable {
    * Compaction rebuilds the list page by page.
    */
   private get listedPages(): number {
-    // `packingPage` is the next page that compaction visits plus 1, or 0 if it isn't running.
     const next = this.nums[Num.packingPage]!;
     return next === 0 ? this.words.length : next - 1;
   }
 
   /** True if some free records may be missing from the free list. */
   private get hasUnlisted(): boolean {
-    // `omittedRecords` counts the free records that packed pages leave out.
     return this.nums[Num.omittedRecords] !== 0 || this.nums[Num.packingPage] !== 0;
   }
 
@@ -296,7 +294,6 @@ export class RecordTable {
   pack(page: number, used: readonly number[]): void {
     this.nums[Num.omittedRecords]! += this.recordCount(page) - used.length;
     const before = this.region.exchangePage(page, packedBytes(used.length));
-    // The head of a packed page is a bitmap of the records that it stores.
     writeHead(this.words[page]!, used);
     copyRecords(before, this.words[page]!, used);
   }
@@ -395,7 +392,7 @@ export class RecordTable {
     return this.hasFlag(record, BY_WALL_FLAG);
   }
 
-  setDue(record: number, dueMs: number, byWall: boolean, isImposed = false): void {
+  setDue(record: number, dueMs: number, byWall = false, isImposed = false): void {
     const words = this.forWrite(record);
     const at = this.at(record);
     const high = Math.floor(dueMs / DUE_LOW_RANGE);

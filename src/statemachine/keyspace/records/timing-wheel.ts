@@ -26,11 +26,6 @@ const LOW_RANGE = 2 ** LOW_BITS;
 const LOW_LEVELS = 5;
 const NO_BUCKET = -1;
 
-/**
- * Times are split into their `low` 30 bits and the `high` rest. The header holds the position
- * (`wheelLow`, `wheelHigh`), each bucket's first record plus 1 (WHEEL_HEADS), and a bitmap of the
- * buckets that have keys (WHEEL_MASKS).
- */
 export class TimingWheel {
   private readonly ints: Int32Array;
 

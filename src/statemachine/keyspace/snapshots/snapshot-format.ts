@@ -142,7 +142,6 @@ function* pieces(kind: number, page: number, bytes: number): Generator<Part, voi
 
 /** Returns how many bytes of a slab page have ever been used. The rest is zero. */
 export function slabPageEnd(meta: MetaReader, page: number): number {
-  // The metadata stores the size class + 1, or 0 if the page has no memory.
   const sizeClass = meta(Kind.slabMeta, page * PAGE_META_WORDS + PageMeta.sizeClass);
   if (sizeClass === 0) return 0;
   if (sizeClass < 0 || sizeClass > SIZE_CLASSES) throw corrupt('size class');

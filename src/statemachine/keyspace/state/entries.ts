@@ -68,8 +68,7 @@ export class Entries {
     const record = records.allocate();
     // Streamed replies that are listing the keys must skip this new one.
     if (this.state.late.active) this.state.late.keyComes(record);
-    // `false` means that the value isn't being extended, so it needs no spare capacity.
-    const address = blocks.allocate(keyLength + valueLength, false);
+    const address = blocks.allocate(keyLength + valueLength);
     const large = blocks.isLarge(keyLength + valueLength);
     const words = records.forWrite(record);
     const at = records.at(record);
@@ -118,9 +117,8 @@ export class Entries {
     const address = words[at + Field.address]!;
     const large = isLargeIn(words[at + Field.flags]!);
     const keyLength = keyLengthOf(words[at + Field.key]!);
-    // `true` promises that the whole range will be overwritten, so its old bytes needn't carry
-    // over.
-    blocks.guard(address, large, keyLength, keyLength + end - start, true);
+    const writesAll = true;
+    blocks.guard(address, large, keyLength, keyLength + end - start, writesAll);
     const target = blocks.buffer(address, large);
     copyBytes(target, blocks.start(address, large) + keyLength, value, start, end);
   }
@@ -131,7 +129,6 @@ export class Entries {
    */
   resize(record: number, length: number, kept: number): boolean {
     const { records, blocks, state } = this;
-    // True if streamed replies take over the value's buffer, so that it must not be written.
     const isLent = state.late.active && state.late.valueChanges(record);
     const words = records.page(record);
     const at = records.at(record);
@@ -158,7 +155,6 @@ export class Entries {
     const address = records.get(record, Field.address);
     const capacity = blocks.capacity(address, records.isLarge(record));
     const needed = records.keyLength(record) + length;
-    // longest() adds the spare capacity that a growing value gets.
     if (!staysIn(capacity, needed)) return blocks.longest(needed);
     // Replies and snapshots that still read the value keep its memory, unless it's in a pool.
     const isRead = state.views.active || state.late.holds(record);

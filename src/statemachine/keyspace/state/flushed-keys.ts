@@ -22,10 +22,8 @@ interface FlushedState {
 }
 
 /**
- * A measure is one of the totals that are kept per database, such as its keys or their bytes.
- * `timedValues` counts the values whose members have their own TTLs. For flushed keys, the header
- * has all measures in order: overall from `Num.flushedKeys` on, and per database from
- * `Num.flushedByDatabase` on.
+ * For flushed keys, the header has all measures in order: overall from `Num.flushedKeys` on, and
+ * per database from `Num.flushedByDatabase` on.
  */
 const measures = Object.values(Measure);
 
@@ -78,13 +76,11 @@ export class FlushedKeys {
 
   /** Flushes all keys of a database. */
   addAll(internal: number): void {
-    // `flushedAt` is the next record that the reclaimer checks for a flushed key. If it is already
-    // scanning, let it continue and wrap around. Otherwise, repeated flushes could keep it from
-    // ever reaching the last records.
+    // If the reclaimer is already scanning for flushed keys, let it continue and wrap around.
+    // Otherwise, repeated flushes could keep it from ever reaching the last records.
     if (this.isEmpty) this.nums[Num.flushedAt] = 0;
     for (const measure of measures)
       this.count(measure, internal, this.remaining(measure, internal));
-    // Give the database a new hash seed.
     this.state.databases.beginGeneration(internal);
   }
 

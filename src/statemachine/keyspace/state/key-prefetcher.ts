@@ -8,7 +8,7 @@
 import type { Args } from '../../../resp/args.js';
 import { type Header, Int } from '../memory/header.js';
 import type { PagedInts } from '../memory/paged-region.js';
-import type { BlockStore } from '../memory/slab.js';
+import { type BlockStore, IN_PAGE } from '../memory/slab.js';
 import { hashKey, linearBucket, linearParent } from '../records/key-hash.js';
 import {
   ABSENT,
@@ -163,8 +163,8 @@ export class KeyPrefetcher {
     }
     for (let at = 0; at < trees; at++) {
       const root = roots[at]!;
-      const buffer = blocks.buffer(root, false);
-      const start = blocks.start(root, false);
+      const buffer = blocks.buffer(root, IN_PAGE);
+      const start = blocks.start(root, IN_PAGE);
       const capacity = nodes.capacity(root);
       read ^= buffer[start + capacity - 1]!;
       if (capacity > ROOT_BYTES) continue;

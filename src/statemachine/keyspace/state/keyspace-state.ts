@@ -119,11 +119,9 @@ export class KeyspaceState {
   readonly main: RecencyQueue;
   readonly heap: DueHeap;
   readonly ghosts: GhostTable;
-  /** Detects clients that loop over more keys than fit. */
   readonly duel: ThrashDuel;
   readonly share: ProbationShare;
   readonly creation: CreationPeriod;
-  /** The keys of recent writes, which those writes must not evict. */
   readonly ownKeys: OwnKeys;
   readonly databases: Databases;
   readonly flushed: FlushedKeys;
@@ -154,13 +152,11 @@ export class KeyspaceState {
     const ownMeta = table(Kind.ownMeta, META_PAGE_BYTES);
     const buckets = table(Kind.buckets, TABLE_PAGE_BYTES);
     const records = new PagedRegion(views, Kind.records, RECORD_PAGE_BYTES, RECORD_GRANULE_BYTES, {
-      // The undo log copies one record at a time.
       unitBytes: RECORD_BYTES,
     });
     const ghosts = table(Kind.ghosts, TABLE_PAGE_BYTES);
     const heap = table(Kind.heap, TABLE_PAGE_BYTES);
     const slab = new PagedRegion(views, Kind.slab, SLAB_PAGE_BYTES, GRANULE_BYTES, {
-      // At most this many pages get their own buffers.
       pagesAlone: machineLimits.slabPagesAloneMax,
     });
     const own = new PagedRegion(views, Kind.own, SLAB_PAGE_BYTES, OWN_GRANULE_BYTES, {

@@ -75,7 +75,7 @@ export class KeyspaceStats {
   /** Local: the approximate size of a snapshot. */
   get snapshotBytes(): number {
     const { liveBytes, holeBytes, pages } = this.state().blocks;
-    // Add up all regions, but count only the slab's blocks and holes instead of its whole `pages`.
+    // Add up all regions, but count only the slab's blocks and holes instead of its whole pages.
     return this.total('usedBytes') - pages.total('usedBytes') + liveBytes + holeBytes;
   }
 

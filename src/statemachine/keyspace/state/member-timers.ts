@@ -60,8 +60,7 @@ export class MemberTimers {
     const { records, wheel } = this.state;
     const timer = records.allocateTimer(owner);
     this.count(owner, 1);
-    // `false` says that the due time doesn't follow corrections of the wall clock.
-    records.setDue(timer, dueMs, false);
+    records.setDue(timer, dueMs);
     wheel.add(timer);
     const { bytes, start } = this.state.valueAt(owner);
     setWordAt(bytes, start + HANDLE_BYTES, timer);
@@ -71,7 +70,7 @@ export class MemberTimers {
     const { records, wheel } = this.state;
     if (records.dueMs(timer) === dueMs) return;
     wheel.remove(timer);
-    records.setDue(timer, dueMs, false);
+    records.setDue(timer, dueMs);
     wheel.add(timer);
   }
 

@@ -43,10 +43,8 @@ export class Savepoints {
   beginUndoable(): void {
     const { listener, history } = this.options;
     const state = this.options.state();
-    // Tell the listener that the changes from here on may be undone.
     listener()?.undoable?.(this.open.length);
-    // `untouchedMemoryBytes` is the free memory for data, counting holes and unfreed values as
-    // used. It is negative above the capacity.
+    // The free memory is negative if the data exceeds its capacity.
     if (!this.isUndoable) this.excessBefore = Math.max(0, -state.capacity.untouchedMemoryBytes);
     const { newBytes, newLongBytes } = state.blocks;
     this.open.push({ state, newBytes, newLongBytes });

@@ -18,6 +18,9 @@ import { lengthBytes, readLength, writeLength } from './lengths.js';
 import { compare, type Nodes, WIDE } from './nodes.js';
 import { readHash, scanSmall } from './small-scan.js';
 
+/** The offset of the hash code in a large hash's items. */
+const HASH_AT = 0;
+
 export const HASH_BYTES = 4;
 /** The most fields for which Redis preserves insertion order. */
 const PLAIN_ITEMS_MAX = 512;
@@ -43,8 +46,7 @@ export class MemberItems extends Collection {
   protected found: number = Found.plain;
 
   constructor(nodes: Nodes) {
-    // `true` says that the tree's items are sorted, which applies once the hash is large.
-    super(nodes, true);
+    super(nodes, 'sorted');
   }
 
   /** Number of bytes before the length of the field in each item. */
@@ -229,9 +231,7 @@ export class MemberItems extends Collection {
    * visited in a single call unless `isPaged` is true.
    */
   scan(cursor: number, count: number, visit: () => boolean, isPaged: boolean): number {
-    // scanSmall() pages through a small hash in the order that a large one would have.
-    // The 0 is the hash code's offset in the items from sortedFields().
-    if (this.isPlain && isPaged) return scanSmall(this, 0, cursor, count, visit);
+    if (this.isPlain && isPaged) return scanSmall(this, HASH_AT, cursor, count, visit);
     const { tree, nodes, item } = this;
     writeHash(item, this.isPlain ? 0 : cursor);
     if (this.isPlain) tree.seekAt(0);

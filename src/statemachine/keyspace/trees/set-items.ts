@@ -9,10 +9,6 @@ import { HASH_BYTES, MemberItems } from './member-items.js';
 /** The values of Collection.encoding for sets. `intsN` is an intset with N bytes per integer. */
 export const SetEncoding = { ints2: 0, ints4: 1, ints8: 2, listpack: 3, hashtable: 4 } as const;
 
-/**
- * The base class builds the member to look up in the scratch buffer `item`: space for a hash code,
- * the length, and then the member, which ends at `fieldEnd`. reserve() grows that buffer.
- */
 export class SetItems extends MemberItems {
   get hasInts(): boolean {
     return this.encoding <= SetEncoding.ints8;
@@ -23,11 +19,9 @@ export class SetItems extends MemberItems {
    * be saved. Set `encoding` first, because it determines where the member goes.
    */
   add(bytes: Uint8Array, from: number, to: number): boolean {
-    if (this.find(bytes, from, to)) return false;
-    // Insert it as a new field with an empty value.
-    // `false` passes on the result of find().
-    this.put(false, bytes, from, to, bytes, 0, 0);
-    return true;
+    const isHeld = this.find(bytes, from, to);
+    if (!isHeld) this.put(isHeld, bytes, from, to, bytes, 0, 0);
+    return !isHeld;
   }
 
   /**

@@ -114,8 +114,6 @@ export class StreamBlock {
       const head = bytes[at++]!;
       let difference: number | bigint = head >>> TIME_SHIFT;
       if (head >>> TIME_SHIFT === LONG_DIFFERENCE) {
-        // readCount() decodes a variable-length integer, and numberEnd() returns the offset after
-        // it.
         difference = readCount(bytes, at);
         at = numberEnd(bytes, at);
       }

@@ -133,9 +133,12 @@ export interface ShownPending extends Pick<Pending, 'consumer' | 'deliveredMs'> 
   readonly deliveries: number | bigint;
 }
 
+/** Makes a PendingFilter select the entries of all consumers. */
+export const anyConsumer = 0;
+
 /** Selects pending entries. */
 export interface PendingFilter {
-  /** The consumer's number, or 0 for all consumers. */
+  /** The consumer's number, or `anyConsumer`. */
   readonly consumer: number;
   /** Only selects entries that were last delivered at or before this time. */
   readonly untilMs: number;
@@ -760,7 +763,8 @@ export function showPending(bytes: Uint8Array, idAt: number): ShownPending {
 /** Returns true if the filter selects the pending entry with its ID at this position. */
 export function isSelected(bytes: Uint8Array, idAt: number, filter: PendingFilter): boolean {
   const consumerAt = idEnd(bytes, idAt);
-  if (filter.consumer !== 0 && readLength(bytes, consumerAt) !== filter.consumer) return false;
+  if (filter.consumer !== anyConsumer && readLength(bytes, consumerAt) !== filter.consumer)
+    return false;
   return isDeliveredBy(bytes, consumerAt, filter.untilMs);
 }
 

@@ -61,7 +61,6 @@ function keyOf(part: number, ...words: readonly Word[]): Uint8Array {
     most += typeof word === 'bigint' ? ID_BYTES_MAX : LENGTH_BYTES_MAX + word.length;
   }
   const key = new Uint8Array(most);
-  // `Mark.ofGroup` is the first byte of all items that belong to a consumer group.
   key.set([Mark.ofGroup, 0, part]);
   let at = PREFIX_BYTES;
   for (const word of words) {

@@ -66,7 +66,6 @@ export class TreeBuilder {
   }
 
   private addChild(level: number, child: number, key: Uint8Array): void {
-    // An inner node's item is the child's address and weight (CHILD_BYTES), and then its key.
     const item = new Uint8Array(CHILD_BYTES + key.length);
     setWordAt(item, 0, child);
     item.set(key, CHILD_BYTES);

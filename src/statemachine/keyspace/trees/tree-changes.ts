@@ -7,8 +7,10 @@
  * leaf's old items. update() skips the unchanged leaves, and diffs the saved items against the new
  * leaves. None of this is replicated state.
  */
+
 import { textOfBytes } from '../../bytes/latin1.js';
 import { machineLimits } from '../../limits.js';
+import { IN_PAGE } from '../memory/slab.js';
 import { LONG_HEAD_BYTES, type NodeKeeper, Nodes } from './nodes.js';
 
 /** Receives the edits to apply to a copy. Each index assumes that earlier edits were applied. */
@@ -16,7 +18,7 @@ export interface Splices {
   /** Returns true if further insertions should wait for the next update. */
   isFull(): boolean;
   remove(at: number, count: number): void;
-  /** Inserts item number `place` of `leaf` into the copy at index `at`. */
+  /** Inserts item number `index` of `leaf` into the copy at index `at`. */
   insert(at: number, leaf: number, place: number): void;
 }
 
@@ -204,13 +206,12 @@ export class TreeChanges implements NodeKeeper {
 
   private itemsOf(leaf: number): Item[] {
     const { nodes, longItems } = this;
-    const start = nodes.blocks.start(leaf, false);
-    const text = textOfBytes(nodes.blocks.buffer(leaf, false), start, start + nodes.needed(leaf));
+    const start = nodes.blocks.start(leaf, IN_PAGE);
+    const text = textOfBytes(nodes.blocks.buffer(leaf, IN_PAGE), start, start + nodes.needed(leaf));
     const items: Item[] = [];
     for (let place = 0, count = nodes.count(leaf); place < count; place++) {
       if (nodes.isLong(leaf, place)) {
         const { address, length } = nodes.longItem(leaf, place);
-        // A long item's block starts with a reference count, which takes LONG_HEAD_BYTES.
         const name = nameOf(address, nodes.blocks.isLarge(LONG_HEAD_BYTES + length));
         if (!longItems.has(name)) longItems.set(name, this.nextLongItem++);
         items.push(longItems.get(name)!);

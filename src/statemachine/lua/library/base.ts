@@ -70,7 +70,6 @@ const nameBytes = { running: 60, compiling: 80 } as const;
 
 export function unpack(given: Arguments): Results {
   const table = given.table(1);
-  // int32() takes the argument's number, and a default for when it is missing.
   const from = given.int32(2, 1);
   const to = given.int32(3, table.length);
   if (to - from >= unpackedMax) throw given.machine.fault('too many results to unpack');
@@ -112,7 +111,6 @@ function setMeta(given: Arguments): Results {
   if (given.count < 2 || (meta !== undefined && !(meta instanceof Table))) {
     throw given.fault(2, 'nil or table expected');
   }
-  // This throws for a read-only table, and saves a function library's table for later undo.
   if (table.isFixed) given.machine.release(table);
   if (table.meta?.get('__metatable') !== undefined) {
     throw given.machine.fault('cannot change a protected metatable');
@@ -230,7 +228,6 @@ function rawFunctions(machine: Machine): Functions {
 function walkFunctions(machine: Machine, globals: Table): Functions {
   const next = native((...values) => {
     const table = new Arguments(machine, values).table(1);
-    // This is the place after the given key, or -1 if the table doesn't have that key.
     const from = table.placeAfter(values[1]);
     if (from < 0) throw machine.fault("invalid key to 'next'");
     const place = machine.nextPlace(table, from);
@@ -266,8 +263,7 @@ function loadText(machine: Machine, globals: Table, source: string, name: string
   machine.keep(sizeOfSource(source));
   if (source.startsWith('\x1b')) return [undefined, `${chunk}: bad header in precompiled chunk`];
   try {
-    // `false` means that the chunk isn't a function library.
-    return machine.compile(source, chunk, globals, false, parserBytesMin + machine.stackLeft);
+    return machine.compile(source, chunk, globals, 'script', parserBytesMin + machine.stackLeft);
   } catch (error) {
     if (!(error instanceof SyntaxFault)) throw error;
     const where = `${chunkName(named, nameBytes.compiling)}:${error.line}`;

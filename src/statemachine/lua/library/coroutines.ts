@@ -44,7 +44,6 @@ function coroutineIn(given: Arguments): Coroutine {
 }
 
 function resume(machine: Machine, coroutine: Coroutine, given: readonly Value[]): Results {
-  // `heldBytes` is the stack space of the coroutine's paused functions.
   const { status, heldBytes } = coroutine;
   if (status !== 'suspended') throw new LuaError(`cannot resume ${status} coroutine`);
   machine.took(resumeSteps + Math.floor(heldBytes / heldBytesPerStep));
@@ -101,7 +100,6 @@ export function coroutineLibrary(machine: Machine): Table {
     resume: (given) => {
       const coroutine = coroutineIn(given);
       const run = () => resume(machine, coroutine, given.values.slice(1));
-      // The last argument handles an error's value, which is returned unchanged.
       return guarded(machine, run, (value) => value);
     },
     status: (given) => coroutineIn(given).status,

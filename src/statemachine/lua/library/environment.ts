@@ -28,7 +28,6 @@ export interface Environment {
 export function environmentOf(machine: Machine, hasArrayMarks = true): Environment {
   const globals = new Table();
   const generator = new RandomGenerator();
-  // This makes up the addresses that tostring() shows for tables and functions.
   const names = new Names();
   const json = new JsonSettings();
   define(machine, globals, baseFunctions(machine, globals, names));
@@ -45,7 +44,6 @@ export function environmentOf(machine: Machine, hasArrayMarks = true): Environme
   for (const [name, library] of Object.entries(libraries)) globals.set(name, library);
   const strings = new Table();
   strings.set('__index', libraries.string);
-  // This is the metatable of all strings.
   machine.strings = strings;
   globals.set('_VERSION', 'Lua 5.1');
   globals.set('_G', globals);

@@ -116,7 +116,6 @@ export function format(given: Arguments): Results {
         )[0]!;
       case 'd':
       case 'i':
-        // wholeOf() converts to a 64-bit integer, as a cast in C does.
         return integer(wholeOf(given.number(at)), shape);
       case 'o':
       case 'u':

@@ -18,8 +18,8 @@ export class GrowingText {
     this.bytes += sizes.string + 2 * part.length;
     this.machine.budget.need(this.bytes);
     this.machine.checkLength(this.bytes / 2);
-    // The part is temporary, so it isn't charged as memory that stays. noteGarbage() only tells the
-    // node how much garbage is building up, so that it can run a garbage collection in time.
+    // The part is temporary, so it isn't charged as memory that stays. The node only needs to know
+    // that garbage is building up.
     this.machine.budget.noteGarbage(sizes.string + part.length);
     return part;
   }
@@ -27,7 +27,6 @@ export class GrowingText {
   /** Like add(), for the result of `change`, which may be longer than `text`. */
   addChanged(text: string, change: (piece: string) => string): string {
     this.machine.budget.work(text.length / comparedBytesPerStep);
-    // mapPieces() transforms a few KiB at a time, so the limit is checked while the result grows.
     return mapPieces(text, (piece) => this.add(change(piece)));
   }
 }

@@ -149,7 +149,6 @@ export class JsonReader {
       this.at += plain.length;
       return this.found('T_NUMBER', Number(plain));
     }
-    // numeralAt() parses a number like C's strtod(), and returns its value and its end.
     const found = isTaken ? numeralAt(this.text, this.at) : null;
     if (found === null) return this.wrong('invalid number');
     this.at = found.end;
@@ -239,7 +238,6 @@ export class JsonReader {
       this.next();
       if (!this.is('T_COLON')) throw this.unexpected('colon');
       this.next();
-      // A table's set() and append() return the number of bytes by which it has grown.
       this.machine.budget.allocate(table.set(key, this.value(depth + 1)));
       this.next();
       if (this.is('T_OBJ_END')) return;

@@ -107,7 +107,6 @@ class Encoder {
     if (depth > this.settings.encodeDepth) {
       throw this.machine.fault(`Cannot serialise, excessive nesting (${depth})`);
     }
-    // `levelBytes` is the stack space for each nested table.
     if (depth * levelBytes > this.machine.stackLeft) throw this.machine.overflow();
     this.machine.budget.work(table.placeCount);
     this.growing.add('{}');
@@ -140,7 +139,6 @@ class Encoder {
     }
     // The lookup may call a function, which needs its stack space in addition to the encoder's.
     machine.takeRoom(depth * levelBytes);
-    // `arrayMark` is the metatable field that makes a table encode as an array.
     const mark = machine.index(meta, arrayMark);
     machine.stackLeft = stackLeft;
     machine.site = site;

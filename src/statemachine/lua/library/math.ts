@@ -58,7 +58,6 @@ function random(given: Arguments, generator: RandomGenerator): Results {
 function frexp(value: number): Results {
   if (value === 0 || !Number.isFinite(value)) return [value, 0];
   let power = Math.max(-1022, Math.floor(Math.log2(Math.abs(value))) + 1);
-  // scaledBy(x, n) is x * 2^n.
   let part = scaledBy(value, -power);
   for (; Math.abs(part) >= 1; part /= 2) power++;
   for (; Math.abs(part) < 0.5; part *= 2) power--;

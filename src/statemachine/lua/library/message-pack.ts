@@ -147,7 +147,7 @@ class Unpacker {
     throw this.machine.fault('Bad data format in input.');
   }
 
-  /** Reads an array. append() returns the number of bytes by which the table has grown. */
+  /** Reads an array. */
   private list(length: number, depth: number): Table {
     this.machine.budget.allocate(sizes.table);
     const table = new Table();

@@ -68,13 +68,11 @@ function find(given: Arguments, isFind: boolean): Results {
   const matcher = new Matcher(given.machine, text, pattern);
   const isAnchored = pattern[0] === '^';
   for (let at = start; at <= text.length; at++) {
-    // match() takes offsets in the text and the pattern, and returns the match's end or -1. found()
-    // returns the captures, or with `true`, the whole match if there are none.
     const end = matcher.match(at, isAnchored ? 1 : 0);
     if (end >= 0) {
       return isFind
-        ? [at + 1, end, ...matcher.found(at, end, false)]
-        : matcher.found(at, end, true);
+        ? [at + 1, end, ...matcher.allCaptures(at, end)]
+        : matcher.capturesOrMatch(at, end);
     }
     if (isAnchored) break;
   }
@@ -97,7 +95,7 @@ function eachMatch(given: Arguments): Results {
       const end = matcher.match(at, 0);
       if (end < 0) continue;
       from = end === at ? end + 1 : end;
-      return matcher.found(at, end, true);
+      return matcher.capturesOrMatch(at, end);
     }
     return undefined;
   };
@@ -111,7 +109,7 @@ function replacementOf(given: Arguments): Replace {
   const { machine } = given;
   const by = given.values[2];
   if (typeof by === 'function') {
-    return (matcher, start, end) => first(machine.call(by, ...matcher.found(start, end, true)));
+    return (matcher, start, end) => first(machine.call(by, ...matcher.capturesOrMatch(start, end)));
   }
   if (by instanceof Table) {
     return (matcher, start, end) => machine.index(by, matcher.captured(0, start, end));
@@ -200,7 +198,6 @@ export function stringFunctions(machine: Machine): Functions {
     byte,
     char,
     rep: repeated,
-    // mapPieces() converts a few KiB at a time, because replace() keeps all its matches in memory.
     lower: copied((text) => mapPieces(text, lower)),
     upper: copied((text) => mapPieces(text, upper)),
     reverse: copied((text) => latin1Text(latin1Bytes(text).reverse())),

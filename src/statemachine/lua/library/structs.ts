@@ -100,7 +100,7 @@ function pack(given: Arguments): Results {
     } else if (kind === 'f' || kind === 'd') {
       text += floatBytes(given.number(at), size as 4 | 8, littleEndian);
     } else text += integerBytes(given.number(at), size, littleEndian);
-    // The 0 charges no memory for this intermediate string. The final one is charged below.
+    // Charge no memory for this intermediate string. The final one is charged below.
     given.machine.making(text.length, 0);
   }
   given.machine.budget.allocate(

@@ -1,5 +1,5 @@
 /** The library `table`. */
-import { type Machine, textOf } from '../machine.js';
+import { type Machine, noSite, textOf } from '../machine.js';
 import { sizes } from '../sizes.js';
 import type { Table } from '../table.js';
 import { first, none, type Results, typeName, type Value } from '../value.js';
@@ -95,8 +95,7 @@ function sort(given: Arguments): Results {
     const [left, right] = [typeof a, typeof b];
     const isPlain = left === right && (left === 'number' || left === 'string');
     machine.comparing(a);
-    // isLess() tries the `__lt` metamethod. The site -1 leaves the position out of its errors.
-    return isPlain ? (a as number) < (b as number) : machine.isLess(a, b, -1);
+    return isPlain ? (a as number) < (b as number) : machine.isLess(a, b, noSite);
   };
   // merged() is recursive.
   machine.takeRoom(halvingBytes * Math.ceil(Math.log2(table.length + 1)));

@@ -143,7 +143,6 @@ function answerOnce(context: ApplyContext, args: Args, spec: WriteSpec): string 
     found === null || (isError(found) && context.level < Level.wholeBlockedCommands);
   const isOver = args.is(3, Wait.ends) && isNothing;
   const answer = isOver ? nilAnswer : found;
-  // This stores the reply under the attempt that find() has just looked up.
   if (answer !== null) sessions.keep(answer);
   if (answer !== null && holds) sessions.hold(answer, context.nowMs);
   return answer;
@@ -251,7 +250,6 @@ function putBack(context: ApplyContext, handed: Handed): void {
   const isElsewhere = context.parts.refusal(spec, argsWith(key!), context.level) !== null;
   const recorder = new AnswerRecorder();
   context.database = database;
-  // This lets the elements go back even if memory is full.
   context.returnsElements = true;
   for (let name = isElsewhere ? renamed(key!) : key!; ; name = renamed(name)) {
     const args = argsWith(name);

@@ -4,9 +4,8 @@
 import type { KeyListener } from '../../keyspace/records/key-listener.js';
 
 /**
- * The events about blocked clients that a keyspace listener receives, in order with key changes.
- * `owner` identifies the node process that has the client, and `wait` is the number that this
- * process gave to the client's blocking command.
+ * In these events, `owner` identifies the node process that has the client, and `wait` is the
+ * number that this process gave to the client's blocking command.
  */
 export interface HandOutListener extends KeyListener {
   /** The named command is about to run for a blocked client. */

@@ -6,8 +6,6 @@ import { HandedOut } from './handed-out.js';
 import { storedHandedOut } from './stored-handed-out.js';
 
 export const handedOutPart: Part<HandedOut> = {
-  // The first runs a pop and remembers its elements. The second later forgets them, or puts them
-  // back if the client never received them.
   commands: [handOutSpec, settleSpec],
   create: () => new HandedOut(),
   stored: storedHandedOut,

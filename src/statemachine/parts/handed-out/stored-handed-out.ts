@@ -21,11 +21,6 @@ export const storedHandedOut: StoredPart<HandedOut> = {
   fingerprint: ({ count, bytes }) => mix(count, bytes),
 };
 
-/**
- * `owner` is the node process that has the client, and `wait` numbers the client's blocking command
- * there. `undo` is the command that puts the elements back, and `due` is their key's deadline, or
- * 0.
- */
 function* textsOf(entries: readonly Handed[]): Generator<string> {
   for (const { owner, wait, database, undo, due, answer } of entries) {
     yield `${wait} ${database} ${undo ?? '-'} ${due} ${answer.length} ${owner}\n${answer}`;

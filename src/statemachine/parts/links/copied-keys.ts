@@ -78,7 +78,6 @@ export function applyCopied(context: ApplyContext, args: Args, at: number): bool
 
 /** Returns the cluster level that is needed for the change whose arguments start at `at`. */
 export function levelOfCopied(args: Args, at: number): number {
-  // Read only the first byte, which is the `Form` letter.
   const form = args.text(at, 1);
   if (form === Form.dump) return typeOfDump(args.view(at + 2))?.level ?? firstLevel;
   let level = firstLevel;
@@ -90,8 +89,7 @@ export function levelOfCopied(args: Args, at: number): number {
 
 function deadlineOf({ keyspace }: ApplyContext, wallMs: number, marks: readonly string[]): number {
   if (wallMs === 0) return 0;
-  // Convert the Unix time to the log's clock. byWall() marks a deadline that follows the wall
-  // clock.
+  // Convert the Unix time to the log's clock.
   const exact = deadlineAtWall(keyspace, wallMs);
   // A deadline's fraction encodes its kind, so round up any fraction that came from the message.
   const due = Number.isInteger(exact) ? exact : byWall(Math.ceil(exact));
@@ -129,7 +127,6 @@ function putCopy(
 ): void {
   const name = new ByteRange(args.bytes, args.start(key), args.end(key));
   context.keyspace.put(name, new ByteRange(value), due, context.database, type);
-  // `g` and `$` are Redis's classes for generic and string keyspace events.
   context.notify(isTree(type) ? 'g' : '$', isTree(type) ? 'restore' : 'set', args, key);
 }
 

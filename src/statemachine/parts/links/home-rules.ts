@@ -12,7 +12,6 @@ import type { Homes, LinkedPrefix } from './homes.js';
 /** Commands that change whole databases, and so count as writing to every prefix. */
 const wholeDatabases: ReadonlySet<string> = new Set(['flushall', 'flushdb', 'swapdb']);
 
-/** `homes.elsewhere` lists the prefixes whose home is another cluster. */
 export class HomeGuard implements WriteGuard {
   constructor(private readonly homes: Homes) {}
 
@@ -53,7 +52,6 @@ function writtenOf(
 ): LinkedPrefix | undefined {
   if (prefixes.length === 0 || wholeDatabases.has(spec.name)) return prefixes[0];
   // A script's commands are checked individually as it runs them.
-  // `keys.first` is 0 for a command without keys.
   if (spec.group === 'scripting' || spec.keys.first === 0) return undefined;
   // XREADGROUP changes its consumer group, although its key is declared read-only, as in Redis.
   const changesGroup =

@@ -102,14 +102,13 @@ function apply(context: ApplyContext, args: Args, reply: ReplySink): void {
   if (String(before?.batch ?? 0) !== args.text(2)) return reply.error(otherBatchError);
   const next = jsonIn(args.text(3)) as NextPosition | null;
   if (next === null || !isStorable(setting, '')) return reply.error(noPosition);
-  // True if homes have lineages, in which case the batch must match the settings' version.
+  // If homes have lineages, the batch must match the settings' version.
   const hasLines = context.level >= Level.homeLineages && next.version !== undefined;
   if (hasLines && next.version !== links.get(versionSetting)) return reply.error(changedError);
   // This batch starts a full copy, which only sends the keys that exist. If the source has deleted
   // a key that we don't have, we never find out, although that deletion should make a guarded fill
   // of the key fail. So add a fence, which refuses all guarded fills in progress.
   if (next.copies !== null && next.copies !== 'keep') keyspace.history.fence();
-  // `changes` counts all modifications of keys, so it tells which keys are written after this.
   const since = keyspace.changes;
   const missing: number[] = [];
   for (let key = firstKey; key < args.count; key += argumentsOfKey) {
@@ -178,7 +177,6 @@ function applyHomes(
     if (!hasLines && !wasAccepted(sent, homeIn(text), isOwn)) continue;
     const takesOver = isOwn && context.level >= Level.protectedCopies;
     if (takesOver && !hasAll) continue;
-    // A home's `since` is the log index at which this cluster took over.
     const found = isOwn
       ? { home, epoch, via: [], since: context.entryIndex }
       : { home, epoch, via };

@@ -19,10 +19,7 @@ export interface ProtectedAtHome {
 
 const setting = 'keep-prefixes';
 
-/**
- * Returns what this cluster protects under a linked prefix. `kept.allWaitedFor` has the names that
- * clients have blocked on.
- */
+/** Returns what this cluster protects under a linked prefix. */
 export function protectedUnder(prefix: string, kept: ProtectedNames): ProtectedAtHome {
   const isUnder = (text: string) => text.startsWith(prefix);
   const names = kept.allWaitedFor.map((name) => encodePrefix(latin1Bytes(name)));
@@ -46,7 +43,6 @@ export function keepAsLastHome(
     (Array.isArray(found) ? found : [])
       .filter(isPrefixText)
       .filter((text) => text !== '' && text.startsWith(prefix));
-  // The keyspace remembers at most `waitedNamesMax` such names.
   for (const name of under(names).slice(-agreedLimits.waitedNamesMax)) {
     keyspace.protectWaitedFor(decodePrefix(name));
   }

@@ -9,10 +9,7 @@ import type { SpecBase } from '../../specs/command-spec.js';
 /** Other commands that can take jobs: scripts, transactions, and XREADGROUP with NOACK. */
 const alsoTaking: ReadonlySet<string> = new Set(['eval', 'evalsha', 'fcall', 'exec', 'xreadgroup']);
 
-/**
- * Returns true if this command's replies are held, because it may return data that it removes.
- * `keys.uses` has Redis's flags for each key, and `RW access delete` is that of commands like LPOP.
- */
+/** Returns true if this command's replies are held, because it may return data that it removes. */
 export function isHeld({ name, keys }: SpecBase, level: number): boolean {
   return (
     level >= Level.heldAnswers && (keys.uses?.[0] === 'RW access delete' || alsoTaking.has(name))

@@ -25,9 +25,6 @@ export const openSessionSpec = {
     },
     noCheck,
     ({ parts, nowMs }, args, reply) => {
-      // Argument 2 is the secret, which becomes the random part of the session's name. open()
-      // returns null if the number of sessions is at its limit, and none can be evicted because
-      // they all hold replies that their clients haven't confirmed.
       const name = parts.get(Sessions).open(args.text(2), nowMs);
       if (name === null) reply.error(noSpaceToHold);
       else reply.text(name);

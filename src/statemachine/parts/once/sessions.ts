@@ -70,10 +70,6 @@ const minus = 45;
 const colon = 58;
 const zero = 48;
 
-/**
- * `onceAnswersMax` limits the replies per session, `onceBytesMax` their total size, and
- * `onceHeldBytesMax` the total size of the held ones.
- */
 export class Sessions {
   /** Number of sessions ever opened. */
   opened = 0;

@@ -68,7 +68,6 @@ class SessionsView implements PartView, SessionWatcher {
       const { id, secret, newest, forgotten, answers, held, heldSinceMs } = kept ?? copyOf(session);
       this.kept.delete(session);
       yield `session ${id} ${secret} ${newest} ${forgotten}\n`;
-      // discardedIn() is the highest number whose reply is gone. `answers` is a ring buffer.
       for (let at = discardedIn({ newest, forgotten }) + 1; at <= newest; at++) {
         const answer = answers[at & (answers.length - 1)];
         if (answer !== undefined) yield `${at} ${answer.length}\n${answer}`;

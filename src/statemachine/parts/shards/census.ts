@@ -39,7 +39,7 @@ export function knownShards(all: readonly ShardNews[]): readonly Shard[] {
   );
 }
 
-/** Returns true if another cluster has taken the place of the one that sent this news. */
+/** Returns true if another cluster has replaced the one that sent this news. */
 export function wasReplaced(news: ShardNews, all: readonly ShardNews[]): boolean {
   const { repairs } = knownShards([news, ...all]).find(({ id }) => id === news.id)!;
   return !news.isRestored && repairs > ownShard(news).repairs;
@@ -180,8 +180,8 @@ export function verdicts(census: Census): readonly Verdict[] {
     const claim = best(claims.map(({ owners }) => runOf(owners, first)));
     if (claim !== undefined) return { run: runFor(claim[2], claim[3]), reason: 'claimed' };
     const [, , epoch, last] = newestRun(census, first);
-    // The restored shards that have these slots' keys. `held` is set if the cluster had no shard
-    // state of its own, so it has no epoch for them and ranks last.
+    // These are the restored shards that have these slots' keys. A cluster that had no shard state
+    // of its own has no epoch for them, and ranks last.
     const copies = restored
       .filter(({ slots }) => hasSlot(slots, first))
       .map(({ news: { id, held, owners } }) => runFor(held ? 0 : runOf(owners, first)[2], id));

@@ -98,7 +98,6 @@ export function giveUp(before: ShardState, { lost, others }: Loss, facts: RuleFa
     return [state, 'TRYAGAIN another shard still expects slots from the lost one'];
   }
   const isTaken = wasTaken(newestOwners(state, others), giving);
-  // close() ends the step on the source. `bytes` is only used for the move's progress.
   return close(state, { step: giving.step, isTaken, bytes: 0 }, facts);
 }
 

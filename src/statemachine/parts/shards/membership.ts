@@ -123,7 +123,7 @@ export function learn(state: ShardState, { news }: Told, facts: RuleFacts): Ruli
   const isReplaced = ahead < 0 || (sender?.isRemoved === true && (ahead === 0 || isLevel7));
   if (state.isRestored || news.isRestored || isReplaced) return [state, Answer.ok];
   if ((shardOf(news, state.id)?.repairs ?? 0) > ownShard(state).repairs) {
-    // A restored cluster has taken the place of this one, which was believed to be lost.
+    // A restored cluster has replaced this one, which was believed to be lost.
     return [withShard(state, state.id, { isRemoved: true }), Answer.ok];
   }
   const isHint = (told: Run, known: Run) =>

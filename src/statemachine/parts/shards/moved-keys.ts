@@ -245,7 +245,6 @@ export class MovedKeys {
     this.text(nodes.bytes, nodes.start, nodes.end, 1);
     if (this.shiftMs !== 0) {
       const item = this.bytes.subarray(this.length - length, this.length);
-      // Only types whose items contain log times, such as hashes with field TTLs, have this method.
       typeOfCode(type).shiftTimes?.(item, this.shiftMs, form);
     }
     return length;

@@ -77,12 +77,10 @@ export function reclaim(before: ShardState, census: Census, facts: RuleFacts): R
 /**
  * Returns the runs that a repair writes into this shard's slot map. A restored shard replaces its
  * whole map. An intact shard only changes the slots that it gains, loses or must claim again, and
- * learns the rest from news. freshEpoch() returns an epoch above all that may have been used.
+ * learns the rest from news.
  */
 function changedOwners({ id, owners, isRestored }: ShardState, census: Census): Owners {
   const fresh = freshEpoch(census);
-  // A verdict gives some slots' owner, and the reason: an intact shard has `claimed` them, a
-  // `restored` one gets them back, or the heir has `inherited` them.
   return verdicts(census).flatMap(({ run, reason }): Run[] => {
     const [first, last, , owner] = run;
     const newest = newestRun(census, first);

@@ -85,8 +85,7 @@ function applyRule(shards: Shards, state: ShardState, args: Args, { parts }: App
   shards.use(next);
   const indexes = parts.get(IndexDefinitions);
   const { uses } = shards.keyspace.slots.shard!;
-  // Drop the search indexes of foreign slots. replace() takes an index's old and new definitions,
-  // where an empty string means that it doesn't exist.
+  // Drop the search indexes of foreign slots.
   for (const [index, text] of indexes.inSlots((slot) => uses[slot] === SlotUse.foreign)) {
     indexes.replace(index, text, '');
   }
@@ -118,7 +117,6 @@ function storeBatch(shards: Shards, state: ShardState, args: Args): string {
   // Update the state last, because hitting a capacity limit may interrupt the batch and undo its
   // keys.
   if (isFull || !storeMovedKeys(keyspace, args.view(2), mayEvict)) {
-    // settle() refuses the step for good.
     shards.use(settle(next, head)[0]);
     return Answer.full;
   }

@@ -38,7 +38,7 @@ export interface Shard extends ShardFacts {
   /** Random, and never used again. */
   readonly id: string;
   readonly name: string;
-  /** Grows whenever a restored cluster takes the place of the one before. */
+  /** Grows whenever a restored cluster replaces the one before. */
   readonly repairs: number;
   /**
    * Grows whenever the facts change. It is only comparable between entries with equal `repairs`.

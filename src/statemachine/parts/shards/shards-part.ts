@@ -42,7 +42,6 @@ export const shardsPart: Part<Shards> = {
     fingerprint: ({ state, formerEpoch }) => mix(formerEpoch, state ? hashOfState(state) : 0),
   },
   beginLog(shards) {
-    // Mark the shard as restored, which also ends its moves.
     if (shards.state !== null) shards.use(restored(shards.state, shards.facts));
   },
 };

@@ -80,8 +80,6 @@ export class Shards {
         hasForeignKeys: isTaking || state.leftovers.length > 0,
         isMoving: isTaking || state.giving !== null || state.moves.some(({ outcome }) => !outcome),
         refusalFor: (slot) => refusalFor(state, slot),
-        // Log positions that clients get name the shard and the slot's epoch, if there are several
-        // shards.
         positionSuffix: (slot) => (isAlone(state) ? '' : `@${shownId}@${tokenEpoch(state, slot)}`),
       });
     }

@@ -120,21 +120,27 @@ export function appointed({ news, sharing }: Standing, orderer: string, unixMs: 
 }
 
 /**
- * Merges another shard's state, which may be arbitrarily stale. If the stamp changes, the caller
- * must copy that shard's settings too. A restored shard's state is ignored except in a repair,
- * because an operator may have restored it only to try out a backup.
+ * Returns this shard's sharing state after it has received another shard's, which may be
+ * arbitrarily stale. The state with the newer stamp wins, but the blocks of both are combined. If
+ * the stamp changes, the caller must copy the other shard's settings too.
+ *
+ * A removed shard's state is ignored. So is a restored shard's, except in a repair, because an
+ * operator may have restored it only to try out a backup.
  */
 export function merged({ news, sharing }: Standing, told: Standing, isRepair: boolean): Sharing {
   if (!isMember(told.news) && !(isRepair && told.news.isRestored)) return sharing;
-  const listed = shardOf(told.news, news.id);
-  const isListed = listed?.isRemoved === false && listed.repairs >= ownShard(news).repairs;
-  const isKnown = isCurrent(told) && isListed && !news.isRestored;
-  // A repair can bring back a shard that others know as removed.
-  const returns = news.isRestored && isCurrent(told) && listed?.isRemoved !== false;
+  const ourEntry = shardOf(told.news, news.id);
+  // We have finished joining once a current shard lists us as a member, because it then waits for
+  // us to confirm each change. An entry from before our last repair describes an earlier cluster.
+  const isListed = ourEntry?.isRemoved === false && ourEntry.repairs >= ownShard(news).repairs;
+  const hasJoined = isCurrent(told) && isListed && !news.isRestored;
+  // A repair can bring back a shard that the others have removed or never heard of. They have been
+  // acknowledging changes without it, so it has to join again.
+  const mustRejoin = news.isRestored && isCurrent(told) && ourEntry?.isRemoved !== false;
   return {
     ...(isNewerStamp(told.sharing, sharing) ? told.sharing : sharing),
     blocks: newestBlocks([...sharing.blocks, ...told.sharing.blocks]),
-    isJoining: (sharing.isJoining || returns) && !isKnown,
+    isJoining: (sharing.isJoining || mustRejoin) && !hasJoined,
   };
 }
 
@@ -149,7 +155,7 @@ export function unconfirmed(
   confirms: (sharing: Sharing) => boolean,
 ): readonly Shard[] {
   const all = answers.map(({ news }) => news);
-  // An answer doesn't count if another cluster has since taken its sender's place as that shard.
+  // An answer doesn't count if another cluster has since replaced its sender as that shard.
   const confirmed = answers
     .filter(({ news, sharing }) => !news.isRestored && !wasReplaced(news, all) && confirms(sharing))
     .map(({ news }) => news.id);

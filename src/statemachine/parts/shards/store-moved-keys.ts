@@ -1,12 +1,6 @@
 /**
  * Decodes a batch of migrating keys, in the format that moved-keys.ts describes, and stores them on
  * the target. The keys stay hidden from clients until the step is taken.
- *
- * Each entry in a batch has a `RecordKind`. `whole` is a complete value, and `gone` a deletion. A
- * large value arrives in several entries: `open` creates it empty, `range` writes part of a string,
- * `splice` replaces some of a tree's items, and `seal` completes it. In a step that may evict,
- * `openMarked` is used instead of `open`, and also carries the key's *marks*. Those are flags for
- * its TTL, its protection from eviction and its use count (`KeyMark`).
  */
 import { TgError } from '../../../errors.js';
 import { Level } from '../../../levels.js';
@@ -40,7 +34,6 @@ export function storeMovedKeys(keyspace: Keyspace, bytes: Uint8Array, mayEvict =
   const { maxmemory, maxkeys, protectedBytes, protectedKeys, usedBytes, size } = keyspace;
   const fits = (charge: number, keys: number) =>
     (maxmemory === 0 || charge <= maxmemory) && (maxkeys === 0 || keys <= maxkeys);
-  // canMakeRoom() is false if the cache is full and has no key that it may evict.
   return keyspace.canMakeRoom() ? fits(protectedBytes, protectedKeys) : fits(usedBytes, size);
 }
 
@@ -62,8 +55,8 @@ class BatchReader {
     private readonly mayEvict: boolean,
   ) {
     this.view = viewOf(bytes, 0, bytes.length);
-    this.sorted = new BareItems(keyspace.nodes, true);
-    this.unsorted = new BareItems(keyspace.nodes, false);
+    this.sorted = new BareItems(keyspace.nodes, 'sorted');
+    this.unsorted = new BareItems(keyspace.nodes, 'unsorted');
   }
 
   /** Stores the next entry. Returns false if the batch must be refused, as its keys don't fit. */
@@ -77,7 +70,6 @@ class BatchReader {
     else if (kind === RecordKind.openMarked) this.openMarked();
     else if (kind === RecordKind.gone) this.remove();
     else {
-      // findStored() also finds the keys that are still hidden from clients.
       const record = this.keyspace.findStored(this.key, this.database);
       if (record === ABSENT) return this.mayEvict && this.skip(kind);
       if (kind === RecordKind.range) this.range(record);
@@ -233,12 +225,10 @@ class BatchReader {
 
   /** Gives the key the protection, edited flag and use count that its marks describe. */
   private mark(record: number): void {
-    // `kept` means that the key is never evicted. If `evictable` is set too (`untilDueMarks`), it
-    // is only protected for as long as it has its TTL.
     if ((this.marks & untilDueMarks) === untilDueMarks) this.keyspace.protectUntilDue(record);
     else if (this.marks & KeyMark.kept) this.keyspace.protectKey(record);
     if (this.marks & KeyMark.edited) this.keyspace.markEdited(record);
-    // Restore the key's use count, and whether it had reached the main eviction queue (`proven`).
+    // Restore the key's use count, and whether it had reached the main eviction queue.
     if (this.marks & KeyMark.counted && this.keyspace.level >= Level.evictingMoves) {
       this.keyspace.setUses(record, this.marks >>> USES_SHIFT, (this.marks & KeyMark.proven) !== 0);
     }
@@ -252,7 +242,6 @@ class BatchReader {
     return this.view.getFloat64(this.at - 8, true);
   }
 
-  /** `hasOwnOrder` is true for types whose items aren't sorted by their bytes, such as lists. */
   private itemsOf(type: number): BareItems {
     return typeOfCode(type).hasOwnOrder ? this.unsorted : this.sorted;
   }

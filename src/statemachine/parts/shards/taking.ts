@@ -109,8 +109,8 @@ function advance(
   if (!isNext || !isOpen(taking) || taking.wallAheadMs !== facts.wallAheadMs) {
     return settle(state, message);
   }
-  // `protection` is only set for a migration that may evict keys. Evictions then don't invalidate
-  // the copy, but a change to the eviction settings does.
+  // In a migration that may evict keys, evictions don't invalidate the copy, but a change to the
+  // eviction settings does.
   if (taking.protection !== undefined) {
     return taking.protection === facts.protection ? next(taking) : settle(state, message);
   }

@@ -29,7 +29,7 @@ function modelOf(draw: Draw, size: number): Model {
   return draw.below(2) === 0 ? values : new Map(values.map((value, at) => [String(-at), value]));
 }
 
-/** Changes one place of the model, and returns the command that does the same. */
+/** Changes one value in the model, and returns the command that does the same. */
 function change(draw: Draw, root: Map<string, Model>): string[] {
   let [path, container]: [string, Model[] | Map<string, Model>] = ['$', root];
   for (;;) {

@@ -36,7 +36,7 @@ function blocksUsed(nodes: Nodes): number {
 }
 
 function dismantled(nodes: Nodes, root: number): void {
-  const tree = new ItemTree(nodes, false);
+  const tree = new ItemTree(nodes, 'unsorted');
   tree.open(root);
   while (!tree.dismantle(3));
 }
@@ -51,7 +51,7 @@ test('a sorted tree is a sorted set of byte strings', () => {
   fc.assert(
     fc.property(steps, fc.nat(9), (changes, share) => {
       const nodes = newNodes();
-      const tree = new ItemTree(nodes, true);
+      const tree = new ItemTree(nodes, 'sorted');
       tree.create();
       const model = new Set<string>();
       for (const [chance, each] of changes) {
@@ -80,7 +80,7 @@ test('a sorted tree is a sorted set of byte strings', () => {
         tree.exists();
         expect(read(tree)).toBe(each);
       }
-      const other = new ItemTree(nodes, true);
+      const other = new ItemTree(nodes, 'sorted');
       other.open(tree.share());
       while (!tree.dismantle(3));
       expect(all(other)).toEqual(sorted);
@@ -95,7 +95,7 @@ test('a tree that is built at once has all items, and can be changed like any ot
   fc.assert(
     fc.property(fc.uniqueArray(item, { maxLength: 600 }), fc.array(item), (given, changes) => {
       const nodes = newNodes();
-      const tree = new ItemTree(nodes, true);
+      const tree = new ItemTree(nodes, 'sorted');
       const model = new Set(given.sort());
       const builder = new TreeBuilder(nodes);
       for (const each of given) builder.add(text.encode(each), 0, each.length);
@@ -136,7 +136,7 @@ test('a tree ordered by position is a list', () => {
   fc.assert(
     fc.property(fc.array(step, { minLength: 1, maxLength: 800 }), (steps) => {
       const nodes = newNodes();
-      const tree = new ItemTree(nodes, false);
+      const tree = new ItemTree(nodes, 'unsorted');
       tree.create();
       const model: string[] = [];
       for (const { kind, at, item } of steps) {
@@ -176,7 +176,7 @@ test('deleted trees are freed a few blocks at a time', () => {
   const { blocks, header } = newKeyspaceState(new OpenViews());
   const nodes = new Nodes(blocks, 128);
   const lazyFree = new LazyFreeList(nodes, header);
-  const tree = new ItemTree(nodes, true);
+  const tree = new ItemTree(nodes, 'sorted');
   for (const size of [0, 1, 50, 3000]) {
     tree.create();
     for (let number = 0; number < size; number++) {
@@ -204,7 +204,7 @@ test('copies share their nodes until one of them changes', () => {
   fc.assert(
     fc.property(fc.array(step, { minLength: 100, maxLength: 900 }), (steps) => {
       const nodes = newNodes();
-      const tree = new ItemTree(nodes, true);
+      const tree = new ItemTree(nodes, 'sorted');
       tree.create();
       const copies: Copy[] = [{ root: tree.root, model: new Set<string>() }];
       for (const { which, kind, item } of steps) {
