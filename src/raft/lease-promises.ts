@@ -17,14 +17,14 @@ const lagShare = 1 / 3;
  */
 const penaltyLeases = 10;
 
-interface Given {
+interface GrantedLease {
   readonly progress: Progress;
   readonly untilMs: number;
 }
 
 export class LeasePromises {
   /** The leases that this leader has granted, by the random ID of the process that holds each. */
-  private readonly given = new Map<number, Given>();
+  private readonly granted = new Map<number, GrantedLease>();
   private readonly refusedUntilMs = new Map<NodeId, number>();
   /** Leases of earlier leaders end by this time. */
   private readonly inheritedUntilMs: number;
@@ -53,7 +53,7 @@ export class LeasePromises {
 
   /** The nodes that may hold a lease of this leader. */
   get holders(): NodeId[] {
-    return [...new Set([...this.given.values()].map(({ progress }) => progress.id))];
+    return [...new Set([...this.granted.values()].map(({ progress }) => progress.id))];
   }
 
   /**
@@ -73,7 +73,7 @@ export class LeasePromises {
 
   /** Returns true if leases have ended for which a commit may have waited. */
   tick(): boolean {
-    const { ends, given, unheard } = this;
+    const { ends, granted: given, unheard } = this;
     const { config, log } = this.state;
     const atMs = config.nowMs();
     if (ends.at(-1)?.index !== log.lastIndex) ends.push({ atMs, index: log.lastIndex });
@@ -102,19 +102,19 @@ export class LeasePromises {
     const nowMs = config.nowMs();
     const refusedUntilMs = this.refusedUntilMs.get(progress.id) ?? Number.NEGATIVE_INFINITY;
     if (this.lags(progress, nowMs) || nowMs < refusedUntilMs) return false;
-    this.given.set(holder, { progress, untilMs: nowMs + config.leaseMs });
+    this.granted.set(holder, { progress, untilMs: nowMs + config.leaseMs });
     leases.bind(config.leaseMs);
     return true;
   }
 
   takeBack(holder: number): void {
-    this.given.delete(holder);
+    this.granted.delete(holder);
   }
 
   /** Makes the next flush send lease holders their missing entries, even if they are learners. */
   markDue(): void {
-    if (this.given.size === 0) return;
-    for (const { progress } of this.given.values()) {
+    if (this.granted.size === 0) return;
+    for (const { progress } of this.granted.values()) {
       if (progress.nextIndex <= this.state.log.lastIndex) progress.isDue = true;
     }
   }
@@ -125,10 +125,10 @@ export class LeasePromises {
    */
   commitMax(stored: LogIndex): LogIndex {
     if (this.waitsForEarlier()) return 0;
-    if (this.given.size === 0 && this.awaited === null) return stored;
+    if (this.granted.size === 0 && this.awaited === null) return stored;
     let index = stored;
     let slowest: NodeId | null = null;
-    for (const { progress } of this.given.values()) {
+    for (const { progress } of this.granted.values()) {
       if (progress.matchIndex >= index) continue;
       index = progress.matchIndex;
       slowest = progress.id;

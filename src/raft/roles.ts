@@ -24,7 +24,7 @@ export class Roles implements Transitions {
     const wasLeader = this.leader !== null;
     if (term !== state.term || leader !== state.leader || wasLeader) this.failAllReads();
     if (term !== state.term) state.setTerm(term, null);
-    if (this.leader !== null) state.ledTick = this.leader.lastContactTick;
+    if (this.leader !== null) state.majorityContactTick = this.leader.lastContactTick;
     this.leader = null;
     this.candidate = null;
     if (leader !== state.leader) state.timer.endGracePeriod();

@@ -41,7 +41,7 @@ export class CoreState {
    * Tick at which a majority was last in contact with this node as leader. Used after it steps
    * down.
    */
-  ledTick = Number.NEGATIVE_INFINITY;
+  majorityContactTick = Number.NEGATIVE_INFINITY;
   /** The newest election in which this node was a candidate. */
   election: Election | null = null;
   /** The current leader's newest heartbeat, or null if none has arrived. */
@@ -115,7 +115,7 @@ export class CoreState {
 
   /** Tick of the last contact with a leader or, if this node was the leader, with a majority. */
   get leaderContactTick(): number {
-    return Math.max(this.timer.leaderMessageAt, this.ledTick);
+    return Math.max(this.timer.leaderMessageAt, this.majorityContactTick);
   }
 
   /** Called when there is a leader, which makes earlier requests for votes irrelevant. */

@@ -60,7 +60,7 @@ import { SharedSettingsMap } from './parts/shared-settings.js';
 import { Scripts } from './scripts/scripts.js';
 import { applyWrite, fullText } from './specs/apply-write.js';
 import type { KeyspaceSpec, ReadContext, WriteSpec } from './specs/command-spec.js';
-import { readServed, slotRefusal } from './specs/slot-guard.js';
+import { readIfServed, slotRefusal } from './specs/slot-guard.js';
 
 /** A snapshot as a sequence of chunks. The result of next() is valid until the next call. */
 export interface StateView {
@@ -306,7 +306,7 @@ export class StateMachine {
    * arguments of a transaction before any of its commands runs.
    */
   apply(spec: KeyspaceSpec, reply: ReplySink, watcher: TransactionWatcher | null = null): void {
-    if (spec.kind === 'read') readServed(this.applyContext, spec, this.args, reply);
+    if (spec.kind === 'read') readIfServed(this.applyContext, spec, this.args, reply);
     else if (this.args.attempt === null) this.carryOut(spec, reply, watcher);
     else this.executeOnce(this.args.attempt, spec, reply, watcher);
     this.keyspace.settled();

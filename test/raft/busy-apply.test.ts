@@ -80,7 +80,7 @@ describe('a leader that was busy with an entry', () => {
   const answer = (bench: Bench, round: number) =>
     bench.step({ kind: 'heartbeat-response', from: 'n2', term: bench.core.term, round });
 
-  test('is heard at once, and keeps its place while the others are busy', () => {
+  test('is heard at once, and stays leader while the others are busy', () => {
     const bench = leaderBench();
     bench.core.applyTook(20);
     expect(bench.pump().take('heartbeat-request').length).toBe(2);

@@ -374,7 +374,7 @@ describe('leadership transfer (3.10)', () => {
     expect(stoodAfter('n3')).toBeLessThan(21);
   });
 
-  test('a leader keeps its place while a majority is at work on a long message', () => {
+  test('a leader stays in office while a majority is at work on a long message', () => {
     const bench = leaderBench();
     for (let tick = 0; tick < 60; tick++) {
       bench.core.peerAlive('n2');

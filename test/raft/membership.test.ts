@@ -76,7 +76,7 @@ describe('the history of configurations', () => {
     expect(() => history.truncateFrom(5)).toThrow(/INVARIANT/);
   });
 
-  test('requirement 51: a snapshot takes the place of what it covers', () => {
+  test('requirement 51: a snapshot replaces what it covers', () => {
     const history = new ConfigurationHistory(null, [configEntry(1, 1, three)]);
     history.append(configEntry(1, 9, two));
     const meta = { lastIncludedIndex: 5, lastIncludedTerm: 1, configuration: three };

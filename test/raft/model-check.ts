@@ -11,7 +11,7 @@ import {
   intern,
   leaseMs,
   type ModelNode,
-  placeOf,
+  positionOf,
   type Step,
   timing,
 } from './model-node.js';
@@ -108,7 +108,7 @@ function observe(before: Facts, { token }: Input, { next, reads }: Step): Facts 
     facts.committed[at] ??= { term, inTerm: core.term };
     check(facts.committed[at].term === term, 'two entries are committed at one index');
   }
-  if (core.commitIndex > committed.length) facts.voters = core.configuration.voters.map(placeOf);
+  if (core.commitIndex > committed.length) facts.voters = core.configuration.voters.map(positionOf);
   if (core.role !== 'leader') return facts;
   facts.leaders[core.term] ??= core.id;
   check(facts.leaders[core.term] === core.id, 'a term has two leaders');
@@ -169,7 +169,7 @@ class Model {
     for (const word of script.trim().split(' ')) {
       const [name, ids = ''] = word.split(':') as [string, string?];
       if (name === 'settle') state = this.settle(state, ids.split(','));
-      else state = this.next(state, placeOf(ids), this.events.get(name)![2]!, 0) ?? state;
+      else state = this.next(state, positionOf(ids), this.events.get(name)![2]!, 0) ?? state;
     }
     return state;
   }
@@ -191,8 +191,8 @@ class Model {
     let shift = 0;
     for (const name in this.scope.events) {
       const count = (used >> shift) & 3;
-      const places = count < this.scope.events[name as EventName]! ? nodes.length : 0;
-      for (let at = 0; at < places; at++)
+      const targetCount = count < this.scope.events[name as EventName]! ? nodes.length : 0;
+      for (let at = 0; at < targetCount; at++)
         visit(at, this.events.get(name)![count]!, used + (1 << shift));
       shift += 2;
     }
@@ -217,15 +217,15 @@ class Model {
     nodes[at] = step.next;
     const delivered = state.network.indexOf(input);
     const network = state.network.filter(
-      (each, place) =>
-        place !== delivered && !(each.to === at && this.isSpent(each, step.next, nowMs)),
+      (each, position) =>
+        position !== delivered && !(each.to === at && this.isSpent(each, step.next, nowMs)),
     );
     for (const sent of step.sent) {
       if (this.isSpent(sent, nodes[sent.to!]!, nowMs)) continue;
-      let place = network.length;
-      for (; place > 0 && network[place - 1]!.id > sent.id; place--)
-        network[place] = network[place - 1]!;
-      network[place] = sent;
+      let position = network.length;
+      for (; position > 0 && network[position - 1]!.id > sent.id; position--)
+        network[position] = network[position - 1]!;
+      network[position] = sent;
     }
     const next = { nodes, network, history, nowMs, used };
     checkCluster(next);

@@ -17,7 +17,7 @@ export const timing = { electionTicks: 1000, heartbeatTicks: 500 };
 /** The time that all cores read. It is set before each step. */
 let nowMs = 0;
 
-export const placeOf = (id: NodeId) => Number(id.slice(1)) - 1;
+export const positionOf = (id: NodeId) => Number(id.slice(1)) - 1;
 
 export class Machine {
   core!: RaftCore;
@@ -35,7 +35,7 @@ export class Machine {
 
   restart(): void {
     // Each process gets its own number, which becomes its ID as a lease holder.
-    const process = 10 * this.starts++ + placeOf(this.id);
+    const process = 10 * this.starts++ + positionOf(this.id);
     const random = (bound: number) => process % bound;
     const settings = { ...timing, leaseMs, logWritesMax: 2, random, nowMs: () => nowMs };
     this.core = new RaftCore(configFor(this.id, settings), this.disk);
@@ -153,7 +153,7 @@ export class Catalog {
       id,
       label: `${kind} from ${from} ${details}`,
       message,
-      to: placeOf(to),
+      to: positionOf(to),
       run: ({ core }) => core.step(message),
     }));
   }
@@ -193,7 +193,7 @@ function clone<T>(value: T, copies: Map<object, object>): T {
  * aren't checked here. Ignoring them merges states. If one is renamed, the search only gets larger.
  */
 const ignored = new Set([
-  ...['seq', 'lastSeq', 'election', 'lastLeader', 'ledTick', 'waitedMs', 'awaited'],
+  ...['seq', 'lastSeq', 'election', 'lastLeader', 'majorityContactTick', 'waitedMs', 'awaited'],
   ...['leaderStatus', 'answeredRound', 'confirmedAnswers', 'answered', 'majorityAnswered'],
   ...['lastContactTick', 'roundSentTick', 'hasSeenShorterLog', 'members'],
 ]);

@@ -48,7 +48,7 @@ describe('requirement 46: a received snapshot', () => {
   test.each([
     ['another term at its index', 3, 2],
     ['an index beyond the log', 9, 2],
-  ])('with %s takes the place of the whole log', (_, index, term) => {
+  ])('with %s replaces the whole log', (_, index, term) => {
     const bench = follower([1, 1, 1, 1], 1);
     const verdict = bench.core.snapshotReceived('n2', 3, meta(index, term));
     expect(verdict).toEqual({ action: 'restore', keepsLog: false });

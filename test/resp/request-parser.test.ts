@@ -34,15 +34,15 @@ function encode(command: readonly string[]): string {
 }
 
 function cut(bytes: Buffer, cuts: readonly number[]): Buffer[] {
-  const places = [...new Set(cuts.map((place) => place % (bytes.length + 1)))].sort(
+  const offsets = [...new Set(cuts.map((offset) => offset % (bytes.length + 1)))].sort(
     (a, b) => a - b,
   );
   const chunks: Buffer[] = [];
   let from = 0;
-  for (const place of [...places, bytes.length]) {
+  for (const offset of [...offsets, bytes.length]) {
     // A copy of its own: the parser may rely on nothing beside the chunk.
-    chunks.push(Buffer.from(bytes.subarray(from, place)));
-    from = place;
+    chunks.push(Buffer.from(bytes.subarray(from, offset)));
+    from = offset;
   }
   return chunks;
 }

@@ -113,8 +113,8 @@ const scored = (draw: Draw) =>
     draw.below(60) === 0 ? draw.value() : member(draw),
   ]).flat();
 const merged = (draw: Draw) => ['2', sortedSet(draw), draw.of([set(draw), sortedSet(draw)])];
-const place = (draw: Draw) => [`${draw.below(360) - 180}.5`, `${draw.below(160) - 80}.1`];
-const area = (draw: Draw) => [...place(draw), String(draw.below(9000)), 'km'];
+const coordinates = (draw: Draw) => [`${draw.below(360) - 180}.5`, `${draw.below(160) - 80}.1`];
+const area = (draw: Draw) => [...coordinates(draw), String(draw.below(9000)), 'km'];
 
 const sketch = (draw: Draw) => draw.of([`p${draw.below(3)}`, `p${draw.below(3)}`, draw.key()]);
 
@@ -284,7 +284,13 @@ export const writeSamples: Readonly<Record<string, Sample>> = {
   zinterstore: (draw) => [sortedSet(draw), ...merged(draw), 'AGGREGATE', 'MAX'],
   zdiffstore: (draw) => [sortedSet(draw), ...merged(draw)],
   zrangestore: (draw) => [sortedSet(draw), sortedSet(draw), index(draw), '-1', 'REV'],
-  geoadd: (draw) => [sortedSet(draw), ...place(draw), member(draw), ...place(draw), member(draw)],
+  geoadd: (draw) => [
+    sortedSet(draw),
+    ...coordinates(draw),
+    member(draw),
+    ...coordinates(draw),
+    member(draw),
+  ],
   georadius: (draw) => [sortedSet(draw), ...area(draw), 'STOREDIST', sortedSet(draw)],
   georadiusbymember: (draw) => [
     sortedSet(draw),
@@ -298,7 +304,7 @@ export const writeSamples: Readonly<Record<string, Sample>> = {
     sortedSet(draw),
     sortedSet(draw),
     'FROMLONLAT',
-    ...place(draw),
+    ...coordinates(draw),
     'BYBOX',
     '900',
     '3000',

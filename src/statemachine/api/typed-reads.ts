@@ -9,7 +9,12 @@ export { ByteBuffer } from '../commands/json/byte-buffer.js';
 export { jsonCode } from '../commands/json/json-call.js';
 export { compact, TextWriter } from '../commands/json/json-text.js';
 export { numberAt } from '../commands/json/packed.js';
-export { Document, Page, type Place, placeOf } from '../commands/json/pages.js';
+export {
+  Document,
+  type JsonLocation as Place,
+  locationOf as placeOf,
+  Page,
+} from '../commands/json/pages.js';
 export { Path } from '../commands/json/path-syntax.js';
 export { Reader } from '../commands/json/reader.js';
 export { Selection } from '../commands/json/selection.js';

@@ -15,7 +15,7 @@ export function capacityText(cause: string): string {
 export const noFreePage = capacityText('no page of memory is free; delete keys');
 
 /** Returns the reply for a CapacityError, and throws any other error again. */
-export function refusalIn(error: unknown): string {
+export function capacityErrorText(error: unknown): string {
   if (error instanceof CapacityError) return error.message;
   throw error;
 }
@@ -28,7 +28,7 @@ export function collectStep(
   try {
     return steps.next().done ? 'done' : 'more';
   } catch (error) {
-    reply.error(refusalIn(error));
+    reply.error(capacityErrorText(error));
     return 'refused';
   }
 }

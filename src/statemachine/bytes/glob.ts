@@ -96,16 +96,16 @@ const patternBytesPerStep = 12;
 
 /** A command's pattern, which stops matching once the command's work budget is used up. */
 export class LimitedGlob {
-  /** The work that remains, in pattern bytes. `given` is how much there was at the start. */
+  /** The work that remains, in pattern bytes. `initial` is how much there was at the start. */
   left: number;
-  private readonly given: number;
+  private readonly initial: number;
 
   constructor(
     private readonly pattern: Uint8Array,
     private readonly budget: Budget,
   ) {
-    this.given = Math.min(budget.stepsLeft * patternBytesPerStep, Number.MAX_SAFE_INTEGER);
-    this.left = this.given;
+    this.initial = Math.min(budget.stepsLeft * patternBytesPerStep, Number.MAX_SAFE_INTEGER);
+    this.left = this.initial;
   }
 
   matches(text: Uint8Array, start: number, end: number): boolean {
@@ -118,7 +118,7 @@ export class LimitedGlob {
    * streamed, nodes that don't have the client may skip this work.
    */
   finish(reply: 'immediate' | 'streamed' = 'immediate'): string | null {
-    const steps = (this.given - this.left) / patternBytesPerStep;
+    const steps = (this.initial - this.left) / patternBytesPerStep;
     // Report the steps to any enclosing transaction or script, which has a limit of its own. The
     // budget counts at most one of the two calls below.
     if (reply === 'immediate') this.budget.visitedByAll(steps);

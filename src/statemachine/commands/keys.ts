@@ -204,7 +204,7 @@ function putAs(
   if (edited) keyspace.markEdited(record);
   if (staysProtected) keyspace.protectKey(record);
   if (!wasExempt || keyspace.isExempt(record)) return record;
-  const limited = context.limited(due);
+  const limited = context.applyTtlSettings(due);
   if (limited !== due) keyspace.setDue(record, limited);
   return record;
 }

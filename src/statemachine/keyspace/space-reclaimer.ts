@@ -27,8 +27,8 @@ const CASCADE_PER_VICTIM = 64;
 const EXPIRED_PER_VICTIM = 16;
 /**
  * A write must not evict the keys that it is writing, so eviction *spares* them, and postpones them
- * by moving them back in their queue. One call of make() may skip this many such keys, or as many
- * as it may evict if that is more.
+ * by moving them back in their queue. One call of makeSpace() may skip this many such keys, or as
+ * many as it may evict if that is more.
  */
 const POSTPONED_PER_CALL = 1024;
 
@@ -62,7 +62,7 @@ export class SpaceReclaimer {
       this.state.lazyFree.freeBlocks(agreedLimits.blocksFreedPerEntry + more);
     }
     this.sweep();
-    if (this.shortage(0, 0) !== null) this.make(0, 0, ABSENT);
+    if (this.shortage(0, 0) !== null) this.makeSpace(0, 0, ABSENT);
     if (!this.areEvictionsOwed) this.state.ownKeys.releaseAll();
   }
 
@@ -104,7 +104,7 @@ export class SpaceReclaimer {
     this.freeFlushed(4 * blocks.newBytes + 2 * blocks.newLongBytes);
     // Every key is charged at least the overhead, so this many evictions cover the allocation.
     if (this.shortage(0, 0) !== null) {
-      this.make(0, 0, ABSENT, Math.ceil(allocated / CHARGE_OVERHEAD_BYTES));
+      this.makeSpace(0, 0, ABSENT, Math.ceil(allocated / CHARGE_OVERHEAD_BYTES));
     }
     this.free(0);
   }
@@ -171,7 +171,7 @@ export class SpaceReclaimer {
    * never evicts `protectedRecord`, the key that needs the space, and stops early if nothing else
    * may be evicted.
    */
-  make(
+  makeSpace(
     bytes: number,
     keys: number,
     protectedRecord: number,

@@ -628,15 +628,15 @@ class Compiler {
     values: readonly Code[],
     use: (given: readonly string[]) => string,
   ): string {
-    const places = (make: (at: number) => string) =>
+    const listOf = (make: (at: number) => string) =>
       Array.from({ length: wanted }, (_, at) => make(at));
     if (values.at(-1)?.isMany === true && values.length <= wanted) {
       const list = this.scope.takeSlot();
-      return `${list}=${this.listAsArray(values)};${use(places((at) => `${list}[${at}]`))}`;
+      return `${list}=${this.listAsArray(values)};${use(listOf((at) => `${list}[${at}]`))}`;
     }
     const slots = values.map(() => this.scope.takeSlot());
     const evaluated = values.map((value, at) => `${slots[at]}=${single(value)};`).join('');
-    return evaluated + use(places((at) => slots[at] ?? 'undefined'));
+    return evaluated + use(listOf((at) => slots[at] ?? 'undefined'));
   }
 
   private returnStatement(): string {
@@ -681,7 +681,7 @@ class Compiler {
    */
   private assignAll(targets: readonly Target[], values: readonly Code[], line: number): string {
     let held = '';
-    const places = targets.map((target): Target => {
+    const evaluated = targets.map((target): Target => {
       if (target.kind === 'local') return target;
       const table = this.scope.takeSlot();
       const key = this.scope.takeSlot();
@@ -689,8 +689,8 @@ class Compiler {
       return { kind: 'field', table, key, name: target.name };
     });
     const assigned = this.spread(targets.length, values, (given) =>
-      places
-        .map((place, at) => this.assign(place, given[at]!, line))
+      evaluated
+        .map((target, at) => this.assign(target, given[at]!, line))
         .reverse()
         .join(''),
     );

@@ -44,7 +44,7 @@ export interface Bounds {
 }
 
 /** A position in a script's source, for error messages. */
-interface Place extends Omit<Site, 'isStatement'> {
+interface SourceLocation extends Omit<Site, 'isStatement'> {
   readonly chunk: string;
 }
 
@@ -116,7 +116,7 @@ export class Machine {
   private stepsMax = 0;
   /** Total number of steps that the script has been granted so far. */
   private stepsGiven = 0;
-  private readonly places: Place[] = [];
+  private readonly locations: SourceLocation[] = [];
   /**
    * For each Site, whether it is a call whose results are discarded. This is a separate array for
    * speed, because calls read it, and the objects in `locations` are scattered in memory.
@@ -235,21 +235,21 @@ export class Machine {
    * Records the steps of a Redis command, which have a separate limit (scripts/call-costs.ts). It
    * also grants the script `more` steps, but never leaves it with more than it started with.
    */
-  tookBeside(steps: number, more: number): void {
+  recordCommandSteps(steps: number, more: number): void {
     const given = Math.min(more, this.stepsMax - this.steps);
     this.steps += given;
     this.stepsGiven += given + steps;
   }
 
   /** Number of recorded positions in scripts, which error texts can refer to. */
-  get placeCount(): number {
-    return this.places.length;
+  get locationCount(): number {
+    return this.locations.length;
   }
 
   /** Drops all but the first `count` positions, because the later ones' chunks no longer exist. */
-  keepPlaces(count: number): void {
-    if (this.places.length === count) return;
-    this.places.length = count;
+  keepLocations(count: number): void {
+    if (this.locations.length === count) return;
+    this.locations.length = count;
     this.areStatements.length = count;
   }
 
@@ -267,7 +267,7 @@ export class Machine {
     const canPause = this.hasCoroutines || source.includes('coroutine');
     const { hasArg, isBounded } = this;
     const options = {
-      firstSite: this.places.length,
+      firstSite: this.locations.length,
       canPause,
       hasArg,
       isBounded,
@@ -277,7 +277,7 @@ export class Machine {
     const { js, sites } = compileChunk(source, options);
     for (let at = 0; at < sites.length; at++) {
       const { line, names, isStatement } = sites[at]!;
-      this.places.push({ line, names, chunk });
+      this.locations.push({ line, names, chunk });
       this.areStatements.push(isStatement);
     }
     const names = Object.keys(this.operations).join();
@@ -340,12 +340,12 @@ export class Machine {
   }
 
   /** Like Table.nextPosition(), but charges for the removed keys that it skips. */
-  nextPlace(table: Table, from: number): number {
-    const place = table.nextPlace(from);
-    if (place === from) return place;
-    const passed = (place < 0 ? table.placeCount : place) - from;
+  nextPosition(table: Table, from: number): number {
+    const position = table.nextPosition(from);
+    if (position === from) return position;
+    const passed = (position < 0 ? table.positionCount : position) - from;
     if (passed > 0) this.budget.work(passed / comparedBytesPerStep);
-    return place;
+    return position;
   }
 
   /** True if the current call is a statement, so that nothing keeps its results. */
@@ -356,16 +356,16 @@ export class Machine {
   /** Creates an error that begins with the position in the script, if there is one. */
   fault(text: string, site = this.site): LuaError {
     if (site >= 0) this.site = site;
-    return new LuaError(`${this.placeOf(site)}${text}`);
+    return new LuaError(`${this.locationText(site)}${text}`);
   }
 
   overflow(detail = ''): StackOverflow {
-    return new StackOverflow(`${this.placeOf()}stack overflow${detail}`);
+    return new StackOverflow(`${this.locationText()}stack overflow${detail}`);
   }
 
-  placeOf(site = this.site): string {
-    const place = this.places[site];
-    return place === undefined ? '' : `${place.chunk}:${place.line}: `;
+  locationText(site = this.site): string {
+    const location = this.locations[site];
+    return location === undefined ? '' : `${location.chunk}:${location.line}: `;
   }
 
   /**
@@ -373,7 +373,7 @@ export class Machine {
    * the site's operands to name, and -1 names none.
    */
   misuse(what: string, value: Value, site: number, operand: number): LuaError {
-    const name = this.places[site]?.names[operand] ?? '';
+    const name = this.locations[site]?.names[operand] ?? '';
     const type = typeName(value);
     const called = name === '' ? `a ${type} value` : `${name} (a ${type} value)`;
     return this.fault(`attempt to ${what} ${called}`, site);
@@ -449,7 +449,7 @@ export class Machine {
   /** The name by which the script called the running function. */
   get calledAs(): { readonly name: string; readonly isMethod: boolean } {
     const [, kind, name = '?'] =
-      /^(\w+) '(.*)'$/s.exec(this.places[this.site]?.names[0] ?? '') ?? [];
+      /^(\w+) '(.*)'$/s.exec(this.locations[this.site]?.names[0] ?? '') ?? [];
     return { name, isMethod: kind === 'method' };
   }
 
@@ -513,7 +513,7 @@ export class Machine {
     }
     this.budget.allocate(grown);
     const { length } = table.list;
-    const isFull = length > elementsMax || table.placeCount - length > fieldsMax;
+    const isFull = length > elementsMax || table.positionCount - length > fieldsMax;
     if (isFull && this.isBounded) throw new ScriptEnd('a table of the script is too large');
   }
 
@@ -640,7 +640,7 @@ interface Walk extends Holder {
 }
 
 class TableWalk implements Walk {
-  private place = 0;
+  private position = 0;
 
   constructor(
     private readonly machine: Machine,
@@ -652,10 +652,10 @@ class TableWalk implements Walk {
   }
 
   next(): readonly Value[] | null {
-    const place = this.machine.nextPlace(this.table, this.place);
-    if (place < 0) return null;
-    this.place = place + 1;
-    return [this.table.keyAt(place), this.table.valueAt(place)];
+    const position = this.machine.nextPosition(this.table, this.position);
+    if (position < 0) return null;
+    this.position = position + 1;
+    return [this.table.keyAt(position), this.table.valueAt(position)];
   }
 }
 
@@ -742,7 +742,7 @@ function callsOf(V: Machine): Operations {
     closure: (make: Maker, captured: readonly Held[]) => {
       const run = make(captured);
       const size = run.pausing === undefined ? sizes.function : sizes.routine;
-      V.budget.allocate(size + captured.length * sizes.place);
+      V.budget.allocate(size + captured.length * sizes.filledSlot);
       if (captured.length > 0) run.held = captured;
       return run;
     },
@@ -865,7 +865,7 @@ function operationsOf(V: Machine): Operations {
     filling: () => new Filling(V),
     table: (list: readonly Value[], pairs: Value[], site: number) => {
       V.steps -= tableSteps;
-      V.budget.allocate(sizes.table + (list.length + pairs.length / 2) * sizes.place);
+      V.budget.allocate(sizes.table + (list.length + pairs.length / 2) * sizes.filledSlot);
       const table = new Table(list.length === 0 ? [] : list.slice());
       V.library?.created(table);
       if (list.length > shortListMax && V.isBounded) {

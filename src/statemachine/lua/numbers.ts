@@ -23,12 +23,12 @@ export function fractionOf(value: number): { readonly whole: bigint; readonly sh
     : { whole: mantissa, shift: BigInt(-power) };
 }
 
-/** Returns value * 10^places, rounded to an integer. */
-function scaled(value: number, places: number): bigint {
+/** Returns value * 10^decimals, rounded to an integer. */
+function scaled(value: number, decimals: number): bigint {
   const { whole, shift } = fractionOf(value);
-  const ten = 10n ** BigInt(Math.abs(places));
-  const above = places >= 0 ? whole * ten : whole;
-  const below = (1n << shift) * (places >= 0 ? 1n : ten);
+  const ten = 10n ** BigInt(Math.abs(decimals));
+  const above = decimals >= 0 ? whole * ten : whole;
+  const below = (1n << shift) * (decimals >= 0 ? 1n : ten);
   const [quotient, rest] = [above / below, (above % below) * 2n];
   const isUp = rest > below || (rest === below && (quotient & 1n) === 1n);
   return isUp ? quotient + 1n : quotient;

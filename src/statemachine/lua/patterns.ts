@@ -265,12 +265,12 @@ export class Matcher {
     if (item + 1 >= pattern.length) throw this.machine.fault('unbalanced pattern');
     if (text[at] !== pattern[item]) return -1;
     let depth = 1;
-    for (let place = at + 1; place < text.length; place++) {
+    for (let offset = at + 1; offset < text.length; offset++) {
       if (--machine.steps < 0) machine.end();
-      if (text[place] === pattern[item + 1]) {
+      if (text[offset] === pattern[item + 1]) {
         depth--;
-        if (depth === 0) return place + 1;
-      } else if (text[place] === pattern[item]) depth++;
+        if (depth === 0) return offset + 1;
+      } else if (text[offset] === pattern[item]) depth++;
     }
     return -1;
   }

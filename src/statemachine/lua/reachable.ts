@@ -127,7 +127,7 @@ export class Reachable {
 
   private visitList(values: readonly Held[]): void {
     for (const value of values) {
-      this.bytes += typeof value === 'string' ? sizes.place : sizes.slot;
+      this.bytes += typeof value === 'string' ? sizes.filledSlot : sizes.slot;
       this.add(value);
     }
   }
@@ -135,7 +135,7 @@ export class Reachable {
   private visitFunction({ held, isNative, pausing }: LuaFunction): void {
     this.bytes += isNative === true || pausing !== undefined ? sizes.routine : sizes.function;
     for (const value of held ?? []) {
-      this.bytes += sizes.place;
+      this.bytes += sizes.filledSlot;
       this.add(value);
     }
   }
@@ -148,11 +148,11 @@ export class Reachable {
     // and ARGV are the exception, and the caller counts those separately.
     if (table.isFixed) return;
     if (table.meta !== null) this.add(table.meta);
-    const { list, placeCount } = table;
+    const { list, positionCount } = table;
     for (let at = 0; at < list.length; at++) list[at] = this.addElement(list[at]);
-    for (let place = list.length; place < placeCount; place++) {
-      this.add(table.keyAt(place));
-      this.add(table.valueAt(place));
+    for (let position = list.length; position < positionCount; position++) {
+      this.add(table.keyAt(position));
+      this.add(table.valueAt(position));
     }
   }
 }

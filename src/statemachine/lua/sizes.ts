@@ -9,7 +9,7 @@ import { Lexer, SyntaxFault } from './lexer.js';
 export const sizes = {
   table: 112,
   /** An element of a list, a variable that a function captures, or a field of a constructor. */
-  place: 48,
+  filledSlot: 48,
   /** A variable or table element without its value. */
   slot: 16,
   /** The spare capacity that V8 reserves when a short list first grows. */

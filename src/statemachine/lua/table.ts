@@ -7,7 +7,7 @@ import { sizes } from './sizes.js';
 import type { Value } from './value.js';
 
 /** Removed keys are dropped from `pairs` once they exceed both this number and half of its keys. */
-const deletedPlacesMax = 8;
+const deletedPositionsMax = 8;
 /** Up to this many keys are searched linearly, because a Map takes at least 200 bytes. */
 const searchedKeysMax = 8;
 
@@ -62,7 +62,7 @@ export class Table {
   }
 
   /** Number of positions that an iteration goes through, including those of removed keys. */
-  get placeCount(): number {
+  get positionCount(): number {
     return this.list.length + (this.pairs?.length ?? 0) / 2;
   }
 
@@ -70,8 +70,8 @@ export class Table {
   get ownBytes(): number {
     const { length } = this.list;
     // The size of a field that is added later includes its share of `positions`.
-    const fields = this.placeCount - length;
-    if (!this.hasGrown) return sizes.table + length * sizes.slot + fields * sizes.place;
+    const fields = this.positionCount - length;
+    if (!this.hasGrown) return sizes.table + length * sizes.slot + fields * sizes.filledSlot;
     const least = length > 0 ? sizes.slot + sizes.shortList : 0;
     return sizes.table + Math.max(least, length * sizes.slot) + fields * sizes.field;
   }
@@ -126,8 +126,8 @@ export class Table {
   }
 
   /** Like set(), for a table constructor's positional element, where even nil takes an index. */
-  setListed(place: number, value: Value): number {
-    return place === this.list.length + 1 ? this.append(value) : this.set(place, value);
+  setListed(position: number, value: Value): number {
+    return position === this.list.length + 1 ? this.append(value) : this.set(position, value);
   }
 
   /** Appends to the list. Returns the bytes by which the table has grown. */
@@ -138,7 +138,7 @@ export class Table {
       this.setOther(length, undefined);
       this.takeFollowing();
     }
-    return length === 1 ? sizes.place + sizes.shortList : sizes.place;
+    return length === 1 ? sizes.filledSlot + sizes.shortList : sizes.filledSlot;
   }
 
   /** Moves the values for the next keys to the list, if they were set earlier. */
@@ -171,7 +171,7 @@ export class Table {
       this.pairs = [key, value];
       return;
     }
-    if (this.deleted > deletedPlacesMax && this.deleted * 4 > this.pairs.length) {
+    if (this.deleted > deletedPositionsMax && this.deleted * 4 > this.pairs.length) {
       this.pairs = this.pairs.filter((_, at, all) => all[at | 1] !== undefined);
       this.positions = null;
       this.deleted = 0;
@@ -203,7 +203,7 @@ export class Table {
   }
 
   /** Returns the iteration index after `key`, 0 for nil, or -1 if the key does not exist. */
-  placeAfter(key: Value): number {
+  positionAfter(key: Value): number {
     if (key === undefined) return 0;
     const { list } = this;
     if (typeof key === 'number' && key >= 1 && key <= list.length && Number.isInteger(key)) {
@@ -214,25 +214,25 @@ export class Table {
   }
 
   /** Returns the first iteration index from `from` on that has a value, or -1 at the end. */
-  nextPlace(from: number): number {
+  nextPosition(from: number): number {
     const { list, pairs } = this;
-    let place = from;
-    for (; place < list.length; place++) if (list[place] !== undefined) return place;
+    let position = from;
+    for (; position < list.length; position++) if (list[position] !== undefined) return position;
     if (pairs === null) return -1;
-    for (let at = 2 * (place - list.length); at < pairs.length; at += 2, place++) {
-      if (pairs[at + 1] !== undefined) return place;
+    for (let at = 2 * (position - list.length); at < pairs.length; at += 2, position++) {
+      if (pairs[at + 1] !== undefined) return position;
     }
     return -1;
   }
 
-  keyAt(place: number): Value {
+  keyAt(position: number): Value {
     const { length } = this.list;
-    return place < length ? place + 1 : this.pairs![2 * (place - length)];
+    return position < length ? position + 1 : this.pairs![2 * (position - length)];
   }
 
-  valueAt(place: number): Value {
+  valueAt(position: number): Value {
     const { length } = this.list;
-    return place < length ? this.list[place] : this.pairs![2 * (place - length) + 1];
+    return position < length ? this.list[position] : this.pairs![2 * (position - length) + 1];
   }
 }
 

@@ -182,7 +182,7 @@ export class LogApplyContext implements ApplyContext {
   }
 
   private putValue(args: Args, key: number, dueMs: number, type: number): number {
-    const due = this.limited(dueMs);
+    const due = this.applyTtlSettings(dueMs);
     this.key.set(args.bytes, args.start(key), args.end(key));
     const record = this.keyspace.put(this.key, this.value, due, this.database, type);
     this.key.release();
@@ -199,7 +199,7 @@ export class LogApplyContext implements ApplyContext {
     this.keyspace.setDue(record, this.keyspace.isExempt(record) ? dueMs : this.capped(dueMs));
   }
 
-  limited(dueMs: number): number {
+  applyTtlSettings(dueMs: number): number {
     if (dueMs !== 0 || this.defaultTtlMs === 0) return this.capped(dueMs);
     return this.capped(this.imposedIn(this.defaultTtlMs));
   }

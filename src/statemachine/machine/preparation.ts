@@ -17,7 +17,7 @@ import { isTree } from '../keyspace/trees/collection.js';
 import { machineLimits } from '../limits.js';
 import { mayExceedArguments } from '../specs/apply-write.js';
 import type { KeyspaceSpec, ReadContext } from '../specs/command-spec.js';
-import { heldBytes } from '../specs/key-access.js';
+import { valueLengthOf } from '../specs/key-access.js';
 import { execSpec, specByOpcode } from './logged-commands.js';
 
 const always = () => true;
@@ -101,7 +101,7 @@ export class Preparation {
     const { resultBytes, treeBytes, movesValue, keys } = spec;
     if (movesValue) {
       // The value needs new memory under its new name.
-      this.want(ABSENT, args, 2, database, heldBytes(this.contextOf(database), args, 1));
+      this.want(ABSENT, args, 2, database, valueLengthOf(this.contextOf(database), args, 1));
     } else if (resultBytes !== undefined) {
       const context = this.contextOf(database);
       if (spec.check(args, context.level) !== null) return;

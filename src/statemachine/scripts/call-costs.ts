@@ -63,7 +63,7 @@ export class CallCosts {
   /** Charges `steps` for a command, and grants the script's Lua code `more` further steps. */
   private took(steps: number, more: number): void {
     this.stepsLeft -= steps;
-    this.machine.tookBeside(steps, more);
+    this.machine.recordCommandSteps(steps, more);
     if (this.stepsLeft < 0) throw new ScriptEnd('the script takes too many steps');
     this.machine.budget.work(steps);
   }

@@ -152,7 +152,7 @@ function describe(spec: KeyspaceSpec): ScriptCommand {
 /** Finds the commands that scripts send, at one level of the cluster. */
 export class ScriptCommands {
   /**
-   * Caches the results of sent() by the first word, except for subcommands, which also depend on
+   * Caches the results of resolve() by the first word, except for subcommands, which also depend on
    * the second. A lookup would take a third of a short command's time. Nodes differ in what they
    * have cached, so the cache must never change a result.
    */
@@ -172,7 +172,7 @@ export class ScriptCommands {
   }
 
   /** Returns the keyspace command that a script is charged for, or null if there is none. */
-  sent(words: readonly string[]): ScriptCommand | null {
+  resolve(words: readonly string[]): ScriptCommand | null {
     const word = words[0]!;
     const known = this.known.get(word);
     if (known !== undefined) return known;
@@ -246,8 +246,8 @@ function fitsArity(arity: number, count: number): boolean {
 }
 
 /**
- * Executes a command for which sent() returned null, and writes its reply. Returns an error text if
- * the command was not executed.
+ * Executes a command for which resolve() returned null, and writes its reply. Returns an error text
+ * if the command was not executed.
  */
 export function callOther(
   run: ScriptRun,

@@ -47,7 +47,7 @@ export interface Cost {
 
 const faultText = 'ERR internal error in a script; see the log of the node';
 /** Approximate memory of an operation in compiled code, with its position for error messages. */
-const placeBytes = 130;
+const locationBytes = 130;
 /**
  * Approximate memory per source byte, for its copies as a string, as bytes and in compiled code.
  */
@@ -97,7 +97,8 @@ export class Engine {
     this.guard(globals);
     // The order of the globals must not depend on whether a script has run.
     this.releaseArguments();
-    for (const table of [...this.environment.fixed, this.redis.table]) table.isFixed = true;
+    for (const table of [...this.environment.readOnlyTables, this.redis.table])
+      table.isFixed = true;
   }
 
   /** Exposes the API table as the global `redis`, and at newer levels also as `server`. */
@@ -123,7 +124,7 @@ export class Engine {
 
   /** Approximate memory of everything that was compiled here. */
   get usedBytes(): number {
-    return this.machine.placeCount * placeBytes + this.keptBytes;
+    return this.machine.locationCount * locationBytes + this.keptBytes;
   }
 
   /** @throws SyntaxFault */
@@ -150,7 +151,7 @@ export class Engine {
     environment.begin(running?.context.random() ?? 0);
     redis.begin();
     this.running = running;
-    const places = machine.placeCount;
+    const locationCount = machine.locationCount;
     const database = running?.context.database ?? 0;
     let replyBytes = 0;
     const { frame } = machine;
@@ -177,7 +178,9 @@ export class Engine {
       if (isLimit(error) || error instanceof StackOverflow) budget.noteLimit(what);
       if (isUndone) this.undo(running);
       else this.keep(running);
-      return { text: `${what}${isUndone ? '; nothing was changed' : ''}${this.placeIn(name)}` };
+      return {
+        text: `${what}${isUndone ? '; nothing was changed' : ''}${this.locationSuffix(name)}`,
+      };
     } finally {
       this.running = null;
       machine.frame = frame;
@@ -189,7 +192,7 @@ export class Engine {
       // An enclosing transaction keeps the reply in memory until it ends.
       budget.replied(replyBytes);
       // Chunks that the script compiled with load() are gone, so drop their source positions.
-      machine.keepPlaces(places);
+      machine.keepLocations(locationCount);
       // A script that creates a coroutine changes how later chunks are compiled, so reset that.
       if (this.level >= Level.isolatedScripts) machine.hasCoroutines = false;
       // SELECT only applies until the end of the script.
@@ -234,7 +237,9 @@ export class Engine {
     this.onFault(cause);
     if (isUndone) this.undo(running);
     else this.keep(running);
-    return { text: isUndone ? faultText : `ERR unexpected: ${String(cause)}${this.placeIn(name)}` };
+    return {
+      text: isUndone ? faultText : `ERR unexpected: ${String(cause)}${this.locationSuffix(name)}`,
+    };
   }
 
   /** Makes the effects of a script final. */
@@ -259,9 +264,9 @@ export class Engine {
   }
 
   /** Returns the suffix for an error text that says where in the script the error occurred. */
-  private placeIn(name: string): string {
-    const place = /^(.*):(\d+): $/.exec(this.machine.placeOf());
-    return place === null ? '' : ` script: ${name}, on @${place[1]}:${place[2]}.`;
+  private locationSuffix(name: string): string {
+    const location = /^(.*):(\d+): $/.exec(this.machine.locationText());
+    return location === null ? '' : ` script: ${name}, on @${location[1]}:${location[2]}.`;
   }
 
   private textOf(error: Error): string {

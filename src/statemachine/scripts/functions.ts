@@ -300,8 +300,12 @@ function namedArguments({ values: [named] }: Arguments): Registered | string {
   }
   const found = { name: '', description: null as string | null, callback: undefined as Value };
   let flags: readonly ScriptFlag[] = [];
-  for (let place = named.nextPlace(0); place >= 0; place = named.nextPlace(place + 1)) {
-    const [key, value] = [named.keyAt(place), named.valueAt(place)];
+  for (
+    let position = named.nextPosition(0);
+    position >= 0;
+    position = named.nextPosition(position + 1)
+  ) {
+    const [key, value] = [named.keyAt(position), named.valueAt(position)];
     if (typeof key !== 'string') {
       return 'named argument key given to redis.register_function is not a string';
     }

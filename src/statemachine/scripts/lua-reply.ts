@@ -106,8 +106,8 @@ export class LuaSink implements ReplySink {
 
   private put(value: Value): void {
     this.values++;
-    if (this.open !== null) this.memoryBytes += sizes.place;
-    if (typeof value === 'object') this.memoryBytes += sizes.table + sizes.place;
+    if (this.open !== null) this.memoryBytes += sizes.filledSlot;
+    if (typeof value === 'object') this.memoryBytes += sizes.table + sizes.filledSlot;
     if (!this.budget.fits(this.memoryBytes)) return;
     let whole = value;
     for (let inner = this.open; inner !== null; inner = this.open) {
@@ -190,13 +190,13 @@ export class LuaSink implements ReplySink {
 
   map(length: number): void {
     if (this.protocol === 2) return this.array(length * 2);
-    this.memoryBytes += length * sizes.place;
+    this.memoryBytes += length * sizes.filledSlot;
     this.beginAggregate('map', length * 2);
   }
 
   set(length: number): void {
     if (this.protocol === 2) return this.array(length);
-    this.memoryBytes += length * 2 * sizes.place;
+    this.memoryBytes += length * 2 * sizes.filledSlot;
     this.beginAggregate('set', length);
   }
 
@@ -336,8 +336,12 @@ function replyList(table: Table, protocol: 2 | 3, reply: ReplySink, depth: numbe
 
 export function pairsOf(table: Table): (readonly [Value, Value])[] {
   const pairs: (readonly [Value, Value])[] = [];
-  for (let place = table.nextPlace(0); place >= 0; place = table.nextPlace(place + 1)) {
-    pairs.push([table.keyAt(place), table.valueAt(place)]);
+  for (
+    let position = table.nextPosition(0);
+    position >= 0;
+    position = table.nextPosition(position + 1)
+  ) {
+    pairs.push([table.keyAt(position), table.valueAt(position)]);
   }
   return pairs;
 }

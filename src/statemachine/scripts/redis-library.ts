@@ -201,7 +201,7 @@ export class RedisLibrary {
         machine.steps -= callSteps;
         if (commands.level >= Level.stepsForArguments) machine.worked(length);
       }
-      const command = commands.sent(words);
+      const command = commands.resolve(words);
       costs?.calling(command === null ? null : command.cost, words, length);
       // A command must not be interrupted by a stack overflow, so the space is checked before.
       if (machine.stackLeft < commandStackBytes) throw machine.overflow();
@@ -257,13 +257,13 @@ export class RedisLibrary {
     if (given.count !== 1 || typeof text !== 'string') {
       return this.failure('wrong number or type of arguments').value;
     }
-    given.machine.budget.allocate(sizes.table + sizes.place + sizeOfString(text.length));
+    given.machine.budget.allocate(sizes.table + sizes.filledSlot + sizeOfString(text.length));
     return tableWith('err', withCode(text));
   }
 
   private statusReply(given: Arguments): Results {
     const [text] = given.values;
-    given.machine.budget.allocate(sizes.table + sizes.place);
+    given.machine.budget.allocate(sizes.table + sizes.filledSlot);
     if (given.count === 1 && typeof text === 'string') return tableWith('ok', text);
     return this.failure('wrong number or type of arguments').value;
   }

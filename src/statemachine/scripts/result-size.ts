@@ -77,7 +77,7 @@ function countFields(table: Table, budget: ReplyBudget, depth: number): void {
   const map = table.get('map');
   const members = map instanceof Table ? map : table.get('set');
   if (!(members instanceof Table)) return;
-  budget.work(members.placeCount);
+  budget.work(members.positionCount);
   for (const [key, value] of pairsOf(members)) {
     count(key, budget, depth);
     if (members === map) count(value, budget, depth);

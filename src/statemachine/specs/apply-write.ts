@@ -12,7 +12,7 @@ import { CHARGE_OVERHEAD_BYTES, chargeFor } from '../keyspace/state/keyspace-sta
 import { isVolatile } from '../keyspace/state/policy-numbers.js';
 import { isTree } from '../keyspace/trees/collection.js';
 import type { ApplyContext, ReadContext, SpecBase, WriteSpec } from './command-spec.js';
-import { heldBytes } from './key-access.js';
+import { valueLengthOf } from './key-access.js';
 import { keyPositions } from './key-arguments.js';
 import { beginUses, endUses } from './key-uses.js';
 import { slotRefusal } from './slot-guard.js';
@@ -77,7 +77,7 @@ function resultCharge(context: ReadContext, spec: WriteSpec, args: Args): number
   const { resultBytes, treeBytes, movesValue, keys } = spec;
   if (resultBytes === undefined && movesValue === undefined) return null;
   const key = movesValue ? 2 : keys.first;
-  const bytes = resultBytes?.(context, args) ?? heldBytes(context, args, 1);
+  const bytes = resultBytes?.(context, args) ?? valueLengthOf(context, args, 1);
   const inTree = treeBytes?.(context, args) ?? (movesValue ? movedTreeBytes(context, args) : 0);
   return chargeFor(args.length(key), bytes + inTree);
 }

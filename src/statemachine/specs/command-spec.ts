@@ -376,7 +376,7 @@ export interface ApplyContext extends ReadContext {
   /** Sets the time at which the key expires, capped by `max-ttl` unless the key is exempt. */
   setDue(record: number, dueMs: number): void;
   /** Returns the deadline after applying `default-ttl` and `max-ttl`, as for a non-exempt key. */
-  limited(dueMs: number): number;
+  applyTtlSettings(dueMs: number): number;
 }
 
 export interface ReadSpec extends SpecBase {

@@ -63,7 +63,7 @@ export function removeOrInvalidate(
 }
 
 /** Returns the length of the key's value, or 0 if the key does not exist. */
-export function heldBytes(context: ReadContext, args: Args, index: number): number {
+export function valueLengthOf(context: ReadContext, args: Args, index: number): number {
   const record = context.peek(args, index);
   return record === ABSENT ? 0 : context.keyspace.valueLength(record);
 }

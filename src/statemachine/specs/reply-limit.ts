@@ -5,7 +5,7 @@
 import { agreedLimits } from '../../agreed-limits.js';
 import { Level } from '../../levels.js';
 import { nullSink, type ReplySink } from '../../resp/reply-sink.js';
-import { CapacityError, refusalIn } from '../bytes/capacity-error.js';
+import { CapacityError, capacityErrorText } from '../bytes/capacity-error.js';
 import type { StreamedView } from '../keyspace/keyspace-view.js';
 import type { ApplyContext, ReadSpec, WriteSpec } from './command-spec.js';
 import { HeldReply } from './held-reply.js';
@@ -92,7 +92,7 @@ export function applyOnTrial(
     apply();
     if (held.isTooLarge) throw new CapacityError(keyspace.budget.refuseMemory());
   } catch (error) {
-    const refusal = refusalIn(error);
+    const refusal = capacityErrorText(error);
     held.close();
     keyspace.savepoints.undoChanges();
     cancelUses(context);

@@ -58,7 +58,7 @@ export function slotRefusal(
 }
 
 /** Runs a read, or refuses it. */
-export function readServed(
+export function readIfServed(
   context: ReadContext,
   spec: ReadSpec,
   args: Args,

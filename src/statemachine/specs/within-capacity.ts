@@ -21,7 +21,7 @@ import { chargeIn, countIn, isTree, rootIn } from '../keyspace/trees/collection.
 import { chargeOf } from '../keyspace/trees/item-tree.js';
 import { type ApplyContext, mayTakeLong, type WriteSpec } from './command-spec.js';
 import { HeldReply } from './held-reply.js';
-import { heldBytes } from './key-access.js';
+import { valueLengthOf } from './key-access.js';
 import { hasOneKey, keyPositions } from './key-arguments.js';
 import { applyOnTrial } from './reply-limit.js';
 import { stringBytesMax } from './spec-helpers.js';
@@ -106,7 +106,7 @@ function memoryRefusal(context: ApplyContext, spec: WriteSpec, args: Args): stri
   if (spec.resultBytes === undefined || !needsMemory(spec, args)) return null;
   const bytes = spec.resultBytes(context, args);
   // Allow a result that is no longer than the key's current value.
-  if (!capacity.isTooLarge(bytes) || bytes <= heldBytes(context, args, spec.keys.first))
+  if (!capacity.isTooLarge(bytes) || bytes <= valueLengthOf(context, args, spec.keys.first))
     return null;
   // A string above the maximum length can never fit, so let the command report its own error.
   if (spec.group === 'string' && bytes > stringBytesMax) return null;

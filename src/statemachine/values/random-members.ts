@@ -66,15 +66,15 @@ export function replyRandom(
 ): void {
   const { keyspace } = context;
   const { tree, membersFrom } = collection;
-  const places = new LivePlaces(context, collection, strings.isExpired ?? null);
-  const { count } = places;
+  const positions = new LivePositions(context, collection, strings.isExpired ?? null);
+  const { count } = positions;
   const most = wanted.count < 0 ? -wanted.count : Math.min(count, wanted.count);
   const replied = count === 0 ? 0 : most;
   if (wanted.count < 0 && !admitsPicks(keyspace, collection, replied, reply)) return;
   if (wanted.hasValues) reply.pairs(replied);
   else reply.array(replied);
   if (replied === 0) return;
-  if (wanted.count > 0 && (replied > picksMax || replied === count || places.areFew(replied))) {
+  if (wanted.count > 0 && (replied > picksMax || replied === count || positions.areFew(replied))) {
     const isListed =
       !choosesByVisit(context) && replied <= Math.min(listedMax, count * listedShare);
     const choose = isListed
@@ -84,9 +84,9 @@ export function replyRandom(
     const range = { from: membersFrom, count: collection.count };
     return replyItems(keyspace, tree, strings, reply, range, choose);
   }
-  const chosen = wanted.count < 0 ? places.repeated(replied) : places.distinct(replied);
-  for (const place of chosen) {
-    tree.seekAt(place);
+  const chosen = wanted.count < 0 ? positions.repeated(replied) : positions.distinct(replied);
+  for (const position of chosen) {
+    tree.seekAt(position);
     replyItem(keyspace, tree, strings, reply);
   }
 }
@@ -116,7 +116,7 @@ function choosesByVisit({ isApplied, level }: ReadContext): boolean {
 }
 
 /** Picks random positions among the members of an open collection that haven't expired. */
-export class LivePlaces {
+export class LivePositions {
   readonly count: number;
   /** Every live position, or null if listing them hasn't been necessary. */
   private all: readonly number[] | null = null;
@@ -126,7 +126,7 @@ export class LivePlaces {
     private readonly collection: Collection,
     private readonly isExpired: ExpiredTest | null,
   ) {
-    if (choosesByVisit(context)) this.all = collection.livePlaces();
+    if (choosesByVisit(context)) this.all = collection.liveIndexes();
     this.count = collection.liveCount;
   }
 
@@ -141,11 +141,11 @@ export class LivePlaces {
     const { tree, membersFrom, count } = collection;
     const { nodes } = tree;
     for (let tries = 0; isExpired !== null && this.all === null; tries++) {
-      const place = membersFrom + (context.random() % count);
-      tree.seekAt(place);
+      const position = membersFrom + (context.random() % count);
+      tree.seekAt(position);
       tree.read();
-      if (!isExpired(nodes.bytes, nodes.start)) return place;
-      if (tries === triesMax) this.all = collection.livePlaces();
+      if (!isExpired(nodes.bytes, nodes.start)) return position;
+      if (tries === triesMax) this.all = collection.liveIndexes();
     }
     return this.at(context.random() % this.count);
   }

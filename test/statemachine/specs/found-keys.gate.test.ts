@@ -23,7 +23,7 @@ interface Sample {
 
 const sample = (before: readonly string[], ...forms: string[]): Sample => ({ before, forms });
 const zsets = ['ZADD $a 1 $x', 'ZADD $b 2 $x'];
-const places = ['GEOADD $a 13 52 $x'];
+const positions = ['GEOADD $a 13 52 $x'];
 const list = ['RPUSH $a 1'];
 const streams = ['$a', '$b'].flatMap((key) => [`XADD ${key} 1-1 f v`, `xgroup|create ${key} $x 0`]);
 const merges = ['2 $a $b', '2 $a $b WEIGHTS 1 2 AGGREGATE MAX', '1 $a AGGREGATE MIN'];
@@ -33,7 +33,7 @@ const pops = (before: string, end: string, timeout = '') =>
   sample([before], `${timeout}2 $a $b ${end}`, `${timeout}1 $b ${end} COUNT 2`);
 const radius = (from: string) =>
   sample(
-    places,
+    positions,
     ...['', ' STORE $b', ' COUNT 1 ANY STOREDIST $b ASC', ' STORE $y STOREDIST $b'].map(
       (options) => `$a ${from} 1 km${options}`,
     ),
@@ -107,15 +107,15 @@ const plain: Names = { $a: 'a', $b: 'b', $c: 'c', $x: 'x', $y: 'y' };
 /** Returns ways to put one or two keywords, or a count, in place of the names in `form`. */
 function namesFor({ name, syntax }: KeyspaceSpec, form: string): Names[] {
   const keywords = new Set([name, '2', ...(syntax.match(/\b[A-Z]{2,}\b/g) ?? [])]);
-  const used = Object.keys(plain).filter((place) => form.includes(place));
+  const used = Object.keys(plain).filter((placeholder) => form.includes(placeholder));
   const found = [plain];
   for (const word of keywords) {
-    for (const [nth, place] of used.entries()) {
-      found.push({ ...plain, [place]: word });
+    for (const [nth, placeholder] of used.entries()) {
+      found.push({ ...plain, [placeholder]: word });
       // Keywords ignore the case and keys do not, so two keys stay different.
       const other = word === word.toLowerCase() ? `${word}0` : word.toLowerCase();
       for (const second of used.slice(nth + 1)) {
-        found.push({ ...plain, [place]: word, [second]: other });
+        found.push({ ...plain, [placeholder]: word, [second]: other });
       }
     }
   }

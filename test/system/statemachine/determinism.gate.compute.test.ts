@@ -27,7 +27,7 @@ interface Surroundings {
   readonly node?: string;
 }
 
-const places: readonly [Surroundings, Surroundings, ...Surroundings[]] = [
+const environments: readonly [Surroundings, Surroundings, ...Surroundings[]] = [
   { kind: 'restoring', skewMs: -3_600_000, zone: 'Asia/Tokyo', locale: 'de_DE.UTF-8', seed: 1 },
   { kind: 'recovering', skewMs: 90_000_000, zone: 'America/Lima', locale: 'en_US.UTF-8', seed: 2 },
   {
@@ -65,13 +65,13 @@ async function expectAgreement(
   log: readonly Uint8Array[],
   expected: readonly Partial<Observation>[],
 ) {
-  const found = await Promise.all(places.map((place) => replayIn(place, log)));
+  const found = await Promise.all(environments.map((environment) => replayIn(environment, log)));
   expect(expected).toHaveLength(log.length);
   for (const { observations } of found) expect(observations).toHaveLength(log.length);
   for (const [at, entry] of log.entries()) {
     const wanted = { ...found.at(-1)!.observations[at]!, ...expected[at] };
     const text = JSON.stringify(Buffer.from(entry.subarray(0, 400)).toString('latin1'));
-    for (const [nth, { kind }] of places.entries()) {
+    for (const [nth, { kind }] of environments.entries()) {
       const what = `entry ${at + 1} on the ${kind} replica: ${text}`;
       const reply = kind === 'recovering' ? null : wanted.reply;
       expect(found[nth]!.observations[at], what).toEqual({ ...wanted, reply });

@@ -214,10 +214,10 @@ export class BloomFilter extends Collection implements Shape {
       const bit = bits.next(range);
       const at = Math.floor(bit / 8);
       const exists = this.openBlock(nth, at);
-      const place = numberBytes + (at % blockBytes);
+      const itemOffset = numberBytes + (at % blockBytes);
       const mask = 1 << (bit % 8);
-      if ((item[place]! & mask) !== 0) continue;
-      item[place]! |= mask;
+      if ((item[itemOffset]! & mask) !== 0) continue;
+      item[itemOffset]! |= mask;
       this.storeBlock(exists, blockLength(layer, at));
       this.noteChange(this.offsets[nth]! + at, 1);
     }

@@ -9,7 +9,7 @@ import { Level } from '../../../levels.js';
 import { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { nullSink } from '../../../resp/reply-sink.js';
-import { refusalIn } from '../../bytes/capacity-error.js';
+import { capacityErrorText } from '../../bytes/capacity-error.js';
 import { databaseOf, opcodeOf } from '../../entries/batch-format.js';
 import { stepsOfChange } from '../../scripts/call-costs.js';
 import { scriptsOf } from '../../scripts/scripts.js';
@@ -17,7 +17,7 @@ import { applyWrite } from '../../specs/apply-write.js';
 import type { ApplyContext, KeyspaceSpec, ReadContext } from '../../specs/command-spec.js';
 import { HeldReply } from '../../specs/held-reply.js';
 import { borrowedBytes } from '../../specs/reply-limit.js';
-import { readServed } from '../../specs/slot-guard.js';
+import { readIfServed } from '../../specs/slot-guard.js';
 import { type CommandOf, giveLiteral, isLiteral, queuedCount, readQueued } from '../transaction.js';
 import { BoundedTail } from './bounded-tail.js';
 
@@ -140,7 +140,7 @@ export class TransactionRun {
     try {
       return this.limitOf(this.runNext(held), held);
     } catch (error) {
-      return refusalIn(error);
+      return capacityErrorText(error);
     }
   }
 
@@ -162,7 +162,7 @@ export class TransactionRun {
     const code = readQueued(args, index, queued);
     const spec = this.commandOf(opcodeOf(code));
     context.database = databaseOf(code);
-    if (spec.kind === 'read') readServed(context, spec, queued, reply);
+    if (spec.kind === 'read') readIfServed(context, spec, queued, reply);
     else {
       assert(writes !== null, 'a transaction of reads has a write');
       const { keyspace } = writes;

@@ -8,7 +8,7 @@ import type { ReadContext, ReadSpec } from '../../specs/command-spec.js';
 import { limitedRead } from '../../specs/reply-limit.js';
 import { oneKey, readSpec, withKeyUses } from '../../specs/spec-helpers.js';
 import { replyItem, replyItems } from '../../values/item-replies.js';
-import { LivePlaces, randomWanted, replyRandom } from '../../values/random-members.js';
+import { LivePositions, randomWanted, replyRandom } from '../../values/random-members.js';
 import { scanOptions } from '../../values/scan-options.js';
 import { replyScan } from '../../values/tree-scan.js';
 import { Encoding, finds, HashStrings, openHash, replyValue } from './hash-values.js';
@@ -88,7 +88,7 @@ function hrandfield(context: ReadContext, args: Args, reply: ReplySink): void {
   if (hash === null || hash.liveCount === 0) return reply.nil();
   const strings = new HashStrings(hash, 'fields');
   // Move to a random field that hasn't expired.
-  hash.at(new LivePlaces(context, hash, strings.isExpired).random());
+  hash.at(new LivePositions(context, hash, strings.isExpired).random());
   replyItem(context.keyspace, hash.tree, strings, reply);
 }
 

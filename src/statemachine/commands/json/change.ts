@@ -13,7 +13,7 @@ import { Editor } from './editor.js';
 import { type Call, jsonCode, type Opened } from './json-call.js';
 import { ChangedPaths } from './json-links.js';
 import { tooLarge } from './packer.js';
-import { Document, type Place } from './pages.js';
+import { Document, type JsonLocation } from './pages.js';
 import type { Step } from './reader.js';
 import { LimitRefusal, Refusal } from './work.js';
 
@@ -38,7 +38,7 @@ export class Change {
   private readonly document: Document;
   private readonly paths: ChangedPaths | null;
   /** The original tree's root if this change works on a draft, or null otherwise. */
-  private readonly stored: number | null = null;
+  private readonly originalRoot: number | null = null;
   private readonly chargeBefore: number;
   private readonly deadline: number = 0;
 
@@ -59,7 +59,7 @@ export class Change {
     // Without a draft, an edit can't be undone, so the work limit must not interrupt it.
     if (options.isSimple && fits) call.work.stepsMax = Number.POSITIVE_INFINITY;
     else if (opened !== null) {
-      this.stored = tree.root;
+      this.originalRoot = tree.root;
       // Switch to the draft. share() returns the root of a copy-on-write clone.
       tree.open(tree.share());
     }
@@ -94,26 +94,32 @@ export class Change {
    * Calls `edit` for each location that earlier edits haven't removed. If `edit` throws a Refusal,
    * it must do so before changing anything.
    */
-  forEach(places: readonly Place[], edit: (place: Place, nth: number) => void): void {
-    if (places.length === 1 && this.stored === null) edit(places[0]!, 0);
-    else this.forEachAt(this.stepsTo(places), edit);
+  forEach(
+    locations: readonly JsonLocation[],
+    edit: (location: JsonLocation, nth: number) => void,
+  ): void {
+    if (locations.length === 1 && this.originalRoot === null) edit(locations[0]!, 0);
+    else this.forEachAt(this.stepsTo(locations), edit);
     if (this.opened === null) this.checkSize();
   }
 
-  stepsTo(places: readonly Place[]): Step[][] {
-    return places.map((place) => this.editor.stepsTo(place));
+  stepsTo(locations: readonly JsonLocation[]): Step[][] {
+    return locations.map((location) => this.editor.stepsTo(location));
   }
 
-  forEachAt(all: readonly (readonly Step[])[], edit: (place: Place, nth: number) => void): void {
+  forEachAt(
+    all: readonly (readonly Step[])[],
+    edit: (location: JsonLocation, nth: number) => void,
+  ): void {
     for (const [nth, steps] of all.entries()) {
-      const place = this.editor.find(steps);
-      if (place !== null) edit(place, nth);
+      const location = this.editor.find(steps);
+      if (location !== null) edit(location, nth);
       this.checkSize();
     }
   }
 
   private checkSize(): void {
-    if (this.stored === null && this.opened !== null) return;
+    if (this.originalRoot === null && this.opened !== null) return;
     const refusal = this.refusalFor(this.document.tree.charge);
     if (refusal !== null) throw new LimitRefusal(refusal);
   }
@@ -138,7 +144,8 @@ export class Change {
     const { keyspace } = this.call.context;
     const { tree } = this.document;
     if (this.opened === null) keyspace.dropNodes(tree.root, tree.charge);
-    else if (this.stored !== null) this.dropShared(tree.root, tree.charge - this.chargeBefore);
+    else if (this.originalRoot !== null)
+      this.dropShared(tree.root, tree.charge - this.chargeBefore);
   }
 
   /** Drops the draft or the original. `ownBytes` estimates the memory that only that tree uses. */
@@ -149,7 +156,7 @@ export class Change {
   store(event: string): void {
     const { context, args } = this.call;
     const { keyspace, database } = context;
-    const { document, stored } = this;
+    const { document, originalRoot: stored } = this;
     const { key } = this.options;
     let record = this.opened?.record ?? ABSENT;
     // Another key of JSON.MSET may have evicted this one.

@@ -21,7 +21,7 @@ import {
   writeHead,
 } from './packed.js';
 import { PageWriter } from './page-writer.js';
-import { type Document, type Page, type Place, REFERENCE_BYTES } from './pages.js';
+import { type Document, type JsonLocation, type Page, REFERENCE_BYTES } from './pages.js';
 import { Reader, type Step } from './reader.js';
 import type { Work } from './work.js';
 
@@ -38,7 +38,7 @@ const references = new ByteBuffer();
  */
 interface Splice {
   /** Null if the bytes are the root. */
-  readonly container: Place | null;
+  readonly container: JsonLocation | null;
   readonly page: Page;
   readonly from: number;
   readonly to: number;
@@ -52,7 +52,7 @@ export interface EditListener {
    * The change affects `location`, or its child at `step`. `=` means that the value is set. `-`
    * means that the member is removed or, in an array, that this and all later elements change.
    */
-  editing(sign: '=' | '-', place: Place, step?: Step): void;
+  editing(sign: '=' | '-', location: JsonLocation, step?: Step): void;
 }
 
 export class Editor extends Reader {
@@ -68,9 +68,9 @@ export class Editor extends Reader {
     this.writer = new PageWriter(document.tree, work);
   }
 
-  replace(place: Place, value: Uint8Array): void {
-    this.listener?.editing('=', place);
-    const { parent, page, at, end, rank, weight } = place;
+  replace(location: JsonLocation, value: Uint8Array): void {
+    this.listener?.editing('=', location);
+    const { parent, page, at, end, rank, weight } = location;
     const isPacked = parent !== null && !isStub(parent.tag);
     this.dropPages(rank, weight);
     this.addValues(isPacked, entries.clear(), value, rank);
@@ -78,7 +78,7 @@ export class Editor extends Reader {
   }
 
   /** The object must not have a member of this name. */
-  addMember(object: Place, name: Uint8Array, value: Uint8Array): void {
+  addMember(object: JsonLocation, name: Uint8Array, value: Uint8Array): void {
     this.listener?.editing('=', object, name);
     const { page, at, rank } = this.gapFor(object, name);
     const isPacked = object.tag === Tag.object;
@@ -91,7 +91,7 @@ export class Editor extends Reader {
   }
 
   /** Inserts `count` values, which follow each other in these bytes. */
-  insert(array: Place, index: number, values: Uint8Array, count: number): void {
+  insert(array: JsonLocation, index: number, values: Uint8Array, count: number): void {
     this.listener?.editing('-', array, index);
     const { page, at, rank } = this.element(array, index);
     const isPacked = array.tag === Tag.array;
@@ -103,7 +103,7 @@ export class Editor extends Reader {
    * Removes a member or element, and the elements that follow it in the same page, up to `most` in
    * total. Returns how many were removed.
    */
-  remove(first: Place, most = 1): number {
+  remove(first: JsonLocation, most = 1): number {
     this.listener?.editing('-', first);
     const { parent, page, entryAt, rank } = first;
     const isPacked = !isStub(parent!.tag);
@@ -140,23 +140,27 @@ export class Editor extends Reader {
   /** Rewrites the enclosing packed containers. Returns the splice for the page that holds them. */
   private splicePacked({ container, page, from, to, added }: Splice): Splice {
     const { bytes } = page;
-    const around: { place: Place; length: number; count: number }[] = [];
+    const around: { location: JsonLocation; length: number; count: number }[] = [];
     let growth = entries.length - (to - from);
-    for (let place = container; place !== null && !isStub(place.tag); place = place.parent) {
-      const start = contentOf(bytes, place.at);
-      const length = place.end - start + growth;
-      const count = place.count + (place === container ? added : 0);
-      around.push({ place, length, count });
-      growth += headBytes(length, count) - (start - place.at);
+    for (
+      let location = container;
+      location !== null && !isStub(location.tag);
+      location = location.parent
+    ) {
+      const start = contentOf(bytes, location.at);
+      const length = location.end - start + growth;
+      const count = location.count + (location === container ? added : 0);
+      around.push({ location, length, count });
+      growth += headBytes(length, count) - (start - location.at);
     }
-    const { parent, at, end, rank } = around.at(-1)!.place;
+    const { parent, at, end, rank } = around.at(-1)!.location;
     let copied = at;
     content.clear();
-    for (const { place, length, count } of around.reverse()) {
-      content.add(bytes, copied, place.at);
+    for (const { location, length, count } of around.reverse()) {
+      content.add(bytes, copied, location.at);
       const out = content.reserve(HEAD_BYTES_MAX);
-      content.length = writeHead(out, content.length, place.tag, length, count);
-      copied = contentOf(bytes, place.at);
+      content.length = writeHead(out, content.length, location.tag, length, count);
+      copied = contentOf(bytes, location.at);
     }
     content.add(bytes, copied, from);
     content.add(entries.bytes, 0, entries.length);
@@ -179,7 +183,10 @@ export class Editor extends Reader {
    * Rewrites one of a container's leaves and the pages above it. Returns the splice that updates
    * the container's stub, with the new stub in `entries`, or null if the stub is unchanged.
    */
-  private spliceLeaf({ page: leaf, from, to, added }: Splice, container: Place): Splice | null {
+  private spliceLeaf(
+    { page: leaf, from, to, added }: Splice,
+    container: JsonLocation,
+  ): Splice | null {
     const holder = this.document.page(container.page.rank);
     const stub = stubAt(holder.bytes, holder.start + container.at - container.page.start);
     const isObject = stub.tag === Tag.objectStub;

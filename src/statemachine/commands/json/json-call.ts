@@ -12,7 +12,7 @@ import { ABSENT } from '../../keyspace/keyspace-view.js';
 import type { ReadContext } from '../../specs/command-spec.js';
 import { wrongType } from '../../specs/key-access.js';
 import { notAnInteger } from '../../specs/spec-helpers.js';
-import { Document, type Place } from './pages.js';
+import { Document, type JsonLocation } from './pages.js';
 import { parseJson } from './parse-json.js';
 import { Path, type Segment, WrongPath } from './path-syntax.js';
 import { Reader } from './reader.js';
@@ -158,13 +158,13 @@ export class Opened {
     readonly reader: Reader,
   ) {}
 
-  select({ segments }: { readonly segments: readonly Segment[] }): Place[] {
+  select({ segments }: { readonly segments: readonly Segment[] }): JsonLocation[] {
     const { reader } = this;
     return new Selection(reader, reader.root()).select(segments);
   }
 
   /** Returns null if the syntax of the path is wrong. */
-  trySelect(path: Path): Place[] | null {
+  trySelect(path: Path): JsonLocation[] | null {
     try {
       return this.select(path);
     } catch (error) {
@@ -176,7 +176,7 @@ export class Opened {
   }
 
   /** Returns the first value that a path selects, as legacy paths do. */
-  first(path: Path): Place {
+  first(path: Path): JsonLocation {
     return required(this.select(path)[0] ?? null, noPath);
   }
 }

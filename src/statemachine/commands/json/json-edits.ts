@@ -19,7 +19,7 @@ import {
   Tag,
 } from './packed.js';
 import { tooLarge } from './packer.js';
-import { type Place, placeOf } from './pages.js';
+import { type JsonLocation, locationOf } from './pages.js';
 import type { Path } from './path-syntax.js';
 import { isContainer, isNumber } from './selection.js';
 import { expanded, type Format, formatNamed, numberAnswer, wrongFormat } from './structures.js';
@@ -31,13 +31,13 @@ interface Edit<Result> {
   readonly event: string;
   readonly path: Path;
   /** Returns whether the command applies to this value, such as an array for JSON.ARRPOP. */
-  readonly fits: (place: Place) => boolean;
+  readonly fits: (location: JsonLocation) => boolean;
   /** The length of the packed values that it adds at each location. */
   readonly addedBytes?: number;
   /** True if the edit shifts array elements, so nested values must be edited first. */
   readonly moves?: boolean;
   /** Returns null if nothing changed. Any Refusal must be thrown before the first change. */
-  readonly edit: (editor: Editor, place: Place) => Result | null;
+  readonly edit: (editor: Editor, location: JsonLocation) => Result | null;
 }
 
 interface Edited<Result> {
@@ -55,26 +55,26 @@ function editAll<Result>(call: WriteCall, wanted: Edit<Result>): Edited<Result> 
   const selected = opened.select(path);
   let positions: number[] = [];
   for (let nth = 0; nth < selected.length; nth++) if (fits(selected[nth]!)) positions.push(nth);
-  const places = positions.map((nth) => selected[nth]!);
-  const hasFound = places.length > 0;
+  const locations = positions.map((nth) => selected[nth]!);
+  const hasFound = locations.length > 0;
   const edited: Edited<Result> = { all: selected.map(() => null), last: null, hasFound };
   if (!hasFound) return edited;
-  const change = new Change(call, opened, { key: 1, addedBytes, isSimple: places.length === 1 });
+  const change = new Change(call, opened, { key: 1, addedBytes, isSimple: locations.length === 1 });
   let isChanged = false;
-  const editOne = (place: Place, nth: number) => {
-    edited.last = edit(change.editor, place);
+  const editOne = (location: JsonLocation, nth: number) => {
+    edited.last = edit(change.editor, location);
     edited.all[positions[nth]!] = edited.last;
     isChanged ||= edited.last !== null;
   };
   change.run(event, () => {
-    if (moves && places.length > 1) {
-      const targets = innermostFirst(change.editor, places, change.level);
+    if (moves && locations.length > 1) {
+      const targets = innermostFirst(change.editor, locations, change.level);
       positions = targets.map(({ nth }) => positions[nth]!);
       change.forEachAt(
         targets.map(({ steps }) => steps),
         editOne,
       );
-    } else change.forEach(places, editOne);
+    } else change.forEach(locations, editOne);
     return isChanged;
   });
   return edited;
@@ -111,10 +111,10 @@ export const operations = {
   raise: { event: 'json.numpowby', ofDoubles: pow, ofIntegers: power },
 } as const satisfies Readonly<Record<string, Operation>>;
 
-const isInt64 = ({ tag }: Place) => tag !== Tag.double && tag !== Tag.uint64;
+const isInt64 = ({ tag }: JsonLocation) => tag !== Tag.double && tag !== Tag.uint64;
 
 /** Returns the packed result. It is an integer if both numbers are integers below 2^63. */
-function calculate(operation: Operation, one: Place, other: Place): Uint8Array {
+function calculate(operation: Operation, one: JsonLocation, other: JsonLocation): Uint8Array {
   const [left, right]: Int64[] = [numberAt(one.bytes, one.at), numberAt(other.bytes, other.at)];
   const out = new ByteBuffer();
   if (isInt64(one) && isInt64(other)) {
@@ -131,7 +131,7 @@ function calculate(operation: Operation, one: Place, other: Place): Uint8Array {
   return out.take();
 }
 
-function textOfNumber(number: Place | null): string {
+function textOfNumber(number: JsonLocation | null): string {
   if (number === null) return 'null';
   const value = numberAt(number.bytes, number.at);
   return number.tag === Tag.double ? textOfDouble(Number(value)) : String(value);
@@ -140,19 +140,19 @@ function textOfNumber(number: Place | null): string {
 export function calculating(operation: Operation) {
   return (call: WriteCall): Answer => {
     const path = call.path(2);
-    let operand: Place | undefined;
+    let operand: JsonLocation | undefined;
     const { all, last } = editAll(call, {
       event: operation.event,
       path,
       fits: isNumber,
       addedBytes: 8,
-      edit: (editor, place) => {
-        operand ??= placeOf(call.value(3));
+      edit: (editor, location) => {
+        operand ??= locationOf(call.value(3));
         if (!isNumber(operand)) throw new Refusal('ERR bad input number');
         if (operation === operations.raise) call.work.add(POWER_STEPS);
-        const result = calculate(operation, place, operand);
-        editor.replace(place, result);
-        return placeOf(result);
+        const result = calculate(operation, location, operand);
+        editor.replace(location, result);
+        return locationOf(result);
       },
     });
     const inResp2: Answer = (reply) => {
@@ -173,9 +173,9 @@ export function toggle(call: WriteCall): Answer {
     event: 'json.toggle',
     path,
     fits: ({ kind }) => kind === 'boolean',
-    edit: (editor, place) => {
-      const isTrue = place.tag === Tag.false;
-      editor.replace(place, Uint8Array.of(isTrue ? Tag.true : Tag.false));
+    edit: (editor, location) => {
+      const isTrue = location.tag === Tag.false;
+      editor.replace(location, Uint8Array.of(isTrue ? Tag.true : Tag.false));
       return path.isLegacy ? textAnswer(String(isTrue)) : Number(isTrue);
     },
   });
@@ -191,21 +191,21 @@ export function appendToString(call: WriteCall): Answer {
     path: call.path(at === 3 ? 2 : args.count),
     fits: ({ kind }) => kind === 'string',
     addedBytes: args.length(at),
-    edit: (editor, place) => {
+    edit: (editor, location) => {
       suffix ??= call.value(at);
-      if (placeOf(suffix).kind !== 'string') throw new Refusal(notOfKind('string'));
-      const length = place.count + placeOf(suffix).count;
+      if (locationOf(suffix).kind !== 'string') throw new Refusal(notOfKind('string'));
+      const length = location.count + locationOf(suffix).count;
       const out = new ByteBuffer(length + 8);
       addStringHead(out, length);
-      out.add(editor.string(place));
+      out.add(editor.string(location));
       out.add(suffix, contentOf(suffix, 0));
-      editor.replace(place, out.view());
+      editor.replace(location, out.view());
       return length;
     },
   });
 }
 
-const isArray = ({ kind }: Place) => kind === 'array';
+const isArray = ({ kind }: JsonLocation) => kind === 'array';
 const noArray = 'not an array';
 
 /** Inserts the values from argument `first` on at the position that `indexFor` returns. */
@@ -224,7 +224,7 @@ function inserting(
     depth = Math.max(depth, depthOf(value, 0));
   }
   const count = call.args.count - first;
-  const edit = (editor: Editor, array: Place) => {
+  const edit = (editor: Editor, array: JsonLocation) => {
     const length = array.count;
     const index = indexFor(length);
     if (index < 0 || index > length) throw new Refusal('ERR index out of bounds');
@@ -316,16 +316,16 @@ export function clear(call: WriteCall): Answer {
   const { all } = editAll(call, {
     event: 'json.clear',
     path: call.path(2),
-    fits: (place) =>
-      isContainer(place)
-        ? place.count > 0
-        : isNumber(place) && numberAt(place.bytes, place.at) !== 0,
-    edit: (editor, place) => {
-      const { kind } = place;
+    fits: (location) =>
+      isContainer(location)
+        ? location.count > 0
+        : isNumber(location) && numberAt(location.bytes, location.at) !== 0,
+    edit: (editor, location) => {
+      const { kind } = location;
       // A single zero byte is the packed form of the number 0.
       const empty =
         kind === 'array' ? emptyArray : kind === 'object' ? emptyObject : Uint8Array.of(0);
-      editor.replace(place, empty);
+      editor.replace(location, empty);
       return true;
     },
   });

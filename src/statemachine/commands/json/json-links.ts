@@ -15,7 +15,7 @@ import type { MemberCommands, Words } from '../../values/value-type.js';
 import type { EditListener } from './editor.js';
 import { compact } from './json-text.js';
 import { Tag } from './packed.js';
-import { Document, PAGE_BYTES, type Place } from './pages.js';
+import { Document, type JsonLocation, PAGE_BYTES } from './pages.js';
 import { Path, WrongPath } from './path-syntax.js';
 import { Reader, type Step } from './reader.js';
 import { textOf } from './text-reply.js';
@@ -58,9 +58,9 @@ export class ChangedPaths implements EditListener {
     this.reader = new Reader(document, new Work());
   }
 
-  editing(sign: '=' | '-', place: Place, step?: Step): void {
+  editing(sign: '=' | '-', location: JsonLocation, step?: Step): void {
     if (this.names === null) return;
-    const steps = [...this.reader.stepsTo(place), ...(step === undefined ? [] : [step])];
+    const steps = [...this.reader.stepsTo(location), ...(step === undefined ? [] : [step])];
     const cut = steps.findIndex((each) => !isPlain(each));
     const path = pathOf(cut < 0 ? steps : steps.slice(0, cut));
     const isMany = this.names.length >= limits.linkMembersMax || path.length > PATH_BYTES_MAX;
@@ -107,18 +107,18 @@ class ChangeCommands {
   }
 
   /** Returns a value as JSON without whitespace, and subtracts its size from `pagesLeft`. */
-  private text(place: Place): Uint8Array | string {
-    const bytes = place.tag === Tag.stringStub ? place.count : place.end - place.at;
-    this.pagesLeft -= place.weight + bytes / PAGE_BYTES;
-    return this.isTooLong ? '' : textOf(this.reader, place, compact);
+  private text(location: JsonLocation): Uint8Array | string {
+    const bytes = location.tag === Tag.stringStub ? location.count : location.end - location.at;
+    this.pagesLeft -= location.weight + bytes / PAGE_BYTES;
+    return this.isTooLong ? '' : textOf(this.reader, location, compact);
   }
 
   private set(steps: readonly Step[]): void {
-    const place = this.reader.find(steps);
-    if (place === null) return;
+    const location = this.reader.find(steps);
+    if (location === null) return;
     // Redis 8.8 crashes if the only number of an array is replaced by another kind of value.
-    if (place.index === 0 && place.parent!.count === 1) return this.set(steps.slice(0, -1));
-    this.commands.push(['json.set', latin1Bytes(pathOf(steps)), this.text(place)]);
+    if (location.index === 0 && location.parent!.count === 1) return this.set(steps.slice(0, -1));
+    this.commands.push(['json.set', latin1Bytes(pathOf(steps)), this.text(location)]);
   }
 
   add(sign: string, steps: readonly Step[]): void {
@@ -135,10 +135,10 @@ class ChangeCommands {
     this.commands.push(['json.merge', latin1Bytes(pathOf(outer)), latin1Bytes(patch)]);
   }
 
-  private setFrom(array: Place, steps: readonly Step[], from: number): void {
+  private setFrom(array: JsonLocation, steps: readonly Step[], from: number): void {
     const path = pathOf(steps);
     const values: (Uint8Array | string)[] = [];
-    let element: Place | null = null;
+    let element: JsonLocation | null = null;
     for (let index = from; index < array.count && !this.isTooLong; index++) {
       element = element ? this.reader.nextElement(element) : this.reader.element(array, index);
       values.push(this.text(element));

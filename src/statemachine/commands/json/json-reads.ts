@@ -20,7 +20,7 @@ import {
 } from './json-call.js';
 import { compact, type Layout, type Shown } from './json-text.js';
 import type { Kind } from './packed.js';
-import { type Place, placeOf } from './pages.js';
+import { type JsonLocation, locationOf } from './pages.js';
 import type { Path } from './path-syntax.js';
 import type { Reader } from './reader.js';
 import { areEqual } from './selection.js';
@@ -83,11 +83,14 @@ function getOptions(call: Call): { paths: Path[]; layout: Layout; format: Format
 function shownBy(opened: Opened, paths: readonly Path[]): Shown {
   const isLegacy = paths.every((path) => path.isLegacy);
   if (paths.length === 1) return isLegacy ? opened.first(paths[0]!) : opened.select(paths[0]!);
-  const shown = new Map<Uint8Array, Place | readonly Place[]>();
+  const shown = new Map<Uint8Array, JsonLocation | readonly JsonLocation[]>();
   for (const path of new Map(paths.map((each) => [each.text, each])).values()) {
-    const places = opened.trySelect(path);
-    if (places === null) continue;
-    shown.set(latin1Bytes(path.text), isLegacy ? required(places[0] ?? null, noPath) : places);
+    const locations = opened.trySelect(path);
+    if (locations === null) continue;
+    shown.set(
+      latin1Bytes(path.text),
+      isLegacy ? required(locations[0] ?? null, noPath) : locations,
+    );
   }
   return shown;
 }
@@ -99,7 +102,7 @@ function get(call: Call): Answer {
   if (format === null || format === 'STRING') {
     return jsonAnswer(call, opened, shownBy(opened, paths), layout);
   }
-  const answerOf = (place: Place) => expanded(opened.reader, place, format, layout);
+  const answerOf = (location: JsonLocation) => expanded(opened.reader, location, format, layout);
   const answers = paths.map((path) => (opened.trySelect(path) ?? []).map(answerOf));
   return byProtocol(
     (reply) => reply.error('ERR FORMAT argument is not supported on RESP2'),
@@ -115,8 +118,8 @@ function multipleGet(call: Call): Answer {
     const opened = call.open(
       record !== ABSENT && context.keyspace.typeOf(record) === jsonCode ? record : ABSENT,
     );
-    const places = opened?.trySelect(path);
-    const shown = path.isLegacy ? places?.[0] : places;
+    const locations = opened?.trySelect(path);
+    const shown = path.isLegacy ? locations?.[0] : locations;
     return shown ? jsonAnswer(call, opened!, shown, compact) : null;
   });
 }
@@ -125,8 +128,8 @@ function type(call: Call): Answer {
   const [path, opened] = [call.path(2), call.read()];
   let answer: Answer = null;
   if (opened !== null) {
-    const places = path.isLegacy ? (opened.trySelect(path) ?? []) : opened.select(path);
-    const kinds = places.map(({ kind }) => textAnswer(kind));
+    const locations = path.isLegacy ? (opened.trySelect(path) ?? []) : opened.select(path);
+    const kinds = locations.map(({ kind }) => textAnswer(kind));
     answer = path.isLegacy ? (kinds[0] ?? null) : kinds;
   }
   return byProtocol(answer, [answer]);
@@ -135,7 +138,7 @@ function type(call: Call): Answer {
 /** Configures a read for one kind of value. Redis's errors differ from command to command. */
 interface KindRead {
   readonly kind: Kind;
-  readonly answerOf: (place: Place, reader: Reader) => Answer;
+  readonly answerOf: (location: JsonLocation, reader: Reader) => Answer;
   /** The error if a legacy path selects a value of another kind. */
   readonly otherKind: string;
   /** True if the answer is null when a legacy path selects nothing. */
@@ -149,16 +152,17 @@ function readKind({ kind, answerOf, otherKind, mayBeMissing, noKey }: KindRead) 
     const path = call.path(2);
     const opened = path.isLegacy ? call.read() : required(call.read(), noKey);
     if (opened === null) return null;
-    const answer = (place: Place) => (place.kind === kind ? answerOf(place, opened.reader) : null);
+    const answer = (location: JsonLocation) =>
+      location.kind === kind ? answerOf(location, opened.reader) : null;
     if (!path.isLegacy) return opened.select(path).map(answer);
     const first = mayBeMissing ? opened.trySelect(path)?.[0] : opened.first(path);
     return first === undefined ? null : required(answer(first), otherKind);
   };
 }
 
-const countOf = ({ count }: Place) => count;
+const countOf = ({ count }: JsonLocation) => count;
 
-function namesOf(object: Place, reader: Reader): Answer {
+function namesOf(object: JsonLocation, reader: Reader): Answer {
   const names: Answer[] = [];
   reader.forEach(object, (member) => names.push(nameAnswer(reader, member)));
   return names;
@@ -169,15 +173,15 @@ function arrayIndex(call: Call): Answer {
   const path = call.path(2);
   const [start, stop] = [count > 4 ? call.integer(4) : 0, count > 5 ? call.integer(5) : 0];
   if (count > 6) throw call.wrongArity('json.arrindex');
-  const wanted = placeOf(call.value(3));
+  const wanted = locationOf(call.value(3));
   const opened = required(call.read(), noPath);
   const { reader } = opened;
-  const indexIn = (array: Place): number | null => {
+  const indexIn = (array: JsonLocation): number | null => {
     if (array.kind !== 'array') return null;
     const length = array.count;
     const from = Math.max(0, start < 0 ? length + start : Math.min(start, length - 1));
     const end = stop <= 0 ? length + stop : Math.min(stop, length);
-    let element: Place | null = null;
+    let element: JsonLocation | null = null;
     for (let index = from; index < end; index++) {
       element = element === null ? reader.element(array, index) : reader.nextElement(element);
       if (areEqual(reader, element, wanted, 'strict')) return index;
@@ -191,17 +195,17 @@ function arrayIndex(call: Call): Answer {
 function resp(call: Call): Answer {
   const [path, opened] = [call.path(2), call.read()];
   if (opened === null) return null;
-  const answerOf = (place: Place) => respAnswer(opened.reader, place);
+  const answerOf = (location: JsonLocation) => respAnswer(opened.reader, location);
   return path.isLegacy ? answerOf(opened.first(path)) : opened.select(path).map(answerOf);
 }
 
 /** Returns what a value counts towards maxmemory. */
-function memoryOf({ document, reader }: Opened, place: Place): number {
-  if (place.parent === null) return document.tree.charge;
-  let bytes = place.end - place.at;
-  reader.work.add(4 * place.weight);
-  for (let nth = 0; nth < place.weight; nth++) {
-    const { start, end } = document.page(place.rank + nth);
+function memoryOf({ document, reader }: Opened, location: JsonLocation): number {
+  if (location.parent === null) return document.tree.charge;
+  let bytes = location.end - location.at;
+  reader.work.add(4 * location.weight);
+  for (let nth = 0; nth < location.weight; nth++) {
+    const { start, end } = document.page(location.rank + nth);
     bytes += chargeOf(end - start);
   }
   return bytes;
@@ -221,7 +225,7 @@ function debug(call: Call): Answer {
   const [path, opened] = [call.path(3), call.read(2)];
   if (opened === null) return path.isLegacy ? 0 : [];
   if (path.isLegacy) return memoryOf(opened, opened.first(path));
-  return opened.select(path).map((place) => memoryOf(opened, place));
+  return opened.select(path).map((location) => memoryOf(opened, location));
 }
 
 type Described = Parameters<typeof readSpec>[3];

@@ -7,7 +7,7 @@ import type { Editor } from './editor.js';
 import { type Answer, type Opened, ok } from './json-call.js';
 import { contentOf, depthOf, endOf, Tag } from './packed.js';
 import { Packer, tooDeep } from './packer.js';
-import { Document, type Place, placeOf } from './pages.js';
+import { Document, type JsonLocation, locationOf } from './pages.js';
 import type { Path } from './path-syntax.js';
 import type { Step } from './reader.js';
 import { outermost } from './targets.js';
@@ -22,24 +22,24 @@ export function checkDepth(levels: number): void {
   if (levels > agreedLimits.jsonDepthMax) throw new Refusal(tooDeep);
 }
 
-const deepest = (places: readonly Place[]) =>
-  places.reduce((most, { depth }) => Math.max(most, depth), 0);
+const deepest = (locations: readonly JsonLocation[]) =>
+  locations.reduce((most, { depth }) => Math.max(most, depth), 0);
 
 /** The values to replace or, if `name` is set, the object that gets a new member. */
 interface Setting {
-  readonly places: readonly Place[];
+  readonly locations: readonly JsonLocation[];
   readonly name: Uint8Array | null;
 }
 
-const nothing: Setting = { places: [], name: null };
+const nothing: Setting = { locations: [], name: null };
 
 /** Finds where a path sets `value`. `only` is the condition NX or XX, or null. */
 function settingFor(opened: Opened, path: Path, value: Uint8Array, only: string | null): Setting {
   if (only === 'NX' && path.isRoot) return nothing;
-  const places = only === 'NX' ? [] : opened.select(path);
+  const locations = only === 'NX' ? [] : opened.select(path);
   const found =
-    places.length > 0 || only === 'XX' ? { places, name: null } : addition(opened, path);
-  const around = deepest(found.places) + Number(found.name !== null);
+    locations.length > 0 || only === 'XX' ? { locations, name: null } : addition(opened, path);
+  const around = deepest(found.locations) + Number(found.name !== null);
   if (around > 0) checkDepth(around + depthOf(value, 0));
   return found;
 }
@@ -64,26 +64,30 @@ function addition(opened: Opened, path: Path): Setting {
   const [name] = last.names as [Uint8Array];
   const [object] = opened.select({ segments: segments.slice(0, -1) });
   const isNew = object?.kind === 'object' && opened.reader.child(object, name) === null;
-  return isNew ? { places: [object], name } : nothing;
+  return isNew ? { locations: [object], name } : nothing;
 }
 
-function setAll(change: Change, { places, name }: Setting, value: Uint8Array): true {
+function setAll(change: Change, { locations, name }: Setting, value: Uint8Array): true {
   const { editor } = change;
-  if (name !== null) change.forEach(places, (object) => editor.addMember(object, name, value));
-  else forEachOutermost(change, places, (place) => editor.replace(place, value));
+  if (name !== null) change.forEach(locations, (object) => editor.addMember(object, name, value));
+  else forEachOutermost(change, locations, (location) => editor.replace(location, value));
   return true;
 }
 
-function forEachOutermost(change: Change, places: readonly Place[], edit: (place: Place) => void) {
-  if (places.length === 1) return change.forEach(places, edit);
-  const targets = outermost(change.editor, places, change.level).map(({ steps }) => steps);
+function forEachOutermost(
+  change: Change,
+  locations: readonly JsonLocation[],
+  edit: (location: JsonLocation) => void,
+) {
+  if (locations.length === 1) return change.forEach(locations, edit);
+  const targets = outermost(change.editor, locations, change.level).map(({ steps }) => steps);
   change.forEachAt(targets, edit);
 }
 
 function create(call: WriteCall, path: Path, value: Uint8Array, event: string): Answer {
   if (!path.isRoot) throw new Refusal(notAtRoot);
   const change = new Change(call, null, { key: 1, addedBytes: value.length, isSimple: true });
-  change.run(event, () => setAll(change, { places: [change.editor.root()], name: null }, value));
+  change.run(event, () => setAll(change, { locations: [change.editor.root()], name: null }, value));
   return ok;
 }
 
@@ -114,10 +118,10 @@ export function set(call: WriteCall): Answer {
   const [opened, value] = [openForWrite(call), call.value(3)];
   if (opened === null) return only === 'XX' ? null : create(call, path, value, 'json.set');
   const setting = settingFor(opened, path, value, only);
-  const { places, name } = setting;
-  if (places.length === 0) return null;
+  const { locations, name } = setting;
+  if (locations.length === 0) return null;
   const addedBytes = value.length + (name?.length ?? 0);
-  const change = new Change(call, opened, { key: 1, addedBytes, isSimple: places.length === 1 });
+  const change = new Change(call, opened, { key: 1, addedBytes, isSimple: locations.length === 1 });
   change.run('json.set', () => setAll(change, setting, value));
   return ok;
 }
@@ -137,8 +141,8 @@ function tripleAt(call: WriteCall, key: number): Triple {
   if (opened === null && !path.isRoot) throw new Refusal(notAtRoot);
   const value = call.value(key + 2);
   if (opened === null) return { key, targets: [[]], name: null, value };
-  const { places, name } = settingFor(opened, path, value, null);
-  const targets = outermost(opened.reader, places, call.context.level).map(({ steps }) => steps);
+  const { locations, name } = settingFor(opened, path, value, null);
+  const targets = outermost(opened.reader, locations, call.context.level).map(({ steps }) => steps);
   return { key, targets, name, value };
 }
 
@@ -160,12 +164,12 @@ export function multipleSet(call: WriteCall): Answer {
       const change = drafts.get(args.text(key)) ?? draftOf(call, key);
       const { editor } = change;
       drafts.set(args.text(key), change);
-      change.forEachAt(targets, (place) => {
-        if (name === null) editor.replace(place, value);
-        else if (place.kind !== 'object') return;
+      change.forEachAt(targets, (location) => {
+        if (name === null) editor.replace(location, value);
+        else if (location.kind !== 'object') return;
         else {
-          const member = editor.child(place, name);
-          if (member === null) editor.addMember(place, name, value);
+          const member = editor.child(location, name);
+          if (member === null) editor.addMember(location, name, value);
           else editor.replace(member, value);
         }
         changed.add(change);
@@ -201,7 +205,7 @@ function addWithoutNulls(packer: Packer, bytes: Uint8Array, at: number): void {
   packer.close(opened, Tag.object, count);
 }
 
-function withoutNulls({ work }: Editor, { bytes, at, end }: Place): Uint8Array {
+function withoutNulls({ work }: Editor, { bytes, at, end }: JsonLocation): Uint8Array {
   work.add((end - at) / PATCH_BYTES_PER_STEP);
   const packer = new Packer();
   addWithoutNulls(packer, bytes, at);
@@ -209,11 +213,16 @@ function withoutNulls({ work }: Editor, { bytes, at, end }: Place): Uint8Array {
 }
 
 /** Applies a JSON merge patch (RFC 7396) to `target`, which `steps` leads to. */
-function mergeInto(editor: Editor, steps: readonly Step[], target: Place, patch: Place): void {
+function mergeInto(
+  editor: Editor,
+  steps: readonly Step[],
+  target: JsonLocation,
+  patch: JsonLocation,
+): void {
   if (patch.kind !== 'object' || target.kind !== 'object') {
     return editor.replace(target, withoutNulls(editor, patch));
   }
-  let object: Place | null = target;
+  let object: JsonLocation | null = target;
   editor.forEach(patch, (change) => {
     object ??= editor.find(steps)!;
     const name = editor.name(change);
@@ -232,16 +241,16 @@ export function merge(call: WriteCall): Answer {
   const [opened, value] = [openForWrite(call), call.value(3)];
   if (opened === null) return create(call, path, value, 'json.merge');
   const setting = settingFor(opened, path, value, null);
-  const { places, name } = setting;
-  if (places.length === 0) return null;
-  const isSimple = places.length === 1 && value.length <= SIMPLE_PATCH_BYTES;
+  const { locations, name } = setting;
+  if (locations.length === 0) return null;
+  const isSimple = locations.length === 1 && value.length <= SIMPLE_PATCH_BYTES;
   const addedBytes = value.length + (name?.length ?? 0);
   const change = new Change(call, opened, { key: 1, addedBytes, isSimple });
   change.run('json.merge', () => {
     if (name !== null) return setAll(change, setting, value);
-    const all = change.stepsTo(places);
-    change.forEach(places, (place, nth) =>
-      mergeInto(change.editor, all[nth]!, place, placeOf(value)),
+    const all = change.stepsTo(locations);
+    change.forEach(locations, (location, nth) =>
+      mergeInto(change.editor, all[nth]!, location, locationOf(value)),
     );
     return true;
   });
@@ -258,13 +267,17 @@ export function remove(call: WriteCall): Answer {
     context.notify('d', 'json.del', args, 1);
     return 1;
   }
-  const places = opened.select(path);
-  if (places.length === 0) return 0;
-  const change = new Change(call, opened, { key: 1, addedBytes: 0, isSimple: places.length === 1 });
+  const locations = opened.select(path);
+  if (locations.length === 0) return 0;
+  const change = new Change(call, opened, {
+    key: 1,
+    addedBytes: 0,
+    isSimple: locations.length === 1,
+  });
   let removed = 0;
   change.run('json.del', () => {
-    forEachOutermost(change, places, (place) => {
-      removed += change.editor.remove(place);
+    forEachOutermost(change, locations, (location) => {
+      removed += change.editor.remove(location);
     });
     change.removesKey = change.editor.root().count === 0;
     return true;

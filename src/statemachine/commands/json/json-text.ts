@@ -3,7 +3,7 @@ import { agreedLimits } from '../../../agreed-limits.js';
 import { stringBytesMax } from '../../specs/spec-helpers.js';
 import type { ByteBuffer } from './byte-buffer.js';
 import { contentOf, endOf, isStub, kindOf, numberAt, Tag } from './packed.js';
-import type { Place } from './pages.js';
+import type { JsonLocation } from './pages.js';
 import type { Reader } from './reader.js';
 import { Refusal } from './work.js';
 
@@ -17,7 +17,7 @@ export interface Layout {
 export const compact: Layout = { indent: '', newline: '', space: '' };
 
 /** What to serialize: one value, an array of values, or an object whose names are in UTF-8. */
-export type Shown<Value = Place> =
+export type Shown<Value = JsonLocation> =
   | Value
   | readonly Value[]
   | ReadonlyMap<Uint8Array, Value | readonly Value[]>;
@@ -73,12 +73,12 @@ export class TextWriter {
       }
       this.close(OPEN_OBJECT, shown.size);
     } else {
-      const place = shown as Place;
-      if (place.tag === Tag.arrayStub) yield* this.entries(OPEN_ARRAY, this.elements(place));
-      else if (place.tag === Tag.stringStub)
-        yield* this.longString(() => this.reader.string(place));
-      else if (place.tag !== Tag.objectStub) this.packed(place.bytes, place.at);
-      else yield* this.entries(OPEN_OBJECT, this.reader.inOrder(place));
+      const location = shown as JsonLocation;
+      if (location.tag === Tag.arrayStub) yield* this.entries(OPEN_ARRAY, this.elements(location));
+      else if (location.tag === Tag.stringStub)
+        yield* this.longString(() => this.reader.string(location));
+      else if (location.tag !== Tag.objectStub) this.packed(location.bytes, location.at);
+      else yield* this.entries(OPEN_OBJECT, this.reader.inOrder(location));
     }
   }
 
@@ -94,7 +94,7 @@ export class TextWriter {
     }
   }
 
-  private *elements(array: Place): Generator<Place> {
+  private *elements(array: JsonLocation): Generator<JsonLocation> {
     let element = this.reader.element(array, 0);
     for (let left = array.count - 1; left > 0; left--) {
       yield element;
@@ -107,22 +107,25 @@ export class TextWriter {
    * Writes an array or an object. A null in `locations` is not an entry, but a request to pause,
    * which the reader makes while it sorts a large object's members.
    */
-  private *entries(opening: number, places: Iterable<Place | null>): Generator<undefined> {
+  private *entries(
+    opening: number,
+    locations: Iterable<JsonLocation | null>,
+  ): Generator<undefined> {
     this.open(opening);
     let count = 0;
-    for (const place of places) {
-      if (place !== null) {
-        const { bytes, tag } = place;
+    for (const location of locations) {
+      if (location !== null) {
+        const { bytes, tag } = location;
         this.beginEntry(count++);
         if (opening === OPEN_OBJECT) {
-          const start = contentOf(bytes, place.nameAt);
-          if (place.at - start > this.stringPieceBytes) yield* this.longName(place);
-          else this.name(bytes, start, place.at);
+          const start = contentOf(bytes, location.nameAt);
+          if (location.at - start > this.stringPieceBytes) yield* this.longName(location);
+          else this.name(bytes, start, location.at);
         }
-        if (isStub(tag)) yield* this.write(place);
-        else this.packed(bytes, place.at);
+        if (isStub(tag)) yield* this.write(location);
+        else this.packed(bytes, location.at);
       }
-      if (place !== null && this.out.length < this.pieceBytes) continue;
+      if (location !== null && this.out.length < this.pieceBytes) continue;
       this.checkLength();
       yield;
     }
@@ -189,7 +192,7 @@ export class TextWriter {
     this.endName();
   }
 
-  private *longName(member: Place): Generator<undefined> {
+  private *longName(member: JsonLocation): Generator<undefined> {
     yield* this.longString(() => this.reader.name(member));
     this.endName();
   }

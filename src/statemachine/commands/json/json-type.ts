@@ -26,7 +26,7 @@ import { jsonReads } from './json-reads.js';
 import { compact } from './json-text.js';
 import { jsonWrites } from './json-writes.js';
 import { tooDeep, tooLarge } from './packer.js';
-import { Document, placeOf } from './pages.js';
+import { Document, locationOf } from './pages.js';
 import { parseJson } from './parse-json.js';
 import { Reader } from './reader.js';
 import { type Frame, replyText, textOf } from './text-reply.js';
@@ -87,7 +87,7 @@ function restore(payload: DumpReader, keyspace: MutableTrees & StreamedView): Ui
 
 /** Returns the document in a payload as JSON.GET does. */
 function textIn(payload: DumpReader): Uint8Array {
-  const root = placeOf(packedIn(payload));
+  const root = locationOf(packedIn(payload));
   return textOf(new Reader({ page: () => root.page }, new Work()), root, compact);
 }
 

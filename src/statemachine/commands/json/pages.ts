@@ -49,7 +49,7 @@ export interface Pages {
 }
 
 /** The location of a value in a document, with links to its enclosing containers. */
-export class Place {
+export class JsonLocation {
   constructor(
     readonly page: Page,
     /** Where its entry begins, with the name if it is a member. */
@@ -57,7 +57,7 @@ export class Place {
     readonly at: number,
     /** The rank of the value's first page, or the rank that page would have if it existed. */
     readonly rank: number,
-    readonly parent: Place | null,
+    readonly parent: JsonLocation | null,
     /** Its position in an array; -1 for a member and for the root. */
     readonly index: number,
   ) {}
@@ -104,8 +104,8 @@ export class Place {
 }
 
 /** Returns the location of a standalone packed value. `rank` locates its pages, if it has any. */
-export function placeOf(bytes: Uint8Array, at = 0, rank = 0): Place {
-  return new Place(new Page(-1, bytes, at, endOf(bytes, at)), at, at, rank, null, -1);
+export function locationOf(bytes: Uint8Array, at = 0, rank = 0): JsonLocation {
+  return new JsonLocation(new Page(-1, bytes, at, endOf(bytes, at)), at, at, rank, null, -1);
 }
 
 export class Document extends Collection implements Pages {

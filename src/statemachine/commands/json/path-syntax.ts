@@ -6,7 +6,7 @@ import { agreedLimits } from '../../../agreed-limits.js';
 import { latin1Bytes } from '../../bytes/latin1.js';
 import { ByteBuffer } from './byte-buffer.js';
 import { addDouble, addInteger, addStringHead, Tag } from './packed.js';
-import { type Place, placeOf } from './pages.js';
+import { type JsonLocation, locationOf } from './pages.js';
 import { isUtf8 } from './utf8.js';
 import { LimitRefusal, Refusal } from './work.js';
 
@@ -18,7 +18,7 @@ export type Segment =
   | { readonly is: 'filter'; readonly filter: Filter };
 
 export type Term =
-  | { readonly is: 'literal'; readonly value: Place }
+  | { readonly is: 'literal'; readonly value: JsonLocation }
   | { readonly is: '@' | '$'; readonly segments: readonly Segment[] };
 
 const operators = ['>=', '>', '<=', '<', '==', '!=', '=~'] as const;
@@ -218,7 +218,7 @@ class PathParser {
       if (word === undefined) throw this.wrong('`@`, `$`, a number, a string, a boolean or null');
       out.addByte(word[1]);
     }
-    return { is: 'literal', value: placeOf(out.bytes) };
+    return { is: 'literal', value: locationOf(out.bytes) };
   }
 }
 

@@ -6,10 +6,10 @@ import { contentOf, countOf, endOf, heightOf, numberAt, Tag, weightOf } from './
 import {
   HASH_SHIFT,
   hashOfName,
+  JsonLocation,
+  locationOf,
   type Page,
   type Pages,
-  Place,
-  placeOf,
   REFERENCE_BYTES,
 } from './pages.js';
 import type { Work } from './work.js';
@@ -41,22 +41,22 @@ export class Reader {
     return this.pages.page(rank);
   }
 
-  root(): Place {
+  root(): JsonLocation {
     const page = this.page(0);
-    return new Place(page, page.start, page.start, 1, null, -1);
+    return new JsonLocation(page, page.start, page.start, 1, null, -1);
   }
 
   /** Returns the value at the end of these steps, or null if there is none. */
-  find(steps: readonly Step[]): Place | null {
-    let place: Place | null = this.root();
-    for (const step of steps) place = place === null ? null : this.child(place, step);
-    return place;
+  find(steps: readonly Step[]): JsonLocation | null {
+    let location: JsonLocation | null = this.root();
+    for (const step of steps) location = location === null ? null : this.child(location, step);
+    return location;
   }
 
   /** Returns the steps from the root to a value. They stay valid when the document changes. */
-  stepsTo(place: Place): Step[] {
+  stepsTo(location: JsonLocation): Step[] {
     const steps: Step[] = [];
-    for (let inner = place; inner.parent !== null; inner = inner.parent) {
+    for (let inner = location; inner.parent !== null; inner = inner.parent) {
       const step = inner.index < 0 ? this.copyOfName(inner, steps.length) : inner.index;
       this.work.add(COPY_STEPS);
       this.work.addBytes(typeof step === 'number' ? 0 : step.length);
@@ -67,7 +67,7 @@ export class Reader {
   }
 
   /** Reuses the previous copy of a name if it is equal, because each copy takes about 200 bytes. */
-  private copyOfName(member: Place, distance: number): Uint8Array {
+  private copyOfName(member: JsonLocation, distance: number): Uint8Array {
     const [name, last] = [this.name(member), this.copiedNames[distance]];
     if (last?.length === name.length && equalBytes(name, 0, last, 0, name.length)) return last;
     const copy = name.slice();
@@ -76,30 +76,30 @@ export class Reader {
   }
 
   /** Returns null if there is no such entry, or if the value is of another kind. */
-  child(container: Place, step: Step): Place | null {
+  child(container: JsonLocation, step: Step): JsonLocation | null {
     if (typeof step !== 'number') return this.member(container, step);
     const exists = container.kind === 'array' && step < container.count;
     return exists ? this.element(container, step) : null;
   }
 
-  name({ bytes, nameAt, at }: Place): Uint8Array {
+  name({ bytes, nameAt, at }: JsonLocation): Uint8Array {
     return bytes.subarray(contentOf(bytes, nameAt), at);
   }
 
   /** Returns a string in its packed form. */
-  packedString(place: Place): Place {
-    if (place.tag !== Tag.stringStub) return place;
-    const { bytes, start } = this.page(place.rank);
-    return placeOf(bytes, start);
+  packedString(location: JsonLocation): JsonLocation {
+    if (location.tag !== Tag.stringStub) return location;
+    const { bytes, start } = this.page(location.rank);
+    return locationOf(bytes, start);
   }
 
-  string(place: Place): Uint8Array {
-    const { bytes, at, end } = this.packedString(place);
+  string(location: JsonLocation): Uint8Array {
+    const { bytes, at, end } = this.packedString(location);
     return bytes.subarray(contentOf(bytes, at), end);
   }
 
   /** Descends to the leaf that holds `key`, which is an array index or the hash of a name. */
-  private leafFor(stub: Place, key: number): Page {
+  private leafFor(stub: JsonLocation, key: number): Page {
     const isArray = stub.tag === Tag.arrayStub;
     let page = this.page(stub.rank);
     let passed = 0;
@@ -124,7 +124,7 @@ export class Reader {
   }
 
   /** Returns an array element. An index equal to the length gives the position for appending. */
-  element(array: Place, index: number): Place {
+  element(array: JsonLocation, index: number): JsonLocation {
     const isPacked = array.tag === Tag.array;
     const page = isPacked ? array.page : this.leafFor(array, index);
     const { bytes } = page;
@@ -136,18 +136,18 @@ export class Reader {
       at = endOf(bytes, at);
     }
     this.work.add(1 + (skipped >>> 2));
-    return new Place(page, at, at, rank, array, index);
+    return new JsonLocation(page, at, at, rank, array, index);
   }
 
   /** Returns the element after this one, which must exist. */
-  nextElement(element: Place): Place {
+  nextElement(element: JsonLocation): JsonLocation {
     const { page, end, parent, index } = element;
     if (end === page.end) return this.element(parent!, index + 1);
     this.work.add(1);
-    return new Place(page, end, end, element.rank + element.weight, parent, index + 1);
+    return new JsonLocation(page, end, end, element.rank + element.weight, parent, index + 1);
   }
 
-  private member(object: Place, name: Uint8Array): Place | null {
+  private member(object: JsonLocation, name: Uint8Array): JsonLocation | null {
     const isPacked = object.tag === Tag.object;
     if (!isPacked && object.tag !== Tag.objectStub) return null;
     const { length } = name;
@@ -164,7 +164,7 @@ export class Reader {
       const nameAt = isPacked ? entryAt : endOf(bytes, entryAt);
       const at = endOf(bytes, nameAt);
       if (countOf(bytes, nameAt) === length && equalBytes(bytes, at - length, name, 0, length)) {
-        return new Place(page, entryAt, at, rank, object, -1);
+        return new JsonLocation(page, entryAt, at, rank, object, -1);
       }
       rank += weightOf(bytes, at);
       entryAt = endOf(bytes, at);
@@ -176,9 +176,9 @@ export class Reader {
    * Returns where a new member of an object belongs. A packed object gets it at the end. A paged
    * object is sorted by the hashes of its names, without their lowest `HASH_SHIFT` bits.
    */
-  gapFor(object: Place, name: Uint8Array): Place {
+  gapFor(object: JsonLocation, name: Uint8Array): JsonLocation {
     if (object.tag === Tag.object) {
-      return new Place(object.page, object.end, object.end, object.rank, object, -1);
+      return new JsonLocation(object.page, object.end, object.end, object.rank, object, -1);
     }
     const hash = hashBytes(name, 0, name.length) >>> HASH_SHIFT;
     const page = this.leafFor(object, hash);
@@ -189,14 +189,14 @@ export class Reader {
       rank += weightOf(bytes, at);
       entryAt = endOf(bytes, at);
     }
-    return new Place(page, entryAt, entryAt, rank, object, -1);
+    return new JsonLocation(page, entryAt, entryAt, rank, object, -1);
   }
 
   /** Visits the entries of an array or object in their order. Other values have none. */
-  forEach(container: Place, visit: (entry: Place) => void): void {
+  forEach(container: JsonLocation, visit: (entry: JsonLocation) => void): void {
     const { kind, count } = container;
     if (kind === 'array') {
-      let element: Place | null = null;
+      let element: JsonLocation | null = null;
       for (let index = 0; index < count; index++) {
         element = element === null ? this.element(container, 0) : this.nextElement(element);
         visit(element);
@@ -206,7 +206,7 @@ export class Reader {
       this.work.add(count);
       for (let entryAt = contentOf(bytes, container.at); entryAt < end; ) {
         const at = endOf(bytes, entryAt);
-        visit(new Place(page, entryAt, at, rank, container, -1));
+        visit(new JsonLocation(page, entryAt, at, rank, container, -1));
         entryAt = endOf(bytes, at);
       }
     } else if (kind === 'object') {
@@ -218,7 +218,7 @@ export class Reader {
    * Yields a paged object's members in insertion order. While it is still sorting them, it yields
    * null at intervals, so that the caller can pause.
    */
-  *inOrder(object: Place): Generator<Place | null> {
+  *inOrder(object: JsonLocation): Generator<JsonLocation | null> {
     const { count } = object;
     this.work.add(ORDER_STEPS * count);
     const leaves: Page[] = [];
@@ -244,7 +244,7 @@ export class Reader {
       const page = leaves[found[3 * member]!]!;
       const entryAt = found[3 * member + 1]!;
       const at = endOf(page.bytes, endOf(page.bytes, entryAt));
-      yield new Place(page, entryAt, at, found[3 * member + 2]!, object, -1);
+      yield new JsonLocation(page, entryAt, at, found[3 * member + 2]!, object, -1);
     }
   }
 

@@ -3,7 +3,7 @@
 import { textOfBytes } from '../../bytes/latin1.js';
 import { compare } from '../../keyspace/trees/nodes.js';
 import { contentOf, numberAt, Tag } from './packed.js';
-import type { Place } from './pages.js';
+import type { JsonLocation } from './pages.js';
 import type { Filter, Operator, Segment, Term } from './path-syntax.js';
 import type { Reader } from './reader.js';
 import { Regex } from './regex.js';
@@ -13,8 +13,8 @@ const KEPT_STEPS = 4;
 /** The estimated memory per selected value, including what the command derives from it. */
 const KEPT_BYTES = 400;
 
-export const isNumber = ({ kind }: Place) => kind === 'integer' || kind === 'number';
-export const isContainer = ({ kind }: Place) => kind === 'array' || kind === 'object';
+export const isNumber = ({ kind }: JsonLocation) => kind === 'integer' || kind === 'number';
+export const isContainer = ({ kind }: JsonLocation) => kind === 'array' || kind === 'object';
 
 /** Resolves a negative index. Like Redis, this clamps an index before the start to 0. */
 function absolute(index: number, length: number): number {
@@ -24,49 +24,55 @@ function absolute(index: number, length: number): number {
 export class Selection {
   private regexes: Map<string, Regex | null> | null = null;
   /** Caches the results of filter terms that start with `$`, which are the same for every entry. */
-  private fromRoot: Map<Term, readonly Place[]> | null = null;
+  private fromRoot: Map<Term, readonly JsonLocation[]> | null = null;
 
   constructor(
     private readonly reader: Reader,
-    private readonly root: Place,
+    private readonly root: JsonLocation,
   ) {}
 
-  select(segments: readonly Segment[], from = this.root): Place[] {
+  select(segments: readonly Segment[], from = this.root): JsonLocation[] {
     const { work } = this.reader;
-    let places = [from];
-    for (let nth = 0; nth < segments.length && places.length > 0; nth++) {
-      const found: Place[] = [];
-      const keep = (place: Place | null) => {
-        work.add(place === null ? 1 : KEPT_STEPS);
-        if (place === null) return;
+    let locations = [from];
+    for (let nth = 0; nth < segments.length && locations.length > 0; nth++) {
+      const found: JsonLocation[] = [];
+      const keep = (location: JsonLocation | null) => {
+        work.add(location === null ? 1 : KEPT_STEPS);
+        if (location === null) return;
         work.keep(KEPT_BYTES);
-        found.push(place);
+        found.push(location);
       };
-      for (const place of places) this.apply(segments[nth]!, place, keep);
+      for (const location of locations) this.apply(segments[nth]!, location, keep);
       // The previous segment's matches are no longer needed, so release their memory charge.
-      if (nth > 0) work.keep(-KEPT_BYTES * places.length);
-      places = found;
+      if (nth > 0) work.keep(-KEPT_BYTES * locations.length);
+      locations = found;
     }
-    return places;
+    return locations;
   }
 
-  private apply(segment: Segment, place: Place, keep: (place: Place | null) => void): void {
+  private apply(
+    segment: Segment,
+    location: JsonLocation,
+    keep: (location: JsonLocation | null) => void,
+  ): void {
     const { reader } = this;
-    if (segment.is === 'names') for (const name of segment.names) keep(reader.child(place, name));
-    else if (segment.is === 'all') reader.forEach(place, keep);
+    if (segment.is === 'names')
+      for (const name of segment.names) keep(reader.child(location, name));
+    else if (segment.is === 'all') reader.forEach(location, keep);
     else if (segment.is === 'filter') {
-      reader.forEach(place, (entry) => this.holds(segment.filter, entry) && keep(entry));
-    } else if (segment.is === 'descendants') this.keepContainers(place, keep);
-    else if (place.kind !== 'array') return;
+      reader.forEach(location, (entry) => this.holds(segment.filter, entry) && keep(entry));
+    } else if (segment.is === 'descendants') this.keepContainers(location, keep);
+    else if (location.kind !== 'array') return;
     else if (segment.is === 'indexes') {
-      for (const index of segment.indexes) keep(reader.child(place, absolute(index, place.count)));
+      for (const index of segment.indexes)
+        keep(reader.child(location, absolute(index, location.count)));
     } else if (segment.is === 'slice') {
       const { step } = segment;
-      const end = absolute(segment.to, place.count);
-      let last: Place | null = null;
-      for (let index = absolute(segment.from, place.count); index < end; index += step) {
+      const end = absolute(segment.to, location.count);
+      let last: JsonLocation | null = null;
+      for (let index = absolute(segment.from, location.count); index < end; index += step) {
         last =
-          last !== null && step === 1 ? reader.nextElement(last) : reader.element(place, index);
+          last !== null && step === 1 ? reader.nextElement(last) : reader.element(location, index);
         keep(last);
       }
     }
@@ -75,13 +81,13 @@ export class Selection {
   /**
    * Implements `..`. Scalars are skipped, because the next segment can't match anything in them.
    */
-  private keepContainers(place: Place, keep: (place: Place) => void): void {
-    if (!isContainer(place)) return;
-    keep(place);
-    this.reader.forEach(place, (entry) => this.keepContainers(entry, keep));
+  private keepContainers(location: JsonLocation, keep: (location: JsonLocation) => void): void {
+    if (!isContainer(location)) return;
+    keep(location);
+    this.reader.forEach(location, (entry) => this.keepContainers(entry, keep));
   }
 
-  private holds(filter: Filter, current: Place): boolean {
+  private holds(filter: Filter, current: JsonLocation): boolean {
     this.reader.work.add(1);
     if (filter.is === 'exists') return this.valuesOf(filter.term, current).length > 0;
     if ('filters' in filter) {
@@ -97,7 +103,7 @@ export class Selection {
     return isAny !== (filter.is === '!=');
   }
 
-  private valuesOf(term: Term, current: Place): readonly Place[] {
+  private valuesOf(term: Term, current: JsonLocation): readonly JsonLocation[] {
     if (term.is === 'literal') return [term.value];
     if (term.is === '@') {
       const values = this.select(term.segments, current);
@@ -111,7 +117,11 @@ export class Selection {
     return values;
   }
 
-  private relates(one: Place, operator: Exclude<Operator, '!='>, other: Place): boolean {
+  private relates(
+    one: JsonLocation,
+    operator: Exclude<Operator, '!='>,
+    other: JsonLocation,
+  ): boolean {
     const { reader } = this;
     if (operator === '==') return areEqual(reader, one, other, 'loose');
     if (operator === '=~') return this.matches(one, other);
@@ -122,7 +132,7 @@ export class Selection {
   }
 
   /** A pattern with wrong syntax matches nothing, as in Redis. */
-  private matches(string: Place, pattern: Place): boolean {
+  private matches(string: JsonLocation, pattern: JsonLocation): boolean {
     const { reader } = this;
     reader.work.add(KEPT_STEPS);
     if (string.kind !== 'string' || pattern.kind !== 'string') return false;
@@ -137,7 +147,7 @@ export class Selection {
 }
 
 /** Returns a negative number if `one` is less, 0 if they are equal, NaN if they have no order. */
-function orderOf(reader: Reader, one: Place, other: Place): number {
+function orderOf(reader: Reader, one: JsonLocation, other: JsonLocation): number {
   reader.work.add(1);
   const { kind } = one;
   if (isNumber(one) && isNumber(other)) {
@@ -156,8 +166,8 @@ function orderOf(reader: Reader, one: Place, other: Place): number {
 /** The order of members does not matter. In a strict comparison, 1.0 differs from 1. */
 export function areEqual(
   reader: Reader,
-  one: Place,
-  other: Place,
+  one: JsonLocation,
+  other: JsonLocation,
   comparison: 'strict' | 'loose',
 ): boolean {
   if (!isContainer(one)) {
@@ -168,7 +178,7 @@ export function areEqual(
   reader.work.add(1);
   if (one.kind !== other.kind || one.count !== other.count) return false;
   let isEqual = true;
-  let twin: Place | null = null;
+  let twin: JsonLocation | null = null;
   reader.forEach(other, (entry) => {
     if (!isEqual) return;
     if (entry.index > 0) twin = reader.nextElement(twin!);

@@ -3,7 +3,7 @@ import type { Answer } from './json-call.js';
 import { send } from './json-call.js';
 import type { Layout } from './json-text.js';
 import { numberAt, Tag } from './packed.js';
-import type { Place } from './pages.js';
+import type { JsonLocation } from './pages.js';
 import type { Reader } from './reader.js';
 import { textOf } from './text-reply.js';
 import { Refusal } from './work.js';
@@ -32,7 +32,7 @@ const [arrayMark, objectMark] = [simple('['), simple('{')];
 const [trueWord, falseWord] = [simple('true'), simple('false')];
 
 /** Integers of 2^63 and above are sent as doubles. */
-export function numberAnswer({ bytes, at, tag }: Place): Answer {
+export function numberAnswer({ bytes, at, tag }: JsonLocation): Answer {
   const number = numberAt(bytes, at);
   if (tag !== Tag.double && tag !== Tag.uint64) return number;
   return (reply) => reply.double(Number(number));
@@ -46,14 +46,18 @@ function copied(reader: Reader, bytes: Uint8Array): Uint8Array {
   return bytes.slice();
 }
 
-export function nameAnswer(reader: Reader, member: Place): Answer {
+export function nameAnswer(reader: Reader, member: JsonLocation): Answer {
   return copied(reader, reader.name(member));
 }
 
 /**
  * Returns a container's entries as a flat list, in which an object's names and values alternate.
  */
-function entriesOf(reader: Reader, container: Place, answerOf: (place: Place) => Answer): Answer[] {
+function entriesOf(
+  reader: Reader,
+  container: JsonLocation,
+  answerOf: (location: JsonLocation) => Answer,
+): Answer[] {
   const answers: Answer[] = [];
   reader.forEach(container, (entry) => {
     if (entry.index < 0) answers.push(nameAnswer(reader, entry));
@@ -63,31 +67,36 @@ function entriesOf(reader: Reader, container: Place, answerOf: (place: Place) =>
   return answers;
 }
 
-function scalarAnswer(reader: Reader, place: Place): Answer {
-  if (place.kind === 'string') return copied(reader, reader.string(place));
-  return place.kind === 'null' ? null : numberAnswer(place);
+function scalarAnswer(reader: Reader, location: JsonLocation): Answer {
+  if (location.kind === 'string') return copied(reader, reader.string(location));
+  return location.kind === 'null' ? null : numberAnswer(location);
 }
 
-export function respAnswer(reader: Reader, place: Place): Answer {
-  const { kind } = place;
+export function respAnswer(reader: Reader, location: JsonLocation): Answer {
+  const { kind } = location;
   reader.work.add(VALUE_STEPS);
-  if (kind === 'boolean') return place.tag === Tag.true ? trueWord : falseWord;
-  if (kind !== 'array' && kind !== 'object') return scalarAnswer(reader, place);
-  const entries = entriesOf(reader, place, (entry) => respAnswer(reader, entry));
+  if (kind === 'boolean') return location.tag === Tag.true ? trueWord : falseWord;
+  if (kind !== 'array' && kind !== 'object') return scalarAnswer(reader, location);
+  const entries = entriesOf(reader, location, (entry) => respAnswer(reader, entry));
   entries.unshift(kind === 'array' ? arrayMark : objectMark);
   return entries;
 }
 
 /** Converts a value for FORMAT. With EXPAND1, strings, arrays and objects remain JSON text. */
-export function expanded(reader: Reader, place: Place, format: Format, layout: Layout): Answer {
-  const { kind, tag } = place;
+export function expanded(
+  reader: Reader,
+  location: JsonLocation,
+  format: Format,
+  layout: Layout,
+): Answer {
+  const { kind, tag } = location;
   reader.work.add(VALUE_STEPS);
   if (kind === 'boolean') return (reply) => reply.boolean(tag === Tag.true);
   const isContainer = kind === 'array' || kind === 'object';
   if (format !== 'EXPAND' && (isContainer || kind === 'string'))
-    return textOf(reader, place, layout);
-  if (!isContainer) return scalarAnswer(reader, place);
-  const entries = entriesOf(reader, place, (entry) => expanded(reader, entry, format, layout));
+    return textOf(reader, location, layout);
+  if (!isContainer) return scalarAnswer(reader, location);
+  const entries = entriesOf(reader, location, (entry) => expanded(reader, entry, format, layout));
   if (kind === 'array') return entries;
   return (reply) => {
     reply.map(entries.length / 2);

@@ -2,7 +2,7 @@
 import { Level } from '../../../levels.js';
 import { compare } from '../../keyspace/trees/nodes.js';
 import { sortAsNode24 } from './legacy-sort.js';
-import type { Place } from './pages.js';
+import type { JsonLocation } from './pages.js';
 import type { Reader, Step } from './reader.js';
 
 export interface Target {
@@ -32,9 +32,13 @@ function compareTargets(one: Target, other: Target): number {
   return compareCommon(one, other) || other.steps.length - one.steps.length;
 }
 
-export function innermostFirst(reader: Reader, places: readonly Place[], level: number): Target[] {
+export function innermostFirst(
+  reader: Reader,
+  locations: readonly JsonLocation[],
+  level: number,
+): Target[] {
   const { work } = reader;
-  const targets = places.map((place, nth) => ({ steps: reader.stepsTo(place), nth }));
+  const targets = locations.map((location, nth) => ({ steps: reader.stepsTo(location), nth }));
   if (level < Level.fixedJsonSortCost) {
     // These levels charge for each comparison, so all nodes must make the same ones.
     return sortAsNode24(targets, (one, other) => {
@@ -49,9 +53,13 @@ export function innermostFirst(reader: Reader, places: readonly Place[], level: 
 }
 
 /** Leaves out values that are inside of others, or selected twice. */
-export function outermost(reader: Reader, places: readonly Place[], level: number): Target[] {
+export function outermost(
+  reader: Reader,
+  locations: readonly JsonLocation[],
+  level: number,
+): Target[] {
   const kept: Target[] = [];
-  for (const target of innermostFirst(reader, places, level).reverse()) {
+  for (const target of innermostFirst(reader, locations, level).reverse()) {
     if (kept.length === 0 || compareCommon(kept.at(-1)!, target) !== 0) kept.push(target);
   }
   return kept.reverse();

@@ -5,13 +5,13 @@
 import { agreedLimits } from '../../../agreed-limits.js';
 import type { ReplySink, StreamedReply } from '../../../resp/reply-sink.js';
 import { Allowance } from '../../bytes/budget.js';
-import { refusalIn } from '../../bytes/capacity-error.js';
+import { capacityErrorText } from '../../bytes/capacity-error.js';
 import type { StreamedView } from '../../keyspace/keyspace-view.js';
 import type { HeldTree } from '../../keyspace/trees/held-tree.js';
 import { bulkHeader, lineEnd } from '../../values/streamed-replies.js';
 import { ByteBuffer } from './byte-buffer.js';
 import { type Layout, type Shown, TextWriter } from './json-text.js';
-import { type Document, PAGE_BYTES, Page, type Place, placeOf } from './pages.js';
+import { type Document, type JsonLocation, locationOf, PAGE_BYTES, Page } from './pages.js';
 import { Reader } from './reader.js';
 import { Refusal, Work } from './work.js';
 
@@ -49,10 +49,10 @@ export function replyText(wanted: Text, reply: ReplySink): number {
   const { document, shown, layout, frame } = wanted;
   const { budget } = wanted.keyspace;
   let [weight, inlineBytes] = [0, 0];
-  mapped(shown, (place) => {
-    weight += place.weight;
-    inlineBytes += place.end - place.at;
-    return place;
+  mapped(shown, (location) => {
+    weight += location.weight;
+    inlineBytes += location.end - location.at;
+    return location;
   });
   // DUMP is never refused, because keys must be able to leave the cluster.
   const allowance = frame === undefined ? new Allowance(budget) : null;
@@ -85,15 +85,15 @@ export function replyText(wanted: Text, reply: ReplySink): number {
 }
 
 /** Returns the JSON of a value, all at once. */
-export function textOf(reader: Reader, place: Place, layout: Layout): Uint8Array {
+export function textOf(reader: Reader, location: JsonLocation, layout: Layout): Uint8Array {
   const out = new ByteBuffer();
-  for (const steps = new TextWriter(reader, out, layout).write(place); !steps.next().done; );
+  for (const steps = new TextWriter(reader, out, layout).write(location); !steps.next().done; );
   reader.work.addBytes(4 * out.length);
   return out.view();
 }
 
 function refuse(error: unknown, reply: ReplySink): void {
-  reply.error(error instanceof Refusal ? error.message : refusalIn(error));
+  reply.error(error instanceof Refusal ? error.message : capacityErrorText(error));
 }
 
 function takePart(
@@ -137,16 +137,16 @@ function streamed(
 ): number {
   const copies = new ByteBuffer();
   let [first, end] = [Number.POSITIVE_INFINITY, 0];
-  const copied = mapped(shown, ({ bytes, at, end: after, rank, weight }: Place) => {
+  const copied = mapped(shown, ({ bytes, at, end: after, rank, weight }: JsonLocation) => {
     if (weight > 0) [first, end] = [Math.min(first, rank), Math.max(end, rank + weight)];
     copies.add(bytes, at, after);
     return { at: copies.length - (after - at), rank };
   });
-  const places = mapped(copied, ({ at, rank }) => placeOf(copies.bytes, at, rank));
+  const locations = mapped(copied, ({ at, rank }) => locationOf(copies.bytes, at, rank));
   if (end === 0) first = 0;
   document.tree.seekAt(first);
   const held = keyspace.holdTree(document.tree, end - first);
-  reply.late(new TextReply(held, first, places, layout, frame, allowance));
+  reply.late(new TextReply(held, first, locations, layout, frame, allowance));
   return copies.length;
 }
 

@@ -6,7 +6,7 @@ import { agreedLimits } from '../../../agreed-limits.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink, StreamedReply } from '../../../resp/reply-sink.js';
 import { Allowance } from '../../bytes/budget.js';
-import { refusalIn } from '../../bytes/capacity-error.js';
+import { capacityErrorText } from '../../bytes/capacity-error.js';
 import { parseInt64 } from '../../bytes/numbers.js';
 import type { HeldTree } from '../../keyspace/trees/held-tree.js';
 import type { ReadContext } from '../../specs/command-spec.js';
@@ -122,7 +122,7 @@ class ElementSearch implements StreamedReply {
       try {
         if (!this.search()) return false;
       } catch (error) {
-        reply.error(refusalIn(error));
+        reply.error(capacityErrorText(error));
         return true;
       }
       this.isSearched = true;

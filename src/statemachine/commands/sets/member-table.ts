@@ -29,7 +29,7 @@ export class MemberTable extends Cursor {
   /** The indexes of the members that sort() selected, in hash order. */
   private readonly order: number[] = [];
   /** The cursor's position in `order`. */
-  private place = 0;
+  private position = 0;
 
   get heldBytes(): number {
     return this.members.byteLength + this.members.count * tableMemberBytes;
@@ -105,7 +105,7 @@ export class MemberTable extends Cursor {
   }
 
   read(): void {
-    const index = this.order[this.place];
+    const index = this.order[this.position];
     this.hash = index === undefined ? END : this.hashes[index]!;
     if (index === undefined) return;
     this.start = this.members.start(index);
@@ -114,7 +114,7 @@ export class MemberTable extends Cursor {
   }
 
   next(): void {
-    this.place++;
+    this.position++;
     this.read();
   }
 

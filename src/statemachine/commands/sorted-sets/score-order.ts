@@ -60,15 +60,15 @@ function* sortBits(scores: Float64Array, count: number): Generator<void, Uint32A
   let sorted = new Uint32Array(count);
   for (let word = 0; word < 2; word++) {
     for (const shift of [0, 16]) {
-      const places = firstPlaces(words, count, word, shift);
+      const positions = firstPositions(words, count, word, shift);
       yield;
       // Skip a digit that all scores share, which is common when they are small integers.
-      if (places === null) continue;
+      if (positions === null) continue;
       for (let from = 0; from < count; from += stepMembers) {
         const end = Math.min(count, from + stepMembers);
         for (let at = from; at < end; at++) {
           const number = order[at]!;
-          sorted[places[(words[2 * number + word]! >>> shift) & (digits - 1)]!++] = number;
+          sorted[positions[(words[2 * number + word]! >>> shift) & (digits - 1)]!++] = number;
         }
         yield;
       }
@@ -90,20 +90,21 @@ function sortableWords(scores: Float64Array, count: number): Uint32Array {
 }
 
 /** Returns each digit's first output position, or null if all members have the same digit. */
-function firstPlaces(
+function firstPositions(
   words: Uint32Array,
   count: number,
   word: number,
   shift: number,
 ): Uint32Array | null {
-  const places = new Uint32Array(digits);
-  for (let at = word; at < words.length; at += 2) places[(words[at]! >>> shift) & (digits - 1)]!++;
+  const positions = new Uint32Array(digits);
+  for (let at = word; at < words.length; at += 2)
+    positions[(words[at]! >>> shift) & (digits - 1)]!++;
   let next = 0;
   for (let digit = 0; digit < digits; digit++) {
-    const held = places[digit]!;
+    const held = positions[digit]!;
     if (held === count) return null;
-    places[digit] = next;
+    positions[digit] = next;
     next += held;
   }
-  return places;
+  return positions;
 }

@@ -6,7 +6,7 @@ import { agreedLimits } from '../../../agreed-limits.js';
 import type { Args } from '../../../resp/args.js';
 import { Allowance } from '../../bytes/budget.js';
 import { ByteRange } from '../../bytes/byte-ranges.js';
-import { refusalIn } from '../../bytes/capacity-error.js';
+import { capacityErrorText } from '../../bytes/capacity-error.js';
 import { PackedStrings } from '../../bytes/packed-strings.js';
 import type { HeldTree } from '../../keyspace/trees/held-tree.js';
 import type { ReadContext } from '../../specs/command-spec.js';
@@ -64,7 +64,7 @@ export class SortedElements {
       const error = yield* this.read();
       if (error !== null) return error;
     } catch (error) {
-      return refusalIn(error);
+      return capacityErrorText(error);
     }
     const { count } = this.elements;
     if (this.options.isSorted) this.order = yield* sortInSteps(count, this.compare());

@@ -18,12 +18,12 @@ import {
 import { replyPicked } from './entry-replies.js';
 import {
   changeGroup,
-  consumerFor,
   entriesMax,
+  findOrAddConsumer,
+  incrementDeliveries,
   isIdle,
-  onceMore,
+  logTimeMs,
   pieceEntries,
-  storedMs,
 } from './group-values.js';
 import { idAt, intervalStart, invalidId } from './stream-id-arguments.js';
 import { wallMs } from './stream-values.js';
@@ -95,7 +95,7 @@ function checkClaim(args: Args): string | null {
 
 /** Returns the delivery time that IDLE or TIME specifies, converted to the log's clock. */
 function deliveredMsOf(context: ApplyContext, { idleMs, timeMs }: ClaimOptions): number {
-  const nowMs = storedMs(context);
+  const nowMs = logTimeMs(context);
   const given = timeMs === null ? nowMs - (idleMs ?? 0) : timeMs - (wallMs(context) - nowMs);
   return given < 0 || given > nowMs ? nowMs : given;
 }
@@ -103,11 +103,11 @@ function deliveredMsOf(context: ApplyContext, { idleMs, timeMs }: ClaimOptions):
 function xclaim(context: ApplyContext, args: Args, reply: ReplySink): void {
   const options = claimOptionsIn(args) as ClaimOptions;
   const { minIdleMs, isForced, onlyIds } = options;
-  const nowMs = storedMs(context);
+  const nowMs = logTimeMs(context);
   changeGroup(context, args, reply, (stream, group) => {
     const { groups } = stream;
     const events: string[] = [];
-    const consumer = consumerFor(context, stream, group, args.view(3), events);
+    const consumer = findOrAddConsumer(context, stream, group, args.view(3), events);
     if (options.lastId > group.lastId) group.lastId = options.lastId;
     const claimed = stream.pick(options.ids).filter(({ id, block }) => {
       const pending = groups.findPending(group, id);
@@ -118,7 +118,8 @@ function xclaim(context: ApplyContext, args: Args, reply: ReplySink): void {
       if (pending === null && !isForced) return false;
       if (pending !== null && !isIdle(pending, nowMs, minIdleMs)) return false;
       const before = pending?.deliveries ?? 1n;
-      const deliveries = options.deliveries ?? (onlyIds ? before : onceMore(context, before));
+      const deliveries =
+        options.deliveries ?? (onlyIds ? before : incrementDeliveries(context, before));
       const delivery = { id, deliveredMs: deliveredMsOf(context, options), deliveries };
       groups.assign(group, delivery, pending, consumer);
       consumer.activeMs = nowMs;
@@ -184,7 +185,7 @@ function xautoclaim(context: ApplyContext, args: Args, reply: ReplySink): void {
   const options = autoClaimOptionsIn(args) as AutoClaimOptions;
   changeGroup(context, args, reply, (stream, group) => {
     const events: string[] = [];
-    const consumer = consumerFor(context, stream, group, args.view(3), events);
+    const consumer = findOrAddConsumer(context, stream, group, args.view(3), events);
     const { next, claimed, deleted } = takeOver(context, stream, group, consumer, options);
     stream.groups.saveConsumer(group, consumer);
     reply.array(3);
@@ -212,7 +213,7 @@ function takeOver(
   { minIdleMs, first, count, onlyIds }: AutoClaimOptions,
 ): TakenOver {
   const { groups } = stream;
-  const nowMs = storedMs(context);
+  const nowMs = logTimeMs(context);
   const claimed: PickedEntry[] = [];
   const deleted: StreamId[] = [];
   const take = (pending: Pending, entry: PickedEntry): void => {
@@ -221,7 +222,9 @@ function takeOver(
       groups.removePending(group, pending, consumer);
       deleted.push(id);
     } else if (isIdle(pending, nowMs, minIdleMs)) {
-      const deliveries = onlyIds ? pending.deliveries : onceMore(context, pending.deliveries);
+      const deliveries = onlyIds
+        ? pending.deliveries
+        : incrementDeliveries(context, pending.deliveries);
       const delivery = { id, deliveredMs: nowMs, deliveries };
       groups.assign(group, delivery, pending, consumer);
       consumer.activeMs = nowMs;

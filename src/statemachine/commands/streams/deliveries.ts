@@ -21,13 +21,13 @@ import { withKeyUses, writeSpec } from '../../specs/spec-helpers.js';
 import { type RepliedEntry, replyEntries, replyPicked } from './entry-replies.js';
 import {
   changeGroup,
-  consumerFor,
   entriesMax,
+  entriesReadAfter,
+  findOrAddConsumer,
+  incrementDeliveries,
+  logTimeMs,
   noGroup,
-  onceMore,
   pieceEntries,
-  readWith,
-  storedMs,
 } from './group-values.js';
 import { type ReadOptions, readOptionsIn } from './read-options.js';
 import { idAt, invalidId } from './stream-id-arguments.js';
@@ -66,7 +66,7 @@ function xreadgroup(context: ApplyContext, args: Args, reply: ReplySink): void {
   for (const { key, after } of all) {
     const change = (stream: StreamItems, group: Group) => {
       const events: string[] = [];
-      const consumer = consumerFor(context, stream, group, args.view(groupAt + 1), events);
+      const consumer = findOrAddConsumer(context, stream, group, args.view(groupAt + 1), events);
       const deliverNext = options.claimMs === null ? deliver : claimAndDeliver;
       const write =
         after === null
@@ -147,7 +147,7 @@ function claimAndDeliver(
   { most, noAck, claimMs }: ReadOptions,
 ): Delivered | null {
   const { groups } = stream;
-  const [nowMs, wanted] = [storedMs(context), Math.min(most, entriesMax)];
+  const [nowMs, wanted] = [logTimeMs(context), Math.min(most, entriesMax)];
   const idle = idleEntries(stream, group, nowMs - claimMs!, wanted);
   const all = [...idle, ...stream.ids(group.lastId + 1n, wanted - idle.length)];
   const ids = within(context.answerBytes, stream, all);
@@ -156,7 +156,7 @@ function claimAndDeliver(
     // With CLAIM, the reply adds two numbers to each entry: its idle time and its delivery count.
     if (nth >= idle.length) return { ...entry, numbers: [0, 0n] };
     const held = groups.findPending(group, entry.id)!;
-    const deliveries = onceMore(context, held.deliveries);
+    const deliveries = incrementDeliveries(context, held.deliveries);
     groups.assign(group, { id: entry.id, deliveredMs: nowMs, deliveries }, held, consumer);
     consumer.activeMs = nowMs;
     // Redis treats an entry released by XNACK as delivered at Unix time 0.
@@ -198,9 +198,9 @@ function assignNew(
   const { groups, firstId } = stream;
   // After XGROUP SETID, a "new" entry may still be pending from an earlier delivery.
   const mayBePending = groups.pendingFrom(group, ids[0]!, 1).length > 0;
-  const deliveredMs = storedMs(context);
+  const deliveredMs = logTimeMs(context);
   for (const id of ids) {
-    group.read = readWith(context, stream, firstId, group, id);
+    group.read = entriesReadAfter(context, stream, firstId, group, id);
     group.lastId = id;
     if (noAck) continue;
     const pending = mayBePending ? groups.findPending(group, id) : null;
@@ -224,8 +224,8 @@ function repeat(
   for (const { id, block } of picked) {
     if (block < 0) continue;
     const pending = groups.findPending(group, id)!;
-    const deliveries = onceMore(context, pending.deliveries);
-    groups.assign(group, { id, deliveredMs: storedMs(context), deliveries }, pending, consumer);
+    const deliveries = incrementDeliveries(context, pending.deliveries);
+    groups.assign(group, { id, deliveredMs: logTimeMs(context), deliveries }, pending, consumer);
   }
   return (opened, reply) => {
     reply.array(picked.length);

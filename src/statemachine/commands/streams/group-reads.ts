@@ -16,7 +16,7 @@ import {
 } from '../../keyspace/trees/stream-groups.js';
 import { ID_MAX, type StreamId, textOfId } from '../../keyspace/trees/stream-ids.js';
 import type { StreamItems } from '../../keyspace/trees/stream-items.js';
-import { oldestKept } from '../../keyspace/trees/stream-producers.js';
+import { oldestUnexpiredId } from '../../keyspace/trees/stream-producers.js';
 import type { KeySpec, ReadContext, ReadSpec } from '../../specs/command-spec.js';
 import {
   integerAt,
@@ -278,7 +278,7 @@ function producerFacts(context: ReadContext, { producers }: StreamItems) {
   // Use `clockMs`, because the log's time stands still while nobody writes.
   const unixMs = Math.floor(context.clockMs + context.keyspace.wallAheadMs);
   // Count the messages that are still remembered, and their producers.
-  const counts = producers.countsFrom(oldestKept(settings, unixMs));
+  const counts = producers.countsFrom(oldestUnexpiredId(settings, unixMs));
   return Object.entries({
     'idmp-duration': settings.seconds,
     'idmp-maxsize': settings.messagesMax,

@@ -27,7 +27,7 @@ export const entriesMax = 10_000;
 export const pieceEntries = 100;
 
 /** Returns the timestamp to store for consumers and pending entries, on the log's clock. */
-export const storedMs = ({ nowMs }: ReadContext) => Math.floor(nowMs);
+export const logTimeMs = ({ nowMs }: ReadContext) => Math.floor(nowMs);
 
 /**
  * The highest delivery count. XNACK's FATAL mode assigns it to mark an entry as failed for good.
@@ -35,7 +35,7 @@ export const storedMs = ({ nowMs }: ReadContext) => Math.floor(nowMs);
 export const deliveriesMax = 2n ** 63n - 1n;
 
 /** Increments a delivery count, but leaves the XNACK FATAL marker unchanged. */
-export const onceMore = ({ level }: ReadContext, deliveries: bigint) =>
+export const incrementDeliveries = ({ level }: ReadContext, deliveries: bigint) =>
   deliveries === deliveriesMax && level >= Level.releasedStreamEntries
     ? deliveries
     : deliveries + 1n;
@@ -102,14 +102,14 @@ export function changeGroup(
 }
 
 /** Finds or creates the named consumer, and marks it as seen. Creating it adds to `events`. */
-export function consumerFor(
+export function findOrAddConsumer(
   context: ReadContext,
   { groups }: StreamItems,
   group: Group,
   name: Uint8Array,
   events: string[],
 ): Consumer {
-  const nowMs = storedMs(context);
+  const nowMs = logTimeMs(context);
   const found = groups.findConsumer(group, name);
   if (found !== null) {
     found.seenMs = nowMs;
@@ -142,7 +142,7 @@ function hasGaps({ count, deletedId }: StreamItems, id: StreamId): boolean {
 /**
  * Returns a group's `entries-read` after it receives the entry `id`, or null if that is unknown.
  */
-export function readWith(
+export function entriesReadAfter(
   { level }: ReadContext,
   stream: StreamItems,
   firstId: StreamId,
@@ -158,7 +158,7 @@ export function readWith(
 }
 
 /** Caps `entries-read` at the number of entries that were ever added to the stream. */
-export function boundedRead(
+export function capEntriesRead(
   { level }: ReadContext,
   { added }: StreamItems,
   read: bigint | null,

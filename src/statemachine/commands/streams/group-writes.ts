@@ -17,7 +17,7 @@ import {
   withKeyUses,
   writeSpec,
 } from '../../specs/spec-helpers.js';
-import { boundedRead, changeGroup, consumerFor } from './group-values.js';
+import { capEntriesRead, changeGroup, findOrAddConsumer } from './group-values.js';
 import { acknowledge, deleteEntry, groupSteps } from './references.js';
 import { idAt, idsFrom, invalidId } from './stream-id-arguments.js';
 import { changeStream, growing, shrinking } from './stream-values.js';
@@ -83,7 +83,7 @@ function create(context: ApplyContext, args: Args, reply: ReplySink): void {
       reply.error(context.keyspace.budget.noteLimit(refusal));
       return null;
     }
-    stream.groups.add(args.view(3), id ?? stream.lastId, boundedRead(context, stream, read));
+    stream.groups.add(args.view(3), id ?? stream.lastId, capEntriesRead(context, stream, read));
     reply.ok();
     return 'xgroup-create';
   };
@@ -109,7 +109,7 @@ function setId(context: ApplyContext, args: Args, reply: ReplySink): void {
   const { id, read } = groupOptionsIn(args, false) as GroupOptions;
   changeNamed(context, args, reply, (stream, group) => {
     group.lastId = id ?? stream.lastId;
-    group.read = boundedRead(context, stream, read);
+    group.read = capEntriesRead(context, stream, read);
     reply.ok();
     return ['xgroup-setid'];
   });
@@ -130,7 +130,7 @@ function createConsumer(context: ApplyContext, args: Args, reply: ReplySink): vo
   changeNamed(context, args, reply, (stream, group) => {
     const events: string[] = [];
     const isHeld = stream.groups.findConsumer(group, args.view(4)) !== null;
-    if (!isHeld) consumerFor(context, stream, group, args.view(4), events);
+    if (!isHeld) findOrAddConsumer(context, stream, group, args.view(4), events);
     reply.integer(isHeld ? 0 : 1);
     return isHeld ? null : events;
   });

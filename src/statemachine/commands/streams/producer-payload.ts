@@ -6,7 +6,7 @@ import { latin1Text } from '../../bytes/latin1.js';
 import { HALF_BITS, HALF_MAX } from '../../keyspace/trees/stream-ids.js';
 import {
   type Message,
-  oldestKept,
+  oldestUnexpiredId,
   type StreamProducers,
   settingsMax,
   usualSettings,
@@ -18,7 +18,7 @@ import type { DumpReader } from '../../payloads/dump-reader.js';
 export function dumpedProducers(producers: StreamProducers, unixMs: number): Uint8Array[] {
   const settings = producers.settings ?? usualSettings;
   const byProducer = new Map<string, Message[]>();
-  for (const message of producers.messages(oldestKept(settings, unixMs))) {
+  for (const message of producers.messages(oldestUnexpiredId(settings, unixMs))) {
     const name = latin1Text(message.producer);
     if (!byProducer.has(name)) byProducer.set(name, []);
     byProducer.get(name)!.push(message);

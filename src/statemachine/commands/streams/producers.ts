@@ -11,7 +11,7 @@ import type { StreamId } from '../../keyspace/trees/stream-ids.js';
 import type { StreamItems } from '../../keyspace/trees/stream-items.js';
 import {
   type Message,
-  oldestKept,
+  oldestUnexpiredId,
   settingsMax,
   usualSettings,
 } from '../../keyspace/trees/stream-producers.js';
@@ -34,7 +34,7 @@ type Named = Omit<Message, 'id'>;
 function knownId(context: ApplyContext, { producers }: StreamItems, named: Named): StreamId | null {
   const id = producers.find(named.producer, named.name);
   // An expired message may still be stored.
-  return id !== null && id >= oldestKept(producers.settings!, wallMs(context)) ? id : null;
+  return id !== null && id >= oldestUnexpiredId(producers.settings!, wallMs(context)) ? id : null;
 }
 
 /** Like knownId(), but also counts a known message as a duplicate. */
@@ -56,7 +56,7 @@ export function remember(context: ApplyContext, stream: StreamItems, message: Me
   producers.saveSettings({ ...settings, added: settings.added + 1n });
   producers.add(message, settings.messagesMax);
   // Forget a few of the messages that are older than the stream's IDMP-DURATION.
-  producers.sweep(oldestKept(settings, wallMs(context)));
+  producers.sweep(oldestUnexpiredId(settings, wallMs(context)));
   stream.reportMessage(message.id);
 }
 

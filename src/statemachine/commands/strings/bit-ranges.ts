@@ -45,9 +45,9 @@ export function bitsWithin(
   length: number,
 ): { first: number; last: number } | null {
   const total = inBits ? length * 8 : length;
-  const place = (at: Int64) => Math.max(0, at < 0 ? total + Number(at) : Number(at));
-  const first = place(from);
-  const last = Math.min(place(to), total - 1);
+  const resolve = (at: Int64) => Math.max(0, at < 0 ? total + Number(at) : Number(at));
+  const first = resolve(from);
+  const last = Math.min(resolve(to), total - 1);
   if (first > last) return null;
   return inBits ? { first, last } : { first: first * 8, last: last * 8 + 7 };
 }

@@ -124,9 +124,9 @@ function writeBits(keyspace: KeyspaceView, record: number, field: Field, value: 
   const bytes = keyspace.valueBuffer(record);
   const start = keyspace.valueStart(record);
   for (let bit = 0; bit < bits; bit++) {
-    const place = offset + bits - 1 - bit;
-    const at = start + Math.floor(place / 8);
-    const mask = 0x80 >>> (place % 8);
+    const position = offset + bits - 1 - bit;
+    const at = start + Math.floor(position / 8);
+    const mask = 0x80 >>> (position % 8);
     const set = ((value >> BigInt(bit)) & 1n) === 1n;
     bytes[at] = set ? bytes[at]! | mask : bytes[at]! & ~mask;
   }

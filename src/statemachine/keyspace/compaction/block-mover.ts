@@ -72,16 +72,16 @@ export class BlockMover {
     const { nodes, budget } = this;
     if (nodes.level(node) === 0) return this.moveLongItems(node, from);
     const count = nodes.count(node);
-    const first = nodes.placeAt(node, from);
-    for (let place = first, passed = nodes.passed; place < count; place++) {
-      if (place > first && budget.left <= 0) return passed;
-      if (nodes.isLong(node, place)) this.moveLongItem(node, place);
-      const before = nodes.child(node, place);
+    const first = nodes.childContaining(node, from);
+    for (let index = first, passed = nodes.passed; index < count; index++) {
+      if (index > first && budget.left <= 0) return passed;
+      if (nodes.isLong(node, index)) this.moveLongItem(node, index);
+      const before = nodes.child(node, index);
       const child = this.moveNode(before);
-      if (child !== before) nodes.setChild(node, place, child);
+      if (child !== before) nodes.setChild(node, index, child);
       const next = this.moveBelow(child, Math.max(0, from - passed));
       if (next !== null) return passed + next;
-      passed += nodes.weight(node, place);
+      passed += nodes.weight(node, index);
     }
     return null;
   }
@@ -89,23 +89,23 @@ export class BlockMover {
   private moveLongItems(leaf: number, from: number): number | null {
     const { nodes, budget } = this;
     const count = nodes.count(leaf);
-    for (let place = from; place < count; place++) {
-      if (!nodes.isLong(leaf, place)) continue;
-      if (place > from && budget.left <= 0) return place;
-      this.moveLongItem(leaf, place);
+    for (let index = from; index < count; index++) {
+      if (!nodes.isLong(leaf, index)) continue;
+      if (index > from && budget.left <= 0) return index;
+      this.moveLongItem(leaf, index);
     }
     budget.left -= (count * Steps.inspect) / 2;
     return null;
   }
 
   /** Moves a long item if necessary. */
-  private moveLongItem(node: number, place: number): void {
+  private moveLongItem(node: number, index: number): void {
     const { nodes, blocks } = this;
-    const { address, length } = nodes.longItem(node, place);
+    const { address, length } = nodes.longItem(node, index);
     this.budget.left -= Steps.inspect;
     if (blocks.isLarge(LONG_HEAD_BYTES + length) || !this.mustMove(address)) return;
     if (!this.mustMove(address, nodes.longReferences(address))) return;
     this.charge(length);
-    nodes.relocateLong(node, place);
+    nodes.relocateLong(node, index);
   }
 }

@@ -12,26 +12,26 @@ export class NoEvictionPolicy implements EvictionPolicy {
   readonly misses = null;
 
   /** `queues` is the TLRU policy that keeps the queues up to date. */
-  constructor(private readonly places: TlruPolicy) {}
+  constructor(private readonly queues: TlruPolicy) {}
 
   inserted(record: number): void {
-    this.places.inserted(record);
+    this.queues.inserted(record);
   }
 
   touched(record: number): void {
-    this.places.touched(record);
+    this.queues.touched(record);
   }
 
   dueChanged(record: number): void {
-    this.places.dueChanged(record);
+    this.queues.dueChanged(record);
   }
 
   leaving(record: number): void {
-    this.places.leaving(record);
+    this.queues.leaving(record);
   }
 
   adopt(record: number): void {
-    this.places.adopt(record);
+    this.queues.adopt(record);
   }
 
   victim(): number {

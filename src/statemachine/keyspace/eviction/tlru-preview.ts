@@ -75,7 +75,7 @@ export class TlruPreview {
       if (charge === null) return;
       // Above a limit, keys are evicted until it is met. After that, each evicted key is replaced
       // by a new one.
-      if (shortage === null) this.come(charge);
+      if (shortage === null) this.simulateInsert(charge);
     }
   }
 
@@ -110,7 +110,7 @@ export class TlruPreview {
         const why: EvictionCause = stays ? 'rounds-given' : fromProbation ? 'unproven' : 'unpaid';
         yield { record, uses, usesForSize, leaves: true, why };
         this.spentSteps = spentAfter(this.spentSteps, step);
-        this.go(charge);
+        this.simulateRemoval(charge);
         return charge;
       }
       this.moved.push({ record, uses: left });
@@ -132,7 +132,7 @@ export class TlruPreview {
 
   /**
    * Returns null once all real keys on probation have been considered. Any that remain are the new
-   * keys that come() has simulated.
+   * keys that simulateInsert() has simulated.
    */
   private nextOnProbation(): Waiting | null {
     const record = this.probationRecord;
@@ -153,13 +153,13 @@ export class TlruPreview {
   }
 
   /** Accounts for a key with this charge being removed. */
-  private go(charge: number): void {
+  private simulateRemoval(charge: number): void {
     this.usedBytes -= charge;
     this.size--;
   }
 
   /** Accounts for a new key with this charge entering probation. */
-  private come(charge: number): void {
+  private simulateInsert(charge: number): void {
     this.usedBytes += charge;
     this.size++;
     this.probationBytes += charge;
@@ -176,7 +176,7 @@ export class TlruPreview {
     const dueMs = records.dueMs(record);
     if (dueMs === 0) return this.volatileOnly;
     const isDue = dueMs <= header.nums[Num.nowMs]!;
-    if (isDue) this.go(charge);
+    if (isDue) this.simulateRemoval(charge);
     return isDue;
   }
 }

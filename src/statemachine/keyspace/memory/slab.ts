@@ -126,11 +126,11 @@ export class BlockStore {
     if (!this.isLarge(length)) return this.allocateBlock(sizeClassOf(length));
     this.longBytesAllowed -= length;
     if (this.longBytesAllowed < 0) throw new CapacityError(noFreePage);
-    return this.allocateOwn(growing ? this.longest(length) : length);
+    return this.allocateOwn(growing ? this.withSpareCapacity(length) : length);
   }
 
   /** Returns the size of the buffer for a growing value, which has some spare capacity. */
-  longest(length: number): number {
+  withSpareCapacity(length: number): number {
     return length + Math.min(length >>> 2, OWN_GROWTH_BYTES_MAX);
   }
 

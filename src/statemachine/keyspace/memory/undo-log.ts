@@ -121,12 +121,12 @@ class Savepoint {
   }
 
   /** Appends a run of `length` words from `source`. `name` and `extent` are its two head words. */
-  add(name: number, place: number, source: Int32Array, start: number, length: number): void {
+  add(name: number, extent: number, source: Int32Array, start: number, length: number): void {
     if (this.used + HEAD_WORDS + length > this.piece.length) this.nextPiece();
     const { piece } = this;
     let to = this.used;
     piece[to++] = name;
-    piece[to++] = place;
+    piece[to++] = extent;
     // The last unit of a large value may be shorter.
     const end = Math.min(start + length, source.length);
     if (length > LOOP_WORDS) piece.set(source.subarray(start, end), to);

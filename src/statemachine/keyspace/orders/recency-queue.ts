@@ -41,7 +41,7 @@ export class RecencyQueue {
 
   pushHead(record: number): void {
     const head = this.ints[this.headAt]!;
-    this.place(record, ABSENT, head);
+    this.link(record, ABSENT, head);
     if (head === ABSENT) this.ints[this.tailAt] = record;
     else this.records.set(head, Field.queuePrevious, record);
     this.ints[this.headAt] = record;
@@ -49,7 +49,7 @@ export class RecencyQueue {
 
   pushTail(record: number): void {
     const tail = this.ints[this.tailAt]!;
-    this.place(record, tail, ABSENT);
+    this.link(record, tail, ABSENT);
     if (tail === ABSENT) this.ints[this.headAt] = record;
     else this.records.set(tail, Field.queueNext, record);
     this.ints[this.tailAt] = record;
@@ -73,7 +73,7 @@ export class RecencyQueue {
     this.pushHead(record);
   }
 
-  private place(record: number, previous: number, next: number): void {
+  private link(record: number, previous: number, next: number): void {
     const words = this.records.forWrite(record);
     const at = this.records.at(record);
     words[at + Field.queuePrevious] = previous;

@@ -15,7 +15,7 @@ import {
 
 export const DATABASES_MAX = 16;
 /** The size of one database's entry in the map. */
-const PLACE_BITS = 4;
+const MAP_ENTRY_BITS = 4;
 const PLACE_MASK = 15;
 const PLACES_PER_WORD = 8;
 
@@ -49,7 +49,9 @@ export class Databases {
    */
   internal(database: number): number {
     const word = this.ints[DATABASE_MAP + (database >>> 3)]!;
-    return ((word >>> ((database & (PLACES_PER_WORD - 1)) * PLACE_BITS)) & PLACE_MASK) ^ database;
+    return (
+      ((word >>> ((database & (PLACES_PER_WORD - 1)) * MAP_ENTRY_BITS)) & PLACE_MASK) ^ database
+    );
   }
 
   /** Returns the number by which clients know this database. */
@@ -63,7 +65,7 @@ export class Databases {
 
   /** Returns the seed for hashKey(). It differs for each database and each of its generations. */
   seed(internal: number): number {
-    return internal | (this.nums[Num.databaseGenerations + internal]! << PLACE_BITS);
+    return internal | (this.nums[Num.databaseGenerations + internal]! << MAP_ENTRY_BITS);
   }
 
   /** Changes the seed, so that lookups no longer find the database's present keys. */
@@ -73,14 +75,14 @@ export class Databases {
   }
 
   swap(one: number, other: number): void {
-    const place = this.internal(one);
-    this.place(one, this.internal(other));
-    this.place(other, place);
+    const oneInternal = this.internal(one);
+    this.setInternal(one, this.internal(other));
+    this.setInternal(other, oneInternal);
   }
 
-  private place(database: number, internal: number): void {
+  private setInternal(database: number, internal: number): void {
     const at = DATABASE_MAP + (database >>> 3);
-    const shift = (database & (PLACES_PER_WORD - 1)) * PLACE_BITS;
+    const shift = (database & (PLACES_PER_WORD - 1)) * MAP_ENTRY_BITS;
     const others = this.ints[at]! & ~(PLACE_MASK << shift);
     this.ints[at] = others | ((internal ^ database) << shift);
   }

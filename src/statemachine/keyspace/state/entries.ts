@@ -67,7 +67,7 @@ export class Entries {
     if (this.state.level >= Level.creationIsOneUse) this.state.creation.countKey();
     const record = records.allocate();
     // Streamed replies that are listing the keys must skip this new one.
-    if (this.state.late.active) this.state.late.keyComes(record);
+    if (this.state.late.active) this.state.late.keyAdded(record);
     const address = blocks.allocate(keyLength + valueLength);
     const large = blocks.isLarge(keyLength + valueLength);
     const words = records.forWrite(record);
@@ -155,7 +155,7 @@ export class Entries {
     const address = records.get(record, Field.address);
     const capacity = blocks.capacity(address, records.isLarge(record));
     const needed = records.keyLength(record) + length;
-    if (!staysIn(capacity, needed)) return blocks.longest(needed);
+    if (!staysIn(capacity, needed)) return blocks.withSpareCapacity(needed);
     // Replies and snapshots that still read the value keep its memory, unless it's in a pool.
     const isRead = state.views.active || state.late.holds(record);
     return isRead && records.isLarge(record) && blocks.own.mayLend(address) ? capacity : 0;
@@ -298,7 +298,7 @@ export class Entries {
     const { state, records, blocks } = this;
     if (state.late.active) {
       state.late.valueChanges(record);
-      state.late.keyGoes(record);
+      state.late.beforeKeyLeaves(record);
     }
     const { nums, ints } = state.header;
     state.detach(record);
@@ -330,7 +330,7 @@ export class Entries {
     const { records, state } = this;
     const { databases, index, late, timers } = state;
     // Streamed replies that are listing the keys must visit this one before it leaves.
-    if (late.active) late.keyGoes(record);
+    if (late.active) late.beforeKeyLeaves(record);
     this.history.removed(records.get(record, Field.hash));
     const before = records.database(record);
     const ttl = records.hasDue(record) ? 1 : 0;

@@ -136,12 +136,12 @@ export class StreamedReads {
   }
 
   /** Call when the record gets a new key. */
-  keyComes(record: number): void {
+  keyAdded(record: number): void {
     for (const walk of this.walks) walk.skip(record);
   }
 
   /** Call before the record's key is removed or moved to another database. */
-  keyGoes(record: number): void {
+  beforeKeyLeaves(record: number): void {
     for (const walk of this.walks) walk.visitNow(record);
   }
 }

@@ -145,14 +145,14 @@ export class MemberItems extends Collection {
     const start = this.isPlain ? HASH_BYTES : 0;
     if (isHeld) this.tree.replace(this.item, start, length);
     else {
-      if (this.isPlain) this.choosePlace();
+      if (this.isPlain) this.choosePosition();
       this.tree.insert(this.item, start, length);
       this.count++;
     }
   }
 
   /** Moves to where a new field of a small hash belongs. By default that is the end. */
-  protected choosePlace(): void {}
+  protected choosePosition(): void {}
 
   /** Returns true if a small hash has no room for an item of this length. */
   protected isFull(isHeld: boolean, length: number): boolean {
@@ -257,8 +257,8 @@ export class MemberItems extends Collection {
     const count = nodes.count(plain);
     tree.create();
     this.isPlain = false;
-    for (let place = 0; place < count; place++) {
-      nodes.read(plain, place);
+    for (let index = 0; index < count; index++) {
+      nodes.read(plain, index);
       this.addSorted(nodes.bytes.slice(nodes.start, nodes.end));
     }
     nodes.dismiss(plain);

@@ -36,7 +36,7 @@ export class SetItems extends MemberItems {
   }
 
   /** Moves to where a new member of a small set belongs, so that integers stay sorted. */
-  protected override choosePlace(): void {
+  protected override choosePosition(): void {
     if (!this.hasInts) return;
     const { tree, nodes } = this;
     // An integer is short, so its length takes one byte.

@@ -102,7 +102,7 @@ export function nameOfFields(fields: readonly Uint8Array[]): Uint8Array {
 }
 
 /** Returns the lowest ID whose message hasn't expired at this wall-clock time. */
-export function oldestKept({ seconds }: ProducerSettings, unixMs: number): StreamId {
+export function oldestUnexpiredId({ seconds }: ProducerSettings, unixMs: number): StreamId {
   return BigInt(Math.max(0, unixMs - seconds * 1000 + 1)) << HALF_BITS;
 }
 
@@ -187,9 +187,9 @@ export class StreamProducers {
   }
 
   /** Decodes the byProducer item at this tree index. */
-  private messageOf(producer: Uint8Array, place: number): Message {
+  private messageOf(producer: Uint8Array, index: number): Message {
     const { tree } = this;
-    tree.seekAt(place);
+    tree.seekAt(index);
     tree.read();
     const { bytes, start } = tree.nodes;
     const idAt = start + PREFIX_BYTES + lengthBytes(bytes[start + PREFIX_BYTES]!) + producer.length;

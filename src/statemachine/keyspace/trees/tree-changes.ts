@@ -19,7 +19,7 @@ export interface Splices {
   isFull(): boolean;
   remove(at: number, count: number): void;
   /** Inserts item number `index` of `leaf` into the copy at index `at`. */
-  insert(at: number, leaf: number, place: number): void;
+  insert(at: number, leaf: number, index: number): void;
 }
 
 /**
@@ -51,8 +51,8 @@ interface Update {
 export function leavesOf(nodes: Nodes, node: number, leaves: number[] = []): number[] {
   const level = nodes.level(node);
   if (level === 0) leaves.push(node);
-  for (let place = 0, count = level > 0 ? nodes.count(node) : 0; place < count; place++) {
-    const child = nodes.child(node, place);
+  for (let index = 0, count = level > 0 ? nodes.count(node) : 0; index < count; index++) {
+    const child = nodes.child(node, index);
     if (level === 1) leaves.push(child);
     else leavesOf(nodes, child, leaves);
   }
@@ -149,7 +149,7 @@ export class TreeChanges implements NodeKeeper {
    * piece whose items are known. Later leaves count as entirely new.
    */
   private removeOthers(update: Update, old: TreeCopy, leaves: readonly number[]): boolean[][] {
-    const [places, repeated] = [new Map<Item, number>(), new Map<number, Item>()];
+    const [indexes, repeated] = [new Map<Item, number>(), new Map<number, Item>()];
     // An unchanged leaf can still leave the tree, if a write copied it or cut it out. Its items can
     // then be read from the leaf itself.
     const readsUnchanged =
@@ -160,18 +160,18 @@ export class TreeChanges implements NodeKeeper {
       const items = leaf !== null && readsUnchanged ? this.itemsOf(leaf) : piece.items;
       this.noted.delete(piece);
       if (items !== null) knownPieces++;
-      items?.forEach((item, place) => {
-        if (places.has(item)) repeated.set(count + place, item);
-        else places.set(item, count + place);
+      items?.forEach((item, index) => {
+        if (indexes.has(item)) repeated.set(count + index, item);
+        else indexes.set(item, count + index);
       });
       count += piece.count;
     }
     let [next, at] = [0, update.at];
     const stays = (item: Item): boolean => {
-      const place = repeated.get(next) === item ? next : (places.get(item) ?? -1);
-      if (place < next) return false;
-      if (place > next) update.splices.remove(at, place - next);
-      next = place + 1;
+      const index = repeated.get(next) === item ? next : (indexes.get(item) ?? -1);
+      if (index < next) return false;
+      if (index > next) update.splices.remove(at, index - next);
+      next = index + 1;
       at++;
       return true;
     };
@@ -186,12 +186,12 @@ export class TreeChanges implements NodeKeeper {
     const { splices } = update;
     const count = nodes.count(leaf);
     let [present, isStopped] = [0, splices.isFull()];
-    for (let place = 0; place < count; place++) {
-      if (!has[place]) {
-        isStopped ||= nodes.isLong(leaf, place) && splices.isFull();
+    for (let index = 0; index < count; index++) {
+      if (!has[index]) {
+        isStopped ||= nodes.isLong(leaf, index) && splices.isFull();
         if (isStopped) continue;
-        splices.insert(update.at + present, leaf, place);
-        has[place] = true;
+        splices.insert(update.at + present, leaf, index);
+        has[index] = true;
       }
       present++;
     }
@@ -199,7 +199,7 @@ export class TreeChanges implements NodeKeeper {
       if (!unchanged.has(leaf)) unchanged.set(leaf, { leaf, count, items: null });
       return add(update, unchanged.get(leaf)!);
     }
-    const items = this.itemsOf(leaf).filter((_, place) => has[place]);
+    const items = this.itemsOf(leaf).filter((_, index) => has[index]);
     add(update, { leaf: null, count: present, items });
     update.isEqual = false;
   }
@@ -209,14 +209,14 @@ export class TreeChanges implements NodeKeeper {
     const start = nodes.blocks.start(leaf, IN_PAGE);
     const text = textOfBytes(nodes.blocks.buffer(leaf, IN_PAGE), start, start + nodes.needed(leaf));
     const items: Item[] = [];
-    for (let place = 0, count = nodes.count(leaf); place < count; place++) {
-      if (nodes.isLong(leaf, place)) {
-        const { address, length } = nodes.longItem(leaf, place);
+    for (let index = 0, count = nodes.count(leaf); index < count; index++) {
+      if (nodes.isLong(leaf, index)) {
+        const { address, length } = nodes.longItem(leaf, index);
         const name = nameOf(address, nodes.blocks.isLarge(LONG_HEAD_BYTES + length));
         if (!longItems.has(name)) longItems.set(name, this.nextLongItem++);
         items.push(longItems.get(name)!);
       } else {
-        nodes.read(leaf, place);
+        nodes.read(leaf, index);
         items.push(text.slice(nodes.start - start, nodes.end - start));
       }
     }

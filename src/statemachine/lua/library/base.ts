@@ -183,7 +183,7 @@ function errorFunctions(machine: Machine): Functions {
       const text = textOf(value);
       if (text === null || level <= 0) throw new LuaError(value);
       // There is no list of callers, so only the position of this call is known.
-      throw new LuaError(level === 1 ? machine.placeOf() + text : text);
+      throw new LuaError(level === 1 ? machine.locationText() + text : text);
     },
     pcall: (given) => {
       const run = given.any(1);
@@ -228,10 +228,10 @@ function rawFunctions(machine: Machine): Functions {
 function walkFunctions(machine: Machine, globals: Table): Functions {
   const next = native((...values) => {
     const table = new Arguments(machine, values).table(1);
-    const from = table.placeAfter(values[1]);
+    const from = table.positionAfter(values[1]);
     if (from < 0) throw machine.fault("invalid key to 'next'");
-    const place = machine.nextPlace(table, from);
-    return place < 0 ? undefined : [table.keyAt(place), table.valueAt(place)];
+    const position = machine.nextPosition(table, from);
+    return position < 0 ? undefined : [table.keyAt(position), table.valueAt(position)];
   });
   machine.next = next;
   globals.set('next', next);

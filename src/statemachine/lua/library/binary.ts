@@ -73,8 +73,8 @@ function wideAt(
 ): number {
   let bits = 0n;
   for (let byte = 0; byte < length; byte++) {
-    const place = littleEndian ? at + length - 1 - byte : at + byte;
-    bits = (bits << 8n) | BigInt(text.charCodeAt(place));
+    const position = littleEndian ? at + length - 1 - byte : at + byte;
+    bits = (bits << 8n) | BigInt(text.charCodeAt(position));
   }
   return Number(isSigned ? BigInt.asIntN(length * 8, bits) : bits);
 }

@@ -84,7 +84,7 @@ function resumerOf(machine: Machine, coroutine: Coroutine): LuaFunction {
       return results;
     } catch (error) {
       if (!(error instanceof LuaError) || typeof error.value !== 'string') throw error;
-      throw new LuaError(machine.placeOf() + error.value);
+      throw new LuaError(machine.locationText() + error.value);
     }
   };
 }

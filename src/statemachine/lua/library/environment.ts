@@ -16,7 +16,7 @@ import { tableFunctions } from './tables.js';
 export interface Environment {
   readonly globals: Table;
   /** The libraries, which scripts must not change. */
-  readonly fixed: readonly Table[];
+  readonly readOnlyTables: readonly Table[];
   /** Resets the settings that the previous script made. */
   begin(seed: number): void;
 }
@@ -49,7 +49,7 @@ export function environmentOf(machine: Machine, hasArrayMarks = true): Environme
   globals.set('_G', globals);
   return {
     globals,
-    fixed: [...Object.values(libraries), strings],
+    readOnlyTables: [...Object.values(libraries), strings],
     begin(seed) {
       generator.seed(seed);
       names.begin();

@@ -93,7 +93,7 @@ export function format(given: Arguments): Results {
   const { machine } = given;
   let at = 1;
   const growing = new GrowingText(machine);
-  machine.budget.need(given.string(1).length * sizes.place);
+  machine.budget.need(given.string(1).length * sizes.filledSlot);
   const made = given.string(1).replace(item, (...found: readonly (string | undefined)[]) => {
     const [all = '', flags = '', width = '', precision, kind] = found;
     if (all === '%%') return '%';

@@ -169,7 +169,7 @@ export class JsonReader {
       const made = this.escaped();
       if (made === null) return;
       parts.push(made);
-      machine.budget.need(parts.length * sizes.place);
+      machine.budget.need(parts.length * sizes.filledSlot);
     }
     this.at++;
     machine.making(this.at - start);

@@ -108,7 +108,7 @@ class Encoder {
       throw this.machine.fault(`Cannot serialise, excessive nesting (${depth})`);
     }
     if (depth * levelBytes > this.machine.stackLeft) throw this.machine.overflow();
-    this.machine.budget.work(table.placeCount);
+    this.machine.budget.work(table.positionCount);
     this.growing.add('{}');
     // Looking up the array mark may run a metamethod, which could remove this table from its
     // parent. Keeping it in `open` ensures that it still counts toward the script's memory.
@@ -120,9 +120,13 @@ class Encoder {
       for (let at = 1; at <= length; at++) parts.push(this.encode(table.get(at), depth));
       return `[${parts.join()}]`;
     }
-    for (let place = table.nextPlace(0); place >= 0; place = table.nextPlace(place + 1)) {
-      const key = table.keyAt(place);
-      parts.push(`${this.key(key)}:${this.encode(table.valueAt(place), depth)}`);
+    for (
+      let position = table.nextPosition(0);
+      position >= 0;
+      position = table.nextPosition(position + 1)
+    ) {
+      const key = table.keyAt(position);
+      parts.push(`${this.key(key)}:${this.encode(table.valueAt(position), depth)}`);
     }
     return `{${parts.join()}}`;
   }
@@ -156,8 +160,12 @@ class Encoder {
   private lengthOfList(table: Table): number {
     let most = 0;
     let count = 0;
-    for (let place = table.nextPlace(0); place >= 0; place = table.nextPlace(place + 1)) {
-      const key = table.keyAt(place);
+    for (
+      let position = table.nextPosition(0);
+      position >= 0;
+      position = table.nextPosition(position + 1)
+    ) {
+      const key = table.keyAt(position);
       if (typeof key !== 'number' || key < 1 || !Number.isInteger(key)) return 0;
       most = Math.max(most, key);
       count++;

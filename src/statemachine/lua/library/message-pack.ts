@@ -51,8 +51,12 @@ function packedNumber(value: number): string {
 function isList(table: Table): boolean {
   let count = 0;
   let most = 0;
-  for (let place = table.nextPlace(0); place >= 0; place = table.nextPlace(place + 1)) {
-    const key = table.keyAt(place);
+  for (
+    let position = table.nextPosition(0);
+    position >= 0;
+    position = table.nextPosition(position + 1)
+  ) {
+    const key = table.keyAt(position);
     if (typeof key !== 'number' || key <= 0 || !Number.isInteger(key)) return false;
     most = Math.max(most, key);
     count++;
@@ -76,12 +80,16 @@ function packed(machine: Machine, growing: GrowingText, value: Value, depth: num
   // Values without an encoding, and tables that are nested too deeply, become nil.
   if (!(value instanceof Table) || depth === depthMax) return byte(0xc0);
   const parts: string[] = [];
-  machine.budget.work(value.placeCount);
+  machine.budget.work(value.positionCount);
   const list = isList(value);
   let count = 0;
-  for (let place = value.nextPlace(0); place >= 0; place = value.nextPlace(place + 1)) {
-    if (!list) parts.push(packed(machine, growing, value.keyAt(place), depth + 1));
-    parts.push(packed(machine, growing, value.valueAt(place), depth + 1));
+  for (
+    let position = value.nextPosition(0);
+    position >= 0;
+    position = value.nextPosition(position + 1)
+  ) {
+    if (!list) parts.push(packed(machine, growing, value.keyAt(position), depth + 1));
+    parts.push(packed(machine, growing, value.valueAt(position), depth + 1));
     count++;
   }
   const [short, head] = list ? [0x90, 0xdc] : [0x80, 0xde];
@@ -183,7 +191,7 @@ function unpacked(given: Arguments, limit: number | null, offset: number): Resul
   const values: Value[] = [];
   while (reader.at < text.length && (limit === null || values.length < limit)) {
     values.push(reader.value());
-    given.machine.budget.need(values.length * sizes.place);
+    given.machine.budget.need(values.length * sizes.filledSlot);
   }
   if (limit === null) return values;
   return [reader.at >= text.length ? -1 : reader.at, ...values];

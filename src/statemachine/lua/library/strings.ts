@@ -12,26 +12,26 @@ import { format } from './format.js';
 import type { Functions } from './library.js';
 
 /** Converts a position, which counts from the end if it is negative. */
-function place(at: number, length: number): number {
+function resolvePosition(at: number, length: number): number {
   return at >= 0 ? at : Math.max(0, length + at + 1);
 }
 
 function sub(given: Arguments): Results {
   const text = given.string(1);
-  const start = Math.max(1, place(given.integer(2), text.length));
-  const end = Math.min(text.length, place(given.integer(3, -1), text.length));
+  const start = Math.max(1, resolvePosition(given.integer(2), text.length));
+  const end = Math.min(text.length, resolvePosition(given.integer(3, -1), text.length));
   return start > end ? '' : text.slice(start - 1, end);
 }
 
 function byte(given: Arguments): Results {
   const text = given.string(1);
-  const from = place(given.integer(2, 1), text.length);
+  const from = resolvePosition(given.integer(2, 1), text.length);
   const start = Math.max(1, from);
-  const end = Math.min(text.length, place(given.integer(3, from), text.length));
+  const end = Math.min(text.length, resolvePosition(given.integer(3, from), text.length));
   const codes: number[] = [];
   // Each value after the first counts as 16 bytes of work.
   given.machine.worked(Math.max(0, end - start) * 16);
-  given.machine.budget.need((end - start) * sizes.place);
+  given.machine.budget.need((end - start) * sizes.filledSlot);
   for (let at = start; at <= end; at++) codes.push(text.charCodeAt(at - 1));
   return codes;
 }
@@ -57,7 +57,7 @@ const specials = /[\^$*+?.([%-]/;
 
 function find(given: Arguments, isFind: boolean): Results {
   const [text, pattern] = [given.string(1), given.string(2)];
-  const from = Math.max(1, place(given.integer(3, 1), text.length)) - 1;
+  const from = Math.max(1, resolvePosition(given.integer(3, 1), text.length)) - 1;
   const start = Math.min(from, text.length);
   const isPlain = given.values[3] !== undefined && given.values[3] !== false;
   if (isFind && (isPlain || !specials.test(pattern))) {
@@ -169,8 +169,8 @@ function substitute(given: Arguments): Results {
       // A callback may allocate while `parts` is held, so charge for the two new parts as memory
       // that stays. Otherwise, it is enough to check that all parts fit.
       const isCounted = callsBack && machine.isBounded;
-      if (isCounted) machine.budget.allocate(2 * sizes.place);
-      machine.budget.need(length + (isCounted ? 0 : parts.length * sizes.place));
+      if (isCounted) machine.budget.allocate(2 * sizes.filledSlot);
+      machine.budget.need(length + (isCounted ? 0 : parts.length * sizes.filledSlot));
     }
     if (end > at) at = end;
     else if (at < text.length) at++;

@@ -30,7 +30,7 @@ class Format {
     private readonly text: string,
   ) {
     given.machine.budget.work(text.length);
-    given.machine.budget.need(text.length * luaSizes.place);
+    given.machine.budget.need(text.length * luaSizes.filledSlot);
   }
 
   private number(otherwise: number): number {

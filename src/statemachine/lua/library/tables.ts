@@ -39,8 +39,8 @@ function insert(given: Arguments): Results {
     const at = given.int32(2);
     end = Math.max(end, at);
     machine.worked(Math.max(0, end - at) * 8);
-    for (let place = end; place > at; place--) {
-      machine.putRaw(table, place, table.get(place - 1));
+    for (let position = end; position > at; position--) {
+      machine.putRaw(table, position, table.get(position - 1));
     }
     machine.putRaw(table, at, given.values[2]);
   } else throw machine.fault("wrong number of arguments to 'insert'");
@@ -55,7 +55,8 @@ function remove(given: Arguments): Results {
   if (at < 1 || at > end) return none;
   const removed = table.get(at);
   machine.worked((end - at) * 8);
-  for (let place = at; place < end; place++) machine.putRaw(table, place, table.get(place + 1));
+  for (let position = at; position < end; position++)
+    machine.putRaw(table, position, table.get(position + 1));
   machine.putRaw(table, end, undefined);
   return removed;
 }
@@ -99,7 +100,7 @@ function sort(given: Arguments): Results {
   };
   // merged() is recursive.
   machine.takeRoom(halvingBytes * Math.ceil(Math.log2(table.length + 1)));
-  machine.budget.need(table.length * sizes.place);
+  machine.budget.need(table.length * sizes.filledSlot);
   const values = Array.from({ length: table.length }, (_, at) => table.get(at + 1));
   // The script's comparison function may empty the table or start another sort, so this copy of the
   // values has to count toward the script's memory by itself.
@@ -111,20 +112,24 @@ function sort(given: Arguments): Results {
 /** Calls the function for each element until it returns a value. */
 function forEach(machine: Machine, table: Table, run: Value, onlyList: boolean): Results {
   const last = onlyList ? table.length : Number.POSITIVE_INFINITY;
-  for (let place = machine.nextPlace(table, 0); place >= 0 && place < last; ) {
-    const answer = first(machine.call(run, table.keyAt(place), table.valueAt(place)));
+  for (let position = machine.nextPosition(table, 0); position >= 0 && position < last; ) {
+    const answer = first(machine.call(run, table.keyAt(position), table.valueAt(position)));
     if (answer !== undefined) return answer;
-    place = machine.nextPlace(table, place + 1);
+    position = machine.nextPosition(table, position + 1);
   }
   return none;
 }
 
 /** Implements table.maxn(), which returns the highest positive numeric key, or 0. */
 function greatest(machine: Machine, table: Table): number {
-  machine.budget.work(table.placeCount);
+  machine.budget.work(table.positionCount);
   let most = 0;
-  for (let place = table.nextPlace(0); place >= 0; place = table.nextPlace(place + 1)) {
-    const key = table.keyAt(place);
+  for (
+    let position = table.nextPosition(0);
+    position >= 0;
+    position = table.nextPosition(position + 1)
+  ) {
+    const key = table.keyAt(position);
     if (typeof key === 'number') most = Math.max(most, key);
   }
   return most;

@@ -125,7 +125,7 @@ function apply(context: ApplyContext, args: Args, reply: ReplySink): void {
   }
   const position: LinkPosition = {
     batch: (before?.batch ?? 0) + 1,
-    at: missing.length === 0 ? next.at : placeBefore(before, next),
+    at: missing.length === 0 ? next.at : positionBefore(before, next),
     prefixes: next.prefixes,
     copy: copyAfter(before, next, since),
   };
@@ -140,7 +140,7 @@ function apply(context: ApplyContext, args: Args, reply: ReplySink): void {
  * previous batch's position. If this batch starts a full copy, there is none, and the empty
  * position makes the copy start over.
  */
-function placeBefore(before: LinkPosition | null, { copies }: NextPosition): string {
+function positionBefore(before: LinkPosition | null, { copies }: NextPosition): string {
   return Array.isArray(copies) ? '' : (before?.at ?? '');
 }
 

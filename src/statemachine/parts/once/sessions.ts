@@ -62,7 +62,7 @@ const forgottenNumber =
 
 /** Approximate memory overhead of a reply, of an element of `answers`, and of an empty session. */
 const answerBytes = 32;
-const placeBytes = 8;
+const ringEntryBytes = 8;
 const sessionBytes = 300;
 /** When replies have to be discarded, their memory is reduced to this fraction of the limit. */
 const keptShare = 0.75;
@@ -233,24 +233,24 @@ export class Sessions {
   private advance(session: Linked, number: number): void {
     const before = session.newest;
     session.newest = number;
-    if (number - discardedIn(session) > session.answers.length) this.fit(session, before);
+    if (number - highestDiscarded(session) > session.answers.length) this.fit(session, before);
     const { answers } = session;
     // The ring positions for the new numbers may still contain replies to older ones.
     for (let at = Math.max(before, number - answers.length) + 1; at <= number; at++) {
-      const place = at & (answers.length - 1);
-      const old = answers[place];
+      const index = at & (answers.length - 1);
+      const old = answers[index];
       if (old === undefined) continue;
       this.charge(session, -chargeOf(old));
-      answers[place] = undefined;
+      answers[index] = undefined;
     }
   }
 
   /** Resizes `answers` to the length that it needs. `newest` is the highest answered number. */
   private fit(session: Linked, newest: number): void {
     const old = session.answers;
-    if (placesFor(session) === old.length) return;
-    const answers = places(session);
-    for (let at = discardedIn(session) + 1; at <= newest; at++) {
+    if (ringLengthFor(session) === old.length) return;
+    const answers = emptyRing(session);
+    for (let at = highestDiscarded(session) + 1; at <= newest; at++) {
       answers[at & (answers.length - 1)] = old[at & (old.length - 1)];
     }
     session.answers = answers;
@@ -263,7 +263,7 @@ export class Sessions {
       if (each !== current) this.forget(each, each.newest);
     }
     while (this.answersBytes > most) {
-      const forgotten = discardedIn(current);
+      const forgotten = highestDiscarded(current);
       this.forget(current, forgotten + Math.ceil((current.newest - forgotten) / 2));
     }
   }
@@ -273,10 +273,10 @@ export class Sessions {
     if (through === session.forgotten) return;
     this.notifyWatchers(session);
     const { answers } = session;
-    for (let at = discardedIn(session) + 1; at <= through; at++) {
-      const place = at & (answers.length - 1);
-      this.charge(session, -chargeOf(answers[place]));
-      answers[place] = undefined;
+    for (let at = highestDiscarded(session) + 1; at <= through; at++) {
+      const index = at & (answers.length - 1);
+      this.charge(session, -chargeOf(answers[index]));
+      answers[index] = undefined;
     }
     session.forgotten = through;
     this.fit(session, session.newest);
@@ -315,7 +315,7 @@ function answerIn(session: Session, number: number): string | null {
   if (number > session.newest) return null;
   const held = session.held.get(number);
   if (held !== undefined) return held;
-  if (number <= discardedIn(session)) return forgottenNumber;
+  if (number <= highestDiscarded(session)) return forgottenNumber;
   return session.answers[number & (session.answers.length - 1)] ?? null;
 }
 
@@ -324,21 +324,24 @@ function mustHold({ held, heldSinceMs }: Session, nowMs: number): boolean {
 }
 
 /** Returns the highest number whose reply was discarded, either for its age or to free memory. */
-export function discardedIn({ newest, forgotten }: Pick<Session, 'newest' | 'forgotten'>): number {
+export function highestDiscarded({
+  newest,
+  forgotten,
+}: Pick<Session, 'newest' | 'forgotten'>): number {
   return Math.max(forgotten, newest - agreedLimits.onceAnswersMax);
 }
 
 /**
  * Returns the length that `answers` needs: the count of kept numbers, rounded up to a power of two.
  */
-function placesFor(session: Session): number {
-  const numbers = session.newest - discardedIn(session);
+function ringLengthFor(session: Session): number {
+  const numbers = session.newest - highestDiscarded(session);
   return numbers === 0 ? 0 : 2 ** (32 - Math.clz32(numbers - 1));
 }
 
 /** Returns an empty array of the right length for `answers`. */
-export function places(session: Session): Session['answers'] {
-  return new Array<string | undefined>(placesFor(session)).fill(undefined);
+export function emptyRing(session: Session): Session['answers'] {
+  return new Array<string | undefined>(ringLengthFor(session)).fill(undefined);
 }
 
 function chargeOf(answer: string | undefined): number {
@@ -346,7 +349,7 @@ function chargeOf(answer: string | undefined): number {
 }
 
 function bytesOf({ answers }: Session): number {
-  return answers.reduce((sum, answer) => sum + chargeOf(answer), answers.length * placeBytes);
+  return answers.reduce((sum, answer) => sum + chargeOf(answer), answers.length * ringEntryBytes);
 }
 
 /** Returns the position of the colon in `number:oldest`, or the end of a number without one. */

@@ -14,7 +14,13 @@ import { mix } from '../../bytes/fingerprints.js';
 import { corrupt } from '../../keyspace/snapshots/snapshot-format.js';
 import type { PartView, StoredPart } from '../part.js';
 import { textChunk, textInChunk } from '../text-chunks.js';
-import { discardedIn, places, type Session, Sessions, type SessionWatcher } from './sessions.js';
+import {
+  emptyRing,
+  highestDiscarded,
+  type Session,
+  Sessions,
+  type SessionWatcher,
+} from './sessions.js';
 
 const chunkKind = 100;
 
@@ -68,7 +74,7 @@ class SessionsView implements PartView, SessionWatcher {
       const { id, secret, newest, forgotten, answers, held, heldSinceMs } = kept ?? copyOf(session);
       this.kept.delete(session);
       yield `session ${id} ${secret} ${newest} ${forgotten}\n`;
-      for (let at = discardedIn({ newest, forgotten }) + 1; at <= newest; at++) {
+      for (let at = highestDiscarded({ newest, forgotten }) + 1; at <= newest; at++) {
         const answer = answers[at & (answers.length - 1)];
         if (answer !== undefined) yield `${at} ${answer.length}\n${answer}`;
       }
@@ -143,5 +149,5 @@ function sessionOf(id: number, [secret, newest, forgotten]: readonly string[]): 
     heldSinceMs: 0,
   };
   // Start with an empty ring buffer of the right length for the replies.
-  return { ...session, answers: places(session) };
+  return { ...session, answers: emptyRing(session) };
 }

@@ -117,7 +117,7 @@ export class MovedKeys {
       this.number(nodes.level(root) === 0 ? nodes.needed(root) : nodes.bytesMax);
       for (const leaf of leavesOf(nodes, root)) {
         const count = nodes.count(leaf);
-        for (let place = 0; place < count; place++) this.item(type, form, leaf, place);
+        for (let index = 0; index < count; index++) this.item(type, form, leaf, index);
       }
       this.number(0);
     } else {
@@ -192,11 +192,11 @@ export class MovedKeys {
         begin(at, count);
         next = at;
       },
-      insert: (at, leaf, place) => {
+      insert: (at, leaf, index) => {
         if (at !== next) begin(at, 0);
         // Overwrite the 0 that ends the list of items.
         this.length--;
-        this.charge += chargeOf(this.item(shape & 0xff, shape >>> 8, leaf, place));
+        this.charge += chargeOf(this.item(shape & 0xff, shape >>> 8, leaf, index));
         this.number(0);
         next = at + 1;
       },
@@ -238,9 +238,9 @@ export class MovedKeys {
   }
 
   /** Writes one item of a tree, with its timestamps shifted, and returns its length. */
-  private item(type: number, form: number, leaf: number, place: number): number {
+  private item(type: number, form: number, leaf: number, index: number): number {
     const { nodes } = this.keyspace;
-    nodes.read(leaf, place);
+    nodes.read(leaf, index);
     const length = nodes.end - nodes.start;
     this.text(nodes.bytes, nodes.start, nodes.end, 1);
     if (this.shiftMs !== 0) {

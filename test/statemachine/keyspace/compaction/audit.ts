@@ -30,10 +30,10 @@ function findBlocks(state: KeyspaceState): Map<number, { found: number; counted:
   };
   const visit = (node: number) => {
     if (!isFirst(node, nodes.references(node))) return;
-    for (let place = 0; place < nodes.count(node); place++) {
-      if (nodes.level(node) > 0) visit(nodes.child(node, place));
-      if (!nodes.isLong(node, place)) continue;
-      const { address, length } = nodes.longItem(node, place);
+    for (let index = 0; index < nodes.count(node); index++) {
+      if (nodes.level(node) > 0) visit(nodes.child(node, index));
+      if (!nodes.isLong(node, index)) continue;
+      const { address, length } = nodes.longItem(node, index);
       if (!blocks.isLarge(LONG_HEAD_BYTES + length))
         isFirst(address, nodes.longReferences(address));
     }

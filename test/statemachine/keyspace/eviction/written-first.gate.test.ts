@@ -178,7 +178,7 @@ describe('the share of probation', () => {
     expect(shareAfter()).toBe(0.7);
   });
 
-  it('takes the place of dead keys, but not of keys in use', () => {
+  it('displaces dead keys, but not keys in use', () => {
     const { keyspace, evicted, miss, shareAfter } = full();
     const [dead, sessions] = [names('dead', 600), names('session', 800)];
     for (const key of [...dead, ...sessions]) keyspace.setUses(put(keyspace, key), 3, true);

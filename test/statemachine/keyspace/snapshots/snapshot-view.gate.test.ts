@@ -227,8 +227,8 @@ describe('restore', () => {
     for (let round = 0; round < byTier({ usual: 20, full: 200 }); round++) {
       const at = next(chunks.length);
       const bytes = chunks[at]!.slice();
-      const place = next(3) === 0 ? next(32) : next(bytes.length);
-      bytes[place] = bytes[place]! ^ (1 << next(8));
+      const offset = next(3) === 0 ? next(32) : next(bytes.length);
+      bytes[offset] = bytes[offset]! ^ (1 << next(8));
       refused(chunks.map((chunk, index) => (index === at ? bytes : chunk)));
     }
     refused([]);

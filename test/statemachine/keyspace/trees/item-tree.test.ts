@@ -144,24 +144,24 @@ test('a tree ordered by position is a list', () => {
         const isNew = kind === 'push' || kind === 'unshift' || kind === 'insert';
         if (!isNew && model.length === 0) continue;
         const last = isNew ? model.length : model.length - 1;
-        const place =
+        const index =
           kind === 'push' ? last : kind === 'unshift' || kind === 'shift' ? 0 : at % (last + 1);
-        tree.seekAt(place);
+        tree.seekAt(index);
         if (kind === 'cut') {
-          const most = model.length - place;
+          const most = model.length - index;
           const count = at % 3 === 0 ? most : 1 + (at % most);
-          tree.removeRange(place, count, (root) => dismantled(nodes, root));
-          model.splice(place, count);
+          tree.removeRange(index, count, (root) => dismantled(nodes, root));
+          model.splice(index, count);
           continue;
         }
         if (isNew) tree.insert(bytes, 0, bytes.length);
         else {
           expect(tree.exists()).toBe(true);
-          expect(read(tree)).toBe(model[place]);
+          expect(read(tree)).toBe(model[index]);
           if (kind === 'replace') tree.replace(bytes, 0, bytes.length);
           else tree.remove();
         }
-        model.splice(place, isNew ? 0 : 1, ...(isNew || kind === 'replace' ? [item] : []));
+        model.splice(index, isNew ? 0 : 1, ...(isNew || kind === 'replace' ? [item] : []));
       }
       expect(all(tree)).toEqual(model);
       expect(tree.charge).toBe(model.reduce((sum, each) => sum + each.length + 4, 0));

@@ -61,8 +61,8 @@ class World {
     const { stream, nodes } = this;
     const { from, count } = stream.blocks(first, last);
     const found: [StreamId, ...string[]][] = [];
-    for (let place = from; place < from + count; place++) {
-      stream.tree.seekAt(place);
+    for (let index = from; index < from + count; index++) {
+      stream.tree.seekAt(index);
       stream.tree.read();
       const { bytes, start } = nodes;
       const block = new StreamBlock(bytes, start);

@@ -68,7 +68,7 @@ export interface LossBounds extends Budget {
   readonly mistake?: Partial<typeof realRules>;
 }
 
-interface Place {
+interface ShardCluster {
   /** Null if the cluster is unassigned or has stopped. */
   state: ShardState | null;
   isRunning: boolean;
@@ -79,7 +79,7 @@ interface Place {
 }
 
 interface World {
-  at: Place[];
+  at: ShardCluster[];
   /** The time, which passes with each damage. */
   now: number;
   steps: number;
@@ -100,7 +100,7 @@ const slots = [[0, 0] as const];
 const allKinds: readonly Damage[] = ['restore', 'recover', 'empty', 'older', 'loss'];
 const newShard = (id: number) =>
   ({ id: `${id}`, cluster: `${id}`, repairs: 0, isRemoved: false }) as Shard;
-const placeWith = (state: ShardState): Place => ({
+const clusterWith = (state: ShardState): ShardCluster => ({
   state,
   isRunning: true,
   hasKeys: ownSlots(state).length > 0,
@@ -115,10 +115,10 @@ const calls = (caller: ShardState, id: string) =>
 /** Applies a rule, and deletes old keys at once. model.ts explores slow deletions. */
 function log({ at }: World, [next, answer]: Ruling): string {
   assertOwnership(next, 1);
-  const place = at[Number(next.id)]!;
-  place.hasKeys &&= next.leftovers.length === 0;
+  const cluster = at[Number(next.id)]!;
+  cluster.hasKeys &&= next.leftovers.length === 0;
   const shards = [...next.shards].sort((one, other) => Number(one.id) - Number(other.id));
-  place.state = { ...swept(next, slots), shards, moves: [] };
+  cluster.state = { ...swept(next, slots), shards, moves: [] };
   return answer;
 }
 
@@ -136,7 +136,7 @@ class LossModel {
     const shards = Array.from({ length: count }, (_, id) => newShard(id));
     this.start = {
       at: shards.map(({ id }) =>
-        placeWith(firstState({ id, key: '', shards, owners: [[0, 0, 1, `${owner}`]] })),
+        clusterWith(firstState({ id, key: '', shards, owners: [[0, 0, 1, `${owner}`]] })),
       ),
       now: 0,
       steps: 0,
@@ -163,23 +163,23 @@ class LossModel {
       if (used !== undefined && !before.left[used]) continue;
       const world = {
         ...before,
-        at: before.at.map((place) => ({ ...place })),
+        at: before.at.map((cluster) => ({ ...cluster })),
         left: { ...before.left },
       };
       if (used !== undefined) world.left[used]!--;
       if (change(world) === false) continue;
-      if (!world.left.damages) for (const place of world.at) place.backup = null;
+      if (!world.left.damages) for (const cluster of world.at) cluster.backup = null;
       if (!this.bounds.isCareless) this.grantLock(world);
       yield [label, world];
     }
   }
 
-  private serves({ state, isRunning }: Place): boolean {
+  private serves({ state, isRunning }: ShardCluster): boolean {
     return state === null ? isRunning && !this.rules.obeysName : servedSlots(state).length > 0;
   }
 
   private grantLock(world: World): void {
-    const nth = world.at.findIndex((place) => place.state !== null && this.serves(place));
+    const nth = world.at.findIndex((cluster) => cluster.state !== null && this.serves(cluster));
     if (nth < 0) return;
     const [{ state, logBegin }, last] = [world.at[nth]!, world.token];
     const epoch = this.rules.tokenEpoch(state!, 0);
@@ -242,7 +242,8 @@ class LossModel {
       const exchange = (world: World) => {
         this.exchange(world, id, other.id);
         const both = [id, other.id].map((each) => world.at[Number(each)]!);
-        if (both.every((place) => this.serves(place))) world.fault = 'two owners that have talked';
+        if (both.every((cluster) => this.serves(cluster)))
+          world.fault = 'two owners that have talked';
       };
       yield [`auto ${id} calls ${other.id}`, exchange];
     }
@@ -260,7 +261,7 @@ class LossModel {
       (world) => Object.assign(world, { slowNews: newsOf(state) }),
       'slow',
     ];
-    yield [`${added.id} is added at ${id}`, ({ at }) => at.push(placeWith(first)), 'adds'];
+    yield [`${added.id} is added at ${id}`, ({ at }) => at.push(clusterWith(first)), 'adds'];
     yield [`${id} leaves`, (world) => log(world, this.rules.leave(state)) === Answer.ok, 'leaves'];
   }
 
@@ -269,14 +270,14 @@ class LossModel {
     const nth = Number(state.id);
     const { backup, hasKeys } = before.at[nth]!;
     const now = before.now + 100;
-    const from = (copy: NonNullable<Place['backup']>) => ({
+    const from = (copy: NonNullable<ShardCluster['backup']>) => ({
       state: withShard(this.rules.restored(copy.state, this.facts), state.id, {
         cluster: `${nth}.${now}`,
       }),
       hasKeys: copy.hasKeys,
       logBegin: now,
     });
-    const results: Record<Damage, Partial<Place> | null> = {
+    const results: Record<Damage, Partial<ShardCluster> | null> = {
       restore: backup && from(backup),
       // A survivor that lags is like a backup, so this one has the whole log.
       recover: from({ state, hasKeys }),
@@ -306,7 +307,7 @@ class LossModel {
     }
     all = all.filter((news) => !wasReplaced(news, all));
     const lost = missingShards(all).map(({ id }) => id);
-    const isUnassigned = ({ state, isRunning }: Place) => state === null && isRunning;
+    const isUnassigned = ({ state, isRunning }: ShardCluster) => state === null && isRunning;
     if (all[0] !== own || lost.some((id) => isUnassigned(world.at[Number(id)]!))) return null;
     const intact = all.filter(({ isRestored }) => !isRestored);
     const isUnknown = (id: number) => all.every((news) => shardOf(news, `${id}`) === null);
@@ -325,14 +326,14 @@ class LossModel {
       return;
     }
     for (const shard of this.rules.rejoins ? shards : []) {
-      const place = before.at[Number(shard.id)]!;
-      if (place.state !== null || !place.isRunning) continue;
+      const cluster = before.at[Number(shard.id)]!;
+      if (cluster.state !== null || !cluster.isRunning) continue;
       const first = firstState({
         id: shard.id,
         key: '',
         shards,
         owners,
-        held: place.hasKeys ? slots : [],
+        held: cluster.hasKeys ? slots : [],
       });
       const next = withShard(first, shard.id, { cluster: `${shard.id}.${now}` });
       yield [`auto ${shard.id} rejoins at ${id}`, (world) => log(world, [next, ''])];
@@ -374,14 +375,14 @@ class LossModel {
   }
 
   private reclaim(world: World, state: ShardState, census: Census): void {
-    const place = world.at[Number(state.id)]!;
-    const hadKeys = place.hasKeys;
+    const cluster = world.at[Number(state.id)]!;
+    const hadKeys = cluster.hasKeys;
     const answer = log(
       world,
       this.rules.reclaim(state, census, { ...this.facts, unixMs: world.now }),
     );
     if (answer !== Answer.ok) return;
-    const hasGained = ownSlots(place.state!).length > heldSlots(state).length;
+    const hasGained = ownSlots(cluster.state!).length > heldSlots(state).length;
     const isKept = world.at.some(({ hasKeys, state }) => hasKeys && state !== null);
     if (!this.bounds.isCareless && (hasGained ? isKept : hadKeys && !isKept)) {
       // The keys of an intact source were current, but lack the writes of a later owner.
@@ -393,14 +394,14 @@ class LossModel {
     // The news below would hide a second owner, because one of the two stops serving.
     world.fault = this.fault(world);
     // Clients begin to write.
-    place.hasKeys ||= hasGained;
+    cluster.hasKeys ||= hasGained;
     world.hasRepaired ||= state.isRestored || hasGained;
     for (const { id } of this.rules.tellsOthers ? census.all.slice(1) : [])
       this.exchange(world, state.id, id);
   }
 
   fault({ at, fault }: World): string | null {
-    const hasTwo = at.filter((place) => this.serves(place)).length > 1;
+    const hasTwo = at.filter((cluster) => this.serves(cluster)).length > 1;
     return hasTwo && !this.bounds.isCareless ? 'two owners' : fault;
   }
 

@@ -74,7 +74,7 @@ export interface Bounds extends Budget {
   readonly mistake?: Partial<typeof realRules>;
 }
 
-interface Place {
+interface ShardCluster {
   state: ShardState;
   /** By slot. 0 stands for a missing key. */
   keys: number[][];
@@ -92,13 +92,13 @@ interface Driver extends Giving {
 }
 
 interface World {
-  at: Place[];
+  at: ShardCluster[];
   /** What clients were told. Null after a restore or a loss, which may lose writes. */
   truth: number[][] | null;
   drivers: Driver[];
   late: { what: 'write' | 'sweep'; shard: number; slot: number } | null;
   oldNews: ShardNews | null;
-  backup: { shard: number; place: Place } | null;
+  backup: { shard: number; cluster: ShardCluster } | null;
   once: { numbers: { shard: number; stored: string | null }[]; runs: number; mayGoOn: boolean };
   left: Budget;
 }
@@ -111,8 +111,8 @@ export const facts = { level: 8, protection: '', unixMs: 0, evicted: 0, wallAhea
 const range = (count: number) => Array.from({ length: count }, (_, at) => at);
 const has = (slots: SlotRanges, slot: number) => overlaps(slots, [[slot, slot]]);
 
-function log(place: Place, [state, answer]: Ruling): string {
-  place.state = { ...state, moves: state.moves.filter(({ isOver }) => !isOver) };
+function log(cluster: ShardCluster, [state, answer]: Ruling): string {
+  cluster.state = { ...state, moves: state.moves.filter(({ isOver }) => !isOver) };
   return answer;
 }
 
@@ -125,13 +125,16 @@ function increment(world: World, shard: number, slot: number): void {
   write(world, shard, slot, counter, world.at[shard]!.keys[slot]![counter]! + 1);
 }
 
-const copyOfPlace = (place: Place) => ({ ...place, keys: place.keys.map((keys) => [...keys]) });
+const copyOfCluster = (cluster: ShardCluster) => ({
+  ...cluster,
+  keys: cluster.keys.map((keys) => [...keys]),
+});
 
 function copyOf(world: World): World {
   const { at, truth, drivers, once, left } = world;
   return {
     ...world,
-    at: at.map(copyOfPlace),
+    at: at.map(copyOfCluster),
     truth: truth?.map((keys) => [...keys]) ?? null,
     drivers: drivers.map((driver) => ({ ...driver })),
     once: { ...once, numbers: once.numbers.map((number) => ({ ...number })) },
@@ -189,13 +192,13 @@ class ShardModel {
     }
   }
 
-  private serves({ state, isLost }: Place, slot: number): boolean {
+  private serves({ state, isLost }: ShardCluster, slot: number): boolean {
     return !isLost && has(this.rules.writable(state), slot);
   }
 
   private *slotSteps(before: World, shard: number, slot: number): Iterable<Step> {
-    const place = before.at[shard]!;
-    const { state, keys, handedOut } = place;
+    const cluster = before.at[shard]!;
+    const { state, keys, handedOut } = cluster;
     const where = `shard ${shard} slot ${slot}`;
     const delay = (what: 'write' | 'sweep') => (world: World) => {
       world.late = { what, shard, slot };
@@ -212,7 +215,7 @@ class ShardModel {
       yield [`auto ${where}: the job is done`, setJob(null, null)];
       yield [`${where}: the job returns`, setJob(1, null)];
     }
-    if (!this.serves(place, slot)) return;
+    if (!this.serves(cluster, slot)) return;
     yield [`${where} INCR`, (world) => increment(world, shard, slot), 'writes'];
     yield [`${where} DEL`, (world) => write(world, shard, slot, deletable, 0), 'writes'];
     yield [`${where} accepts a slow INCR`, delay('write'), 'late'];
@@ -226,10 +229,10 @@ class ShardModel {
     }
   }
 
-  private sweep(place: Place, slot: number): void {
-    if (this.rules.checksSweep && !has(place.state.leftovers, slot)) return;
-    place.keys[slot] = [0, 0, 0];
-    log(place, [swept(place.state, [[slot, slot]]), '']);
+  private sweep(cluster: ShardCluster, slot: number): void {
+    if (this.rules.checksSweep && !has(cluster.state.leftovers, slot)) return;
+    cluster.keys[slot] = [0, 0, 0];
+    log(cluster, [swept(cluster.state, [[slot, slot]]), '']);
   }
 
   private *leaderSteps(before: World, from: number): Iterable<Step> {
@@ -350,10 +353,10 @@ class ShardModel {
 
   private *repairSteps(before: World, shard: number): Iterable<Step> {
     const { rules } = this;
-    const place = before.at[shard]!;
-    const { state } = place;
-    const replace = (next: Place) => (world: World) => {
-      Object.assign(world, { truth: null, backup: null }).at[shard] = copyOfPlace(next);
+    const cluster = before.at[shard]!;
+    const { state } = cluster;
+    const replace = (next: ShardCluster) => (world: World) => {
+      Object.assign(world, { truth: null, backup: null }).at[shard] = copyOfCluster(next);
       // Its drivers end, but their messages in flight may still arrive.
       const remains = ({ from, next }: Driver) => from !== shard || next === 'take';
       world.drivers = world.drivers.filter(remains);
@@ -361,12 +364,12 @@ class ShardModel {
     };
     yield [
       `shard ${shard} is backed up`,
-      (world) => Object.assign(world, { backup: { shard, place } }),
+      (world) => Object.assign(world, { backup: { shard, cluster } }),
       'restores',
     ];
-    yield [`shard ${shard} is lost`, replace({ ...place, isLost: true }), 'losses'];
+    yield [`shard ${shard} is lost`, replace({ ...cluster, isLost: true }), 'losses'];
     if (before.backup?.shard === shard) {
-      const old = before.backup.place;
+      const old = before.backup.cluster;
       yield [
         `shard ${shard} is restored`,
         replace({ ...old, state: { ...rules.restored(old.state, facts), moves: [] } }),
@@ -423,11 +426,11 @@ class ShardModel {
   fault({ at, truth, once }: World): string | null {
     if (once.runs > 1) return 'a write with ONCE ran twice';
     for (const slot of this.slots) {
-      if (at.filter((place) => this.serves(place, slot)).length > 1) return 'two owners';
-      for (const place of truth === null ? [] : at) {
-        if (place.keys[slot]!.join() === truth![slot]!.join()) continue;
-        if (this.serves(place, slot)) return 'the owner lacks a write';
-        if (has(this.rules.readable(place.state), slot)) return 'a stale read';
+      if (at.filter((cluster) => this.serves(cluster, slot)).length > 1) return 'two owners';
+      for (const cluster of truth === null ? [] : at) {
+        if (cluster.keys[slot]!.join() === truth![slot]!.join()) continue;
+        if (this.serves(cluster, slot)) return 'the owner lacks a write';
+        if (has(this.rules.readable(cluster.state), slot)) return 'a stale read';
       }
     }
     return null;
@@ -435,15 +438,15 @@ class ShardModel {
 
   faultAtRest({ at }: World): string | null {
     const living = at.filter(({ isLost }) => !isLost);
-    const isBusy = ({ state }: Place) =>
+    const isBusy = ({ state }: ShardCluster) =>
       state.giving !== null || openTakings(state).length + state.moves.length > 0;
     if (living.some(isBusy)) return 'a move never ends';
     for (const slot of this.slots) {
-      const owner = living.find((place) => this.serves(place, slot));
+      const owner = living.find((cluster) => this.serves(cluster, slot));
       if (owner === undefined) return 'no owner';
-      const others = living.filter((place) => place !== owner);
+      const others = living.filter((cluster) => cluster !== owner);
       if (others.some(({ keys }) => keys[slot]!.some(Boolean))) return 'old keys stay';
-      const isWrong = ({ state }: Place) => runOf(state.owners, slot)[3] !== owner.state.id;
+      const isWrong = ({ state }: ShardCluster) => runOf(state.owners, slot)[3] !== owner.state.id;
       if (this.hasNews && others.some(isWrong)) return 'a hint stays wrong';
     }
     return null;
