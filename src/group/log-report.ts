@@ -105,8 +105,7 @@ export function leadersLog({ report }: LeadersLogParts, indexes: unknown): Leade
       { node: id, through: log.stableIndex, answers: true },
       ...peers.map((peer) => ({
         node: peer.id,
-        // The index is 0 until a new leader has received a reply of this node.
-        // `recentlyActive` means that it has replied within an election timeout.
+        // The index is 0 until a new leader has received a reply from this node.
         through: peer.matchIndex || null,
         answers: peer.recentlyActive,
       })),

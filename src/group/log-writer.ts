@@ -15,11 +15,7 @@ import { isTransient } from './refusals.js';
 const retryMs = 20;
 const errorStart = '-'.charCodeAt(0);
 
-/**
- * Stands in for a client. The group maintains `pending`, the number of unanswered commands, and
- * `lastWrite`, the batch with the newest write. `seenIndex`, `tracker` and `stale` only affect
- * reads, and `protocol` is the RESP version of the replies.
- */
+/** Stands in for a client. */
 export class LogWriter implements Origin {
   pending = 0;
   lastWrite = 0;
@@ -100,8 +96,6 @@ export class LogWriter implements Origin {
       await new Promise<void>((done) => this.clock.after(retryMs, done));
     }
   }
-
-  // The methods below implement Origin.
 
   forwardsToLeader(): boolean {
     return true;

@@ -91,7 +91,6 @@ export function canAnswer({ self, connected, health }: ClusterNode): boolean {
 
 /** Returns whether clients can be sent to the node. */
 export function canServe(node: ClusterNode): boolean {
-  // With `listen-when-ready`, a node keeps its client ports closed until it is ready.
   return canAnswer(node) && node.isPortClosed !== true;
 }
 

@@ -56,8 +56,6 @@ const transientRefusals: ReadonlySet<string> = new Set<string>([
 
 /** Explains why this node can't start a change feed now. Readers retry whatever the cause. */
 export function feedRefusalCause({ feeds }: Pick<NodeStatus, 'feeds'>): string {
-  // `feeds` is the node's own reason to refuse new feeds. If it has none, the cause is that the
-  // node couldn't confirm with a leader that it is up to date.
   if (feeds === null) return 'no leader confirmed in time that this node has all changes';
   if (feeds === 'loading') return 'this node is loading, and does not know all changes yet';
   return feeds === 'wrong-data'
@@ -100,12 +98,10 @@ export function refusalText(
       return loadingError;
     case 'older-member':
       return olderMembers(group, spec, args);
-    // All members know the command, but an operator has yet to raise the cluster's level.
     case 'held-level':
       return tooNew(spec, args, `use level ${neededLevel(spec, args)}`, heldLevel);
     case 'unknown-member':
       return unknownMembers(group);
-    // outOfMemoryText() adds the prefix that Redis uses if the command is EXEC.
     case 'out-of-memory':
       return outOfMemoryText(spec, outOfMemory(group.keyspace()));
     case 'too-large':
@@ -120,7 +116,6 @@ export function refusalText(
 
 /** Returns the error for an oversized value, which blames `memory-limit` or `maxmemory`. */
 function tooLarge({ capacity, maxmemory }: StreamedView, { byteLength }: Args): string {
-  // `capacity` holds the limits that follow from the nodes' `memory-limit`.
   const isOfLimit = maxmemory === 0 || (byteLength < maxmemory && capacity.isTooLarge(byteLength));
   return isOfLimit ? valueTooLargeText(capacity.valueBytesMax) : largerThanMemory;
 }
@@ -162,10 +157,7 @@ function moved(group: GroupView, slot: number): string {
   return leader === null ? noLeader(group) : `MOVED ${slot} ${leader.host}:${leader.port}`;
 }
 
-/**
- * TGCACHE ONCE wraps a write so that it can be retried safely, and errors then name this wrapper
- * instead of the write. `args.attempt` is null unless the command was wrapped in that way.
- */
+/** Errors name this wrapper instead of the write inside it. */
 const onceName = { container: 'tgcache', name: 'once' };
 
 /** Returns the ids of the nodes whose version does not know the command. */
@@ -188,7 +180,6 @@ const heldLevel = 'auto-raise-level is no, so send TGCACHE RAISE-LEVEL to end th
  */
 function tooNew(spec: Partial<SpecBase>, args: Args, need: string, reason: string): string {
   const { container, name } = args.attempt === null ? spec : onceName;
-  // `container` is the command of which this one is a subcommand.
   const full = container === undefined ? name : `${container}|${name}`;
   return `ERR '${full}' is for clusters whose nodes all ${need}: ${reason}`;
 }
@@ -212,7 +203,6 @@ const slotOfNoKey = 0;
 
 /** Returns the slot of the first key. */
 function slotOfCommand(spec: Pick<SpecBase, 'keys'>, args: Args): number {
-  // `first` is the position of the first key among the arguments, or 0 if there is none.
   const { first } = spec.keys;
   if (first === 0 || first >= args.count) return slotOfNoKey;
   return slotOf(args.bytes, args.start(first), args.end(first));

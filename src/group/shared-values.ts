@@ -12,11 +12,14 @@ import { levelSetting } from '../statemachine/api/entries.js';
 import type { SettingPairs, SharedSettings } from './group.js';
 
 /**
- * The names of two shared settings: the prefixes of keys that are never evicted, and the patterns
- * of keys that stay evictable when a client blocks on them. Either may be empty, and older releases
- * don't have them.
+ * The shared setting with the prefixes of keys that are never evicted. It may be empty, and older
+ * releases don't have it.
  */
 export const keepPrefixes = 'keep-prefixes';
+/**
+ * The shared setting with the patterns of keys that stay evictable when a client blocks on them. It
+ * may be empty or missing too.
+ */
 export const evictableQueues = 'evictable-queues';
 /**
  * The settings that limit one command's memory and work. A cluster from an older release has
@@ -49,10 +52,7 @@ export function effectiveValue(shared: Shared, name: string, value: string): str
   return name === policySetting ? policyAtLevel(value, levelOf(shared)) : value;
 }
 
-/**
- * Returns the names and values that the log stores for a shared setting. Only the eviction policy
- * (`policySetting`) may differ from the given pair.
- */
+/** Returns the names and values that the log stores for a shared setting. */
 export function storedPairs(name: string, value: string): SettingPairs {
   return name === policySetting ? settingsOfPolicy(value) : [[name, value]];
 }

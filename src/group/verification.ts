@@ -19,8 +19,9 @@ export interface NodeVerdict {
   readonly detail: string;
   /** True from a mismatch until a check finds the node equal. It serves no clients meanwhile. */
   readonly isOut: boolean;
-  /** The index and Unix time in ms of the last check that found it different, or 0 for none. */
+  /** The index of the last check that found it different, or 0 for none. */
   readonly differedIndex: number;
+  /** The Unix time in ms of that check, or 0. */
   readonly differedAtMs: number;
   /**
    * The index of the last check that proved it correct, or 0. A node that received its data in a

@@ -50,7 +50,6 @@ export class ClusterMap {
 
   constructor(
     private readonly group: Group,
-    /** `spreadsMasters` is true with `cluster-masters all`. */
     private readonly live: Pick<LiveSettings, 'spreadsMasters'>,
     private readonly extensions: { readonly router: { readonly mapRefusal: string | null } | null },
   ) {
@@ -114,11 +113,9 @@ function allShards(
   members: readonly ClusterNode[],
   leader = members.find(({ id }) => id === ownShard(state).nodes[0]!.id) ?? members[0]!,
 ): readonly Shard[] {
-  // The IDs of the shards that count as down (see `Shard.isDown`).
   const silent = silentShards(state);
   const described = (id: string, slots: SlotRanges, nodes: readonly ClusterNode[]): Shard => {
     const [master, ...replicas] = nodes.map((node) => ({ ...node, id: nodeOfShard(id, node.id) }));
-    // Each run is a range of slots: [first, last, epoch, the owning shard's ID].
     const epoch = highestEpoch(state.owners.filter((run) => run[3] === id));
     return {
       master: master!,
@@ -135,7 +132,7 @@ function allShards(
         ...(isEncrypted ? withTls(node) : node),
         role: nth === 0 ? 'leader' : 'follower',
         self: false,
-        // These details are unknown for other shards' nodes. `lostAt` is when a connection ended.
+        // These details are unknown for other shards' nodes.
         location: null,
         lostAt: null,
         level: null,

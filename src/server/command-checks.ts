@@ -24,7 +24,6 @@ export function unknownCommand(args: Args): string {
     shown += `'${args.printed(index, shownMax - shown.length)}' `;
   }
   const name = args.printed(0, shownMax);
-  // For a known Redis command that tgcache lacks, this explains why.
   const why = whyLacking(name);
   if (why !== null) return `ERR unknown command '${name}': ${why}`;
   return `ERR unknown command '${name}', with args beginning with: ${shown}`;
@@ -38,8 +37,6 @@ export function resolve(spec: AnySpec, args: Args, isQueued: boolean): AnySpec |
   if (!arityFits(spec.arity, args.count)) return wrongArity(spec.name);
   if (spec.kind !== 'local') return spec;
   if (spec.subcommands === undefined || args.count < 2) {
-    // A local command may only handle some of its forms. For example, XREAD with BLOCK is local,
-    // but an ordinary XREAD gets the spec that reads the keyspace through the group.
     return spec.keyspaceSpec?.(args, isQueued) ?? spec;
   }
   const given = args.text(1, shownMax);

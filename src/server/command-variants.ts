@@ -18,7 +18,6 @@ export function withVariants(
   if (variants.length === 0) return spec;
   const variantFor = (args: Args, isQueued: boolean) =>
     variants.find((variant) => variant.applies(args, isQueued));
-  // A free key is one that is exempt from ACL checks.
   const isFree = (args: Args, key: number) =>
     variants.some(({ isFreeKey }) => isFreeKey?.(args, key) === true);
   const { name, arity, flags, acl, keys, group, since, summary, complexity, syntax } = spec;
@@ -36,7 +35,7 @@ export function withVariants(
       level: firstLevel,
       keys: { ...keys, isFree },
       // `no_multi` only affects the variants. If none applies, the dispatcher uses the original
-      // spec from `keyspaceSpec` instead. `isQueued` is true inside a transaction.
+      // spec instead.
       flags: [...flags, 'no_multi'],
       keyspaceSpec: (args, isQueued) => (variantFor(args, isQueued) === undefined ? spec : null),
     },

@@ -39,7 +39,6 @@ import type { HeldPublishers } from './pushes/held-publishers.js';
 import type { HeldSubscribers } from './pushes/held-subscribers.js';
 import type { Monitors } from './pushes/monitors.js';
 
-/** The parts of the server that the dispatcher uses. */
 export interface DispatcherParts {
   readonly nodeId: string;
   readonly table: CommandTable;
@@ -146,7 +145,6 @@ export class Dispatcher {
     if (!client.isAuthenticated && !spec.flags.includes('no_auth')) {
       return this.refuse(client, noAuth, spec);
     }
-    // A login is confirmed once it has been checked against users that are known to be current.
     if (!client.session.isConfirmed && this.parts.acl.mustConfirm(client, spec)) return 'wait';
     if (hasLongKey(spec, args)) return this.refuse(client, keyTooLong, spec);
     if (!client.session.user.unrestricted) {
@@ -168,7 +166,6 @@ export class Dispatcher {
       return this.refuse(client, notFromSubscriber(spec.name), spec);
     }
     const mode = client.session.maintenance;
-    // The error for a command whose effect would be lost when the client moves to another node.
     const moving = mode === null ? null : this.parts.maintenance.before(client, mode, spec);
     if (moving !== null) return this.refuse(client, moving, spec);
     const { pause } = this.parts;
@@ -208,7 +205,6 @@ export class Dispatcher {
   private refuseProvisional(client: Client, spec: AnySpec, args: Args, why: Refusal): Stall | null {
     // Some clients exit if a subscription is refused, but all resubscribe on a new connection.
     const subscribes = spec.name.endsWith('subscribe');
-    // True if this node is stuck or has wrong data, so that the client should look for another.
     if (redirectsClient(why)) {
       if (!subscribes) return this.sendAway(client, spec, args, why);
       client.finish();
@@ -259,15 +255,12 @@ export class Dispatcher {
       const fault = attempt === null ? null : attemptFault(client.session.user, attempt);
       const error = fault ?? this.checkArguments(spec, args);
       if (error !== null) return this.fail(client, error, spec);
-      // Only commands that can block have `waiting`. Those that also have `waiting.reads` only
-      // block if their arguments give a timeout.
       const { waiting } = spec;
       const blocks = waiting !== undefined && waiting.reads?.timeoutMs(args) !== null;
       const writes = blocks ? this.parts.extensions.blockingWrites : null;
       if (writes !== null) return this.runBlocking(writes, client, spec, args);
       // A large command's buffer can become the log entry. But MONITOR still has to read the
-      // command afterward, so clear `owner`, which makes the log copy the bytes instead of taking
-      // the buffer.
+      // command afterward, so the log must copy the bytes instead.
       if (this.parts.monitors.any) args.owner = null;
       // A write that changes nothing with these arguments, such as SORT without STORE, is a read.
       const read =
@@ -299,7 +292,6 @@ export class Dispatcher {
     const bytes = args.byteLength;
     const isLarge = bytes >= serverLimits.largeWriteBytesMin && spec.kind === 'write';
     if (isLarge && this.parts.largeWrites.holds(client, bytes)) return 'wait';
-    // If a restricted user runs a script, withRights() attaches the user's ACL rules to it.
     const sent =
       spec.group === 'scripting' ? withRights(this.parts.nodeId, client, spec, args) : null;
     const refusal = sent === null ? client.submit(spec, args) : client.submit(sent.spec, sent.args);
@@ -347,7 +339,6 @@ export class Dispatcher {
   }
 
   private textOf(refusal: Refusal, client: Client, spec: AnySpec, args: Args): string {
-    // This closes a client that keeps sending commands here instead of following MOVED.
     if (refusal === 'not-leader') client.redirected(this.parts.clock.monotonicMs());
     return refusalText(refusal, seenBy(client, this.parts.group), spec, args);
   }
@@ -416,7 +407,7 @@ export class Dispatcher {
 
   /**
    * Queues a command inside MULTI. If `moved` is given, that MOVED error is the reply instead of
-   * QUEUED, and EXEC will abort unless it is wrapped in TGCACHE ONCE (see Session.isRedirected).
+   * QUEUED.
    */
   private enqueue(client: Client, spec: AnySpec, args: Args, moved?: string): Stall | null {
     const { session } = client;

@@ -8,7 +8,6 @@ import type { BlockingWrites, Extension, ShardRouter } from './extension.js';
 
 export class Extensions {
   all: readonly Extension[] = [];
-  /** Runs blocking writes such as BLPOP. If no extension provides this, they never block. */
   blockingWrites: BlockingWrites | null = null;
   /** An extension sets this while the cluster is a shard, or waits to become one. */
   router: ShardRouter | null = null;

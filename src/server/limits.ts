@@ -13,8 +13,9 @@ export const serverLimits = {
   connectionPendingBytesMax: 16 * MiB,
   /** From this size on, a write counts toward the limit on large writes in flight. */
   largeWriteBytesMin: 64 * KiB,
-  /** That limit is what the cluster completes in this time, but at least this size. */
+  /** That limit is what the cluster completes in this time. */
   largeWritesMs: 200,
+  /** This much may always be in flight, however little has completed recently. */
   largeWritesBytesMin: 4 * MiB,
   /**
    * How long one connection's commands may run before other connections get a turn. The same budget

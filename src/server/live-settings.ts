@@ -110,7 +110,6 @@ export class LiveSettings {
     >,
   ) {
     shared.onSettings((changed) => {
-      // `changed` has the names of the changed settings, or is null if any may have changed.
       if (changed === null || changed.has(clusterEnabled) || changed.has('maxmemory'))
         this.refresh();
     });

@@ -47,11 +47,7 @@ export interface LocalSpec extends LocalCommand {
   run(client: Client, args: Args, reply: ReplySink): Outcome;
 }
 
-/**
- * The optional fields of a specification. LocalCommand (clients/session.ts) adds three: `anytime`
- * lets a command run while earlier ones are pending, `allowsProvisional` opens it to provisional
- * logins, and `outlastsWrongData` lets it finish if this node's data turns out to be wrong.
- */
+/** The optional fields of a specification. */
 type Described = Partial<Omit<SpecBase, 'name' | 'arity' | 'summary'>> &
   Pick<
     LocalSpec,
@@ -130,9 +126,8 @@ export function container(
   const own = local(name, alone === undefined ? -2 : -1, described, alone ?? refuse);
   const helpAcl = own.acl.filter((category) => helpCategories.includes(category));
   const shared = { acl: helpAcl, flags: helpFlags, group: own.group, since: own.since };
-  // partOf() copies a local subcommand to add its container, which a keyspace subcommand already
-  // knows. That one must not be copied, because its opcode in the log resolves to the original
-  // object, and the server has to use the same one.
+  // A keyspace subcommand must not be copied, because its opcode in the log resolves to the
+  // original object, and the server has to use the same one.
   const parts = subcommands.map((sub) => (sub.kind === 'local' ? partOf(own, sub) : sub));
   const help = { ...helpOf(name, shared, parts), container: name };
   const subs = new Map([...parts, help].map((spec) => [spec.name, spec]));
@@ -140,8 +135,8 @@ export function container(
   return { ...own, acl, subcommands: subs };
 }
 
+/** Returns a copy of a local subcommand that knows its container. */
 function partOf(own: LocalSpec, sub: LocalSpec): LocalSpec {
-  // An `unnamed` subcommand is reported under its parent's name alone, as Redis does for DEBUG.
   const whole = own.oneCommand === true ? ({ unnamed: true } as const) : {};
   const named = { ...sub, ...whole, container: own.name };
   const acl = sub.acl === fastConnection ? own.acl : sub.acl;

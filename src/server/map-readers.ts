@@ -22,7 +22,6 @@ export class MapReaders {
   readonly programs = new Set<string>();
 
   add(client: Client): void {
-    // `endsWithLogin` is true for HTTP requests and bulk jobs, which aren't Redis clients.
     if (client.session.endsWithLogin) return;
     const { programs } = this;
     const program = programOf(client);

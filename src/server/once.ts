@@ -54,7 +54,6 @@ function markOf(user: User): string {
 
 /** Returns a random secret that only this user can use. */
 export function newSecret(user: User, random: Random, level: number): string {
-  // `heldAnswers` is the first cluster level that supports `number:oldest`, and so gets the dot.
   const secret = random.bytes(secretBytes).toString('base64url');
   return `${secret}${level < Level.heldAnswers ? '' : '.'}${markOf(user)}`;
 }

@@ -84,12 +84,10 @@ export interface ServerOptions {
   readonly rewriteConfig: () => string | null;
   readonly broadcast: MessageBroadcast;
   readonly peerRpc: PeerRpc;
-  /** Counts the pub/sub subscribers on the other nodes. */
   readonly clusterListeners: ClusterSubscribers;
   readonly certificates: () => readonly CertificateFacts[];
   /** Returns the CPU time of the I/O processes, or null if the node has none. */
   readonly ioCpuUsage: () => NodeJS.CpuUsage | null;
-  /** Called with an exception that aborted the work `what` but not the node (faults.ts). */
   readonly onFault: (what: string, error: unknown) => void;
   /** Writes a warning for the operator to the log. */
   readonly onWarning: (fields: Record<string, unknown>, text: string) => void;
@@ -128,11 +126,8 @@ export function createServer(options: ServerOptions): Server {
   group.hooks.meter = server.usage;
   group.hooks.hostScripts(new ServerScriptHost(server, options.onScriptLog));
   group.onChange(() => clientScheduler.wakeSoon());
-  // Publishes Sentinel's +switch-master message when the leader changes.
   announceLeaders(group, pubsub, server.live);
   server.clusterRpc.register({
-    // These return the writes that got UNCERTAIN, the number of replicas that have a log index (for
-    // WAIT), and the size of a node's published messages that are still queued here.
     'lost-writes': () => uncertainWrites(server),
     'replicas-with': (index) => countReplicas(group, index),
     'undelivered-messages': (sender) => server.peerMessages.bytesFrom(sender),
@@ -179,8 +174,6 @@ function ownChecks(server: Server): readonly (() => void)[] {
   return [
     () => live.refresh(),
     faults.guarded('sampling the statistics', () => {
-      // Unfreed bytes belong to deleted values that are still being freed. Untouched bytes are
-      // allocated buffer space that isn't backed by physical memory yet.
       const { usedBytes, unfreedBytes, untouchedBytes } = report.keyspaceInfo();
       const used = usedBytes + unfreedBytes + server.extensions.usedBytes;
       stats.sample(clock.monotonicMs(), used, untouchedBytes);
@@ -216,7 +209,6 @@ function createParts(options: ServerOptions) {
   const { pubsub, publishers, subscribers, monitors, tracking } = pushes;
   const pause = new ClientPause(clock, clientScheduler, report);
   const largeWrites = new LargeWrites(clock);
-  // Tells clients to move to another node (CLIENT MAINT_NOTIFICATIONS).
   const maintenance = new Maintenance({ group, clock, clients, tracking, live });
   const describe = (client: Client) => describeClient(client, tracking, clock.wallMs());
   const acl = new Acl({
@@ -301,7 +293,6 @@ function createBasics(options: ServerOptions) {
   return {
     /** The clients of this node, by id. */
     clients,
-    /** The clients that can contribute to INFO's statistics, so that INFO can skip idle ones. */
     activeClients: new ActiveClients(),
     live,
     table: new CommandTable(),
@@ -311,7 +302,6 @@ function createBasics(options: ServerOptions) {
     faults: new Faults({ clock, onFault }),
     clientScheduler: new ClientScheduler(clock),
     deliveries: new Deliveries(clock),
-    /** Remembers which clients made the changes that operators see in a key's history. */
     senders: new Senders(nodeId, random),
     /**
      * Shared by the clients of all listeners, so that together they stay within the time budget of
@@ -321,10 +311,6 @@ function createBasics(options: ServerOptions) {
     checks: new PeriodicChecks(clock, clients),
     deferredListeners: new DeferredListeners(options),
     clusterMap: new ClusterMap(group, live, extensions),
-    /**
-     * The state of BGREWRITEAOF, which INFO shows. `savesNext` means that a BGSAVE is scheduled to
-     * follow it.
-     */
     logRewrite: { isRunning: false, savesNext: false },
     /**
      * The address and ports on which this node listens for Redis clients. RespListener sets them. A
@@ -354,7 +340,6 @@ function createMetrics(
     stats,
     onWarning,
   });
-  // Resizes the pools of client memory whenever the settings are reread.
   live.onRefresh(() => budget.divide());
   return {
     stats,
@@ -377,7 +362,6 @@ function createPushes(
   const { group, clock, broadcast, clusterListeners } = options;
   const pubsub = new PubSub(broadcast, clusterListeners, deliveries);
   const publishers = new HeldPublishers({ clock, broadcast, deliveries, budget, pubsub });
-  // Called when other nodes can take more published messages again.
   broadcast.onRelief(() => publishers.wakeSoon());
   deliveries.onProgress = () => publishers.wakeSoon();
   const listeners = new KeyListeners(group);
@@ -385,7 +369,6 @@ function createPushes(
   const subscribers = new HeldSubscribers(peerMessages);
   peerMessages.onProgress = () => subscribers.wake();
   const keyEvents = new KeyEvents({ pubsub, peerMessages, clock, live, listeners });
-  // Installs the key listeners that `notify-keyspace-events` needs, now and when it changes.
   keyEvents.follow();
   live.onRefresh(() => keyEvents.follow());
   return {

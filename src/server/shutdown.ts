@@ -51,9 +51,7 @@ export async function shutDown(parts: ShutdownParts, drainMs: number): Promise<v
   const { clients, connections, maintenance } = parts;
   const { blockingWrites } = parts.extensions;
   const grace = beginGrace(parts);
-  // With `listen-when-ready`, the ports may still be waiting to open.
   await parts.deferredListeners.cancel();
-  // Each leave() tells a part that this node is about to stop, so that it can warn its clients.
   await connections.leave();
   const closed = connections.close();
   // Commands that were waiting for a new leader can be answered now.
@@ -78,7 +76,6 @@ export async function shutDown(parts: ShutdownParts, drainMs: number): Promise<v
   await dismissAtPauses(parts, [...spared], dismiss);
   parts.peerMessages.drain();
   for (const client of clients.values()) dismiss(client);
-  // Wait for the clients that can move to do so. `waitedMs` counts toward their time limit.
   await maintenance.drain(waitedMs);
   // While subscribers were given time to move, other nodes may have sent more published messages
   // for them. Deliver those too.
@@ -89,11 +86,9 @@ export async function shutDown(parts: ShutdownParts, drainMs: number): Promise<v
   });
   await closed;
   cancel();
-  // Records in the log whether the replies to blocking commands were delivered.
   await blockingWrites?.settleAll(drainMs);
   // The checks had to run until now, because they end waits and retry failed log writes.
   parts.checks.stop();
-  // Stops measuring the event loop's delay.
   parts.stats.loopDelay.watch(false);
 }
 
@@ -154,8 +149,7 @@ async function dismissAtPauses(
   // Subscribers stay as long as others may publish.
   let busy = clients.filter((client) => !client.listens && !client.isEnding);
   while (busy.length > 0 && clock.monotonicMs() < untilMs) {
-    // `commands` counts what a client has sent. Null never matches it, so a client with pending
-    // commands doesn't count as idle.
+    // A client with pending commands never counts as idle.
     const before = busy.map((client) => (client.pending > 0 ? null : client.commands));
     await new Promise<void>((resolve) => clock.after(pauseMs, resolve));
     // A worker may have received another job meanwhile.

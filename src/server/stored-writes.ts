@@ -62,7 +62,6 @@ class AtLeader implements StoredWrites {
     const { clock, group } = this.parts;
     await new Promise<void>((resolve) => {
       clock.after(checkEveryMs, resolve);
-      // This sends the followers their missing entries, and resolves when any of them responds.
       if (nth < quickChecksMax) void group.replicaAnswer().then(resolve);
     });
     return group.isLeader;
@@ -79,7 +78,6 @@ class AtFollower implements StoredWrites {
     client: Client,
   ) {
     const { group } = parts;
-    // `seenIndex` is the newest log index whose effects the client has seen at another node.
     this.index = Math.max(group.appliedIndex, client.seenIndex);
     this.replicas = Math.floor(group.nodes().filter(({ role }) => role !== 'learner').length / 2);
   }

@@ -13,7 +13,6 @@ import { noKeys } from '../../statemachine/api/specs.js';
 import type { Backups } from './backups.js';
 import { recordBackup } from './last-backup.js';
 
-/** The parts of the server that these commands use. */
 export interface BackupCommandParts {
   readonly group: Group;
   readonly sharedSettings: SharedSettings;

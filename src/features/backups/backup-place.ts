@@ -18,7 +18,6 @@ export async function openBackupPlace(
 ): Promise<void> {
   const file = path.join(dataDir, 'backup-place');
   // The file holds the directory's path, and whether it was on the system disk.
-  // A sealed file is a short list of fields that is replaced atomically.
   const known = await readSealedFile(file);
   const isKnown = known?.[0] === dir;
   if (!isKnown) await mkdir(dir, { recursive: true, mode: 0o700 });

@@ -126,8 +126,6 @@ export class BackupSchedule {
   private async writeIfDue(): Promise<number> {
     const { clock } = this.options;
     if (this.settingError !== null) throw new Error(this.settingError);
-    // This creates the directory on first use. Later, it throws if the directory has disappeared or
-    // ended up on the system disk, as happens when its own disk isn't mounted.
     await openBackupPlace(this.dir, this.options.dataDir);
     this.newestMs = (await this.stored()).at(-1)?.takenAtMs ?? Number.NEGATIVE_INFINITY;
     const leftMs = Math.min(this.newestMs, clock.wallMs()) + this.intervalMs - clock.wallMs();
@@ -147,7 +145,6 @@ export class BackupSchedule {
   private async waitForOthers(): Promise<void> {
     const { group, report, clock, nodeId } = this.options;
     const before = group.nodes().filter(({ id }) => id < nodeId).length;
-    // `snapshotTurnBytesPerMs` is the assumed speed at which another node writes its snapshot.
     const ms = (before * report.keyspaceInfo().usedBytes) / limits.snapshotTurnBytesPerMs;
     if (ms >= 1) await new Promise<void>((resolve) => clock.after(ms, resolve));
   }
@@ -183,7 +180,6 @@ export class BackupSchedule {
   private async checkSpace(bytes: number): Promise<void> {
     const { dataDir } = this.options;
     const sharesDisk = (await stat(this.dir)).dev === (await stat(dataDir)).dev;
-    // `journalBytesMax` is the largest size that the log's journal can reach.
     const needed = sharesDisk ? 3 * bytes + storageLimits.journalBytesMax : bytes;
     const missing = await missingSpace(this.dir, needed);
     if (missing !== null) throw new Error(`no space left: ${missing}`);

@@ -91,7 +91,6 @@ export class Backups {
 
   /** Called periodically. */
   tick(): void {
-    // `backupSilenceMsMax` is how long a client may go without asking for the next piece.
     const since = this.parts.clock.monotonicMs() - limits.backupSilenceMsMax;
     for (const [client, { usedAtMs }] of this.transfers) if (usedAtMs < since) this.forget(client);
   }
@@ -99,7 +98,6 @@ export class Backups {
   private async orWait<T>(next: Promise<T>): Promise<T | 'wait'> {
     let cancel = () => {};
     const late = new Promise<'wait'>((resolve) => {
-      // A request is answered after `backupAnswerMsMax`, even if its piece isn't ready.
       cancel = this.parts.clock.after(backupLimits.backupAnswerMsMax, () => resolve('wait'));
     });
     return Promise.race([next, late]).finally(() => cancel());

@@ -45,7 +45,6 @@ function create({ server, config, logger }: FeatureHost): BackupParts {
     findings: () => findings(server, schedule),
     checks: [() => backups.tick()],
     forget: (client) => backups.forget(client),
-    // This is called once the node has locked its data directory.
     openFiles: () => schedule.start(),
     stop: () => schedule.stop(),
   };
@@ -70,8 +69,7 @@ function findings({ nodeId, clock, stats }: Server, schedule: BackupSchedule): F
   const { ageMs, intervalMs, settingError } = schedule;
   if (settingError)
     return [finding('backup', nodeId, `${nodeId} can't write backups: ${settingError}.`)];
-  // A node that has never written a backup counts from its start. `ageMs` is infinite in that case,
-  // and null if the node isn't configured to write backups.
+  // A node that has never written a backup counts from its start.
   const ms = ageMs === Number.POSITIVE_INFINITY ? clock.wallMs() - stats.startedAtMs : ageMs;
   if (ms === null || ms <= intervalMs + Math.max(intervalMs, lateMsMin)) return [];
   return [finding('backup', nodeId, `${nodeId} hasn't written a backup for ${duration(ms)}.`)];
@@ -83,7 +81,6 @@ function metrics(server: Server, schedule: BackupSchedule): Metric[] {
     gauge(
       'backup_age_seconds',
       'Age of the newest backup of the cluster. +Inf if there is none.',
-      // `ofState` omits the value until the node has caught up after its start.
       ofState(server, backupAgeMs(sharedSettings, clock.wallMs()) / 1000),
     ),
     gauge(

@@ -130,7 +130,6 @@ export class ChangeFeed implements KeyListener {
   /** Keeps recording changes on behalf of another node, which has readers. */
   holdForOthers(withValues: boolean): void {
     this.hold(withValues);
-    // A node with readers repeats its request every `changesAskedAgainMs`.
     this.othersReadUntilMs = this.parts.clock.monotonicMs() + 2 * changeLimits.changesAskedAgainMs;
     this.othersRead = true;
   }
@@ -139,7 +138,6 @@ export class ChangeFeed implements KeyListener {
   hold(withValues = false): void {
     const { clock, listeners } = this.parts;
     const { changesPieceBytes: pieceBytes, changesHeldMs } = changeLimits;
-    // Recording continues for `changesHeldMs` after the last call.
     this.heldUntilMs = clock.monotonicMs() + changesHeldMs;
     if (this.ring === null) {
       this.ring = new ChangeRing({ pieceBytes, from: this.now }, changeLimits.changesBytesMax);
@@ -148,7 +146,6 @@ export class ChangeFeed implements KeyListener {
     }
     if (!withValues) return;
     this.valuesUntilMs = this.heldUntilMs;
-    // The ring stores the values of the changes after `valuesFloor`.
     this.ring.valuesFloor ??= this.now;
     this.ring.bytesMax = changeLimits.changesWithValuesBytesMax;
   }
@@ -228,7 +225,6 @@ export class ChangeFeed implements KeyListener {
       await this.askOthersToHold();
       isSure = await group.catchUp();
     }
-    // `status.feeds` is the reason why this node currently refuses new readers, if there is one.
     if (group.status.feeds !== null) return 'not-now';
     const ring = this.ring!;
     if (after !== null && after.index > group.appliedIndex) {
@@ -237,7 +233,6 @@ export class ChangeFeed implements KeyListener {
       return isSure ? 'too-old' : 'not-now';
     }
     const now = wanted.newest === null ? ring.end() : ring.begin();
-    // `behind` returns a cursor for the changes after a position, or null if some are gone.
     const cursor = after === null ? now : ring.behind(after);
     if (cursor === null) return 'too-old';
     const readable = new ReadableKeys(user, table.named('type')!);
@@ -262,10 +257,9 @@ export class ChangeFeed implements KeyListener {
     const read = new FeedRead(wanted, {
       group,
       wallMs: () => clock.wallMs(),
-      // Values need permission for GET. Without values, any read command will do (null), because a
-      // cache must hear about every key that it could have read.
+      // Values need permission for GET. Without values, any read command will do, because a cache
+      // must hear about every key that it could have read.
       readable: new ReadableKeys(user, wanted.hasValues ? table.named('get') : null),
-      // `due: 0` means that there are no existing keys to scan.
       from: from ?? { ...this.now, place: 0, due: 0 },
       log: this.log,
       shard: this.shard,
@@ -297,7 +291,6 @@ export class ChangeFeed implements KeyListener {
   /** Returns null if the changes after this position are no longer held. */
   private cursorBehind(from: FeedPlace | null, withValues: boolean): Cursor | null {
     const ring = this.ring!;
-    // `fromBegin` is the ID 0. That read gets all current keys, so it needs no earlier changes.
     if (from === null || from === fromBegin) return ring.end();
     return ring.behind(positionOf(from), withValues);
   }
@@ -306,7 +299,6 @@ export class ChangeFeed implements KeyListener {
   resume(reader: Reader): void {
     if (this.readers.has(reader)) this.waiting.add(reader);
     else if (!this.followers?.resume(reader)) return;
-    // An urgent reader must run now, even during the pause between runs.
     if (reader.isUrgent) this.pausedUntilMs = 0;
     this.runSoon();
   }
@@ -322,7 +314,6 @@ export class ChangeFeed implements KeyListener {
    * continue from there.
    */
   positionOf(reader: ChangeReader): string {
-    // A reader's `place` is its cursor in the ring, which points at the next change to read.
     const { place } = reader;
     if (!place.isAtChange) return positionText(this.now);
     const { index, place: nth } = place.position;
@@ -360,7 +351,6 @@ export class ChangeFeed implements KeyListener {
     workLeft -= this.followers?.run(this.waiting.size > 0 ? workLeft / 2 : workLeft) ?? 0;
     for (const reader of this.waiting) {
       this.waiting.delete(reader);
-      // Skip a reader that has nothing to do.
       if (!reader.continues) continue;
       try {
         workLeft -= reader.step(workLeft);
@@ -372,7 +362,6 @@ export class ChangeFeed implements KeyListener {
       if (workLeft <= 0) break;
     }
     const nowMs = clock.monotonicMs();
-    // Pause for `changesRestShare` times as long as this run took, up to a limit.
     const pauseMs = Math.min(
       (nowMs - begunMs) * changeLimits.changesRestShare,
       changeLimits.changesRestMsMax,
@@ -450,7 +439,6 @@ export class ChangeFeed implements KeyListener {
         ? ABSENT
         : this.parts.group.keyspace().find(bytes, start, end, database);
     this.check(name, record, database, database);
-    // amend() updates the newest change, which keeps its event name if the key still exists.
     if (belongs) ring.amend(this.noted, record !== ABSENT);
     else this.note(bytes, start, end);
   }
@@ -479,8 +467,8 @@ export class ChangeFeed implements KeyListener {
   }
 
   /**
-   * Adds `noted` to the ring, as part of the entry that is being applied (`appliedIndex + 1`).
-   * `bytes` is null for a change to whole databases.
+   * Adds `noted` to the ring, as part of the entry that is being applied. `bytes` is null for a
+   * change to whole databases.
    */
   private note(bytes: Uint8Array | null, start = 0, end = 0): void {
     this.isNoting = true;
@@ -488,22 +476,19 @@ export class ChangeFeed implements KeyListener {
     this.ring!.add(this.parts.group.appliedIndex + 1, this.noted, bytes, start, end);
   }
 
-  /** Called when the newest change was a guarded fill. */
   filled(): void {
     this.ring!.markAsFill();
   }
 
   /**
-   * Called when a command would have removed a key, had it existed. The key may have been evicted,
-   * and a reader whose evictions are delayed (DELAYFILLS) may still cache it. So any delayed
-   * changes under its prefix are sent now.
+   * The absent key may have been evicted, and a reader whose evictions are delayed (DELAYFILLS) may
+   * still cache it. So any delayed changes under its prefix are sent now.
    */
   invalidated(bytes: Uint8Array, start: number, end: number, database: number): void {
     this.followers!.releaseFor(bytes, start, end, database);
     this.deliverSoon();
   }
 
-  /** Called when TGCACHE FENCE has invalidated the absent keys under a prefix. */
   fenced(prefix: Uint8Array): void {
     this.followers!.releaseUnder(prefix);
     this.deliverSoon();
@@ -561,7 +546,6 @@ export class ChangeFeed implements KeyListener {
     if (!group.isLeader) return;
     this.sentNewEntries = 'once';
     clock.endOfIteration(() => group.replicateNow());
-    // `changesHurryMs` is the minimum interval between these extra replication rounds.
     clock.after(changeLimits.changesHurryMs, () => {
       const hasMore = this.sentNewEntries === 'again';
       this.sentNewEntries = 'no';
@@ -587,7 +571,7 @@ export class ChangeFeed implements KeyListener {
     this.runSoon();
   }
 
-  /** Called when a node was found to have wrong data, so that all readers must start over. */
+  /** A node had wrong data, so all readers must start over. */
   distrusted(): void {
     this.replaced();
   }

@@ -117,7 +117,6 @@ export class ChangeReader implements Reader {
   private wants(cursor: Cursor): boolean {
     const { database, match, only } = this.wanted;
     if (database !== null && !cursor.isIn(database)) return false;
-    // A change to a whole database, such as FLUSHDB, has no key to filter by.
     if (cursor.isWhole) return true;
     if (only !== null && (only === 'gone') !== cursor.isGone) return false;
     const { bytes, keyStart: start, keyBytes } = cursor;

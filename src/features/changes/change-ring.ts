@@ -26,15 +26,9 @@ export type RecordedChange = {
 
 /** Positions of the 8-byte numbers at the start of a change's header. */
 const At = { index: 0, timeMs: 1, ttlMs: 2, valueBytes: 3 } as const;
-/**
- * Positions of the 4-byte numbers that follow. `place` is the change's number within its log entry,
- * and `heldBytes` is the length of the stored value.
- */
+/** Positions of the 4-byte numbers that follow. */
 const Word = { place: 8, keyBytes: 9, version: 10, heldBytes: 11 } as const;
-/**
- * Positions of the single bytes that follow. The getters of `Cursor` explain `isWhole` and
- * `mayWait`.
- */
+/** Positions of the single bytes that follow. */
 const Byte = {
   event: 48,
   database: 49,
@@ -350,22 +344,18 @@ export class Cursor {
     return this.piece.positionAt(this.at);
   }
 
-  /** The name of the event in keyspace notifications. */
   get event(): string {
     return this.events[this.piece.bytes[this.at + Byte.event]!]!;
   }
 
-  /** The Unix time of the change, according to the log. */
   get timeMs(): number {
     return this.piece.numbers[this.at / 8 + At.timeMs]!;
   }
 
-  /** Time to live after the change, in milliseconds; null if the key has no TTL. */
   get ttlMs(): number | null {
     return known(this.piece.numbers[this.at / 8 + At.ttlMs]!);
   }
 
-  /** The length of the value after the change, or of the deleted value. Null if it isn't known. */
   get valueBytes(): number | null {
     return known(this.piece.numbers[this.at / 8 + At.valueBytes]!);
   }
@@ -379,7 +369,6 @@ export class Cursor {
     return held === notHeld ? null : held;
   }
 
-  /** The version of the key after the change. */
   get version(): number {
     return this.piece.words[this.at / 4 + Word.version]!;
   }
@@ -397,11 +386,11 @@ export class Cursor {
     return this.piece.bytes[this.at + Byte.mayWait] === 1;
   }
 
+  /** True if the change left its key absent. */
   get isGone(): boolean {
     return this.type === gone;
   }
 
-  /** The code of the value's type after the change. */
   get type(): number {
     return this.piece.bytes[this.at + Byte.type]!;
   }
@@ -413,7 +402,6 @@ export class Cursor {
     return isOne || bytes[this.at + Byte.otherDatabase] === database;
   }
 
-  /** The database of the change. SWAPDB also has a second one, which is `otherDatabase`. */
   get database(): number {
     return this.piece.bytes[this.at + Byte.database]!;
   }

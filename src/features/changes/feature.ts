@@ -31,7 +31,6 @@ function create({ server }: FeatureHost): Changes {
     feed,
     feedReaders,
     subcommands: [getCommand(server), unchangedCommand(server), nearCommand({ feedReaders })],
-    // A variant takes over an existing command for some arguments, here XREAD on a feed.
     variants: [feedXread({ group, clock, table, acl, feed, feedReaders })],
     rpcHandlers: { 'hold-changes': (params) => void feed.holdForOthers(params?.values === true) },
     checks: [() => feed.tick()],

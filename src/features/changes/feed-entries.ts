@@ -43,7 +43,6 @@ export class FeedEntries {
   /** Adds the current value of a key if it is a string, otherwise its type. */
   value(keyspace: StreamedView, record: number): void {
     const type = keyspace.typeOf(record);
-    // Every type except a string is stored as a tree.
     if (isTree(type)) return this.type(type);
     this.encoded.text('value');
     replyRange(keyspace, record, 0, keyspace.valueLength(record), this.encoded);
@@ -71,7 +70,6 @@ export class FeedEntries {
 export function moveReplies(from: ReplyBuffer, reply: ReplySink): void {
   for (;;) {
     for (const part of from.takeParts()) reply.raw(part);
-    // A "late" reply is a streamed one, whose bytes haven't been generated yet.
     const late = from.nextLate;
     if (late === null) return;
     from.endLate();

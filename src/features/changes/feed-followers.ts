@@ -119,11 +119,8 @@ export class FeedFollowers {
 
   /** Marks a read as ready to be answered, unless all its changes can still be delayed. */
   private check(read: FeedRead, { released }: Watched): void {
-    // `hasNews` means that the read has a change that must not wait, and `firstDelayed` is the
-    // position of the first one that may.
     const { hasNews, firstDelayed, byteLength } = read;
     const isReleased = firstDelayed !== null && !isAfter(firstDelayed, released);
-    // All waiting reads have an equal share of `delayedBytesMax` for the changes that they delay.
     const isLarge = byteLength * this.reads.size > changeLimits.delayedBytesMax;
     if (hasNews || isReleased || isLarge) this.ready.add(read);
   }
@@ -139,7 +136,6 @@ export class FeedFollowers {
 
   /** Returns null if there are too many prefixes, or this one is too long. */
   private watch({ database, prefix }: FeedWanted): Watched | null {
-    // `nearTextBytesMax` limits the prefixes and other texts that we keep for near caches.
     if (prefix.length > changeLimits.nearTextBytesMax) return null;
     this.databases[database] ??= new PrefixIndex();
     const index = this.databases[database];
@@ -187,7 +183,6 @@ export class FeedFollowers {
    * isn't waiting here.
    */
   resume(reader: Reader): boolean {
-    // An urgent read must be answered without waiting for more changes.
     if (!reader.isUrgent || !this.reads.has(reader as FeedRead)) return false;
     this.ready.add(reader as FeedRead);
     return true;

@@ -16,6 +16,7 @@
 import { logs } from '../../group/log-number.js';
 import type { Position } from './change.js';
 
+/** A decoded feed ID. */
 export interface FeedPlace {
   readonly index: number;
   /** Number of changes of the entry that were sent; `behindAll` or more means all of them. */
@@ -25,7 +26,7 @@ export interface FeedPlace {
 }
 
 /**
- * The `place` that means "after all of the entry's changes". It is larger than the number of one
+ * The `ordinal` that means "after all of the entry's changes". It is larger than the number of one
  * entry's changes that a ring can hold.
  */
 export const behindAll = 5_000_000;
@@ -39,10 +40,11 @@ const allGiven = 920_000_000;
 /** Number of digits of the second number after the part for `due`. */
 const lowDigits = 10;
 
+/** The ID 0, with which a new reader asks for all existing keys. */
 export const fromBegin: FeedPlace = { index: 0, place: 0, due: 1 };
 
 export function feedId({ index, place, due }: FeedPlace, log: number): string {
-  // `logs` is 1000, so the number that identifies the log takes the last three digits.
+  // The number that identifies the log takes the last three digits.
   const low = String(place * logs + log);
   return `${index}-${due === 0 ? low : due + low.padStart(lowDigits, '0')}`;
 }
@@ -70,7 +72,7 @@ export function positionOf({ index, place }: FeedPlace): Position {
   return { index, place: place >= behindAll ? Number.POSITIVE_INFINITY : place };
 }
 
-/** Returns the place for a mark after the whole entry. It is always greater than `last`. */
+/** Returns the position for a mark after the whole entry. It is always greater than `last`. */
 export function markBehind(last: FeedPlace, index: number): FeedPlace {
   if (index > last.index) return { index, place: behindAll, due: 0 };
   const place = last.place < behindAll ? behindAll : Math.min(last.place + 1, placeMax);

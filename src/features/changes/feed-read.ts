@@ -39,12 +39,9 @@ export interface FeedReadParts {
   readonly group: Pick<Group, 'appliedIndex' | 'keyspace' | 'clockMs'>;
   readonly wallMs: () => number;
   readonly readable: ReadableKeys;
-  /** The place after which the read starts. */
+  /** The position after which the read starts. */
   readonly from: FeedPlace;
-  /**
-   * A number derived from the cluster's ID. Every feed ID includes it, so that an ID from another
-   * cluster can be detected.
-   */
+  /** The log's number (group/log-number.ts), which every feed ID includes. */
   readonly log: number;
   /** The shard that marks identify. Its ID is null if the cluster isn't a shard. */
   readonly shard: { readonly id: string | null };
@@ -73,7 +70,7 @@ export class FeedRead implements Reader {
   private cursor: Cursor | null = null;
   /** True if the read must be answered without waiting for changes, even if only with a mark. */
   private isDue = false;
-  /** The place of the newest entry. */
+  /** The position of the newest entry. */
   private last: FeedPlace;
   /** The next record in the scan of existing keys, or null once they have all been sent. */
   private record: number | null;
@@ -108,10 +105,8 @@ export class FeedRead implements Reader {
   ) {
     const { from, group } = parts;
     this.last = from;
-    // While existing keys remain to be sent, `from.due` is the next record plus 1.
     this.record = isLoading(from) ? from.due - 1 : null;
     this.isDue = this.record !== null;
-    // `fromBegin` is the place of a new reader, which has no keys or log position yet.
     this.begunIndex = from === fromBegin ? group.appliedIndex : from.index;
     this.ended = new Promise((resolve) => {
       this.resolve = resolve;
@@ -128,10 +123,6 @@ export class FeedRead implements Reader {
     this.isDue = true;
   }
 
-  // These members implement `Reader`, through which ChangeFeed schedules the read. It `continues`
-  // while it has work to do, and `isUrgent` if it shouldn't wait for the pause that batches
-  // changes.
-
   get isLost(): boolean {
     return this.cursor?.isLost === true;
   }
@@ -145,7 +136,6 @@ export class FeedRead implements Reader {
   }
 
   get refusal(): Ending | null {
-    // `changedIndex` is the last log entry that changed the user's permissions.
     return this.parts.readable.user.changedIndex > this.begunIndex ? 'too-old' : null;
   }
 
@@ -263,7 +253,6 @@ export class FeedRead implements Reader {
   private giveChange(cursor: Cursor): number {
     const { entries, wanted } = this;
     const { isWhole, isGone, bytes, keyStart, keyBytes, heldBytes } = cursor;
-    // `heldBytes` is the length of the value in the ring, or null if the ring didn't store it.
     const hasValue = wanted.hasValues && !isWhole && !isGone;
     const keyspace = this.parts.group.keyspace();
     const isRead = hasValue && heldBytes === null && !isTree(cursor.type);
@@ -315,9 +304,6 @@ export class FeedRead implements Reader {
     return position;
   }
 
-  /**
-   * The scan's progress as an ID encodes it: the next record plus 1, or 0 if no scan is running.
-   */
   private get due(): number {
     return this.record === null ? 0 : this.record + 1;
   }
@@ -364,12 +350,11 @@ export class FeedRead implements Reader {
     return workOf(entries.byteLength - before);
   }
 
-  /** The place up to which everything was checked. */
+  /** The position up to which everything was checked. */
   private get currentPlace(): FeedPlace {
     const { group } = this.parts;
     const { due } = this;
     const cursor = this.cursor!;
-    // `behindAll` is the place after all changes of a log entry.
     if (!cursor.isAtChange) return { index: group.appliedIndex, place: behindAll, due };
     const { index, place } = cursor.position;
     return { index, place: place - 1, due };
@@ -384,13 +369,12 @@ export class FeedRead implements Reader {
   private endComplete(): void {
     this.hasAll = true;
     this.givePacked();
-    // markBehind() returns a place after both our last entry and all changes up to this index.
     this.giveEvent('mark', markBehind(this.last, this.parts.group.appliedIndex));
     this.close(null);
   }
 
   /**
-   * Ends an answer after which more entries follow. A `place` entry gives the client an ID past the
+   * Ends an answer after which more entries follow. An entry with the event `place` gives the client an ID past the
    * keys and changes that were just skipped, so that its next read doesn't check them again.
    */
   private endPartial(): void {

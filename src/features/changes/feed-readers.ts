@@ -86,7 +86,6 @@ export class FeedReader {
   /** Called when the XREAD is answered; null if it was refused. */
   answered(read: FeedRead | null): void {
     this.isAsking = false;
-    // `hasAll` means that the answer ended with a mark.
     this.hadAll = read?.hasAll ?? false;
     if (this.hadAll) this.knowsAtMs = this.askedAtMs;
     if (read === null || read.changes === 0) return;

@@ -16,7 +16,6 @@ import {
 import { positionText } from './change.js';
 import { ShardLabel } from './shard-label.js';
 
-/** The parts of the server that these commands use. */
 export interface PositionParts {
   readonly group: Group;
   readonly sharedSettings: Pick<SharedSettings, 'clusterSetting'>;
@@ -26,7 +25,6 @@ export function getCommand({ group }: PositionParts): SessionReadSpec {
   const label = new ShardLabel(group);
   return {
     kind: 'session-read',
-    // The read always needs a ReadIndex round, whatever the settings say.
     isAlwaysConfirmed: true,
     name: 'get',
     container: 'tgcache',
@@ -45,10 +43,8 @@ export function getCommand({ group }: PositionParts): SessionReadSpec {
       const position = positionText({ index: group.appliedIndex, place: Number.POSITIVE_INFINITY });
       replyStrings(context, args, 2, reply, (sink) => {
         sink.array(args.count - 1);
-        // The suffix identifies the shard whose log the position belongs to.
         sink.text(position + label.suffixFor(args, 2));
       });
-      // Record the keys for CLIENT TRACKING, if the client uses it.
       origin.tracker?.read(this, args);
     },
   };
@@ -89,7 +85,6 @@ export function unchangedCommand(parts: PositionParts): SessionReadSpec {
  */
 function lowLevelError({ group, sharedSettings }: PositionParts): string {
   const needed = Level.guardedFills;
-  // `formedSetting` holds the level at which a new cluster was formed.
   const isAboutToRise =
     Number(sharedSettings.clusterSetting(formedSetting)) >= needed &&
     group

@@ -8,7 +8,6 @@ import { type LocalSpec, local } from '../../server/local-spec.js';
 import type { FeedReaders, NearCacheStatsReport } from './feed-readers.js';
 import { changeLimits } from './limits.js';
 
-/** The parts of the server that these commands use. */
 export interface NearCommandParts {
   readonly feedReaders: FeedReaders;
 }
@@ -26,11 +25,8 @@ export function nearCommand({ feedReaders }: NearCommandParts): LocalSpec {
     {
       group: 'stream',
       acl: ['read', 'stream', 'fast'],
-      // Users who may run XREAD may run this too.
       ruledAs: 'xread',
-      // The reply doesn't depend on the client's pending commands, so it needn't wait for them.
       anytime: true,
-      // A provisional login may send reports too.
       allowsProvisional: () => true,
       // `since` is a Redis version. Redis lacks this command, so the value is only nominal.
       since: '7.2.4',

@@ -149,7 +149,6 @@ class EventStream implements ChangeConsumer {
 
 function refusalOf(why: NoReader, status: NodeStatus): HttpError {
   if (why === 'full') return busy('too many others follow changes');
-  // `not-now` means that this node may not have every acknowledged write yet.
   if (why === 'not-now') return busy(feedRefusalCause(status));
   return new HttpError(410, `too old: ${endings['too-old']}`);
 }
@@ -185,7 +184,6 @@ async function giveChanges(exchange: Exchange<Parts>): Promise<void> {
   const { caller, request, response, server } = exchange;
   const changes = exchange.parts.feed;
   const [wanted, id] = [wantedIn(exchange), lastIdIn(exchange)];
-  // An ID from another shard is forwarded to that shard, or refused with status 410.
   if (await atIssuer(exchange, id, 410)) return;
   const after = id === null ? null : positionIn(withoutLabel(id));
   // A HEAD request would wait forever, because it gets no events.
@@ -202,7 +200,6 @@ async function giveChanges(exchange: Exchange<Parts>): Promise<void> {
   if (typeof reader === 'string') throw refusalOf(reader, server.group.status);
   // Discard any request body.
   request.resume();
-  // From now on, the server treats this client like a subscriber: one that is waiting for events.
   caller.client.session.follows = true;
   try {
     // With the `newest` parameter, the first batch may include recent changes from before this ID.
@@ -226,7 +223,6 @@ export const changeRoutes: readonly Route<Parts>[] = [
     access: 'user',
     // Readers get changes of the keys on which they may run TYPE.
     rights: ['scan', 'type'],
-    // The request gets its own client, instead of sharing its connection's.
     hasOwnClient: true,
     headers: [
       {
@@ -235,7 +231,6 @@ export const changeRoutes: readonly Route<Parts>[] = [
         about: 'Like `after`, which takes precedence if both are given.',
       },
     ],
-    // `gives` describes the response, and `answers` the meaning of each status.
     gives: { type: 'text/event-stream' },
     parameters: [
       { name: 'db', type: 'integer', about: 'Only changes in this database.' },

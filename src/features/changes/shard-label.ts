@@ -33,14 +33,10 @@ export class ShardLabel {
    * that form, and it needs no extra permission.
    */
   suffixFor(args: Args, at: number): string {
-    // `isAlone` means that no second shard has ever been known. A slot's epoch grows when the slot
-    // changes owner, and fencing tokens include it.
     const { state, formerEpoch, keyspace } = this.group.state.shards;
     if (isAlone(state) && (args.count !== at + 2 || args.text(at) !== args.text(at + 1))) return '';
     const slot = slotOf(args.bytes, args.start(at), args.end(at));
     if (!isAlone(state)) return keyspace.slots.shard!.positionSuffix(slot);
-    // `state` is null unless the cluster is a shard. `formerEpoch` is the highest epoch when it
-    // stopped being one, or the initial epoch, 1, if it never was a shard.
     const epoch = state === null ? formerEpoch : tokenEpoch(state, slot);
     return epoch > 1 ? `@@${epoch}` : '';
   }

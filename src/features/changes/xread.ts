@@ -45,10 +45,7 @@ interface XreadParts {
 const tooOld =
   'TOOOLD the changes after this ID are no longer available: start again with ID 0, which ' +
   'returns the existing keys first';
-/**
- * The errors for a read that can't start or continue. `denied` means that the user may no longer
- * follow changes.
- */
+/** The errors for a read that can't start or continue. */
 const refusals: Readonly<Record<Exclude<NoReader, 'not-now'> | Ending, string>> = {
   'too-old': tooOld,
   denied: tooOld,
@@ -105,7 +102,6 @@ function askedIn(args: Args, database: number): Asked | string {
   const { keysAt, streams, most: countMax, blockMs } = options;
   if (streams > 1) return onlyOneFeed;
   const [stream, id] = [args.text(keysAt), args.text(keysAt + 1)];
-  // `begin` is the part of the stream's name before the key prefix.
   const [begin, hasValues] = feedOf(stream) ?? ['', true];
   if (delaysFills && hasValues) return onlyChangedKeys;
   const prefix = latin1Bytes(stream.slice(begin.length));
@@ -130,7 +126,6 @@ async function readFeed(parts: XreadParts, client: Client, asked: Asked): Promis
   // a near cache.
   const follows = blockMs !== null || (from !== null && isLoading(from));
   const reader = follows ? parts.feedReaders.of(client) : parts.feedReaders.find(client);
-  // Record the request for the near cache statistics.
   reader?.asks(wanted, from === fromBegin);
   const read = await feed.read(wanted, client.session.user, from);
   if (typeof read === 'string') {
@@ -138,7 +133,6 @@ async function readFeed(parts: XreadParts, client: Client, asked: Asked): Promis
     if (read !== 'not-now') return client.reply.error(refusals[read]);
     return client.reply.error(`TRYAGAIN ${feedRefusalCause(parts.group.status)}`);
   }
-  // This makes the read finish with the entries that it has, instead of waiting for more.
   const endRead = () => {
     read.endSoon();
     feed.resume(read);
@@ -150,7 +144,6 @@ async function readFeed(parts: XreadParts, client: Client, asked: Asked): Promis
     wait.onEnd(endRead);
     const why = await read.ended;
     reader?.answered(why === null ? read : null);
-    // `hasFailed` writes the error if CLIENT UNBLOCK has ended the wait with one.
     if (wait.hasFailed(client.reply)) read.entries.drop();
     else if (why !== null) client.reply.error(refusals[why]);
     else if (client.isAuthenticated) give(client, asked, read);

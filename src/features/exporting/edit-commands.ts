@@ -45,7 +45,6 @@ export function editCommands(
 ): readonly Words[] | null {
   const commands = valueCommands(keyspace, record, edit, write);
   if (commands === null) return null;
-  // `dueMs` is the expiry time by the log's clock, or 0. Adding `wallAheadMs` makes it a Unix time.
   const dueMs = keyspace.dueMs(record);
   if (dueMs === 0)
     return edit.events.has('persist') ? [...commands, ['persist', edit.key]] : commands;
@@ -64,11 +63,10 @@ function valueCommands(
   if (write === null) return null;
   const name = write.spec.container ?? write.spec.name;
   const differs = differsBetweenServers(name, write.args) || mayFailInRedis(name, write.args);
-  // `repeatableAsSent` lists the commands that can be replayed exactly as the client sent them.
   if (repeatableAsSent.has(name) && !differs) return [asSent(write)];
   if (ofListEnds.test(name)) return listEnds(keyspace, record, key, events);
-  // This turns changed members into commands, such as HSET for a hash field. It is missing if the
-  // type's members have no names. A list's elements, for example, only have positions.
+  // Only the types whose members have names can send them as commands. A list's elements, for
+  // example, only have positions.
   const type = typeOfValue(keyspace, record).memberCommands;
   if (type === undefined || members === null) return null;
   const isNamed = (event: string) => afterMembers.test(event) && !ofWhole.test(event);
@@ -103,7 +101,6 @@ function listEnds(
   const { count, tree } = list;
   const commands: Words[] = [];
   for (const push of ['lpush', 'rpush'].filter((event) => events.has(event))) {
-    // Seek to the pushed element and read it. `tree.nodes` then holds its byte range.
     list.at(push === 'lpush' ? 0 : count - 1);
     tree.read();
     commands.push([push, key, tree.nodes.bytes.slice(tree.nodes.start, tree.nodes.end)]);

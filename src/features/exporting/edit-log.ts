@@ -79,12 +79,9 @@ export class EditLog implements KeyListener {
   /** Begins to record. That ends unless this is called again regularly. */
   hold(): void {
     const { clock, listeners } = this.parts;
-    // Recording continues for `changesHeldMs`, and is renewed on other nodes every
-    // `changesAskedAgainMs`.
     this.heldUntilMs = clock.monotonicMs() + changeLimits.changesHeldMs;
     if (this.ring !== null) return;
-    // The ring's memory is divided into pieces of this size. If an edit would take more than half a
-    // piece, the key's whole state is sent instead.
+    // If an edit would take more than half a piece, the key's whole state is sent instead.
     const options = { pieceBytes: exportLimits.editsPieceBytes, from: this.now };
     this.ring = new ChangeRing(options, exportLimits.editsBytesMax);
     listeners.use(this, true);
@@ -145,11 +142,10 @@ export class EditLog implements KeyListener {
     end: number,
     database: number,
   ): void {
-    // The event class `m` is a miss, which changes nothing.
+    // A miss changes nothing.
     if (kind !== 'm') this.note(name, bytes, start, end, database);
   }
 
-  /** Called when a command has changed a consumer group, possibly without an event. */
   regrouped(bytes: Uint8Array, start: number, end: number, database: number): void {
     if (this.named?.length !== 0) this.note(null, bytes, start, end, database);
   }
@@ -187,8 +183,8 @@ export class EditLog implements KeyListener {
   }
 
   /**
-   * Called after each write command. We only read the changed values now, because the keyspace
-   * opens values through reusable objects, which the command was still using while it ran.
+   * We only read the changed values after the command, because the keyspace opens values through
+   * reusable objects, which the command was still using while it ran.
    */
   applied(spec: CommandName, args: Args): void {
     this.finishEdits({ spec, args });
@@ -239,7 +235,7 @@ export class EditLog implements KeyListener {
     this.ring!.restart(this.now);
   }
 
-  /** Called when a node was found to have wrong data, so that readers must start over. */
+  /** A node had wrong data, so readers must start over. */
   distrusted(): void {
     this.replaced();
   }

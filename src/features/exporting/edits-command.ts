@@ -40,7 +40,6 @@ export function editsCommand(parts: EditsParts): LocalSpec {
       group: 'server',
       acl: ['keyspace', 'read', 'slow'],
       flags: ['readonly', 'noscript', 'no_multi', 'skip_slowlog'],
-      // The ACL rules for DUMP apply to this subcommand.
       ruledAs: 'dump',
       since: '7.2.4',
       summary:
@@ -49,7 +48,7 @@ export function editsCommand(parts: EditsParts): LocalSpec {
     },
     (client, args, reply) => {
       if (!client.user.readsAll(parts.table.named('dump')!)) return reply.error(needsAllKeys);
-      // Read at most 64 bytes of the position. `$` means now, for which `after` is undefined.
+      // The position `$` means now.
       const [log, text = ''] = args.text(2, 64).split(':');
       const after = log === '$' ? undefined : positionIn(text);
       const wanted = keysIn(args);
@@ -122,14 +121,10 @@ class EditBatch {
   ) {}
 
   get isFull(): boolean {
-    // These limit the number of changes in one reply, and its size.
     return this.checked >= limits.editsAtOnceMax || this.bytes >= changeLimits.feedBytesMax;
   }
 
-  /**
-   * Adds a change from the ring. Its event is `whole` if the key's current state must be sent,
-   * `edit` if the ring holds commands for it, and otherwise `flushdb` or `flushall`.
-   */
+  /** Adds a change from the ring. */
   add(cursor: Cursor): void {
     const { event, database, bytes, keyStart, keyBytes, heldBytes, position } = cursor;
     this.checked++;

@@ -45,7 +45,6 @@ export class KeyCopy implements KeyListener {
     const piece = new ReplyBuffer();
     for (let pieces = 0; pieces < exportLimits.syncKeysAtOnce; pieces++) {
       for (const part of dumps.takeParts()) spool.take(part);
-      // A "late" reply is the DUMP of a large value. Its next() returns true after the last piece.
       const late = dumps.nextLate;
       if (late === null || spool.unwrittenBytes >= exportLimits.syncStepBytesMax) break;
       if (late.next(piece)) {
@@ -66,7 +65,6 @@ export class KeyCopy implements KeyListener {
   private dumpNext(): void {
     this.isLast = this.changedCount <= exportLimits.syncKeysAtOnce;
     // The copy must be quicker than the writes.
-    // `syncKeysAtOnce` is the number of keys per step if nothing changes.
     const keys = exportLimits.syncKeysAtOnce + 2 * this.changedSinceStep;
     const keysMax = Math.min(keys, 16 * exportLimits.syncKeysAtOnce);
     this.changedSinceStep = 0;
@@ -128,7 +126,6 @@ export class KeyCopy implements KeyListener {
     this.changedCount = recordLimit;
   }
 
-  /** Called for an event that affects a whole database, such as SWAPDB. */
   databases(): void {
     this.flushed();
   }

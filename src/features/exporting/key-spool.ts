@@ -86,7 +86,6 @@ export class KeySpool {
       return at + 1;
     }
     const length = Math.min(this.left, bytes.length - at);
-    // The footer is the part of a DUMP payload that follows the value.
     const ofValue = Math.min(length, this.left - footerBytes - lineEndBytes);
     if (ofValue > 0) this.add(bytes.subarray(at, at + ofValue));
     this.left -= length;

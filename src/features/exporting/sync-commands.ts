@@ -140,7 +140,6 @@ export class SyncCommands {
     };
     const hasKeys = !this.withoutKeys.has(client);
     const rounds = hasKeys ? await this.copyKeys(client, spool, onMoment) : new Uint8Array(0);
-    // `kindMax` is the highest RDB type code among the values, which determines the RDB version.
     const head = Buffer.concat([headerFor(spool.kindMax), ...libraryParts(libraries)]);
     async function* parts(): AsyncGenerator<Uint8Array, void, void> {
       yield head;

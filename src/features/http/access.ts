@@ -51,12 +51,7 @@ const retryMs = 100;
 /** What a route requires of a login. */
 export interface LoginNeeds {
   readonly access: 'anyone' | 'user';
-  /** Requires a token even when there is no password, so that other sites can't forge requests. */
   readonly wantsToken?: true;
-  /**
-   * The route only runs Redis commands. The dispatcher checks those against up-to-date users, so a
-   * login that seems valid needn't be confirmed with the leader first.
-   */
   readonly onlyCommands?: true;
 }
 
@@ -77,7 +72,6 @@ export class Access {
   async untilLoaded(): Promise<void> {
     const { acl, clock } = this.server;
     const untilMs = clock.monotonicMs() + limits.waitMsMax;
-    // `loginGap` is the reason why this node may not know all users yet, or null.
     while (acl.loginGap === 'loading') {
       if (clock.monotonicMs() >= untilMs) throw errorOfReply(new Error(loadingError));
       await new Promise<void>((resolve) => clock.after(retryMs, resolve));
@@ -98,7 +92,6 @@ export class Access {
     // The connection may have served a request of another user before.
     // So reset it to the state of a new connection.
     acl.assignInitialUser(caller.client);
-    // This is the page's origin if another member's console sent the request, and otherwise null.
     const member = memberOriginOf(this.server, request);
     if (scheme?.toLowerCase() === 'basic') {
       refuseForeignPage(request, allowedOrigin(this.server, request));
@@ -133,7 +126,6 @@ export class Access {
       if (!caller.client.isAuthenticated) throw unknown('the user of the certificate is disabled');
       return refuseForeign();
     }
-    // `defaultIsOpen` means that the default user needs no password.
     if (!acl.defaultIsOpen) throw unknown('a user and a password are needed');
     // Other machines are accepted without protected mode, or with a client certificate.
     const mayBeOther = !live.protectedMode || isCertified(request.socket);
@@ -164,7 +156,6 @@ export class Access {
     for (;;) {
       let [login, isConfirmed] = [find(), false];
       if (login === null || needs.onlyCommands !== true) {
-        // Wait for confirmation that this node's users are up to date.
         isConfirmed = await acl.confirmations.ask();
         login = find();
       }

@@ -41,7 +41,6 @@ const tooLong =
 /** The socket of the requests, or only its addresses if the replies are not sent there. */
 type CallerEnds = Endpoints & Partial<Pick<Socket, 'writableLength' | 'writableNeedDrain'>>;
 
-/** The parts of the server that a caller uses. */
 export type CallerParts = Pick<
   Server,
   'connections' | 'streamedReplies' | 'live' | 'budget' | 'group' | 'clock'
@@ -53,11 +52,9 @@ export class Caller implements ClientLink {
   /** Receives push messages, which do not answer a command. */
   onPush: (push: Reply) => void = () => {};
   onClose: () => void = () => {};
-  /** This link accepts "late" replies, which are generated piece by piece as they are sent. */
   readonly takesLate = true;
-  /** HTTP clients can't follow redirects, so operations that need the leader are forwarded. */
+  /** HTTP clients can't follow redirects. */
   readonly goesToLeader = true;
-  /** The client is closed as soon as its login is no longer valid. */
   readonly endsWithLogin = true;
   private readonly certificateUsers: CertificateUsers;
   /** Null unless another shard has forwarded the request. */
@@ -86,9 +83,8 @@ export class Caller implements ClientLink {
   ) {
     this.certificateUsers = certificateUsers(ends);
     this.forwarded = ends instanceof ForwardedSocket ? ends : null;
-    // Forwarded requests use separate memory pools: `passingOn` if they may be forwarded again, and
-    // otherwise `ofShards`. A request keeps its memory while another shard runs it, so with a
-    // single pool, two shards could each wait for the other to free some.
+    // Forwarded requests use separate memory pools, or two shards could each wait for the other to
+    // free some.
     const { input, ofShards, passingOn } = server.budget;
     const pool =
       this.forwarded === null ? input : this.forwarded.sender.isRouted ? ofShards : passingOn;
@@ -99,10 +95,6 @@ export class Caller implements ClientLink {
     this.piece.allowedBytes = server.budget.unreadBytesMax;
   }
 
-  /**
-   * The user named in the client's TLS certificate, or null. `certificateUserPart` is the setting
-   * `tls-auth-clients-user`, which selects the certificate field that holds the name.
-   */
   get certificateUser(): string | null {
     return this.certificateUsers[this.server.live.certificateUserPart];
   }
@@ -187,10 +179,6 @@ export class Caller implements ClientLink {
       );
   }
 
-  /**
-   * Writes the next piece of a streamed reply. Called by StreamedReplies. Returns true if more can
-   * be written right away.
-   */
   writePiece(): boolean {
     const { client, piece } = this;
     const { output } = client;
@@ -200,8 +188,7 @@ export class Caller implements ClientLink {
     if (pieces === null ? !this.mayRead(late.length) : pieces.isFull) return false;
     // A client that reads a long reply slowly is not idle.
     client.markActive();
-    // The server periodically checks for clients that don't read their replies. This one does, so
-    // reset the number of checks that it has failed in a row.
+    // The client is reading its replies.
     client.memory.unreadChecks = 0;
     const isWhole = late.next(piece);
     const made = piece.takeParts();
@@ -229,7 +216,6 @@ export class Caller implements ClientLink {
   /** Returns whether there is memory for the replies. If not, `resume` is called later. */
   private reserve(): boolean {
     const { collectedMax, replyBytes } = this;
-    // The arguments are the bytes that we need, and how many of them are already in use.
     return this.memory.reserveReplies(Math.max(collectedMax, replyBytes), replyBytes, this.resume);
   }
 

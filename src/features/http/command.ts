@@ -10,10 +10,7 @@ import { HttpError } from './http-error.js';
 import { httpLimits } from './limits.js';
 import type { RequestMemory } from './request-memory.js';
 
-/**
- * A large command becomes a log entry without being copied if its buffer has an `owner`, which is
- * told to `letGo` of it. Nothing else uses a body's buffer, so this owner has nothing to do.
- */
+/** Nothing else uses a body's buffer, so there is nothing to do when the log takes it over. */
 const ownerOfBody = { letGo: () => {} };
 
 /** Size of the buffer for a body before memory is reserved for it. */
@@ -82,7 +79,6 @@ export class Bodies {
         if (done === true) return;
         received += value.length;
         const bytes = needed(received);
-        // Wait for memory for the whole body. The second argument is how much of it has arrived.
         await caller.memory.reserveBody(bytes, Math.min(bytes, received));
         // A client that sends a long body slowly is not idle.
         caller.client.markActive();
@@ -109,9 +105,7 @@ export class Bodies {
     if (announced > most) throw tooLong(most);
     const args = new Args();
     const [first, last] = [before.map(bytesOf), after.map(bytesOf)];
-    // `gapBytes` leaves space between the arguments, where a log entry stores their lengths.
     const around = [...first, ...last].reduce((sum, part) => sum + part.length + gapBytes, 0);
-    // `takenRoomBytes` is free space before the command, so that it can be logged without a copy.
     const front = limits.takenRoomBytes + around;
     let bytes = Buffer.allocUnsafeSlow(front + Math.min(announced || firstBytes, firstBytes));
     args.reset(bytes);
@@ -126,7 +120,6 @@ export class Bodies {
         const wider = Buffer.allocUnsafeSlow(size);
         bytes.copy(wider, 0, 0, end);
         bytes = wider;
-        // Point the arguments at the new buffer, without shifting their offsets.
         args.rebase(wider, 0);
       }
       piece.copy(bytes, end);

@@ -1,9 +1,6 @@
 /**
- * Asks another node to confirm a provisional login before a request changes something there. A
- * login is provisional when this node can't be sure that its users are up to date. Nodes up to
- * 0.8.0 don't know this request, so they never confirm one.
- *
- * A *proof* stands in for the user's credentials, as a password hash or a token ID, for example.
+ * Asks another node to confirm a provisional login before a request changes something there. Nodes
+ * up to 0.8.0 don't know this request, so they never confirm one.
  */
 import { unconfirmedLogin } from '../../group/refusals.js';
 import { limits } from '../../limits.js';
@@ -41,7 +38,6 @@ export async function confirmLogin(
   server: Server,
   credentials: Credentials,
 ): Promise<boolean | null> {
-  // This waits until we have applied all acknowledged user changes, and is false if we can't.
   if (!(await server.acl.confirmations.ask())) return null;
   const { user, proof, command } = credentials;
   const spec = server.table.named(command);

@@ -41,7 +41,6 @@ export class Connection {
 
   /** Creates another client for one request. The caller of this method closes it. */
   newCaller(): Caller {
-    // Without an address, this only checks whether the server is stopping or has too many clients.
     const refusal = this.server.connections.refusal(undefined);
     if (refusal !== null) throw busy(refusal);
     return new Caller(this.server, this.socket);

@@ -41,7 +41,6 @@ import { prepareMetrics } from './routes/metrics.js';
 const httpLeaveMsMax = 1000;
 
 export interface HttpListenerOptions {
-  /** If absent, the network of the machine is used. */
   readonly network?: Network;
   readonly routes: readonly Route[];
   /** Returns null unless requests are forwarded to other shards. */
@@ -87,8 +86,8 @@ export class HttpListener implements ClientListener {
     (request, response) => this.take(request, response),
   );
   /**
-   * Accepts the sockets. It has no read `buffer`, because `http` reads from them itself. Its
-   * `refusal` hook accepts every connection, and makeRoom() closes idle ones if there are too many.
+   * Accepts the sockets. It accepts every connection, and makeRoom() closes idle ones if there are
+   * too many.
    */
   private readonly listener: Listener;
   private readonly connections = new Map<Socket, Connection>();
@@ -154,7 +153,6 @@ export class HttpListener implements ClientListener {
     return this.connections.size;
   }
 
-  /** The periodic check of `ClientListener`. There is nothing to do for HTTP. */
   check(): void {}
 
   /**
@@ -203,7 +201,6 @@ export class HttpListener implements ClientListener {
       if (this.connections.size === 0) this.onAllClosed();
     });
     this.http.emit('connection', socket);
-    // `surplus` is the number of connections above `maxclients`, across all listeners.
     if (this.server.connections.surplus > 0) this.makeRoom();
     return null;
   }
@@ -220,7 +217,7 @@ export class HttpListener implements ClientListener {
       if (connection.hasServed) return connection.finish();
       silent ??= socket;
     }
-    // `httpSpareConnections` are accepted above `maxclients`, so that `/livez` still works.
+    // A few connections are accepted above `maxclients`, so that `/livez` still works.
     if (silent === null || this.server.connections.surplus <= limits.httpSpareConnections) return;
     this.server.stats.rejectedConnections++;
     writeFinalError(silent, busy(fullText));
@@ -260,10 +257,9 @@ export class HttpListener implements ClientListener {
   ): Promise<void> {
     // A request through a proxy may contain the absolute URL.
     request.url = request.url!.replace(/^https?:\/\/[^/?]*/i, '');
-    // `member` is the calling page's origin if another cluster member served that page, or null.
     const member = memberOriginOf(this.server, request);
     const origin = member ?? allowedOrigin(this.server, request);
-    // Set the CORS headers. Only a member's page is allowed to use the login cookie.
+    // Only a member's page is allowed to use the login cookie.
     if (origin !== null) allowReading(response, origin, member !== null);
     if (origin !== null && request.method === 'OPTIONS') return answerPreflight(request, response);
     const [path, query = ''] = splitOnce(request.url, '?');
@@ -297,7 +293,7 @@ export class HttpListener implements ClientListener {
       },
     };
     try {
-      // On routes without a login, refuseForeignPage() prevents cross-site request forgery.
+      // Routes without a login still need protection against cross-site request forgery.
       if (route.access === 'user') {
         exchange.caller.isOfConsole =
           sender?.isOfConsole ?? (member !== null || isConsoleRequest(request));
@@ -362,7 +358,6 @@ export class HttpListener implements ClientListener {
   /** Answers a request that is malformed, too long or too slow. Nothing after it can be parsed. */
   private refuseUnread(error: UnreadError, socket: Socket): void {
     if (error.rawPacket?.[0] === tlsFirstByte && !isEncrypted(socket)) {
-      // withoutMapping() turns an address such as ::ffff:192.0.2.1 into plain IPv4.
       this.options.refusals?.refused(tlsAtPlainPort, withoutMapping(socket.remoteAddress ?? ''));
     }
     const connection = this.connections.get(socket);

@@ -20,7 +20,6 @@ import type { User } from '../../server/acl/user.js';
 import type { Server } from '../../server/server.js';
 import { busy } from './http-error.js';
 
-/** The parts of the server that logins use. */
 export type LoginParts = Pick<Server, 'acl' | 'sharedSettings' | 'random' | 'clock' | 'report'>;
 
 const cookieName = 'tgcache-login';
@@ -99,7 +98,6 @@ function loginOfCookie(server: LoginParts, cookie: Cookie): Login | null {
   );
   if (given!.length !== made!.length || !timingSafeEqual(given!, made!)) return null;
   const id = logoutId(seal);
-  // The server calls this later to check whether the login is still valid.
   const holds = () =>
     user.enabled &&
     !user.deleted &&
@@ -107,11 +105,7 @@ function loginOfCookie(server: LoginParts, cookie: Cookie): Login | null {
     sharedSettings.clusterSetting(keyName) === key &&
     !acl.logouts.has(id) &&
     credentialsOf(server, user) === credentials;
-  // The login ends at `untilMs`, or when one of `ids` is logged out. One ID is this cookie's, and
-  // the other is the signing key's, which all cookies share. When there are too many logouts to
-  // store, the key is deleted and its ID is logged out, which ends all cookie logins.
   const ends = { untilMs: cookie.untilMs, ids: [id, logoutId(key)] };
-  // `isOpen` would mean a client that hasn't logged in, because no password is needed.
   return holds() ? { user, isOpen: false, holds, cookie: ends } : null;
 }
 
@@ -121,7 +115,6 @@ async function keyOf({ acl, random, sharedSettings }: LoginParts): Promise<strin
   const known = keyNow();
   if (known !== null) return known;
   const newKey = [keyName, random.bytes(32).toString('base64url')] as const;
-  // `share` changes shared settings without a permission check.
   await acl.share(() => (keyNow() === null ? [newKey] : []));
   // Another node may have stored its key first.
   const made = keyNow();
@@ -172,7 +165,6 @@ async function forget(server: LoginParts, cookie: Cookie): Promise<boolean> {
   const { seal, untilMs } = cookie;
   const add = () => acl.logouts.add(seal, untilMs, clock.wallMs(), keyName);
   if ((await acl.share(add)) !== null) return false;
-  // Pass the logout on to the other shards, if there are any.
   await acl.logouts.spread?.();
   return true;
 }

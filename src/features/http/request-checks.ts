@@ -38,8 +38,8 @@ export async function checkRequest(exchange: Exchange, route: Route): Promise<vo
 }
 
 /**
- * Returns true if the route refuses a provisional login. When `status.logins` is `local`, such
- * logins may still read this node's data.
+ * Returns true if the route refuses a provisional login. Such logins may still read this node's
+ * data if the operator has enabled local reads.
  */
 function needsConfirmation({ server }: Exchange, route: Route): boolean {
   if (route.access === 'anyone' || route.onlyCommands || route.allowsProvisional) return false;
@@ -47,7 +47,6 @@ function needsConfirmation({ server }: Exchange, route: Route): boolean {
 }
 
 function checkQuery(query: Query, parameters: readonly Parameter[]): void {
-  // Each of these calls on `query` throws HttpError 400 for an unknown or invalid parameter.
   query.allow(...parameters.map(({ name }) => name));
   for (const { name, type, least, most, values, fault } of parameters) {
     if (type === 'integer') query.number(name, least, most);

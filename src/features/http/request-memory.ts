@@ -38,12 +38,10 @@ export class RequestMemory implements AccountOwner {
   }
 
   get isWaitingForNode(): boolean {
-    // True while the node, and not the client, is the reason why there is no progress.
     return this.caller.client.isWaitingForNode;
   }
 
   get isWaiting(): boolean {
-    // `wanted` is the size of the reservation that the account is waiting for, or 0.
     return this.account.wanted > 0;
   }
 
@@ -59,7 +57,6 @@ export class RequestMemory implements AccountOwner {
    */
   async reserveBody(bytes: number, filled: number): Promise<void> {
     this.bodyBytes = filled;
-    // Every client may use `allowanceBytes` without a reservation.
     if (bytes <= budgetLimits.allowanceBytes) return;
     const refusal = uploadRefusal(this.group.keyspace(), bytes);
     if (refusal !== null) throw errorOfReply(new Error(refusal));

@@ -50,10 +50,9 @@ export interface Route<Parts = unknown> {
   /** Requires a token even when there is no password, so that other sites can't forge requests. */
   readonly wantsToken?: true;
   /**
-   * Admits a provisional login, which a node accepts without being sure that its users are up to
-   * date. Such a user may have been revoked, so the route must do no more than show the nodes'
-   * health, or run Redis commands, which check the user again. It may only change something on
-   * another node if that node first confirms the login (confirmAt() in confirm-login.ts).
+   * Admits a provisional login. Such a user may have been revoked, so the route must do no more
+   * than show the nodes' health, or run Redis commands, which check the user again. It may only
+   * change something on another node if that node first confirms the login (confirm-login.ts).
    */
   readonly allowsProvisional?: true;
   /**

@@ -21,10 +21,8 @@ import { subscriptionRoutes } from './routes/subscriptions.js';
 import { webRoutes } from './routes/web-files.js';
 
 /**
- * Combines the built-in routes with those that features add. `use(feature)` returns a feature's
- * *parts*, the objects that hold its state, which its handlers get as `exchange.parts`. This
- * function runs while the features are still being created, so `use` is only called later, when a
- * request needs the parts.
+ * Combines the built-in routes with those that features add. This runs while the features are still
+ * being created, so `use` is only called later, when a request needs a feature's parts.
  */
 export function routesOf(features: readonly HttpFeature[], use: FeatureHost['use']): Route[] {
   const added = features.flatMap((feature) =>

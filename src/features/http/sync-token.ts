@@ -14,7 +14,6 @@ export async function syncWith({ caller, request, server, shards }: Exchange): P
     if (server.settings.redisValue('read-consistency') !== 'local') return;
     token = Number.MAX_SAFE_INTEGER;
   }
-  // `seenIndex` is the log index that the client's reads must reflect.
   if (!Number.isSafeInteger(token) || token <= client.seenIndex) return;
   const newest = () => server.report.raftNumbers().commitIndex;
   // The commit index of this node may be older than that of the client.

@@ -142,7 +142,6 @@ function fits(client: Client, match: string): boolean {
 function rowOf({ client, perSecond }: Rated, parts: Parts): OwnClient {
   const { tracking, feedReaders, waitedKeys } = parts;
   const { id, address, session, subscriptions, openedAtMs } = client;
-  // `shards` are the channels of SSUBSCRIBE.
   const { channels, patterns, shards } = subscriptions;
   return {
     id,
@@ -152,11 +151,9 @@ function rowOf({ client, perSecond }: Rated, parts: Parts): OwnClient {
     name: session.name,
     user: session.user.name,
     library: libraryOf(client),
-    // Whether the client has a near cache, through CLIENT TRACKING or the change stream.
     tracks: tracking.modeOf(client) !== null || feedReaders.has(client),
     database: session.database,
     subscriptions: channels.size + patterns.size + shards.size,
-    // What a blocked client is waiting for, or null.
     waits: waitedKeys.waitOf(client),
   };
 }
@@ -168,8 +165,6 @@ export interface BusiestClientsParts extends Parts {
 }
 
 function memoryOf({ budget, stats }: BusiestClientsParts): ClientsMemory {
-  // `waitingCount` clients are paused until there is memory, and `largest` lists those that use
-  // most.
   const { bytesMax, usedBytes, waitingCount, largest } = budget;
   return { bytesMax, usedBytes, waiting: waitingCount, evicted: stats.evictedClients, largest };
 }

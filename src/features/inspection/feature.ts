@@ -52,7 +52,6 @@ function createParts({ server, logger, use }: FeatureHost) {
   const keyHistory = new KeyHistory({ nodeId, group, listeners, senders, waitingClients });
   const keyScans = new KeyScanScheduler({ group, clock, table });
   const keyUses = new KeyUses(clock, () => random.below(2 ** 32) / 2 ** 32);
-  // The server passes a sample of its commands to `keyUses`.
   usage.sampler = keyUses;
   const queueWatch = new QueueWatch({ group, clock, listeners, faults });
   const onJobsEvicted = (keys: number) => logger.warn({ keys }, jobsEvicted);
@@ -73,7 +72,6 @@ function createParts({ server, logger, use }: FeatureHost) {
 
 function checksOf({ faults }: Server, parts: Parts): readonly (() => void)[] {
   return [
-    // `guarded` reports exceptions, which would otherwise stop the node.
     faults.guarded('recording the times of changes', () => parts.changeTimes.sample()),
     faults.guarded('recording the history of metrics', () => parts.metricHistory.sample()),
     faults.guarded('looking for evicted jobs', () => parts.evictedJobs.tick()),

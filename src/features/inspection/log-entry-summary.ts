@@ -68,7 +68,6 @@ export class CommandSearch {
 
   private inspectNext(): void {
     const { reader, args } = this;
-    // `code` combines the command's opcode, which identifies it in the log, with its database.
     const { code, count } = reader.peekCommand(args, inspectionLimits.logArgumentsMax);
     const spec = findSpec(opcodeOf(code));
     if (spec !== undefined && isExec(spec)) {
@@ -132,12 +131,7 @@ export class CommandSearch {
   }
 }
 
-/**
- * The summaries of entries without commands. A `pulse` advances the log's clock, `wallClock`
- * corrects its offset from the wall clock, and a `check` makes the nodes compare their data.
- * `touches` records which keys were read, for eviction, and `level` raises the cluster's feature
- * level.
- */
+/** The summaries of entries without commands. */
 const others: Readonly<Record<number, LogEntrySummary>> = {
   [PayloadKind.pulse]: { kind: 'time' },
   [PayloadKind.wallClock]: { kind: 'time' },
@@ -167,7 +161,6 @@ function summaryOfSettings(data: Uint8Array): LogEntrySummary {
  * `pattern`, so that it finds the first command that the user may see.
  */
 export function summaryOfEntry(entry: Entry, search: CommandSearch): LogEntrySummary {
-  // The second byte of an entry's data says what kind of payload it holds.
   const kind = entry.data[1]!;
   if (kind === PayloadKind.settings) return summaryOfSettings(entry.data);
   if (kind !== PayloadKind.batch) return others[kind] ?? { kind: 'unknown' };
@@ -192,7 +185,6 @@ export function stampOf({ kind, data }: Entry): number | null {
   return kind === 'command' ? stampOfPayload(data) : null;
 }
 
-/** Summarizes a *milestone*, which is an entry that began a term or changed the members. */
 export function summaryOfMilestone({ entry, leader, before }: LogMilestone): LogEntrySummary {
   if (entry.configuration === null) return { kind: 'term', leader };
   return { kind: 'members', changes: changesOf(before, entry.configuration) };
@@ -203,7 +195,6 @@ type Part = 'votes' | 'learns' | 'left';
 
 function partOf(configuration: Configuration | null, id: string): Part {
   if (configuration === null) return 'left';
-  // `outgoing` lists the old voters during a membership change (joint consensus).
   const { voters, outgoing, learners } = configuration;
   if (voters.includes(id) || outgoing.includes(id)) return 'votes';
   return learners.includes(id) ? 'learns' : 'left';
@@ -214,7 +205,6 @@ function changesOf(before: Configuration | null, after: Configuration): MemberCh
   const members = new Map([...known, ...after.members.map((each) => [each.id, each] as const)]);
   return [...members.values()].flatMap((member): MemberChange[] => {
     const { id: node } = member;
-    // Whether the node was already a member before this change.
     const isKnown = known.has(node);
     const now = partOf(after, node);
     if (now !== partOf(before, node)) return [{ node, now, isKnown }];
@@ -223,6 +213,5 @@ function changesOf(before: Configuration | null, after: Configuration): MemberCh
 }
 
 function hasMoved(before: Member | undefined, { peerAddress, incarnation }: Member): boolean {
-  // A member's incarnation is the random ID of its data directory.
   return before?.peerAddress !== peerAddress || before.incarnation !== incarnation;
 }

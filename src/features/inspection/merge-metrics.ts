@@ -19,10 +19,8 @@ const rules: Readonly<Record<FigureName, Rule>> = {
   hits: 'sum',
   misses: 'sum',
   clients: 'sum',
-  // The median and the 99th percentile of the clients' latency.
   answerHalfMs: 'worst',
   answerMostMs: 'worst',
-  // The mean time to sync a log write, and the longest event loop delay.
   fsyncMs: 'worst',
   loopLateMs: 'worst',
   expired: 'leader',

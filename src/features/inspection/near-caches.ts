@@ -148,8 +148,6 @@ class Tally {
    * CLIENT TRACKING for single keys.
    */
   read(reader: FeedReader, mayRead: (key: string) => boolean, isTracked: boolean): void {
-    // `says` is the client's latest TGCACHE NEAR report, and `fills` means that it is still loading
-    // the existing keys.
     const { says, behindMs, fills, rates } = reader;
     const { keys, bytes, version, lag: lagMs, prefix } = says ?? {};
     const versions = version ? [textOf(version)] : [];
@@ -216,7 +214,6 @@ export async function nearCachesFor(parts: Parts, userName: string): Promise<rea
   if (user === null || !(parts.tracking.clientCount > 0 || parts.feedReaders.any)) return [];
   const mayRead = readingOf(parts, user);
   const [byClient, all] = await talliesOf(parts, mayRead);
-  // Sample at most `nearKeysMax` keys, so that each one stands for this many.
   const stands = Math.max(1, Math.ceil(parts.tracking.keyCount / inspectionLimits.nearKeysMax));
   await walk(parts, stands, (key, holders) => {
     const end = key.indexOf(':') + 1;
@@ -270,7 +267,6 @@ async function talliesOf(
           tally.prefixes.add(prefix);
       }
     }
-    // A null key means that all keys were invalidated.
     const seen = lastSent.filter(({ key }) => key === null || mayRead(key));
     tally.addInvalidations(sent, seen);
     await pass();
@@ -306,7 +302,6 @@ async function walk(
   stands: number,
   visit: (key: string, holders: Iterable<number>) => void,
 ): Promise<void> {
-  // `held` iterates over the tracked keys, each with the IDs of the clients that may cache it.
   const held = tracking.held;
   for (let nth = 1; ; nth++) {
     const next = held.next();

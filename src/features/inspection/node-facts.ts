@@ -40,7 +40,6 @@ export function nodeFacts(parts: NodeFactsParts, backupAgeMs: number | null): No
     ageMs: Math.max(0, clock.wallMs() - last.atMs),
   };
   return {
-    // The node's Raft state, such as its role, term and followers.
     standing: report.memberStatus(),
     version,
     upMs,
@@ -51,17 +50,12 @@ export function nodeFacts(parts: NodeFactsParts, backupAgeMs: number | null): No
     disk: machineUsage.disk,
     storage: parts.settings.redisValue('storage') ?? '',
     certificates: parts.certificates(),
-    // How far this node's wall clock is ahead of most other nodes' clocks.
     clockAheadMs: report.raftNumbers().clockAheadMs,
     // JSON has no infinity, which stands for a node that has not written a backup yet.
     backupAgeMs: backupAgeMs === Number.POSITIVE_INFINITY ? upMs : backupAgeMs,
-    // The fraction of its data that a starting node has loaded.
     loaded: loading === null ? null : loading.loadedBytes / Math.max(1, loading.totalBytes),
-    // How stale this node's reads may be, or null unless it serves local reads.
     oldReadsMsMax: readsOld ? Number(settings.redisValue('max-staleness-ms')) : null,
-    // How much of the leader's snapshot has arrived, or null unless one is being sent.
     receivedBytes: report.receivedBytes(),
-    // Statistics on the leases with which nodes answer reads without asking the leader.
     lease: report.leases(),
     memory: report.memory.facts(),
     health: parts.group.health.own,

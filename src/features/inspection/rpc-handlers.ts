@@ -68,8 +68,6 @@ export function createRpcHandlers({ server, use }: FeatureHost, parts: Parts): R
   const { schedule } = use(backups);
   return {
     node: () => nodeFacts(server, schedule.ageMs),
-    // This method is declared in group/log-report.ts. It reports on this node's log, including the
-    // commit times of the entries with these indexes.
     log: (indexes) => leadersLog(server, indexes),
     'last-hour': (rows) => rowsFor(metricHistory, rows),
     'slow-commands': (params) => slowCommandsFor(server, params),

@@ -95,26 +95,21 @@ export class ChangeRecorder implements KeyListener {
     if (isWanted === this.isOn) return;
     this.isOn = isWanted;
     listeners.use(this, isWanted);
-    // endOf() returns the position after all of an entry's changes.
     if (isWanted) this.replaced();
     else keyLog.restart(endOf(group.appliedIndex));
   }
 
-  /**
-   * Called when a snapshot has replaced the state, including at startup. If that skipped entries
-   * whose changes weren't recorded, the key log starts over.
-   */
+  /** If the snapshot skipped entries whose changes weren't recorded, the key log starts over. */
   replaced(): void {
     const { keyLog, group } = this.parts;
-    // `through` is the Raft index up to which the key log is complete.
     if (keyLog.through < group.appliedIndex) keyLog.restart(endOf(group.appliedIndex));
     this.notifyWaiting();
   }
 
   /**
-   * Called when a consistency check has found that some node's data differs from the others'. That
-   * node may have sent wrong values, so readers must copy all keys again. The key log isn't marked
-   * as complete through the entry with that result yet, so replaced() makes it start over.
+   * A node with wrong data may have sent wrong values, so readers must copy all keys again. The key
+   * log isn't marked as complete through the entry with that result yet, so replaced() makes it
+   * start over.
    */
   distrusted(): void {
     this.replaced();
@@ -162,7 +157,6 @@ export class ChangeRecorder implements KeyListener {
     database: number,
   ): void {
     if (ignored.has(kind) || name === fieldsExpired) return;
-    // The event class `e` is an eviction.
     if (kind === 'e' && !this.moving.some((prefix) => startsWith(bytes, start, end, prefix)))
       return;
     // A command that needs space may evict a key, or delete a hash whose last fields have expired,
@@ -180,10 +174,7 @@ export class ChangeRecorder implements KeyListener {
     this.add(record, bytes, start, end, database, named ?? noMembers);
   }
 
-  /**
-   * Called when a command has changed a consumer group, possibly without an event. It records the
-   * members that no earlier event of that command has reported.
-   */
+  /** Records the members that no earlier event of the command has reported. */
   regrouped(bytes: Uint8Array, start: number, end: number, database: number): void {
     const { named } = this;
     if (named === noMembers) return;
@@ -193,8 +184,8 @@ export class ChangeRecorder implements KeyListener {
   }
 
   /**
-   * Called when a command doesn't find a key. The key may have been evicted here and still exist in
-   * the other cluster, so it is recorded as changed, which deletes it there.
+   * The missing key may have been evicted here and still exist in the other cluster, so it is
+   * recorded as changed, which deletes it there.
    */
   lacked(bytes: Uint8Array, start: number, end: number, database: number): void {
     this.add(RecordKind.key, bytes, start, end, database, noMembers);
@@ -228,8 +219,8 @@ export class ChangeRecorder implements KeyListener {
   }
 
   /**
-   * Called when a whole database has changed. That is too many changes to record, so the key log
-   * starts over, and readers copy all keys again.
+   * That is too many changes to record, so the key log starts over, and readers copy all keys
+   * again.
    */
   databases(): void {
     const { keyLog, group } = this.parts;

@@ -44,7 +44,6 @@ export const links: HttpFeature<LinkParts> = {
 
 const memoryOnly = "can't use the change files for links, so changes are kept in memory only";
 
-/** `machine` provides the host's network, files and certificates. It isn't the state machine. */
 function create({ server, machine, logger }: FeatureHost): LinkParts {
   const { group, sharedSettings, report, clock, peerRpc, listeners, table, random } = server;
   const logWriter = new LogWriter(group, clock);
@@ -96,7 +95,6 @@ function create({ server, machine, logger }: FeatureHost): LinkParts {
     notices: () => linkNotices(sharedSettings),
     checks: [() => changeRecorder.tick()],
     forget: (client) => linkReaders.forget(client),
-    // This is called once the node has locked its data directory.
     openFiles: () => keyLog.open(),
     stop: () => linkClients.stop(),
   };

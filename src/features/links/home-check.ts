@@ -61,11 +61,9 @@ export class HomeCheck implements WriteGate {
 
   /** Returns true if this write must wait. */
   holds(spec: SpecBase, args: Args): boolean {
-    // mayWriteCopied() is true if the command may write keys that other clusters copy from us.
     return !this.areHomesKnown || mayWriteCopied(this.group.state.homes, spec, args);
   }
 
-  /** False if no write would have to wait. `homes.here` lists the prefixes whose home is here. */
   get mayHold(): boolean {
     return !this.areHomesKnown || this.group.state.homes.here.length > 0;
   }

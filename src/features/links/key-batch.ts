@@ -74,12 +74,10 @@ export class KeyBatch {
     if (changed.length === 0 && known !== undefined) return;
     for (const member of changed) sent.add(textOf(member));
     this.added.set(record, sent);
-    // This turns changed members into commands, such as HSET for a hash field. It is missing if the
-    // type's members have no names, as in a list. The whole value must then be sent, unless no
+    // If the type's members have no names, as in a list, the whole value must be sent, unless no
     // member has changed, for example because only the key's TTL did.
     const { memberCommands } = typeOfValue(keyspace, record);
     const withoutNames = changed.length > 0 ? null : [];
-    // If the commands cover other members too, commandsFor() adds those to `sent`.
     const commands = memberCommands
       ? memberCommands.commandsFor(keyspace, record, changed, sent)
       : withoutNames;

@@ -15,12 +15,15 @@ import { isAfter, type Position } from '../changes/change.js';
 import { type KeyChange, KeyRecord, RecordKind, recordBytes, writeRecord } from './key-record.js';
 import { linkLimits } from './limits.js';
 
-/** Each file starts with the position just before its first change: index (f64) and place (f64). */
+/**
+ * Each file starts with the position just before its first change: index (f64) and ordinal (f64).
+ */
 const fileHeadBytes = 16;
 /** Keys longer than this aren't checked for consecutive duplicates. */
 const comparedBytesMax = 1024;
 const noBytes = new Uint8Array(0);
 
+/** Returns the position after all of a log entry's changes. */
 export const endOf = (index: number): Position => ({ index, place: Number.POSITIVE_INFINITY });
 
 class Segment {

@@ -5,7 +5,7 @@
  *
  *     u32  total length
  *     f64  index of the Raft entry
- *     u32  number of the change within that entry (`place`)
+ *     u32  number of the change within that entry
  *     u8   database
  *     u8   kind
  *     u32  length of the key, followed by the key

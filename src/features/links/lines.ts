@@ -1,10 +1,7 @@
 /**
- * The rules by which a cluster updates its view of one prefix's home. A *line* is what the README
- * calls a lineage: the history within which epochs can be compared. A *source* is a cluster that we
- * copy from, and a *reader* is one that copies from us.
- *
- * The rules are pure functions, and nothing else changes a home, so the model checker in
- * test/features/links/explorer/ can run them against every order of commands and messages.
+ * The rules by which a cluster updates its view of one prefix's home. They are pure functions, and
+ * nothing else changes a home, so the model checker in test/features/links/explorer/ can run them
+ * against every order of commands and messages. In names, `line` stands for a lineage.
  */
 import type { Home } from '../../statemachine/api/links.js';
 
@@ -164,7 +161,7 @@ export function removed(
   return isCutOff && readers.length > 0 ? readers[0]! : settled({ ...state, links, readers });
 }
 
-/** Moves the home from this cluster to another one. */
+/** Returns the state after the home has moved from this cluster to another one. */
 export function given(state: PrefixState, to: string): PrefixState {
   const { epoch, line } = state.home!;
   return { ...state, home: { home: to, epoch: epoch + 1, via: [], isLast: true, line } };

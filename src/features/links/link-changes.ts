@@ -61,7 +61,7 @@ export class LinkChanges {
   async advance(): Promise<string | null> {
     const { group, sharedSettings, logWriter } = this.parts;
     const name = sharedSettings.clusterSetting(ownNameSetting) ?? '';
-    // The arguments are a setting, its expected value and its new value, so this changes nothing.
+    // The expected and the new value are the same, so this changes nothing.
     const outcome = await logWriter.write(linkSetSpec, [ownNameSetting, name, name]);
     if ('refusal' in outcome) return refusalText(outcome.refusal, group, linkSetSpec, noArgs);
     return outcome.reply instanceof Error ? outcome.reply.message : null;

@@ -282,7 +282,6 @@ export class LinkClient {
     const { sharedSettings, linkChanges } = this.parts;
     const homes = homesIn(sharedSettings);
     const { prefixes } = this.definition;
-    // `keepsKeys` marks a link that was added without REPLACE, and hasn't passed this check yet.
     const kept = prefixes.filter((prefix) => homes.get(prefix)?.keepsKeys);
     // Releases up to 0.5.0 don't store a home for a pending link.
     const pending = [...kept, ...prefixes.filter((prefix) => !homes.has(prefix))];
@@ -296,7 +295,6 @@ export class LinkClient {
     const error = await linkChanges.change(() => {
       if (this.isStopped) return [];
       const prefixStateOf = prefixStatesIn(sharedSettings);
-      // foundEmpty() clears `keepsKeys`, and stored() turns the result into shared settings.
       return pending.flatMap((prefix) => stored(prefix, foundEmpty(prefixStateOf(prefix))));
     });
     if (error !== null) throw new Error(`this cluster has not stored the homes: ${error}`);
@@ -322,8 +320,6 @@ export class LinkClient {
     { asked: prefixes, known: homes, continued }: LinkHomes,
   ): Promise<Opened | null> {
     const { sharedSettings } = this.parts;
-    // `at` is the source's cluster ID and a position in its key log. `copy` describes the full copy
-    // in progress, and `position.prefixes` are those that are complete.
     const { at, copy } = this.position;
     const [cluster, place] = at.split(' ') as [string, string?];
     const copies = (copy?.prefixes ?? []).filter((prefix) => continued.has(prefix));
@@ -348,7 +344,6 @@ export class LinkClient {
       // A full copy that has begun must be completed, because its end deletes the keys that it
       // didn't send.
       lastHomeOf: prefixes.filter((each) => homes.get(each)?.isLast && !copies.includes(each)),
-      // We understand an answer that lists refused prefixes.
       takesRefused: true,
     };
     const reply = await connection.ask('TGCACHE', 'LINK-READ', 'OPEN', JSON.stringify(request));
@@ -388,11 +383,10 @@ export class LinkClient {
    */
   private async readBatches(session: Session): Promise<void> {
     const { connection } = session;
-    // Each request acknowledges an index in the source's log (or 0 for none), which says that we
-    // have all changes up to there. If we are a prefix's home, we ask for none of its keys, and can
-    // normally acknowledge anyway. But if the source has refused the prefix because it believes in
-    // a different home, we lack its writes, and must not acknowledge anything. That doesn't apply
-    // if it doesn't know the home yet (`pending`), or doesn't share the prefix (`unlinked`).
+    // If we are a prefix's home, we ask for none of its keys, and can normally acknowledge the
+    // source's changes anyway. But if the source has refused the prefix because it believes in a
+    // different home, we lack its writes, and must not acknowledge anything. That doesn't apply if
+    // it doesn't know the home yet, or doesn't share the prefix.
     const agrees = Object.values(session.refused ?? {}).every(
       (reason) => reason === 'pending' || reason === 'unlinked',
     );
@@ -436,8 +430,6 @@ export class LinkClient {
   ): Promise<void> {
     if (this.deletesUntil !== null) return this.onlyDelete(this.deletesUntil, batch, words);
     const { clock, logger } = this.parts;
-    // `copying` lists the prefixes of a full copy, and `isFirst` marks its first batch.
-    // `batch.behind` is the number of entries in the source's log after this batch.
     const { copying, isFirst } = batch;
     const at = `${cluster} ${batch.at}`;
     const isEnd = this.position.copy !== null && copying.length === 0;
@@ -449,10 +441,9 @@ export class LinkClient {
     // Store what the batch says about the homes before its keys.
     await linkHomes.hear(batch.homes, served);
     if (isEnd) await this.removeOthers();
-    // hear() holds back a new home for a prefix that this link supplies, because it may only be
-    // stored once we have all of that prefix's keys. `hasOffers` is true while any is held back.
+    // A new home for a prefix that this link supplies may only be stored once we have all of that
+    // prefix's keys.
     const hasHomes = copying.length === 0 && linkHomes.hasOffers;
-    // `grants` are the homes that are moving to this cluster, which are logged with the last keys.
     const homes = hasHomes && this.lacking.isEmpty ? linkHomes.grants() : {};
     const hasNews = words.length > 0 || isFirst || isEnd || hasHomes;
     const isDue = at !== this.position.at && clock.monotonicMs() - this.storedMs > storedEveryMs;
@@ -544,7 +535,6 @@ export class LinkClient {
    * Ends a full copy by deleting the keys that it didn't touch, since the source doesn't have them.
    */
   private async removeOthers(): Promise<void> {
-    // `since` is the keyspace's change count when the full copy began.
     const { prefixes, since } = this.position.copy!;
     let found: Buffer[] = [];
     const remove = async () => {

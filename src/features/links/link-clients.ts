@@ -15,7 +15,7 @@ import { type LinkAccess, type LinkClients, NoAnswer } from './link-status.js';
 /** The delay before the other cluster's next node is tried in parallel. */
 const nextServerMs = 500;
 
-/** The status of a link without a running client. `copies` is the number of full copies. */
+/** The status of a link without a running client. */
 const paused: Omit<LinkStatus, 'name'> = {
   state: 'paused',
   error: null,
@@ -116,7 +116,6 @@ export class RunningLinks implements LinkClients {
         ? connection.ask(...words)
         : connection.askWithoutTimeout(words, signal));
       const isLost = reply instanceof Error && connection.isClosed;
-      // NoAnswer's second argument says whether the command was sent, and so may have taken effect.
       return isLost ? new NoAnswer(reply.message, true) : reply;
     } catch (error) {
       return new NoAnswer(reasonsOf(servers, (error as AggregateError).errors), false);

@@ -92,7 +92,7 @@ async function answer(client: Client, change: Promise<string | null>): Promise<v
   else client.reply.error(error);
 }
 
-/** Runs TGCACHE LINK. Here and below, `ms: 0` makes whileWaiting() wait without a timeout. */
+/** Runs TGCACHE LINK. */
 async function link(parts: LinkCommandParts, client: Client, args: Args): Promise<void> {
   const { links, clock } = parts;
   const what = args.text(2).toLowerCase();
@@ -109,7 +109,6 @@ async function link(parts: LinkCommandParts, client: Client, args: Args): Promis
     return changeLink(parts, client, name, added.prefixes, () => links.add(added));
   }
   if (what === 'home' && args.count === 5 + Number(isForced) + Number(isIncomplete)) {
-    // prefixText() encodes a prefix's bytes as the text that the shared settings store.
     const prefix = prefixText(args.view(3));
     const to = args.text(4);
     const error = denial(parts, client, 'write', [prefix]);
@@ -235,7 +234,6 @@ function waitForLink(
   const ms = Number(timeout);
   const untilMs = ms === 0 ? Infinity : clock.monotonicMs() + ms;
   return whileWaiting(client, { clock, ms }, async (wait) => {
-    // The outcome is an error message, null on a timeout, or else the caught-up reader's report.
     const outcome = await linkReaders.wait(name, committed, untilMs, () => wait.isOver);
     if (wait.hasFailed(client.reply)) return;
     if (typeof outcome === 'string') client.reply.error(outcome);
@@ -288,15 +286,12 @@ async function open(parts: LinkCommandParts, client: Client, text: string): Prom
   if (typeof asked === 'string') {
     return client.reply.error(`ERR the request of the link is wrong: ${asked}`);
   }
-  // `linked` lists all of the link's prefixes, including any whose keys it doesn't want right now.
   const error = unreadable(parts, client, asked.linked);
   if (error !== null) return client.reply.error(error);
   const reader = await parts.linkReaders.open(client, asked);
   if (typeof reader === 'string') return client.reply.error(reader);
   const { group, report } = parts;
-  // `reader.offer` describes what this cluster will send over the connection.
   const opened = { cluster: report.clusterId, isLeader: group.isLeader, ...reader.offer };
-  // `takesEvicted` tells the reader that NEXT may include its count of evicted keys.
   client.reply.text(JSON.stringify({ ...opened, takesEvicted: true }));
 }
 

@@ -53,7 +53,6 @@ export class LinkConnection {
     { clock, connect }: LinkConnectionParts,
   ): LinkConnection {
     if (credentials === null) return new LinkConnection(address, clock, connect);
-    // `outgoing` holds the TLS options for connections that this node opens.
     return new LinkConnection(address, clock, connectWithTls(credentials.outgoing, credentials));
   }
 
@@ -76,7 +75,6 @@ export class LinkConnection {
 
   /** Resolves with the reply, or with an Error if the connection is lost. */
   ask(...words: readonly Word[]): Promise<Reply> {
-    // The 1 is the number of commands in the buffer.
     return this.client.send(encodeCommand(words), 1).then(
       ([reply]) => reply!,
       (error: Error) => error,

@@ -116,8 +116,6 @@ export class LinkHomes {
     const found = this.usable(opened.homes ?? opened.moved);
     return this.store([...this.bases.keys()], (state, prefix) => {
       const theirs = found.get(prefix);
-      // answered(), told() and copied() return a prefix's next state after the source's answer to a
-      // new connection, after its news about a home, and after all the keys have arrived.
       const next = answered(state, link, theirs, opened.served.includes(prefix));
       return theirs ? withOrigins(next, link, theirs.home, originsIn(opened, prefix)) : next;
     });
@@ -137,6 +135,7 @@ export class LinkHomes {
     );
   }
 
+  /** True while a new home is held back until its prefix's keys have arrived. */
   get hasOffers(): boolean {
     return this.offered.size > 0;
   }

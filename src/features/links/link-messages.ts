@@ -131,7 +131,6 @@ const byPrefix =
     Object.entries(found ?? { '': null }).every(([key, each]) => isPrefixText(key) && check(each));
 const areHomes = byPrefix((home) => isHome(home) && optional(isName)(home.line));
 const areReasons = byPrefix((reason) => reasons.includes(reason as Reason));
-/** An origin says that the keys starting with `keys` are written in `home`, as part of `prefix`. */
 const areOrigins = byPrefix(
   (all) =>
     Array.isArray(all) &&

@@ -1,11 +1,4 @@
-/**
- * Shows the incoming links in INFO, metrics and findings. Only the leader knows their state.
- *
- * A link's state is `copies` during a full copy, `follows` while it receives changes, and `waits`
- * while it is disconnected or the source refuses one of its prefixes. It is `paused` if an operator
- * has paused it, and `idle` if all its prefixes have their home here or arrive through another
- * link.
- */
+/** Shows the incoming links in INFO, metrics and findings. Only the leader knows their state. */
 import { duration, finding } from '../../group/findings.js';
 import type { Finding, LinkStatus, Notice } from '../../group/node-reports.js';
 import type { InfoFields } from '../../server/extension.js';
@@ -25,9 +18,7 @@ export function linkInfo(statuses: readonly LinkStatus[]): InfoFields {
 const behindMsMax = 30_000;
 
 export function linkFindings({ name, state, behindMs, server }: LinkStatus): Finding[] {
-  // Null means that the finding is about the whole cluster rather than one node.
   const is = (what: string) => [finding('link', null, `The link ${name} is ${what}.`)];
-  // `server` is the address of the source's node, or null if the link isn't connected.
   if (state === 'waits') return is(server ? 'refused' : 'interrupted');
   if (state === 'paused') return is('paused');
   return state === 'follows' && (behindMs ?? 0) > behindMsMax

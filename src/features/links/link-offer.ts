@@ -1,5 +1,5 @@
 /**
- * Computes a source's *offer*, which is its answer to the `TGCACHE LINK-READ OPEN` with which a
+ * Computes a source's offer, which is its answer to the `TGCACHE LINK-READ OPEN` with which a
  * reader begins: the prefixes that it will send, those that it refuses, and their homes. The rules
  * are in lines.ts.
  */
@@ -27,11 +27,6 @@ export function originsOf(
   return Object.fromEntries(found.filter(([, origins]) => origins.length > 0));
 }
 
-/**
- * `asked.linked` lists all of the link's prefixes, and `asked.prefixes` those whose keys the reader
- * wants now. In the offer, `moved` has the new homes of the prefixes that the reader still believes
- * it is the home of.
- */
 export function offerOf(settings: Settings, asked: LinkRequest): Offer {
   const prefixStateOf = prefixStatesIn(settings);
   const [homes, moved] = [new Map<string, Home>(), new Map<string, Home>()];

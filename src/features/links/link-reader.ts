@@ -103,6 +103,7 @@ export class LinkReader {
 
   private constructor(
     readonly asked: LinkRequest,
+    /** What this cluster sends over the connection. */
     readonly offer: Offer,
     private readonly cursor: KeyLogCursor,
     private readonly parts: LinkReaderParts,
@@ -125,7 +126,6 @@ export class LinkReader {
    */
   static open(asked: LinkRequest, cluster: string, parts: LinkReaderParts): LinkReader | string {
     const { sharedSettings, keyLog, group } = parts;
-    // The offer says which of the link's prefixes we serve or refuse, and what their homes are.
     const offer = offerOf(sharedSettings, asked);
     const { served, homes, refused } = offer;
     // The links may have changed since the other cluster was registered, so it has to ask again.
@@ -135,7 +135,6 @@ export class LinkReader {
     const isRecorded = (prefix: string) => (recorded[prefix] ?? Infinity) <= (at?.index ?? -1);
     // An interrupted full copy resumes at its record. If the position has none, the copy starts
     // over.
-    // `asked.copies` lists the interrupted full copies, and `asked.has` the complete prefixes.
     const isBegun = (prefix: string) => record !== null && asked.copies.includes(prefix);
     const known = served.filter(
       (prefix) => (asked.has.includes(prefix) || isBegun(prefix)) && isRecorded(prefix),
@@ -143,13 +142,11 @@ export class LinkReader {
     const others = served.filter((prefix) => !known.includes(prefix));
     const returned = returnedTo(sharedSettings, asked, others, recorded);
     const continues = [...known, ...returned.keys()];
-    // endOf() returns the position after all of a log entry's changes.
     const places = [...returned.values()].map(endOf);
     if (known.length > 0 && at !== null) places.push(at);
     const first = places.reduce((one, other) => (isAfter(one, other) ? other : one), places[0]!);
     const mayContinue = places.length > 0 && (at?.index ?? 0) <= group.appliedIndex;
     const cursor = mayContinue ? keyLog.after(first) : null;
-    // `copiesAgain` means that the other cluster accepts a full copy instead.
     if (cursor === null && continues.length > 0 && !asked.copiesAgain) return tooOld;
     const now = keyLog.after(endOf(group.appliedIndex))!;
     const reader = new LinkReader(asked, offer, cursor ?? now, parts, recorded);
@@ -370,7 +367,6 @@ export class LinkReader {
       known.held ??= { key, since: { index, place: place - 1 } };
       return true;
     }
-    // `linkWholeBytesPerMs` is the rate at which one large value may be resent.
     const intervalMs = size / linkLimits.linkWholeBytesPerMs;
     if (this.large.size < linkLimits.linkWholeValuesMax) {
       this.large.set(name, { intervalMs, dueMs: nowMs + intervalMs, held: null });
@@ -419,7 +415,6 @@ export class LinkReader {
   private get homesToSend(): readonly UnsentHome[] {
     this.unsentHomes ??= this.findUnsentHomes();
     return this.unsentHomes.filter(
-      // `isWhole` means that this cluster has a complete set of the prefix's keys.
       ({ prefix, isLater }) => !isLater || isWhole(this.parts.sharedSettings, prefix),
     );
   }
@@ -442,7 +437,6 @@ export class LinkReader {
     const homes = unsent.filter(({ isLater }) => isComplete || !isLater);
     for (const { prefix, home } of homes) this.sentHomes.set(prefix, idOf(home));
     if (homes.length > 0) this.unsentHomes = null;
-    // `names` has the keys that are protected from eviction. A new home gets them in `kept`.
     const { names } = this.parts.group.keyspace();
     return Object.fromEntries(
       homes.map(({ prefix, home }) => [
@@ -502,7 +496,6 @@ function returnedTo(
   recorded: Readonly<Record<string, number>>,
 ): ReadonlyMap<string, number> {
   const found = new Map<string, number>();
-  // `since` is the log index at which this cluster had all the previous home's changes.
   for (const [prefix, { epoch, since }] of homesIn(settings)) {
     const there = homes[prefix];
     const isLast = there?.epoch === epoch && (lastHomeOf.includes(prefix) || there.isLast === true);

@@ -1,6 +1,6 @@
 /**
- * Manages this node's connections from *readers*, the clusters that copy keys from this one. A
- * reader's first request registers it, and from then on all nodes record the changes that it needs.
+ * Manages this node's connections from the clusters that copy keys from this one. A reader's first
+ * request registers it, and from then on all nodes record the changes that it needs.
  */
 
 import type { GroupReport } from '../../group/group.js';
@@ -88,9 +88,8 @@ export class LinkReaders {
     if (typeof reader === 'string') return reader;
     const { refused, homes } = reader.offer;
     const text = refusedText(refused, asked.source, asked.reader);
-    // The answer's `refused` field lists the prefixes that we won't send, with the reasons. Readers
-    // up to release 0.5.0 ignore it and don't set `takesRefused`. So send them an error, or their
-    // link would appear to work.
+    // Readers up to release 0.5.0 ignore the refused prefixes in the answer. So send them an error,
+    // or their link would appear to work.
     const fails =
       Object.keys(homes).length === 0 || asked.prefixes.some((each) => !(each in homes));
     if (text !== null && fails && asked.takesRefused !== true) return `ERR ${text}`;
@@ -113,11 +112,7 @@ export class LinkReaders {
     }
     const prefixStateOf = prefixStatesIn(sharedSettings, asked.source);
     const line = linkChanges.newLine();
-    // `asked.linked` has all of the link's prefixes, whereas `asked.prefixes` only has those whose
-    // keys the reader wants now.
     const all = new Set([...asked.linked, ...Object.keys(known?.prefixes ?? {})]);
-    // Compute each prefix's new state. called() adds this reader to it, unless the reader is
-    // refused. settled() recomputes the home of a prefix that the reader no longer links.
     const next = [...all].map((prefix) => {
       const state = prefixStateOf(prefix);
       const others = state.readers.filter((name) => name !== asked.reader);

@@ -193,12 +193,10 @@ export class Links {
     if (outdated !== null) return outdated;
     const prefixStateOf = prefixStatesIn(this.parts.sharedSettings);
     const homes = prefixes.flatMap((prefix) => {
-      // `past` is what this cluster remembers about a prefix whose links and readers are gone.
       const { home, past } = prefixStateOf(prefix);
       const known = home ?? past.home;
       return known === undefined ? [] : [[prefix, known] as const];
     });
-    // The last argument is the name of the cluster that is asking, which isn't known here.
     const origins = originsOf(this.parts.sharedSettings, prefixes, '');
     return { homes: Object.fromEntries(homes), origins };
   }
@@ -254,10 +252,7 @@ export class Links {
     ];
   }
 
-  /**
-   * Returns the changes that a new link makes to its prefixes' homes, or an error message.
-   * added() returns a prefix's new state, or the name of a cluster that prevents the change.
-   */
+  /** Returns the changes that a new link makes to its prefixes' homes, or an error message. */
   private homesWith(
     { name, prefixes, replaces }: NewLink,
     own: string,
@@ -352,7 +347,6 @@ export class Links {
 
   /**
    * Returns the changes for when these prefixes lose a link, a reader or both, or an error message.
-   * removed() returns a prefix's new state, or the name of a reader that still needs the link.
    */
   private homesWithout(
     prefixes: readonly string[],
@@ -444,8 +438,8 @@ export class Links {
     const untilMs = clock.monotonicMs() + copiedWithinMs;
     const evicted = await this.waitForChanges(to, untilMs);
     if (typeof evicted === 'string') return evicted;
-    // Below this level, the cluster doesn't support the extra full copy that makeEqual() relies on,
-    // so the home moves even if evictions have left the two clusters with different keys.
+    // Below this level, the cluster doesn't support an extra full copy, so the home moves even if
+    // evictions have left the two clusters with different keys.
     const mayDiffer = isIncomplete || group.keyspace().level < Level.protectedCopies;
     const error = mayDiffer ? null : await this.makeEqual(prefix, to, evicted, untilMs);
     if (error !== null) return error;
@@ -469,7 +463,6 @@ export class Links {
     // The count comes with each acknowledgement. Log a new entry, so that the one we get is fresh.
     const error = await linkChanges.advance();
     if (error !== null) return error;
-    // The result is null on a timeout. The last argument could end the wait early.
     const report = await linkReaders.wait(name, group.appliedIndex, untilMs, () => false);
     if (typeof report === 'string') return report;
     if (report !== null) return report.evicted ?? 0;

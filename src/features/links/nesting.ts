@@ -15,15 +15,11 @@ const isHomeOf = (state?: PrefixState) => !!state && state.home?.home === state.
 
 /** Returns the origins that our source has reported. They are void once the home has moved. */
 function heardIn(state?: PrefixState): readonly Origin[] {
-  // `origins.all` lists the origins, and `origins.of` is the home at the time of that report.
   const heard = isHomeOf(state) ? undefined : state?.origins;
   return heard !== undefined && heard.of === state?.home?.home ? heard.all : [];
 }
 
-/**
- * Returns the other prefixes that overlap this one, and whose home is another cluster. An origin
- * has that `prefix` and its `home`, and `keys` is the prefix of the keys that are affected.
- */
+/** Returns the other prefixes that overlap this one, and whose home is another cluster. */
 function foreignAround(all: PrefixStates, prefix: string): readonly Origin[] {
   return [...all].flatMap(([other, { own, home }]) =>
     other !== prefix && overlap(other, prefix) && home !== null && home.home !== own

@@ -43,8 +43,8 @@ export async function digestOf(
     const type = keyspace.typeOf(record);
     const hash = createHash('sha1').update(`${keyspace.databaseOf(record)} ${type} ${key.length} `);
     hash.update(key);
-    // A type omits `openMembers` if equal values can be stored as different tree items, so that
-    // their hashes would differ. We then hash its DUMP payload instead.
+    // For some types, equal values can be stored as different tree items, so that their hashes
+    // would differ. We then hash the DUMP payload instead.
     const members = typeOfValue(keyspace, record).openMembers?.(keyspace, record);
     if (members !== undefined) hash.update(String(await digestOfMembers(parts, keyspace, members)));
     else if (isTree(type)) await addDump(parts, keyspace, record, hash);
@@ -70,7 +70,6 @@ async function addString(
     hash.update(keyspace.valueBuffer(record).subarray(start, start + length));
     return;
   }
-  // A held value stays readable until it is released, even if the key changes.
   const held = keyspace.holdValue(record);
   try {
     for (let at = 0; at < length; at += piece) {
@@ -115,12 +114,8 @@ async function digestOfMembers(
   keyspace: StreamedView,
   { collection: { tree, count, membersFrom }, strings, membersIn }: Members,
 ): Promise<number> {
-  // Items before `membersFrom` hold an index or metadata. `membersIn` is set if one item holds
-  // several members, as a stream's block does. Otherwise, `strings` locates a member's name and its
-  // value or score.
   const items = membersIn === undefined ? count : tree.size - membersFrom;
   tree.seekAt(membersFrom);
-  // Held items stay readable as they are now, even if the key changes.
   const held = keyspace.holdTree(tree, items);
   const sum = new Sum();
   try {

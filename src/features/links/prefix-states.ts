@@ -32,7 +32,6 @@ export function prefixStatesIn(
       readers: readers.flatMap(({ name, prefixes }) =>
         Object.hasOwn(prefixes, prefix) ? [name] : [],
       ),
-      // `past` is what this cluster remembers about a prefix after its links and readers are gone.
       past: jsonIn(settings.clusterSetting(pastPrefix + prefix) ?? '') ?? {},
       origins: (jsonIn(settings.clusterSetting(originsPrefix + prefix) ?? '') ??
         undefined) as PrefixState['origins'],

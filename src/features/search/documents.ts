@@ -198,7 +198,6 @@ class HashReader extends BoundedReader implements KeyReader {
 
   *copyAll(charge: Charge): Steps<Content> {
     const content: Content = [];
-    // This locates both the name and the value within a stored field.
     const strings = new HashStrings(this.open(), 'both');
     for (let place = 0, { count } = this.open(); place < count; place++) {
       const name = yield* copyPieces(() => this.itemAt(place, strings, 0), charge);
@@ -225,11 +224,12 @@ class HashReader extends BoundedReader implements KeyReader {
     const hash = this.open();
     if (!hash.find(name, 0, name.length)) return null;
     hash.readValue();
-    // After a read, `nodes` holds the value's byte range.
     return hash.tree.nodes;
   }
 
-  /** Returns the name (`half` 0) or value (1) of the field at index `place`, or null if expired. */
+  /**
+   * Returns the name (`half` 0) or value (1) of the field at this index, or null if it has expired.
+   */
   private itemAt(place: number, strings: HashStrings, half: 0 | 1): Uint8Array | null {
     const { tree } = this.open();
     tree.seekAt(place);
@@ -249,10 +249,8 @@ const kindsByType = {
   numbers: ['integer', 'number'],
 };
 
-/** A `Place` is a value's location in the document. The value starts at `at` in its `bytes`. */
 class JsonReader extends BoundedReader implements KeyReader {
   readonly fieldDueMs = 0;
-  // `Work` counts the steps of evaluating paths, and throws a Refusal above its limit.
   private readonly reader = new Reader(this, new Work(PATH_STEPS_MAX));
 
   get workBytes(): number {
@@ -263,9 +261,6 @@ class JsonReader extends BoundedReader implements KeyReader {
     return this.eachSelected(at, () => {}) > 0;
   }
 
-  /**
-   * Returns one of the pages in which the document is stored. `rank` is its position among them.
-   */
   page(rank: number): Page {
     const document = this.keyspace.collection(Document);
     this.keyspace.openTree(this.record, document);
@@ -281,7 +276,6 @@ class JsonReader extends BoundedReader implements KeyReader {
       if (!kindsByType[type].includes(kind)) this.isWrong = true;
       else if (type === 'numbers') values.push(String(numberAt(place.bytes, place.at)));
       else {
-        // `compact` is the JSON format without whitespace.
         const bytes = kind === 'string' ? reader.string(place) : textOf(reader, place, compact);
         const text = this.text(bytes, 0, bytes.length, from);
         if (text !== null) values.push(text);

@@ -38,7 +38,6 @@ function create({ server, logger }: FeatureHost): Search {
     ] as const;
   let hasWarned = false;
   const warnOfSlowVectors = () => {
-    // This is why the WebAssembly code for vector distances failed to load, or null.
     const cause = kernelFailure();
     if (hasWarned || cause === null) return;
     hasWarned = true;
@@ -50,26 +49,21 @@ function create({ server, logger }: FeatureHost): Search {
   };
   return {
     indexes,
-    // MODULE LIST shows this name, because clients look for it.
+    // Clients look for this name in MODULE LIST.
     module: 'search',
     commands: commands.map((command) => specOf(parts, command)),
     info: [{ section: 'Modules', fields }],
     usedBytes: () => indexes.bytes,
-    // Slot migrations use these sizes to check that a slot fits into its target.
     slotBytes: () =>
       indexes.all.map(({ name, index }) => ({
-        // An index belongs to the hash slot of its name.
         slot: slotOfIndex(name),
         bytes: index.meter.bytes,
-        // An index is "walking" while it scans all keys to build itself.
         isComplete: !index.isWalking,
       })),
-    // SHARD-CHECK reports these indexes, which wouldn't work with shards.
     indexesAcrossSlots: () =>
       indexes.all
         .filter(({ name, index }) => !isInOneSlot(name, index.definition))
         .map(({ name }) => name),
-    // This work runs periodically.
     checks: [() => indexes.check(), warnOfSlowVectors],
     start: () => indexes.followDefinitions(),
     stop: () => indexes.stop(),

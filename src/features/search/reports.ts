@@ -49,7 +49,6 @@ export const indexesRoute: Route<Parts> = {
 
 /** Only reports totals, because whoever reads metrics may not be allowed to see each index. */
 export function searchMetrics({ parts: { indexes } }: Exchange<Parts>): readonly Metric[] {
-  // An index is "walking" while it scans all keys, and a marked record awaits indexing.
   const building = indexes.sum(({ isWalking }) => Number(isWalking));
   const pending = indexes.sum(({ records }) => records.markedCount);
   const failed = indexes.sum(({ failures }) => failures);

@@ -14,7 +14,6 @@ export const shardBackups: Feature = {
     const { transfers } = use(backups);
     const { holdMsMax, holdElectionsMax } = shardBackupLimits;
     const electionMs = config.settings.number('election-timeout-ms');
-    // Writes are held for at most this long, which is capped at a few election timeouts.
     const holdMs = Math.min(holdMsMax, holdElectionsMax * electionMs);
     const hold = new LeaderHold({ ...server, log, mover, holdMs });
     const reservations = new Reservations({ ...server, log, transfers });

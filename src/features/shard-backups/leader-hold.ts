@@ -25,10 +25,7 @@ interface Pause {
   cancelTimer: () => void;
 }
 
-/**
- * Holds every write. `holds` decides for each command from this node's clients, and `mayHold` for
- * followers' forwarded writes, which `isBrief` makes wait instead of being refused.
- */
+/** Holds every write. */
 const allWrites: WriteGate = { holds: () => true, mayHold: true, isBrief: true };
 const lostLeader = 'TRYAGAIN the leader has changed';
 
@@ -53,7 +50,6 @@ export class LeaderHold {
     try {
       await log.catchUp();
       while (mover.isHandingOver && clock.monotonicMs() < untilMs) {
-        // Wait until the shard's state may have changed, or for `shardRetryMs` at most.
         await log.nextChange(shardLimits.shardRetryMs);
       }
       if (mover.isHandingOver) throw new ShardError('TRYAGAIN a hand-over of slots does not end');

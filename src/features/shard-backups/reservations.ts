@@ -50,8 +50,6 @@ export class Reservations {
     await log.catchUp();
     const reserved = this.all.get(client);
     if (reserved === undefined) throw new ShardError('TRYAGAIN this node was not prepared');
-    // `fix` resolves once later writes can no longer get into the backup, or to null if it can't
-    // start.
     const fixed = transfers.hasRoomFor(client) ? await reserved.reservation.fix() : null;
     if (fixed === null) throw new ShardError('TRYAGAIN another snapshot or backup has begun');
     transfers.begin(client, fixed.opened);

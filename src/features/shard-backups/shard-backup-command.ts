@@ -61,7 +61,6 @@ async function run(parts: CommandParts, client: Client, step: string) {
       await log.catchUp();
       // Fail here, or a backup script could mistake a shard that lost its disks for an unsharded
       // cluster.
-      // "Unassigned" means that the cluster has `shard-name` but no shard state.
       if (shardName.isUnassigned) throw shardName.unassignedError();
       return shardsIn(usable(parts, log.known()));
     case 'prepare':
@@ -78,7 +77,6 @@ async function run(parts: CommandParts, client: Client, step: string) {
     case 'release':
       return hold.release(client);
     case 'keep':
-      // This resets the download's timeout, and returns false if the client has none.
       if (transfers.keep(client)) return;
       throw new ShardError(notBegun);
     default:

@@ -67,8 +67,7 @@ export class CensusTaker {
       const shard = shards.find((known) => known.id === id);
       if (shard === undefined) throw new ShardError('ERR no shard has this id');
       if (all.some((news) => news.id === id)) throw stillRuns(shard);
-      // firstState() builds a restored shard's state, in which `held` lists the slots for which it
-      // may have keys. `key` authenticates shards to each other, and made-up news doesn't need it.
+      // Made-up news doesn't need the key with which shards authenticate each other.
       all.push(
         firstState({ id, key: '', shards, owners: all[0]!.owners, held: hasKeys ? allSlots : [] }),
       );
@@ -117,8 +116,7 @@ export class CensusTaker {
       if (all.some(({ id }) => id === news.id)) return;
       this.places.set(news.id, { ...place, id: news.id, name: ownShard(news).name });
       const heard = [...all, news];
-      // Ignore a cluster's news if a repair has since put another cluster in its place as that
-      // shard.
+      // Ignore a cluster's news if a repair has since made another cluster that shard.
       all = heard.filter((each) => !wasReplaced(each, heard));
       for (const each of heard) if (!all.includes(each)) this.places.delete(each.id);
       if (all[0] === own) return;
@@ -142,7 +140,6 @@ export class CensusTaker {
       if (next === undefined) return { all, failures };
       tried.add(placeOf(next));
       const news = await this.ask(next).catch(expected);
-      // `NotReady` means that a node is running there, but is loading or can't reach a leader.
       if (news instanceof NotReady && this.request.lost.includes(next.name)) {
         throw new ShardError(
           `${news.message}, but a node of it runs: wait for it, or stop it for good`,

@@ -87,7 +87,6 @@ function create(host: FeatureHost): ShardParts {
   });
   const sweeping = new LeaderTask(parts, {
     name: 'deleting the keys of other shards',
-    // `leftovers` are other shards' slots that may still have keys here.
     isNeeded: ({ leftovers }) => leftovers.length > 0,
     run: () => log.write(shardSweepSpec),
   });
@@ -97,7 +96,6 @@ function create(host: FeatureHost): ShardParts {
     for (const task of [news, describing, naming, sweeping, mover.task, repairs]) task.check();
   };
   followState(server, parts, messages, check);
-  // These handlers answer the requests that other shards send to this one.
   const answers: ShardHandlers = {
     async news(told) {
       if (told !== null) await log.learn(told);
@@ -105,12 +103,9 @@ function create(host: FeatureHost): ShardParts {
     },
     reserveName: (claim) => reserveName(server, log, claim),
     report: () => ownReport(parts),
-    // Describes this shard as a migration's target, but refuses while it awaits the shared users.
     target: () => sharing.ifCurrent(() => factsAsTarget(server)),
     ...targetAnswers(server, log),
     scripts: () => server.group.state.scripts.store.allScripts,
-    // Returns the settings, users and functions that a joining cluster copies. If users are shared,
-    // it refuses a cluster whose version is too old for that.
     setup: (details) => sharing.ifShareable(details, () => setupOf(parts)),
     ...sharing.answers,
   };
@@ -137,8 +132,7 @@ function create(host: FeatureHost): ShardParts {
     checks: [check, () => checks.endAbandoned(), forwarding.check],
     notices: () => shardName.notices(server.nodeId),
     findings: () => shardFindings(log, news),
-    // After we answer an HTTP request that another shard forwarded, that shard confirms that its
-    // client got the response. A stopping node waits for this receipt, or it would put back a
+    // A stopping node waits for the receipt of a forwarded HTTP request, or it would put back a
     // popped element that was in fact delivered.
     awaitsCommand: (client) => forwarding.receiver.awaitsReceipt(client),
     forget: forwarding.forget,
@@ -156,8 +150,8 @@ function followState(
 ): void {
   const router = new Router(server);
   const chooseRouter = () => {
-    // The router checks each command's slot before it runs. An unassigned cluster serves no slots,
-    // so `shardName` takes its place and refuses the keys. An ordinary cluster has no router.
+    // An unassigned cluster serves no slots, so `shardName` is its router and refuses the keys. An
+    // ordinary cluster has no router.
     server.extensions.router = shardName.isUnassigned ? shardName : log.state && router;
   };
   chooseRouter();

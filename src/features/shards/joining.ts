@@ -119,8 +119,8 @@ export async function join(parts: JoiningParts, name: string, text: string): Pro
 }
 
 /**
- * Makes a cluster that has `shard-name` but no shard state take the place of the shard with this
- * ID. It starts out as a restored shard, so it serves nothing until it has been repaired.
+ * Makes a cluster that has `shard-name` but no shard state replace the shard with this ID. It
+ * starts out as a restored shard, so it serves nothing until it has been repaired.
  */
 export async function rejoin(
   parts: JoiningParts,
@@ -140,7 +140,6 @@ export async function rejoin(
   if (isDryRun) return Answer.ok;
   await loadScripts(parts.log, scripts);
   await adopt(parts, setup, news.isShared);
-  // `held` lists the slots for which this cluster may have keys.
   const held = group.keyspace().size > 0 ? allSlots : [];
   const { owners, shards, isShared } = news;
   return begin(parts, { id, key, owners, shards, held, isShared });
@@ -157,7 +156,6 @@ async function askInviter({ peers, facts }: JoiningParts, invitation: string) {
     async (other) =>
       [
         await other.ask('news', null),
-        // `canShare` says that this release supports shared users.
         await other.ask('setup', { canShare: true }),
         await scriptsAt(other),
       ] as const,
@@ -171,7 +169,7 @@ async function askInviter({ peers, facts }: JoiningParts, invitation: string) {
 
 /**
  * Returns what a joining shard copies from this one, including the per-command memory and work
- * limits (`ownLimits`). `requirepass` is a digest of that password, or null if it isn't in use.
+ * limits.
  */
 export function setupOf({
   sharedSettings,
@@ -219,15 +217,10 @@ async function newShard(parts: JoiningParts, name: string, isFirst: boolean): Pr
   await checkBeginning(parts, isFirst);
   shardName.check(name);
   const id = random.bytes(8).toString('hex');
-  // `repairs` grows whenever a restored cluster takes this shard's place, and `version` with each
-  // change to its facts.
   return { id, name, repairs: 0, version: 1, isRemoved: false, ...facts.present() };
 }
 
-/**
- * Throws if this cluster can't become a shard. `homes` has the prefixes that are linked with other
- * clusters, which shards don't support.
- */
+/** Throws if this cluster can't become a shard. */
 async function checkBeginning({ log, group, live }: JoiningParts, mayHaveKeys: boolean) {
   await log.catchUp();
   const error =

@@ -34,7 +34,7 @@ function unservedSlots({ owners, isRestored, id }: ShardState, news: NewsExchang
   return countSlots((isRestored ? [id] : news.silent).flatMap((each) => slotsOf(owners, each)));
 }
 
-/** Reports unavailable slots. The finding's node is null, as it concerns the whole cluster. */
+/** Reports unavailable slots. */
 export function shardFindings({ asLeader }: ShardLog, news: NewsExchange): Finding[] {
   if (asLeader === null) return [];
   const count = unservedSlots(asLeader, news) + countSlots(asLeader.contested ?? []);
@@ -67,7 +67,6 @@ export function shardMetrics(
     gauge(
       'shard_slots_to_move',
       'Hash slots still to be migrated to other shards.',
-      // A move `isOver` once its last step is closed and the migrated keys have been deleted here.
       of(asLeader, ({ moves }) =>
         countSlots(moves.flatMap(({ isOver, left }) => (isOver ? [] : left))),
       ),

@@ -38,7 +38,6 @@ export class OwnFacts {
   /** Whether `requirepass` decides who can log in as the default user. */
   get usesRequirepass(): boolean {
     const { acl } = this.parts;
-    // If the default user's password is shared, it is in the log and replaces `requirepass`.
     return acl.defaultUser.isOn && !acl.sharesDefaultPassword;
   }
 

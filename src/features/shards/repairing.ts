@@ -60,7 +60,6 @@ export interface PlannedRepair extends Omit<RepairResult, 'waitsFor'> {
 }
 
 function changesOf(before: ShardNews, slots: SlotRanges) {
-  // These are the slots for which the shard has a complete set of keys, even if they are stale.
   const had = heldSlots(before);
   return { emptySlots: subtract(slots, had), droppedSlots: subtract(had, slots) };
 }
@@ -95,8 +94,6 @@ export class Repairs {
     const taker = new CensusTaker(this.parts, request);
     const census = await this.checkedCensus(taker);
     const hasOldUsers = await this.parts.orders.checkRepair(census, taker.places);
-    // `verdicts` decides who will own each slot, and `lastOwners` says who was last known to own
-    // it.
     const [owners, last] = [verdicts(census).map(({ run }) => run), lastOwners(census)];
     const shards = census.all.map((news): PlannedRepair => {
       const { id, name } = ownShard(news);
@@ -125,7 +122,6 @@ export class Repairs {
       for (const news of first.all.slice(1)) await log.learn(news);
       // If necessary, adopt the newest surviving shared users, and start a new epoch for them.
       await orders.repair(first, taker.places);
-      // confirmed() repeats the census, and throws TRYAGAIN if any slots have moved.
       changes = await this.reclaim(await taker.confirmed(await this.endSteps(taker, first)));
     } catch (error) {
       if (expected(error).code !== 'TRYAGAIN') throw error;
@@ -147,7 +143,6 @@ export class Repairs {
   private async checkedCensus(taker: CensusTaker): Promise<Census> {
     const { log, clock, shardName } = this.parts;
     const state = await log.current();
-    // This throws if the node's `shard-name` setting names a different shard.
     if (state.isRestored) shardName.check(ownShard(state).name);
     // A restored shard only learns about shards that were added after its backup when they contact
     // it, so give them time to do that.
@@ -168,7 +163,7 @@ export class Repairs {
     let census = await taker.again(first);
     for (let round = 0; round < 2 && stepEndings(census).length > 0; round++) {
       for (const { at, rule, details } of stepEndings(census)) {
-        // `at` is the shard that must log the rule. It has no entry in `places` if it is this one.
+        // This shard has no entry in `destinations`.
         const place = taker.places.get(at);
         if (place === undefined) await log.apply(rule, details);
         else await peers.using(place, (other) => other.apply(rule, details));
@@ -185,7 +180,6 @@ export class Repairs {
   private async reclaim(census: Census) {
     const { log, group } = this.parts;
     const before = log.known();
-    // Here, `facts` is what rules need to know about the keyspace, such as its time and level.
     const [next, answer] = rules.reclaim(before, census, group.state.shards.facts);
     if (answer !== Answer.ok) throw new ShardError(answer);
     if (before.isRestored || claimsOf(next) !== claimsOf(before))

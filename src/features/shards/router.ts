@@ -46,7 +46,6 @@ export function refuse(error: string | null): Diversion | null {
 }
 
 export class Router implements ShardRouter {
-  /** The error for clients that request the slot map while it is unknown. Normally null. */
   mapRefusal: string | null = null;
   /** One byte per slot, which is 1 if commands for that slot must wait. */
   private held = slotTable([]);
@@ -81,7 +80,6 @@ export class Router implements ShardRouter {
     const refusal = refusalOfSlot(shard, slot);
     // At this point, a negative slot means that the keys are in several slots (CROSSSLOT).
     if (refusal === null || slot < 0) return refuse(refusal);
-    // A client that `hasLeft` has closed its side of the connection, so its command isn't held.
     if (this.held[slot] === 1 && !client.hasLeft) return this.hold(client);
     // A command that may be a retry (`TGCACHE ONCE`) goes through the log even though its slot
     // isn't served here, because this shard may have stored the reply to an earlier attempt. If
@@ -98,12 +96,10 @@ export class Router implements ShardRouter {
     const { clock, clientScheduler } = this.parts;
     const sinceMs = Math.max(...this.handOvers.values());
     if (clock.monotonicMs() - sinceMs > shardLimits.heldCommandMsMax) return refuse(heldTooLong);
-    // A parked client's command is tried again when the state changes.
     clientScheduler.park(client);
     return wait;
   }
 
-  /** Rewrites a MOVED error to use the node's address for TLS clients. */
   movedWithTls(error: string): string {
     if (!isMoved(error)) return error;
     return error.replace(/\S+$/, (address) => this.tlsAddresses.get(address) ?? address);
@@ -116,8 +112,6 @@ export class Router implements ShardRouter {
  * MOVED would resend the transaction without its WATCHes.
  */
 function slotOfTransaction({ session }: Client, { attempt }: Args): number {
-  // `dirty` means that a command couldn't be queued, and `isRedirected` that one got MOVED.
-  // `attempt` is only set for TGCACHE ONCE.
   const { queued, dirty, isRedirected, watchCount } = session;
   if (queued === null || dirty || watchCount > 0) return NO_SLOT;
   if (isRedirected && attempt === null) return NO_SLOT;

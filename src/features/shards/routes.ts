@@ -50,7 +50,6 @@ function giveNames({ response, parts, caller, server }: Exchange<Parts>): void {
   const names: ShardNames = {
     own: state && ownShard(state).name,
     all: state === null ? [] : namesOfShards(state),
-    // This is true if this shard can forward HTTP requests to the others.
     reachesAll: forwardsHttp(state),
   };
   sendJson(response, 200, names);

@@ -100,24 +100,15 @@ async function run(
     case 'share':
       return share(parts, false);
     case 'appoint':
-      // Makes this the ordering shard, which logs changes to the shared users first.
       return orders.appoint();
     case 'disable':
-      // Turns this shard back into an ordinary cluster.
       return shardName.disable();
     default:
       throw new ShardError(syntaxError);
   }
 }
 
-/**
- * Parses the options of REPAIR and PLAN. `lost` names the shards that are gone for good, and
- * `returning` lists those that REJOIN is about to replace. `via` holds the addresses of shards that
- * this one may not know.
- *
- * A lock's fencing token starts with its slot's epoch. `usedEpoch` is the epoch of the highest
- * token that the operator knows of, and the repair continues above it, so that tokens keep growing.
- */
+/** Parses the options of REPAIR and PLAN. */
 function requestIn(words: readonly string[], isPlan: boolean): CensusRequest {
   const request = { lost: [] as string[], via: [] as HostPort[], usedEpoch: 0 };
   const returning = [];

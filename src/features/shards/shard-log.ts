@@ -97,8 +97,7 @@ export class ShardLog {
     const state = this.known();
     // A restored shard only records which other shards exist (`meet`), for its repair.
     const rule = state.isRestored ? 'meet' : 'learn';
-    // Rules are pure functions, so we can try this one without logging it. Here, `facts` is what
-    // rules need to know about the keyspace, such as its time and level.
+    // Rules are pure functions, so we can try this one without logging it.
     const [next] = rules[rule](state, { news }, this.parts.group.state.shards.facts);
     if (JSON.stringify(next) !== JSON.stringify(state)) await this.apply(rule, { news });
   }

@@ -99,7 +99,6 @@ export class ShardName implements ShardRouter {
     }
     const outcome = await sharedSettings.changeSettings([[disabledIn, report.clusterId!]]);
     if (outcome !== null) throw new ShardError(changeRefusal(outcome, group, new Args()));
-    // `shardEndSpec` is the logged command that removes the shard state.
     return log.state === null ? 'OK' : log.write(shardEndSpec);
   }
 
@@ -107,18 +106,17 @@ export class ShardName implements ShardRouter {
     const usesKeys = (command: { spec: ClientCommand; args: Args }) =>
       slotOfCommand(command.spec, command.args) !== NO_SLOT || runsScript.test(command.spec.name);
     const commands = spec.name === 'exec' ? (client.session.queued ?? []) : [{ spec, args }];
-    // For a keyless command that works with shards, both calls return null, which lets it run.
+    // A keyless command may run if it works with shards.
     if (!commands.some(usesKeys)) return refuse(unsupported(spec, args));
     const { sharedSettings, dispatcher, group } = this.parts;
     if (sharedSettings.settingsKnown === 'current') return refuse(this.mapRefusal);
     // This node hasn't caught up, so the shard state may still arrive from its disk or the leader.
     const refusal = sharedSettings.settingsKnown === 'loading' ? 'loading' : 'no-leader';
-    // If the refusal is likely to clear up soon, the command waits and is run again.
     if (dispatcher.mayWait(client, refusal)) return wait;
     return refuse(refusalText(refusal, group, spec, args));
   }
 
-  /** Other routers put the TLS address into a MOVED error. This one knows no other shards. */
+  /** This router knows no other shards, so it never sees a MOVED error for them. */
   movedWithTls(error: string): string {
     return error;
   }

@@ -70,18 +70,15 @@ export async function ownReport(parts: StatusParts): Promise<ShardMethods['repor
     maxmemory,
     isRestored: state.isRestored,
     freeBytes: freeSpace(parts).freeBytes,
-    // The memory reserved for search indexes. The keyspace's `maxmemory` is the setting minus this.
     indexBytes: Number(parts.sharedSettings.clusterSetting('maxmemory')) - maxmemory,
-    // `evicted` is a running total, so also check that the shard is still at least half full.
+    // The evictions are a running total, so also check that the shard is still at least half full.
     isEvicting: policy !== 'noeviction' && evicted > 0 && isHalfFull,
     contestedSlots: state.contested ?? [],
-    // The nodes whose `shard-name` setting doesn't match the shard's name.
     unnamedNodes: [...names]
       .filter(([, name]) => typeof name === 'string' && name !== ownShard(state).name)
       .map(([id]) => id),
     // The other shards that this one knows, and the target of an open step.
     knows: [...new Set([...otherShards(state).map(({ id }) => id), ...awaited])],
-    // True until this shard has received the shared users.
     awaitsUsers: parts.store.isShared && parts.store.sharing.isJoining,
     moves: ofLeader ?? mover.statuses(state),
   };
@@ -144,7 +141,6 @@ async function askAll(parts: StatusParts) {
     const slots = report?.slots ?? slotsOf(state.owners, id);
     return { id, name, slots, nodes: nodesOf(shard), isRemoved, report, error };
   });
-  // A setup lists a shard's function libraries, settings and per-command `limits`.
   const setups = answers.flatMap(({ answer }) => ('setup' in answer ? (answer.setup ?? []) : []));
   const down = shards.filter(({ report }) => report === null || report.isRestored);
   return {

@@ -36,7 +36,6 @@ export async function reserveName(
   claim: Claim,
 ): Promise<boolean> {
   let isFree = false;
-  // `share` changes shared settings without a permission check.
   const outcome = await acl.share(() => {
     const [state, nowMs] = [log.known(), clock.wallMs()];
     const stored: (Claim & { untilMs: number })[] = JSON.parse(
@@ -93,7 +92,6 @@ export function renaming(log: ShardLog, logger: Pick<Logger, 'warn'>): Work {
       const { id, name: from, cluster, nodes, users } = ownShard(state);
       // Cutting the old name to 55 characters keeps the new one within the limit of 64.
       const facts = { cluster, nodes, users, name: `${from.slice(0, 55)}-${id.slice(0, 8)}` };
-      // The rule `describe` replaces this shard's facts.
       await log.apply('describe', { facts });
       logger.warn(
         { from, to: facts.name },

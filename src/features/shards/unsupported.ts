@@ -13,10 +13,6 @@ const noSentinel = 'ERR Sentinel names one master, and shards have several: use 
 
 const settingError = (setting: string) =>
   `ERR shards do not work with '${setting}', because clients must see who has which slots`;
-/**
- * With the first setting, a node presents itself as a standalone Redis. With the second, each node
- * presents itself as the master of a share of the slots (`spreadsMasters`).
- */
 const [standalone, allMasters] = ['cluster-enabled no', 'cluster-masters all'];
 
 /**

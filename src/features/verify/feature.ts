@@ -35,7 +35,6 @@ const notCleared =
 const described = {
   acl: ['admin', 'slow', 'dangerous'],
   flags: ['admin', 'noscript', 'no_multi'],
-  // A running VERIFY still gets its reply if this node's data turns out to be wrong.
   outlastsWrongData: true,
   syntax: '[CLEAR]',
   summary: "Compares all nodes' data, and returns each node's ID, result and details.",
@@ -75,11 +74,7 @@ function ageMsOf({ clock }: Server, { atMs }: Verification): number {
   return Math.max(0, clock.wallMs() - atMs);
 }
 
-/**
- * Polls the leader until a check has finished. `clears` also clears a dispute that has ended. The
- * check must come after the log index `after`, which the leader chooses, and `isUrgent` skips the
- * minimum interval between checks.
- */
+/** Polls the leader until a check has finished. `clears` also clears a dispute that has ended. */
 async function runCheck(
   { peerRpc, clock, group }: Server,
   client: Client,
@@ -97,7 +92,6 @@ async function runCheck(
     const answer = await peerRpc.callLeader('check-request', request);
     if (answer?.result) {
       const { result, after } = answer;
-      // `clearedIndex` is the index of the last check with which an operator cleared a dispute.
       if (clears && (result.clearedIndex ?? 0) <= after) return client.reply.error(notCleared);
       return writeValue(client.reply, rowsOf(result, after));
     }
@@ -110,11 +104,7 @@ async function runCheck(
   client.reply.error('ERR no leader answers, so the result of the check is not known');
 }
 
-/**
- * Builds the reply. A node `isOut` of service from a mismatch until a check finds it equal, and
- * `staysOut` once it has been repaired too often. `differedIndex` is the log index of its last
- * mismatch. `overwritten` lists the nodes whose data was replaced during a dispute.
- */
+/** Builds the reply. */
 function rowsOf({ nodes, overwritten }: Verification, after: number): string[][] {
   return nodes.map((node) => {
     const { id, isOut, differedIndex, result, detail } = node;
@@ -167,7 +157,6 @@ function findings(server: Server): Finding[] {
 function* disputeFindings(server: Server): Iterable<Finding> {
   const { group, report, nodeId } = server;
   const last = group.isLeader ? lastCheck(server) : null;
-  // openDisputeOf() returns the log index of the node's unresolved dispute, or 0 if it has none.
   if (last?.nodes.some((node) => openDisputeOf(last, node) > 0)) {
     const cause =
       "The nodes' data has diverged, and no independent majority agrees on which copy is correct.";
@@ -179,7 +168,6 @@ function* disputeFindings(server: Server): Iterable<Finding> {
     const remedy = 'Once you trust the data, run cluster verify --clear.';
     yield { ...finding('disputed-data', null, cause), remedy };
   }
-  // `disputedIndexes` has the last log index of each disputed state that this node kept a copy of.
   // We add 1, because --before takes the first entry to leave out.
   const moments = report.snapshotInfo().disputedIndexes.map((index) => index + 1);
   if (moments.length === 0) return;

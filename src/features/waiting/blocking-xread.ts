@@ -41,11 +41,9 @@ export function blockingXread(parts: XreadParts): CommandVariant {
   return {
     of: spec.name,
     // Change feeds aren't real streams, and the `changes` feature handles them.
-    // `isQueued` is true inside MULTI, where XREAD doesn't block.
     applies: (args, isQueued) =>
       !isQueued && waits(args) && !keyPositions(spec, args).some((key) => isFeed(args, key)),
     run(client, args, reply) {
-      // `false` selects XREAD's syntax rather than XREADGROUP's.
       const options = readOptionsIn(args, false);
       if (typeof options === 'string') return reply.error(options);
       return waitForEntries(parts, client, args.clone(), options);
@@ -107,7 +105,6 @@ async function waitForEntries(
     };
     if (replied(false)) return;
     const keys = keyPositions(spec, args).map((key) => args.view(key));
-    // `waitedKeys` records who is blocked on which key, and `keyWaits` wakes us for new entries.
     const endWait = waitedKeys.begin(client, spec, args);
     await new Promise<void>((resolve) => {
       const stop = keyWaits.add(database, keys, ids, () => {
@@ -137,8 +134,8 @@ async function caughtUp(
 ): Promise<boolean> {
   let untilMs = Number.POSITIVE_INFINITY;
   wait.onEnd(() => {
-    // A wait is "cut short" if it ends early because the client's connection is about to close, as
-    // when this node stops. We then give up without waiting any longer for a leader.
+    // If the client's connection is about to close, as when this node stops, we give up without
+    // waiting any longer for a leader.
     untilMs = clock.monotonicMs() + (wait.isCutShort ? 0 : waitingLimits.endedWaitMsMax);
   });
   while (!(await group.catchUp())) {

@@ -44,20 +44,16 @@ function create({ server }: FeatureHost): Waiting {
     usage,
     waitedKeys,
   });
-  // This warns if lists that no client is waiting for take up much of the memory.
   const unreadLists = new UnreadLists(server, waitingClients.queue);
   const blockingKeys = () =>
     [
       ['total_blocking_keys', new Set([...waitingClients.keyNames(), ...keyWaits.names]).size],
-      // `true` selects the keys whose deletion ends the wait with an error, as for XREADGROUP.
       ['total_blocking_keys_on_nokey', waitingClients.keyNames(true).size],
     ] as const;
   return {
     waitedKeys,
     waitingClients,
-    // The server passes commands such as BLPOP to this object.
     blockingWrites: waitingClients,
-    // A variant replaces a command's implementation for some arguments, here XREAD with BLOCK.
     variants: [blockingXread({ group, clock, keyWaits, waitedKeys })],
     rpcHandlers: {
       'waiting-clients': (changes) => waitingClients.queue.change(changes),

@@ -14,7 +14,6 @@ import {
 } from '../../statemachine/api/keys.js';
 import { type StreamId, StreamItems, typeOfCode } from '../../statemachine/api/values.js';
 
-/** The parts of the server that these waits use. */
 export interface KeyWaitsParts {
   readonly listeners: KeyListeners;
   readonly clock: Pick<Clock, 'endOfIteration'>;
@@ -66,7 +65,6 @@ export class KeyWaits implements KeyListener {
       stream.readers.set(check, lowest);
       stream.lowestId = lower(lowest, stream.lowestId);
     }
-    // Register for changes to keys. Passing `false` unregisters.
     parts.listeners.use(this, true);
     return () => {
       for (const name of names) {
@@ -91,7 +89,7 @@ export class KeyWaits implements KeyListener {
     end: number,
     database: number,
   ): void {
-    // `t` is the class of stream events in keyspace notifications.
+    // Only stream events matter, and those that may put a different value under the key.
     if (kind !== 't' && !replacing.has(name)) return;
     const stream = this.streams.get(nameOf(database, bytes, start, end));
     if (stream !== undefined) this.checkSoon([stream]);
@@ -102,19 +100,15 @@ export class KeyWaits implements KeyListener {
     this.checkSoon(this.streams.values());
   }
 
-  /** Called when the whole keyspace has been replaced, as by a snapshot. */
   replaced(): void {
     this.checkSoon(this.streams.values());
   }
 
-  /** Called when this shard starts or stops serving some hash slots. */
   servedSlotsChanged(): void {
     this.checkSoon(this.streams.values());
   }
 
-  /**
-   * The keyspace calls this after a command's changes. Readers are woken by checkSoon() instead.
-   */
+  /** Readers are woken by checkSoon() instead. */
   settled(): void {}
 
   private checkSoon(streams: Iterable<WaitedStream>): void {
@@ -122,7 +116,7 @@ export class KeyWaits implements KeyListener {
     const wasEmpty = written.size === 0;
     for (const stream of streams) written.add(stream);
     if (!wasEmpty || written.size === 0) return;
-    // `clients` is the iteration's last stage, which runs after committed entries are applied.
+    // The check must come after committed entries have been applied.
     this.parts.clock.endOfIteration(() => {
       const served = new Set([...written].flatMap((stream) => this.servedBy(stream)));
       written.clear();

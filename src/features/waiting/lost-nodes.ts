@@ -49,7 +49,6 @@ export class LostNodes {
   /** Resolves to `isReady`. The callers continue in the order of their calls. */
   ready(): Promise<boolean> {
     const { group } = this.parts;
-    // `isSure` is false if the leader couldn't confirm that it is up to date.
     this.readying ??= group.catchUp().then((isSure) => {
       if (isSure) this.givenUpIndex = Math.max(this.givenUpIndex, group.appliedIndex);
       else this.readying = null;
@@ -110,9 +109,7 @@ export class LostNodes {
       this.givingUp.delete(owner);
       this.givenUpIndex = group.appliedIndex;
     };
-    // The outcome is `return`, which puts the elements back, or `done` with `lost-pops drop`.
     const words = [lostOutcome(settings), owner];
-    // The 0 is the database number. The call returns false if the write is refused.
     if (!this.writer.writeAsLeader(settleSpec, words, 0, done)) this.givingUp.delete(owner);
   }
 }

@@ -91,8 +91,6 @@ export class Settlement implements KeyListener {
       const hasLeft = client.unreadBytes === 0 && this.unread.get(client)?.wait === wait;
       if (hasLeft && !this.returnsOnReset) this.release(client);
     };
-    // `waitingBytes` are replies that the connection hasn't taken yet, and `unreadBytes`
-    // are those that it has taken but the client hasn't read.
     const check = () => {
       const isSending = !client.closed && client.waitingBytes > 0;
       // The client may take long to read earlier replies.
@@ -100,7 +98,6 @@ export class Settlement implements KeyListener {
       else client.whenSent(settle);
     };
     // Check right after the write, so that losing a later reply isn't mistaken for losing this one.
-    // `clients` is the iteration's last stage, in which replies are written to the sockets.
     clock.endOfIteration(() => clock.nextIteration(check), 'clients');
   }
 
@@ -109,7 +106,6 @@ export class Settlement implements KeyListener {
     this.logSoon();
   }
 
-  /** Called when the client is closed. */
   forget(client: Client): void {
     const kept = this.release(client);
     if (kept === null || client.commands !== kept.commands) return;
@@ -139,7 +135,6 @@ export class Settlement implements KeyListener {
    */
   private isLost(client: Client, commands: number): boolean {
     if (client.hasLostReplies) return true;
-    // `hasFailed` means that the connection ended with an error, such as a reset.
     return client.hasFailed && this.returnsOnReset && client.commands === commands;
   }
 
@@ -182,7 +177,6 @@ export class Settlement implements KeyListener {
     }
     for (const handed of this.restored.splice(0)) {
       if (lostOutcome(this.parts.settings) === 'done') continue;
-      // `due` is the key's deadline at the time of the pop, or 0.
       const { owner, wait, database, undo, due, answer } = handed;
       const words = [owner, String(wait), String(database), undo!, String(due)];
       // `restore` adds the element to the table again, so that a later `return` can put it back.
@@ -236,12 +230,10 @@ export class Settlement implements KeyListener {
 
   // KeyListener
 
-  /** Called for a flush or a swap, with its database and SWAPDB's second database. */
   databases(...moved: readonly [DatabaseEvent, number, number]): void {
     this.moved.push(moved);
   }
 
-  /** Called when a savepoint begins. undone() is called if it is rolled back. */
   undoable(depth: number): void {
     this.undoableFrom[depth] = this.moved.length;
   }
@@ -250,7 +242,6 @@ export class Settlement implements KeyListener {
     this.moved.length = this.undoableFrom[depth]!;
   }
 
-  /** Called once a command's changes can no longer be rolled back. */
   settled(): void {
     for (const moved of this.moved.splice(0)) this.follow(...moved);
   }

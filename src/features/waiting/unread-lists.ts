@@ -100,7 +100,6 @@ export class UnreadLists {
 
   /** Any user may see a notice, so it only names the keys that all of them may read. */
   private isPublic(name: Buffer): boolean {
-    // With null in place of a command, permission for any command that reads keys is enough.
     return this.server.acl.all.every(
       (user) => !user.enabled || new ReadableKeys(user, null).has(name, 0, name.length),
     );

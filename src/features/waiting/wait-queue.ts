@@ -224,17 +224,12 @@ export class WaitQueue implements HandOutListener, WriteTrigger {
    * example because this node is not the leader.
    */
   async change(request: WaitChanges): Promise<WaitAnswer | undefined> {
-    // `ended` lists the waits that have timed out or are `withdrawn`. A withdrawn wait must not
-    // take an element, for example because its client has left.
     const { owner, begun, ended, ...changes } = request;
     const { withdrawn = this.unchecked(owner, ended), appliedIndex = Number.POSITIVE_INFINITY } =
       changes;
     const { group } = this.parts;
     const { lostNodes } = this;
-    // A new leader is only ready once it has applied every acknowledged write.
     if (!group.isLeader || !(lostNodes.isReady || (await lostNodes.ready()))) return undefined;
-    // A node is informed once it has applied everything that was handed out to its clients before
-    // the leader gave up on it.
     const isValid = () => this.lostNodes === lostNodes && lostNodes.isInformed(owner, appliedIndex);
     // The clients of an earlier process of the node have left.
     for (const other of [...this.owners]) {
@@ -280,7 +275,6 @@ export class WaitQueue implements HandOutListener, WriteTrigger {
    */
   private begin(owner: string, begun: BegunWait, absent: Set<WaitedKey>): boolean {
     const { group, clock } = this.parts;
-    // `isNew` is false if a leader has already seen this wait.
     const { wait, words, attempt, database, waitedMs, usersMark, isNew } = begun;
     const name = nameOf(owner, wait);
     const known = this.waits.get(name);
@@ -322,7 +316,6 @@ export class WaitQueue implements HandOutListener, WriteTrigger {
    * wait again just before applying that reply, and would then never end the wait.
    */
   private hasAnswer({ attempt }: QueuedWait): boolean {
-    // An attempt is open as long as its session has no reply for it.
     return attempt[0] !== '' && !this.parts.group.state.sessions.isOpen(commandOfAll(attempt));
   }
 
@@ -528,8 +521,6 @@ export class WaitQueue implements HandOutListener, WriteTrigger {
 
   /** A pop takes from the first of its keys that has elements, which may be one before `key`. */
   private claimOf({ spec, words, keys }: QueuedWait, key: WaitedKey, left: number): Claim {
-    // `countIn` returns how many elements the command takes at most, and `targetAt` is the position
-    // of the key to which it moves its element.
     const { countIn, targetAt } = spec.waiting!;
     if (targetAt !== undefined) {
       return { key, count: 1, target: this.keys.get(words[targetAt]!)?.get(key.variant) };

@@ -181,7 +181,6 @@ export class WaitedKeys {
     const wasEmpty = unsent.size === 0;
     for (const key of keyPositions(spec, args)) {
       if (names.hasName(words[key]!)) continue;
-      // Keys that match `evictable-queues` aren't protected.
       if (!names.isEvictableQueue(args.bytes, args.start(key), args.end(key)))
         unsent.add(words[key]!);
     }

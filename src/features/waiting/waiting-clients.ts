@@ -65,7 +65,6 @@ interface WaitingClient {
   readonly args: Args;
   /** The command as latin1, in the form in which the leader gets it. */
   readonly words: readonly string[];
-  /** Session and number of TGCACHE ONCE, or `noAttempt`. */
   readonly attempt: readonly [string, string];
   readonly sinceMs: number;
   /** False until a leader has confirmed that the client is in its queue. */
@@ -186,7 +185,6 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
     group.onChange(() => this.leaderMayHaveChanged());
   }
 
-  /** Returns the command as clients run it outside of transactions. */
   blocking(spec: WriteSpec): LocalSpec {
     const known = this.specs.get(spec);
     if (known !== undefined) return known;
@@ -195,7 +193,6 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
     // Time spent blocked doesn't belong in the slow log. usage.served() reports the command
     // instead, once it has found something.
     const flags = [...spec.flags, 'skip_slowlog'] as const;
-    // `takesAttempt` lets TGCACHE ONCE contain the command.
     const local: LocalSpec = { ...described, flags, kind: 'local', takesAttempt: true, run };
     this.specs.set(spec, local);
     return local;
@@ -224,7 +221,6 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
 
   private wait(client: Client, spec: WriteSpec, args: Args): Promise<void> {
     const { timeoutAt, reads } = spec.waiting!;
-    // `timeoutAt` is the timeout's position in the arguments, counted from the end if negative.
     const at = timeoutAt < 0 ? args.count + timeoutAt : timeoutAt;
     const ms = reads?.timeoutMs(args) ?? (timeoutIn(args, at) as number);
     const kept = args.clone();
@@ -236,9 +232,9 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
       const endWait = this.parts.waitedKeys.begin(client, spec, kept, words);
       const { waiting, answer } = this.begin(client, spec, kept, words, delayMs);
       wait.onEnd(() => {
-        // A wait `isCutShort` if it ends early because the client should leave this node. The
-        // client may then only get nil if it gave a timeout (`isLimited`), and so expects nil. A
-        // numbered command never may, because its session would store that nil permanently.
+        // If the wait ends early because the client should leave this node, the client may only get
+        // nil if it gave a timeout, and so expects nil. A numbered command never may, because its
+        // session would store that nil permanently.
         const mayBeNil = !wait.isCutShort || (wait.isLimited && !isNumbered(waiting));
         if (client.isGone || !mayBeNil) this.withdraw(waiting);
         else this.timeOut(waiting);
@@ -297,7 +293,6 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
     };
     this.waits.set(wait, waiting);
     this.byClient.set(client, waiting);
-    // Register for hand-outs and key changes. Passing `false` would unregister.
     listeners.use(this, true);
     listeners.use(this.settlement, true);
     if (attempt !== null) {
@@ -395,7 +390,6 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
 
   /** The client may have waited at another node before, and its command may have an answer. */
   private findAnswer(waiting: WaitingClient): void {
-    // An attempt is open as long as its session has no reply for it.
     const isOpen = this.parts.group.state.sessions.isOpen(commandOfAll(waiting.attempt));
     // This node's state may be out of date, so get the reply through the log.
     if (!isOpen) void this.logCommand(waiting, Wait.new);
@@ -420,7 +414,6 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
   private leaderMayHaveChanged(): void {
     const { group, report } = this.parts;
     const { term } = report.raftNumbers();
-    // Tell the queue in which term this node is the leader, or null if it isn't.
     this.queue.leads(group.isLeader ? term : null);
     const era = `${group.leader()?.id} ${term}`;
     if (era !== this.era) {
@@ -558,7 +551,6 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
     this.serving = waiting;
   }
 
-  /** Called after a blocked client's command has run. `answer` is null if it found nothing. */
   handedOut(owner: string, wait: number, answer: string | null, attempt?: string): void {
     this.takeAnswer(owner, wait, answer, attempt);
     // No reply follows for now, so release the push messages that handingOut() held back.
@@ -566,10 +558,7 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
     this.serving = null;
   }
 
-  /**
-   * Passes a hand-out's answer to its client. `group.isCurrent` means that this node was up to date
-   * so recently that the leader can't have given up on it and put the element back.
-   */
+  /** Passes a hand-out's answer to its client. */
   private takeAnswer(owner: string, wait: number, answer: string | null, attempt?: string): void {
     const served = owner === this.owner ? this.waits.get(wait) : undefined;
     if (served !== undefined && this.servingSinceMs !== null) {
@@ -636,10 +625,7 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
     }
   }
 
-  /**
-   * Called when the state has been replaced, as by a snapshot. This process's elements may then
-   * have changed without a call to handedOut().
-   */
+  /** This process's elements may have changed without a call to handedOut(). */
   replaced(): void {
     const { handedOut } = this.parts.group.state;
     for (const waiting of this.waits.values()) {
@@ -685,8 +671,8 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
   }
 
   /**
-   * Calls `dismiss` for each client that waits, now or later. Resolves when the workers have had
-   * the time to record their last jobs, at the latest after `msMax`.
+   * Resolves when the workers have had the time to record their last jobs, at the latest after
+   * `msMax`.
    */
   dismissAll(dismiss: (client: Client) => void, msMax: number): Promise<void> {
     this.dismiss = dismiss;
@@ -695,10 +681,7 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
     return this.waitWhile(() => this.ending.size > 0 || isRecent(), msMax);
   }
 
-  /**
-   * Resolves when the leader has removed the ended waits of these clients from its queue, at the
-   * latest after `limits.waitMsMax`. Returns null if there are none.
-   */
+  /** Gives up on the leader after `limits.waitMsMax`. */
   whenDequeued(clients: readonly Client[]): Promise<void> | null {
     const chosen = new Set(clients);
     const ended = [...this.ending].filter(({ client }) => chosen.has(client));

@@ -52,10 +52,6 @@ export class AclChanges {
     return result;
   }
 
-  /**
-   * Computes and stores one change. With `true`, changeSettings() only applies it if the settings
-   * still have the values that this node knows, and otherwise returns `outdated`.
-   */
   private async applyChange(make: Make, route: ChangeRoute | null): Promise<AclOutcome> {
     for (let tries = 0; tries < triesMax; tries++) {
       // An empty change waits until everything that was logged before has been applied.

@@ -34,18 +34,12 @@ export const aclCategories: readonly AclCategory[] = [
   'search',
 ];
 
-/**
- * A command that a rule can name. `container` is a subcommand's parent command, and `unnamed` is
- * set if Redis reports the subcommand under its parent's name, such as `debug` instead of
- * `debug|sleep`.
- */
+/** A command that a rule can name. */
 export type RuledCommand = Pick<SpecBase, 'name' | 'container' | 'unnamed' | 'acl'>;
 
 /** The parts of a command spec that matter here. Every spec in the command table has them. */
 export interface ListedCommand extends SpecBase {
-  /** The full name of another command whose rules apply to this one. */
   readonly ruledAs?: string;
-  /** True if rules treat the command and its subcommands as a single command. */
   readonly oneCommand?: boolean;
   readonly subcommands?: ReadonlyMap<string, ListedCommand>;
 }

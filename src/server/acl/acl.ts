@@ -93,9 +93,7 @@ export class Acl {
   readonly logouts: Logouts;
   /** The login of clients that haven't authenticated. It holds while no password is required. */
   readonly openLogin: Login;
-  /** Rechecks logins once this node has caught up with the leader's changes to users. */
   readonly confirmations: Confirmations;
-  /** Ends the logins that this node only accepted because it learned of a user change late. */
   readonly lateLogins: LateLogins;
   /** Set by the feature that propagates changes to other shards. */
   route: ChangeRoute | null = null;
@@ -200,7 +198,6 @@ export class Acl {
     const user = this.find(name);
     if (user === null) return null;
     const hash = hashPassword(password);
-    // takes() checks whether the user can log in with this password.
     const holds = () => user.takes(hash, this.passwordsOf(user));
     return holds() ? { user, isOpen: false, holds } : null;
   }
@@ -230,8 +227,8 @@ export class Acl {
     session.begin(login);
     session.loginMs = this.parts.clock.wallMs();
     if (isConfirmed) session.confirmed();
-    // With `endsWithLogin`, as for HTTP requests, the client is closed whenever its login becomes
-    // invalid, so it needs no later confirmation.
+    // A client that ends with its login is closed whenever that becomes invalid, so it needs no
+    // later confirmation.
     else if (!session.endsWithLogin && login.holds()) this.confirmations.confirmLater(client);
   }
 
@@ -288,8 +285,6 @@ export class Acl {
    * up with the leader, unless its lease proves that it is already up to date.
    */
   private retriesLogin(client: AclClient): boolean {
-    // `secondCheck` is `none` before the refresh and `asked` during it. Afterward it is `sure` if
-    // this node caught up, or `unsure` if not.
     if (client.session.secondCheck === 'asked') return true;
     if (client.session.secondCheck !== 'none') return false;
     if (this.parts.group.hasLeasedSettings) {
@@ -314,9 +309,9 @@ export class Acl {
     const { session } = client;
     if (spec.flags.includes('no_auth')) return false;
     if (spec.kind !== 'local') {
-      // `isSeen` is true if the command needn't wait. That includes a follower's write from a
-      // client without credentials, because the leader refuses forwarded commands from a node whose
-      // users differ from its own (node/shared-settings/current-users.ts).
+      // A follower's write from a client without credentials needn't wait either, because the
+      // leader refuses forwarded commands from a node whose users differ from its own
+      // (node/shared-settings/current-users.ts).
       const isSeen = spec.kind !== 'write' || this.parts.group.isLeader || session.login.isOpen;
       if (isSeen) return false;
     } else if (session.login.isOpen && !spec.flags.includes('admin')) return false;
@@ -627,11 +622,9 @@ export class Acl {
    */
   endLoggedOut(): void {
     for (const client of [...this.parts.clients.values()]) {
-      // `listens` means that the client waits for events. Its `stall` is `busy` during a local
-      // command, and `wait` while the group can't accept its command yet, as without a leader.
       const { session, listens, stall } = client;
-      // `isLeft` means that the client is left connected. A client without a login may still log
-      // in. A command that waits is refused when it is dispatched again.
+      // A client without a login may still log in. A command that waits is refused when it is
+      // dispatched again.
       const isLeft = session.login.isOpen ? !listens && stall !== 'busy' : stall === 'wait';
       if (!client.isAuthenticated && !isLeft) client.finish();
     }

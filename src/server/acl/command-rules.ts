@@ -31,8 +31,6 @@ export class CommandRules {
   }
 
   allows(called: RuledCommand, firstArgument: () => string | null): boolean {
-    // Several specs can share a name, such as SORT and its read-only form. This returns the one
-    // under which their rules are stored.
     const spec = this.commands.ruled(called);
     if (this.allowsAll || this.allowed.has(spec)) return true;
     const accepted = this.firstArguments.get(spec);

@@ -78,9 +78,8 @@ export class LateLogins {
   judge(fate: (session: AclSession) => LoginFate): void {
     for (const { session } of this.parts.clients.values()) {
       const { login } = session;
-      // `end` revokes the login, and `check` only does so if its credentials are no longer valid. A
-      // client normally stays logged in after a password change, but session.begin() makes its
-      // login depend on holds() again.
+      // A client normally stays logged in after a password change, but beginning its session again
+      // makes it depend on the login's validity once more.
       const found = fate(session);
       if (found === 'end') session.begin({ user: login.user, isOpen: false, holds: () => false });
       else if (found === 'check' && !login.holds()) session.begin(login);

@@ -94,8 +94,6 @@ export const lackingCommands = byName([
     'slow scripting': 'script|show',
     slow: 'cluster|slot-stats commandlog commandlog|help hotkeys hotkeys|help',
   }),
-  // `lackingTypes` lists the data types that tgcache lacks. A type's command names all start with
-  // `prefix`, and `reads` and `writes` list the rest of each name.
   ...lackingTypes.flatMap(({ category, prefix, reads, writes }) =>
     Object.entries({ read: reads, write: writes }).map(
       ([kind, names]) =>

@@ -61,15 +61,12 @@ function isAllowed(spec: Command, args: Args, node: Node): boolean {
   // A write is safe on a leader: either its users are current, or it has been replaced and can't
   // commit. If there is no leader, the write waits for one.
   if (spec.kind === 'write') return node.isLeader || status.writes === 'no-leader';
-  // This is a read. Normally, it waits for a ReadIndex round, after which the login is checked
-  // again. If an operator has enabled local reads, outdated users are accepted.
+  // A read normally waits for a ReadIndex round, after which the login is checked again. If an
+  // operator has enabled local reads, outdated users are accepted.
   if (spec.kind !== 'local') return true;
   if (spec.flags.includes('no_auth') || spec.name === 'help' || isIn(always, spec)) return true;
-  // `newLeader` means that this node was just elected, and may not have applied the latest changes
-  // to users yet.
   if (isIn(ofLeader, spec)) return !status.conditions.includes('newLeader');
   if (isIn(forRepairs, spec)) return node.leader() === null;
-  // `logins` is 'local' while provisional logins may see all of this node's data.
   if (isIn(forLocalLogins, spec)) return status.logins === 'local';
   return spec.allowsProvisional?.(args) === true;
 }
@@ -77,8 +74,6 @@ function isAllowed(spec: Command, args: Args, node: Node): boolean {
 /** Returns null if a provisional login may run the command now. */
 export function provisionalRefusal(spec: Command, args: Args, node: Node): Refusal | null {
   if (isAllowed(spec, args, node)) return null;
-  // `writes` is why this node refuses writes, or null. redirectsClient() is true for reasons that
-  // should make the client look for another node.
   const { writes, logins } = node.status;
   const isOfApplications = spec.kind === 'write' || spec.flags.includes('pubsub');
   if (isOfApplications && (redirectsClient(writes) || writes === 'hung-disk')) return writes;

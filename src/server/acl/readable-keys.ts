@@ -6,6 +6,7 @@ import type { User } from './user.js';
 /** The key that is being checked. */
 const checked = new Args();
 
+/** Tests whether a user may read a key with a given command. */
 export class ReadableKeys {
   constructor(
     readonly user: User,

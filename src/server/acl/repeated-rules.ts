@@ -16,7 +16,7 @@ export function lastRulesSetting(userName: string): string {
 /**
  * Returns a digest of the rules and the resulting user, or '' if the rules are safe to repeat.
  * `stored` is that user in its stored form. The unsafe rules are those that remove a password (`<`
- * or `!`) or add a selector (`(`). hashPassword() only serves as a hash function here.
+ * or `!`) or add a selector (`(`).
  */
 export function digestOfRules(rules: readonly string[], stored: string): string {
   const removesOrAppends = rules.some((rule) => /^[<!(]/.test(rule));

@@ -88,9 +88,7 @@ export function withRights<Spec extends SpecBase>(
   spec: Spec,
   args: Args,
 ): Sent<Spec | KeyspaceSpec> {
-  // `group` is the command's group in Redis's documentation.
   if (spec.group !== 'scripting' || user.unrestricted) return { spec, args };
-  // The twin is the form of the script command that takes the sender as an extra last argument.
   const twin = scriptAsUser(spec);
   if (twin === null) return { spec, args };
   const sender = `${nodeId} ${id} ${user.name} ${storedRights(user)}`;

@@ -100,7 +100,6 @@ export class Selector {
   allowsReading(spec: CheckedSpec | null, args: Args): boolean {
     const { commands, keys } = this;
     const allows = spec === null ? commands.allowsReading : commands.allows(spec, () => null);
-    // The last two arguments say whether read and write permission are needed.
     return allows && keys.allow(args, 0, true, false);
   }
 
@@ -115,32 +114,26 @@ export class Selector {
     return parts.filter((part) => part !== '').join(' ');
   }
 
-  /** The callback supplies the command's first argument, for rules such as `+select|0`. */
   private allowsCommand(spec: SpecBase, args: Args): boolean {
     return this.commands.allows(spec, () => (args.count > 1 ? args.text(1) : null));
   }
 
   private checkKeys(spec: SpecBase, args: Args): Denial | null {
     if (this.keys.all) return null;
-    // The position of an argument that is a key prefix, as in `TGCACHE FENCE prefix`. The user must
-    // be allowed to write every key with that prefix.
     const { prefixAt } = spec.keys;
     if (prefixAt !== undefined && !this.keys.allowPrefix(args.text(prefixAt), 'write')) {
       return { reason: 'key', index: prefixAt };
     }
     if (spec.keys.first === 0) return null;
     for (const [nth, index] of keyPositions(spec, args).entries()) {
-      // An argument in a key's position may not be a real key, such as a change feed in XREAD.
       if (spec.keys.isFree?.(args, index)) continue;
       const { read, write } = rightsFor[useOfKey(spec, args, nth)];
       if (!this.keys.allow(args, index, read, write)) return { reason: 'key', index };
     }
-    // `SET k v ... GUARD key value` only sets `k` if `key` has that value. It doesn't change `key`,
-    // so read permission is enough.
+    // A guard key is only compared and never changed, so read permission is enough.
     for (const index of spec.keys.guardsAt?.(args) ?? []) {
       if (!this.keys.allow(args, index, true, false)) return { reason: 'key', index };
     }
-    // A pattern, as in SORT's BY and GET, may read any key.
     const index = spec.keys.patternAt?.(args) ?? 0;
     if (index === 0 || this.keys.allowsReadingAll) return null;
     return { reason: 'key', index, option: args.text(index - 1).toUpperCase() };

@@ -24,7 +24,6 @@ export function historySetting(userName: string): string {
 }
 
 export function withChange({ createdMs, changesMs }: UserHistory, nowMs: number): UserHistory {
-  // A history only keeps the newest `userChangesMax` changes.
   const all = [...changesMs, Math.max(nowMs, (changesMs.at(-1) ?? 0) + 1)];
   return { createdMs, changesMs: all.slice(-serverLimits.userChangesMax) };
 }

@@ -21,7 +21,6 @@ export class User implements Passwords {
   isOn = false;
   /** True while an operator has locked the user out of all shards. Set by acl.ts. */
   isBlocked = false;
-  /** True if any password is accepted. */
   noPassword = false;
   /** Redis's `sanitize-payload` flag for RESTORE. We store and report it, but it has no effect. */
   sanitizePayload = true;
@@ -180,8 +179,8 @@ export class User implements Passwords {
   }
 
   /**
-   * Returns whether the user may run the command at all, possibly on some keys only. Here and
-   * below, `() => null` supplies no first argument, so a rule such as `+select|0` doesn't count.
+   * Returns whether the user may run the command at all, possibly on some keys only. A rule for one
+   * first argument, such as `+select|0`, doesn't count.
    */
   mayRun(spec: CheckedSpec): boolean {
     return (
@@ -190,14 +189,13 @@ export class User implements Passwords {
   }
 
   /**
-   * Returns whether this command, or any if it is null, may read the key in argument 0. It creates
-   * no Denial, so it is fast enough for many keys.
+   * Like Selector.allowsReading(), for any selector. It creates no Denial, so it is fast enough for
+   * many keys.
    */
   mayRead(spec: CheckedSpec | null, args: Args): boolean {
     return !this.deleted && this.selectors.some((each) => each.allowsReading(spec, args));
   }
 
-  /** Returns whether this command may write the key in argument 0. */
   mayWrite(spec: CheckedSpec, args: Args): boolean {
     return !this.deleted && this.selectors.some((each) => each.allowsWriting(spec, args));
   }

@@ -18,14 +18,12 @@ export class AwaitedExec extends HeldReply {
 
   /** The base class holds the reply, so that `onOutcome` can run before the client receives it. */
   constructor(readonly onOutcome: (isDiscarded: boolean) => void) {
-    // With `read`, a large reply refers to values in the keyspace instead of copying them. That
-    // suits a transaction's writes too, because nothing in the log depends on this reply.
+    // The reply may refer to values in the keyspace, like a read's. That suits a transaction's
+    // writes too, because nothing in the log depends on this reply.
     super({ of: 'read' });
   }
 
-  /**
-   * `bytes` is 0 before the first value, so only EXEC's own nil counts, and not one in its array.
-   */
+  /** Only EXEC's own nil counts, and not one inside its array. */
   override nilArray(): void {
     if (this.bytes === 0) this.isDiscarded = true;
     super.nilArray();

@@ -89,13 +89,10 @@ export class Wait {
 
 interface WaitingClient {
   readonly session: { blocked: Wait | null };
-  /** True if the client accepts no more commands. */
   readonly isEnding: boolean;
-  /** True if the client sends no more commands. */
   readonly hasLeft: boolean;
   readonly reply: ReplySink;
   finish(): void;
-  /** Keeps the time spent waiting out of the node's latency statistics. */
   beganWaiting(): void;
 }
 

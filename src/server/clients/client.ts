@@ -66,7 +66,6 @@ export interface ClientLink extends ReplyTaker {
    * longer valid.
    */
   readonly endsWithLogin?: boolean;
-  /** True if the client acts on behalf of a console user. */
   readonly isOfConsole?: boolean;
   /** The user that the certificate of the client names, or null. */
   readonly certificateUser?: string | null;
@@ -109,7 +108,6 @@ export interface Endpoints {
   readonly encrypted?: boolean;
 }
 
-/** The parts of the server that a client uses. */
 export interface ClientParts {
   readonly clock: Pick<Clock, 'wallMs' | 'monotonicMs' | 'after' | 'nextIteration'>;
   readonly group: Pick<
@@ -134,7 +132,6 @@ export interface ClientParts {
   >;
   readonly stats: { commands: number; outputDisconnections: number; noteError(text: string): void };
   readonly acl: {
-    /** The login of a client that hasn't sent any credentials. */
     readonly openLogin: Login;
     refusal(client: Client, spec: SpecBase, args: Args): string | null;
     queuedRefusal(client: Client, args: Args): string | null;
@@ -159,15 +156,11 @@ export class Client implements Origin, Subscriber, Recipient {
   readonly address: string;
   readonly localAddress: string;
   readonly isEncrypted: boolean;
-  /** The number of operations that the group has accepted and not answered yet. */
   pending = 0;
   /** True if the client was closed because of an exception. */
   hadException = false;
-  /** The number of the batch with this client's newest write, for which its later reads wait. */
   lastWrite = 0;
-  /** The newest log index whose effects the client has seen at another node, or 0. */
   seenIndex = 0;
-  /** Records the keys that the client reads, for CLIENT TRACKING. Null if they aren't tracked. */
   tracker: ReadTracker | null = null;
   readonly session: Session;
   readonly subscriptions = new Subscriptions();
@@ -190,7 +183,6 @@ export class Client implements Origin, Subscriber, Recipient {
   stall: Stall | null = null;
   /** True if flush() will be called at the end of this event loop iteration. */
   isDirty = false;
-  /** True while the client is waiting for its turn to be sent published messages. */
   awaitsDelivery = false;
   /** The size of the messages that pushInTurn() has queued since the last flush. */
   undeliveredBytes = 0;
@@ -234,7 +226,6 @@ export class Client implements Origin, Subscriber, Recipient {
   ) {
     this.openedAtMs = parts.clock.wallMs();
     this.lastActiveMs = this.openedAtMs;
-    // withoutMapping() turns an address such as ::ffff:192.0.2.1 into plain IPv4.
     this.host = withoutMapping(ends.remoteAddress ?? '');
     this.address = shown(ends.remoteAddress, ends.remotePort);
     this.localAddress = shown(ends.localAddress, ends.localPort);
@@ -244,7 +235,6 @@ export class Client implements Origin, Subscriber, Recipient {
       parts.stats.noteError(text);
     };
     this.replies = new ReplyQueue(noteError, link, parts.budget);
-    // `takesLate` is true if the link accepts streamed replies.
     if (link.takesLate) {
       this.replies.output.replyBytesMax = () => this.replyBytesMax;
     }
@@ -281,7 +271,6 @@ export class Client implements Origin, Subscriber, Recipient {
     return this.sentAs.number;
   }
 
-  /** True after READONLY, with which the client accepts stale reads. */
   get stale(): boolean {
     return this.session.readOnly;
   }
@@ -306,7 +295,6 @@ export class Client implements Origin, Subscriber, Recipient {
     return this.link.certificateUser ?? null;
   }
 
-  /** True for tgcache's own clients, which ask for their writes to be forwarded. */
   get goesToLeader(): boolean {
     return this.link.goesToLeader === true || this.session.goesToLeader;
   }
@@ -323,11 +311,7 @@ export class Client implements Origin, Subscriber, Recipient {
 
   // Commands
 
-  /**
-   * Whether another command may be run. It may not while the client has used up its time budget
-   * (`isResting`) or has too many slow commands pending (`isBooked`). Nor may it while its last
-   * command is still charged for overdrawing the input memory that all clients share (`mustRepay`).
-   */
+  /** Whether another command may be run now. */
   get isReady(): boolean {
     return (
       this.stall === null &&
@@ -384,17 +368,14 @@ export class Client implements Origin, Subscriber, Recipient {
         this.stall = 'drain';
         return;
       }
-      // Turns replies back on after CLIENT REPLY SKIP.
       replies.turn(true);
     }
-    // After CLIENT REPLY SKIP, `skips` says whether the `next` command or `this` one gets no reply.
     const { skips } = replies;
     const stall = this.parts.dispatcher.dispatch(this, args);
     this.stall = stall;
     if (!this.isListedActive) this.parts.activeClients.add(this);
-    // Before a login or an ACL refusal, the node asks the leader for changes to the users, and
-    // `secondCheck` records the result. Clear that result so that the next command asks again, but
-    // not while the request is still in progress (`asked`).
+    // Clear the result so that the next command asks the leader again, but not while the request is
+    // still in progress.
     if (session.secondCheck !== 'asked') session.secondCheck = 'none';
     if (skips === 'next' && (stall === null || stall === 'busy')) replies.skips = 'this';
     if (session.caching === 'next' && stall === null) this.endCaching();
@@ -416,11 +397,9 @@ export class Client implements Origin, Subscriber, Recipient {
     const { session } = this;
     if (this.hasLeft && this.delayed.isOvertaken() && spec.kind === 'write')
       return 'changing-leader';
-    // `caching` says whether CLIENT CACHING applies to the `next` operation or the `pending` one.
     const isCaching = session.caching === 'next';
     if (isCaching) session.caching = 'pending';
     if (session.execution !== null) this.awaitOutcome(session.execution);
-    // Bookings are the pending commands that may be slow, which count toward the time budget.
     if (this.pending === 0) this.time.clearBookings();
     const refusal =
       spec.kind === 'write' ? group.write(this, spec, args) : group.read(this, spec, args);
@@ -434,10 +413,7 @@ export class Client implements Origin, Subscriber, Recipient {
     return refusal;
   }
 
-  /**
-   * Intercepts the reply to EXEC if its local commands must be completed or undone afterward.
-   * `publish` sends the transaction's Pub/Sub messages, and is null if it has none.
-   */
+  /** Intercepts the reply to EXEC if its local commands must be completed or undone afterward. */
   private awaitOutcome(execution: Execution): void {
     const { publish, restoreSubscriptions, databaseBefore, protocolBefore } = execution;
     // The group writes the reply, perhaps at once.
@@ -505,7 +481,6 @@ export class Client implements Origin, Subscriber, Recipient {
     else if (nowMs - this.redirectedAtMs >= followMovedMsMax) this.finish();
   }
 
-  /** True if the client has disconnected, so that commands that had to wait must not run. */
   get isGone(): boolean {
     return this.hasLeft || this.closed;
   }
@@ -520,7 +495,6 @@ export class Client implements Origin, Subscriber, Recipient {
     if (this.session.goesToLeader) this.finish();
   }
 
-  /** Returns an error text if the client may no longer run the command, and otherwise null. */
   denied(spec: SpecBase, args: Args): string | null {
     if (!this.isAuthenticated) return noAuth;
     const { user } = this.session;
@@ -533,7 +507,6 @@ export class Client implements Origin, Subscriber, Recipient {
     return isExec(spec) ? acl.queuedRefusal(this, args) : acl.refusal(this, spec, args);
   }
 
-  /** Like denied(), but only checks if the user has changed since log index `index`. */
   deniedSince(index: number, spec: SpecBase, args: Args): string | null {
     if (this.session.user.changedIndex <= index) return null;
     // A script, even one in a transaction, was submitted with a copy of its user's permissions.
@@ -566,7 +539,6 @@ export class Client implements Origin, Subscriber, Recipient {
    */
   private get replyBytesMax(): number {
     const { group } = this.parts;
-    // This `budget` is the limit on one command's memory (`command-memory-limit`).
     const { budget, level } = group.keyspace();
     // A local command's reply is only limited here if the command has no keys and isn't a TGCACHE
     // subcommand. That exempts XREAD on a change feed, and the TGCACHE subcommands that copy keys
@@ -582,7 +554,6 @@ export class Client implements Origin, Subscriber, Recipient {
     return this.replies.output;
   }
 
-  /** Called when the reply to the oldest pending operation is complete. */
   answered(): void {
     const { awaited } = this;
     if (awaited !== null) {
@@ -609,12 +580,11 @@ export class Client implements Origin, Subscriber, Recipient {
   }
 
   /**
-   * Puts the reply written to beginLocalReply() in its place: at once, or after those of pending
-   * commands.
+   * Queues the reply that was written to beginLocalReply(): immediately, or after the replies to
+   * pending commands.
    */
   endLocalReply(): void {
     this.isReplyLocal = false;
-    // `later` holds a local reply that must follow the replies to pending commands.
     const bytes = this.replies.later.take();
     if (bytes !== null) {
       this.parts.group.defer(this, bytes);
@@ -669,7 +639,6 @@ export class Client implements Origin, Subscriber, Recipient {
 
   /** Whether the client reads so slowly that commands with more replies should wait. */
   get isBehind(): boolean {
-    // Output `isUnmeasured` while it has a streamed reply whose length is still unknown.
     const unread = this.replies.unreadLength;
     const isLong =
       unread > budgetLimits.unreadBytesMin &&
@@ -677,12 +646,10 @@ export class Client implements Origin, Subscriber, Recipient {
     return (isLong || this.output.isUnmeasured) && this.link.hasInputRoom;
   }
 
-  /** Size, in bytes, of the commands that were read and have not run. */
   get queryBytes(): number {
     return this.link.inputBytes;
   }
 
-  /** Like queryBytes, but including the command that is running. */
   get queryBufferBytes(): number {
     return this.link.inputBufferBytes;
   }
@@ -701,10 +668,6 @@ export class Client implements Origin, Subscriber, Recipient {
     return this.waitingBytes + this.unreadBytes;
   }
 
-  /**
-   * Calls `done` when no I/O process holds any of the replies that the link has taken so far, or
-   * with false if the connection is closed before that.
-   */
   whenSent(done: (isSent: boolean) => void): void {
     if (this.link.whenSent === undefined) done(true);
     else this.link.whenSent(done);
@@ -727,10 +690,7 @@ export class Client implements Origin, Subscriber, Recipient {
     this.memory.measure(this.pending, Math.max(bytes, allocated));
   }
 
-  /**
-   * Called periodically. Also measures the streamed replies, which takes longer. `unreadChecks`
-   * counts the consecutive calls that have found unread output.
-   */
+  /** Called periodically. Also measures the streamed replies, which takes longer. */
   checkMemory(): void {
     const { output, memory } = this;
     memory.unreadChecks = this.unreadBytes > 0 ? memory.unreadChecks + 1 : 0;

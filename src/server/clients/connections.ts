@@ -37,10 +37,6 @@ interface ClientState {
 export interface ConnectionsParts extends Omit<ClientParts, 'onClose'> {
   readonly clients: Map<number, Client>;
   readonly live: LiveSettings;
-  /**
-   * Of `senders`, this file only uses `base`, a random number that is chosen when the process
-   * starts, to pick the first client ID.
-   */
   readonly senders: ClientParts['senders'] & { readonly base: number };
   readonly group: ClientParts['group'] & Pick<Group, 'status' | 'onChange'>;
   readonly acl: ClientParts['acl'] & {
@@ -75,12 +71,10 @@ export class Connections {
     parts.group.onChange(() => this.closeMisled());
   }
 
-  /** Asks clients to move to another node while they are still served. */
   async leave(): Promise<void> {
     await Promise.all(this.listeners.map((listener) => listener.leave?.()));
   }
 
-  /** Accepts no more connections. Resolves when the last client has disconnected. */
   async close(): Promise<void> {
     this.isStopping = true;
     await Promise.all(this.listeners.map((listener) => listener.close()));
@@ -127,7 +121,6 @@ export class Connections {
     const client = new Client(this.nextId++, ends, link, this.clientParts);
     clients.set(client.id, client);
     this.parts.activeClients.add(client);
-    // Makes the client the default user, or the user that its certificate names.
     acl.assignInitialUser(client);
     // The periodic checks run less often while there are no clients.
     if (clients.size === 1) checks.speedUp();
@@ -142,7 +135,6 @@ export class Connections {
   /** Called periodically. */
   check(): void {
     if (this.parts.live.idleMsMax > 0) this.closeIdle();
-    // A node is stalled if there is no point in waiting for it to apply log entries.
     if (this.parts.group.status.isStalled) this.closeStalled();
     for (const listener of this.listeners) listener.check();
   }
@@ -158,9 +150,7 @@ export class Connections {
     for (const client of [...clients.values()]) {
       const { session, subscriptions } = client;
       const isBlocked = session.blocked !== null || session.follows || subscriptions.any;
-      // `isWaitingForNode` means that the client has pending commands or is parked.
       const waits = client.isWaitingForNode || client.stall === 'busy';
-      // `closes` says which clients the node's status disconnects: `none`, `waiting` or `all`.
       if ((isBlocked && group.status.closes !== 'none') || (client.hasLeft && waits && isScarce))
         client.close();
     }
@@ -169,7 +159,7 @@ export class Connections {
   /**
    * Closes all clients when a comparison with the other nodes has just found this node's data to be
    * wrong, so that they get no more replies and drop their caches. Only a client that is waiting
-   * for the result of TGCACHE VERIFY, which runs that comparison, stays (`outlastsWrongData`).
+   * for the result of TGCACHE VERIFY, which runs that comparison, stays.
    */
   private closeMisled(): void {
     const { clients, group } = this.parts;

@@ -31,17 +31,12 @@ export class DeferredListeners {
 
   constructor(private readonly parts: DeferredListenersParts) {}
 
-  /**
-   * The node's progress while its client ports are still closed, otherwise null. `loading` is a
-   * percentage, `read` the bytes read from its disk or from the leader's snapshot, and `applied` a
-   * log index.
-   */
+  /** The node's progress while its client ports are still closed, otherwise null. */
   get progress(): StartingNode | null {
     if (!this.isClosed) return null;
     const { nodeId, group, report } = this.parts;
     const info = report.loadingInfo();
-    // A snapshot from the leader is received, and then loaded into memory. `read` counts the
-    // received bytes until restoredBytes(), which counts the loaded ones, is above 0.
+    // A snapshot from the leader is first received, and then loaded into memory.
     const received = report.receivedBytes();
     return {
       node: nodeId,
@@ -57,7 +52,6 @@ export class DeferredListeners {
     this.isClosed = true;
     this.progressedAtMs = clock.monotonicMs();
     this.stopChecking = clock.every(checkIntervalMs, () => {
-      // These are the readiness checks that fail. The list is empty once the node is ready.
       const { failedChecks } = group.status;
       if (failedChecks.length > 0) {
         if (!this.isStuck()) return;
@@ -83,8 +77,8 @@ export class DeferredListeners {
     const { failedChecks, isStalled } = group.status;
     const { read, applied } = this.progress!;
     const position = `${failedChecks} ${read} ${applied}`;
-    // `isStalled` includes a node whose data was found to differ from the other nodes' data. It may
-    // keep applying entries, but that doesn't bring it closer to being ready.
+    // A stalled node may keep applying entries if its data is wrong, but that doesn't bring it
+    // closer to being ready.
     if (position !== this.position && !isStalled) this.progressedAtMs = clock.monotonicMs();
     this.position = position;
     const needsLeader = failedChecks.includes('leader-known') && !failedChecks.includes('loaded');

@@ -5,7 +5,6 @@
 import { fullName } from '../../statemachine/api/specs.js';
 import type { Client } from './client.js';
 
-/** What CLIENT TRACKING tells about a client. */
 interface TrackingModes {
   modeOf(client: Client): { readonly broadcast: boolean; readonly redirect: number } | null;
   isRedirectBroken(client: Client): boolean;
@@ -49,16 +48,13 @@ export function describeClient(client: Client, tracking: TrackingModes, nowMs: n
     ['ssub', subscriptions.shards.size],
     ['multi', session.queued === null ? -1 : session.queued.length],
     ['watch', session.transaction.watchCount],
-    // `queryBufferBytes` includes the running command, and `queryBytes` doesn't. As in Redis, a
-    // blocked client's command no longer counts as part of its buffer.
+    // As in Redis, a blocked client's command no longer counts as part of its buffer.
     ['qbuf', session.blocked === null ? client.queryBufferBytes : client.queryBytes],
     ['qbuf-free', 0],
     ['argv-mem', 0],
     ['multi-mem', session.queuedBytes],
     ['rbs', 0],
     ['rbp', 0],
-    // `waitingBytes` are replies that the link hasn't taken yet, and `unreadBytes` those that it
-    // has.
     ['obl', client.waitingBytes],
     ['oll', 0],
     ['omem', unreadBytes],

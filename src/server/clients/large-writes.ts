@@ -9,10 +9,8 @@
 import type { Clock } from '../../ports.js';
 import { serverLimits } from '../limits.js';
 
-/** A client, as far as it matters here. */
 export interface Writer {
   readonly pending: number;
-  /** Dispatches its stalled command again. */
   resume(): void;
 }
 
@@ -78,7 +76,6 @@ export class LargeWrites {
   }
 
   private fits(bytes: number): boolean {
-    // Up to `largeWritesBytesMin` may always be in flight, however little has completed recently.
     const total = this.inFlightBytes + bytes;
     if (this.inFlightBytes === 0 || total <= serverLimits.largeWritesBytesMin) return true;
     return total <= this.recentBytes();

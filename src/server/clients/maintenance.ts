@@ -37,7 +37,6 @@ export interface MaintenanceParts {
   readonly clock: Clock;
   readonly clients: ReadonlyMap<number, Client>;
   readonly tracking: {
-    /** Returns the client's CLIENT TRACKING options, or null if tracking is off. */
     modeOf(client: Client): object | null;
     invalidateAll(clients: Iterable<Client>): void;
   };
@@ -84,12 +83,11 @@ export class Maintenance {
   }
 
   /**
-   * Called before each command. Returns an error if moving would lose the effect of the command.
-   * That only applies once the client has been sent MOVING (`isMoving`).
+   * Called before each command. Once the client has been sent MOVING, it returns an error if moving
+   * would lose the command's effect.
    */
   before(client: Client, mode: MaintenanceMode, { kind, name }: ClientCommand): string | null {
     const { isMoving } = client.session;
-    // True if the command ties the client to this node.
     const stays = lostByMoving.has(name);
     if (!mode.used && (stays || kind !== 'local')) {
       mode.used = true;
@@ -111,7 +109,6 @@ export class Maintenance {
    */
   forwardsToLeader(client: Client): boolean {
     if (client.session.maintenance === null) return false;
-    // `movesClients` is the `maint-notifications` setting.
     if (this.parts.live.movesClients) this.leaving.add(client);
     return true;
   }
@@ -218,10 +215,7 @@ export class Maintenance {
     }
   }
 
-  /**
-   * Returns whether the client can be notified now. `used` is true once it has sent a command that
-   * isn't part of its handshake.
-   */
+  /** Returns whether the client can be notified now. */
   private canMove(client: Client, { used, onSinceMs }: MaintenanceMode): boolean {
     const { queued, watchCount, watchMissing, blocked } = client.session;
     if (queued !== null || watchCount > 0 || watchMissing) return false;
@@ -251,10 +245,7 @@ export class Maintenance {
     this.leaving.delete(client);
   }
 
-  /**
-   * Sends MOVING as a RESP3 push with four elements. `movingSeconds` is the time that the client is
-   * given to move.
-   */
+  /** Sends MOVING. */
   private pushMoving(client: Client, mode: MaintenanceMode, to: NodeAddress): void {
     client.push(
       encodePush(3, 4, (message) => {

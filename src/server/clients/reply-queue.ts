@@ -13,10 +13,7 @@ import { WaitingPushes } from './memory/waiting-pushes.js';
 
 /** The part of a client's link that takes replies from the queue. */
 export interface ReplyTaker {
-  /**
-   * Whether `output` may contain streamed replies, which the link produces piece by piece. The
-   * reply buffer calls these "late" replies.
-   */
+  /** Whether `output` may contain streamed replies, which the link produces piece by piece. */
   readonly takesLate: boolean;
   /** Memory for long replies, if the link calls `output.recycle()`. */
   readonly replyMemory?: ReplyMemory;
@@ -95,7 +92,6 @@ export class ReplyQueue {
     const isCopied = this.mayCopy(held.bytes);
     this.heldPushes = null;
     if (!isCopied) return this.output.late(held);
-    // Each call copies one piece of the messages, and returns true after the last.
     while (!held.next(this.output));
     held.close();
   }

@@ -70,7 +70,6 @@ export class Senders {
   /** Answers the request of another node: null for each number that is not known. */
   answer(numbers: unknown): readonly (Sender | null)[] | undefined {
     if (!Array.isArray(numbers)) return undefined;
-    // A key's history shows at most `keyHistoryShownMax` changes, so no request needs more senders.
     return numbers
       .slice(0, limits.keyHistoryShownMax)
       .map((number) => this.known.get(number) ?? null);

@@ -18,7 +18,6 @@ export interface LocalCommand extends SpecBase {
    * is queued in order. Otherwise the command waits until the client has no pending ones.
    */
   readonly anytime?: boolean;
-  /** Lets a feature add its command to what a provisional login may run (acl/provisional.ts). */
   readonly allowsProvisional?: (args: Args) => boolean;
   /**
    * A node closes its clients if a consistency check finds that its data differs from the

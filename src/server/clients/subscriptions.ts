@@ -10,11 +10,8 @@ export interface Subscriber {
   readonly subscriptions: Subscriptions;
   /** True while its unsent messages exceed the small amount of memory that any client may use. */
   readonly hasBacklog: boolean;
-  /** Sends a message that is not the reply to a command. */
   push(message: Push): void;
-  /** Like push(), but the write may be postponed until it is the subscriber's turn. */
   pushInTurn(message: Push): void;
-  /** The size of the messages that it has got from pushInTurn() since its last write. */
   readonly undeliveredBytes: number;
 }
 
@@ -49,7 +46,6 @@ export class Subscriptions {
   areAllowed(changed: ReadonlySet<User>): boolean {
     if (!this.any) return true;
     const { channels, patterns, shards } = this;
-    // mayHear() checks whether the user may subscribe to a channel or pattern.
     const mayKeep =
       (isPattern: boolean) =>
       ([name, user]: readonly [string, User]) =>

@@ -30,7 +30,6 @@ import { arityFits, type CommandTable, subcommandsOf } from '../command-table.js
 import { container, type LocalSpec, local, type Outcome, wrongSubcommand } from '../local-spec.js';
 import { withoutAttempt } from '../once.js';
 
-/** The parts of the server that these commands use. */
 export interface AclCommandParts {
   readonly random: Random;
   readonly group: Group;
@@ -108,8 +107,6 @@ function readingCommands(parts: AclCommandParts): LocalSpec[] {
       { ...admin, summary: 'Lists the users with their rules.' },
       (_client, _args, reply) => {
         const { acl } = parts;
-        // effective() adds this node's `requirepass` to the default user's passwords, if it
-        // applies.
         const rules = acl.all.map((user) => ['user', user.name, ...acl.effective(user).rules]);
         writeValue(
           reply,

@@ -8,7 +8,6 @@ import type { Extensions } from '../extensions.js';
 import { type LocalSpec, local, type Outcome } from '../local-spec.js';
 import { type ClientFilterParts, filteredClients, filterSyntax } from './client-filters.js';
 
-/** The parts of the server that these commands use. */
 export interface ClientControlParts extends ClientFilterParts {
   readonly pause: ClientPause;
   readonly extensions: Extensions;
@@ -151,7 +150,6 @@ function pause({ pause: paused }: ClientControlParts, args: Args, reply: ReplySi
  */
 function setReplies(client: Client, args: Args, reply: ReplySink): void {
   if (args.is(2, 'ON')) {
-    // turn() switches the client's replies on or off.
     client.replies.turn(true);
     // `reply` discards its output if replies were off, so use the client's new sink.
     client.reply.ok();

@@ -13,7 +13,6 @@ import { nameFault } from './connection.js';
 import { type MaintenanceCommandParts, maintenanceCommands } from './maintenance.js';
 import { type TrackingCommandParts, trackingCommands } from './tracking.js';
 
-/** The parts of the server that these commands use. */
 export interface ClientCommandParts
   extends ClientControlParts,
     MaintenanceCommandParts,
@@ -65,7 +64,6 @@ export function clientCommands(parts: ClientCommandParts): LocalSpec[] {
         'list',
         -2,
         {
-          // `admin` has the ACL categories and flags of an administrative subcommand.
           ...admin,
           summary: 'Describes each client connected to this node.',
           syntax: filterSyntax,

@@ -21,7 +21,6 @@ import { container, type LocalSpec, local } from '../local-spec.js';
 import { isLoading } from './info.js';
 import { countKeysInSlot, getKeysInSlot, type SlotKeysParts } from './slot-keys.js';
 
-/** The parts of the server that these commands use. */
 export interface ClusterCommandParts extends SlotKeysParts {
   readonly nodeId: string;
   readonly group: Group;
@@ -141,10 +140,7 @@ function subcommands(parts: ClusterCommandParts): LocalSpec[] {
   ];
 }
 
-/**
- * Returns the highest epoch of the shard's slots, or the Raft term if there are no shards. A slot's
- * epoch increases whenever it moves to another shard.
- */
+/** Returns the highest epoch of the shard's slots, or the Raft term if there are no shards. */
 function epoch(parts: ClusterCommandParts, shard: Shard | undefined): number {
   return shard?.epoch ?? parts.report.raftNumbers().term;
 }
@@ -153,7 +149,6 @@ const nodesOf = ({ master, replicas }: Shard) => [master, ...replicas];
 
 function info(parts: ClusterCommandParts, reply: ReplySink): void {
   const { state } = parts.group.state.shards;
-  // `refusal` is the error for clients while the slot map is unknown.
   const hasMap = parts.clusterMap.refusal === null;
   // `cluster_state` stays `ok` while other shards are down, as it does in Redis with
   // `cluster-require-full-coverage no`.
@@ -163,7 +158,6 @@ function info(parts: ClusterCommandParts, reply: ReplySink): void {
   // With shards, this node's own shard comes first in the list.
   const own = state === null ? assigned : countSlots(all[0]!.slots);
   const elsewhere = countSlots(all.flatMap(({ isDown, slots }) => (isDown ? slots : [])));
-  // Contested slots are this shard's, but another shard has a newer claim to them.
   const failed = elsewhere + (serves ? countSlots(state?.contested ?? []) : own);
   const fields: [string, string | number][] = [
     ['cluster_enabled', 1],

@@ -31,7 +31,6 @@ import { type DocArgument, parseSyntax } from './command-syntax.js';
 import { tipsOf } from './command-tips.js';
 import { commandsOfModule } from './modules.js';
 
-/** The parts of the server that these commands use. */
 export interface CommandCommandParts {
   readonly extensions: Extensions;
   readonly table: CommandTable;
@@ -113,9 +112,6 @@ function describeAll(parts: CommandCommandParts, reply: ReplySink): void {
 
 /** Describes a command (Redis: addReplyCommandInfo). */
 function description(spec: AnySpec, name: string): FieldValue {
-  // Some commands have no fixed key positions: `countAt` is the argument that gives the number of
-  // keys, and `behind` a keyword that precedes them, such as STREAMS. With `storesFirst`, argument
-  // 1 is an additional destination key, as in ZUNIONSTORE.
   const keys = shardChannelsOf(spec) ?? spec.keys;
   // As in Redis, positions that depend on other arguments are only in the key specifications below.
   const isFixed = keys.countAt === undefined && keys.behind === undefined;
@@ -147,16 +143,12 @@ function shardChannelsOf(spec: AnySpec): KeySpec | undefined {
   return spec.kind === 'local' ? spec.shardChannels : undefined;
 }
 
-/**
- * Returns the key specifications. Keys that are used in the same way share one. A "use" is a string
- * of Redis key flags, such as `RO access`, and `storedUse` is the use of a destination key.
- */
+/** Returns the key specifications. Keys that are used in the same way share one. */
 function keySpecs(spec: AnySpec): readonly FieldValue[] {
   const keySpec = (use: string, places: Fields) =>
     fieldsOf({ flags: statuses(use.split(' ')), ...places });
   const channels = shardChannelsOf(spec);
   if (channels !== undefined) return [keySpec('not_key', keyPlaces(channels, 0, true))];
-  // `useOf` is set if the way in which a key is used depends on the other arguments.
   const { first, useOf, storesFirst = false } = spec.keys;
   if (first === 0) return [];
   const uses = usesOf(spec);
@@ -176,11 +168,7 @@ interface OtherKey {
   readonly after: string | null;
 }
 
-/**
- * Returns the keys that appear in options, such as SORT's BY and STORE. `patternAt` is set if the
- * command takes key patterns, `storedAt` if it takes a destination key, and `storedAfter` lists the
- * keywords that can precede that key.
- */
+/** Returns the keys that appear in options, such as SORT's BY and STORE. */
 function otherKeys({ patternAt, storedAt, storedAfter }: KeySpec): readonly OtherKey[] {
   const read: readonly OtherKey[] =
     patternAt === undefined ? [] : [{ use: 'RO access', after: null }];
@@ -329,7 +317,6 @@ function getKeysAndFlags(parts: CommandCommandParts, given: Args, reply: ReplySi
   for (const [nth, index] of keys.entries()) {
     reply.array(2);
     reply.bulk(args.bytes, args.start(index), args.end(index));
-    // `shownUseOf` overrides the flags that are reported for the command's keys.
     const use = spec.keys.shownUseOf?.(args) ?? useOfKey(spec, args, nth);
     writeValue(reply, statuses(use.split(' ')));
   }

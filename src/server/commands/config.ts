@@ -41,7 +41,6 @@ import {
   sharedKeyEvents,
 } from './key-events-setting.js';
 
-/** The parts of the server that these commands use. */
 export interface ConfigCommandParts {
   readonly configFile: string | null;
   readonly rewriteConfig: () => string | null;
@@ -84,7 +83,6 @@ function factsOf({ listensAt }: ConfigCommandParts): ReadonlyMap<string, string>
 }
 
 export function configCommands(parts: ConfigCommandParts): LocalSpec[] {
-  // Keep this node's `notify-keyspace-events` in line with the value in the log.
   followKeyEvents(parts);
   return [
     container('config', { ...shared, summary: 'Reads and changes settings.' }, [
@@ -168,7 +166,6 @@ function get(parts: ConfigCommandParts, client: Client, args: Args, reply: Reply
       if (matchesGlob(pattern, name)) found.set(name, inForce(parts, name) ?? '');
     }
   }
-  // Replies take one character per byte, so bytesOfSetting() encodes each value as UTF-8.
   const values = [...found].map(([name, value]) => [name, bytesOfSetting(value)] as const);
   writeValue(reply, mapOf(values));
 }
@@ -207,7 +204,6 @@ function set(parts: ConfigCommandParts, client: Client, args: Args, reply: Reply
 
 /** Returns whether the setting is stored in the log and has one value for all nodes. */
 function isShared({ acl, settings }: ConfigCommandParts, name: string): boolean {
-  // `logsRequirepass` is true if the default user's password is stored in the log.
   if (name === 'requirepass') return acl.logsRequirepass;
   return name === keyEventsSetting || settings.isClusterWide(name);
 }
@@ -233,7 +229,6 @@ function change(
     revert(parts, changes.slice(0, at));
     return reply.error(failed(name, error));
   }
-  // An error text if the new settings don't work together, or null.
   const conflict = settings.conflict();
   if (conflict !== null) {
     revert(parts, changes);
@@ -321,7 +316,6 @@ function maxmemoryError(
 
 /** Returns the setting whose new value needs the highest level. */
 function highestLevelOf(values: ReadonlyMap<string, string>): { name: string; level: number } {
-  // `evictableQueues` and the items of `commandLimits` are names of settings.
   if (values.get(evictableQueues)) return { name: evictableQueues, level: Level.evictableQueues };
   const limit = commandLimits.find((name) => (values.get(name) ?? '0') !== '0');
   if (limit !== undefined) return { name: limit, level: Level.commandBudgets };
@@ -330,8 +324,7 @@ function highestLevelOf(values: ReadonlyMap<string, string>): { name: string; le
 
 /**
  * Returns an error if a member would ignore one of these values, or null. It raises the cluster's
- * level if a value needs that. olderNodes() and refusalText() expect a command's spec, so each
- * setting is passed to them as a command without keys.
+ * level if a value needs that. Each setting is checked as if it were a command without keys.
  */
 async function olderMemberError(
   { group, clock }: ConfigCommandParts,
@@ -352,8 +345,8 @@ async function olderMemberError(
     if (raised.reply instanceof Error) return raised.reply.message;
   }
   if ((values.get(keepPrefixes) ?? '') === '') return null;
-  // `keep-prefixes` protects keys from eviction. To test whether all members support that, log the
-  // command that protects keys (`keepSpec`) without any keys.
+  // To test whether all members support `keep-prefixes`, log the command that protects keys,
+  // without any keys.
   const kept = await new LogWriter(group, clock).write(keepSpec, []);
   const spec = { keys: noKeys, name: keepPrefixes, level: keepSpec.level! };
   if ('refusal' in kept) return refusalText(kept.refusal, seen, spec, args);
@@ -365,7 +358,6 @@ function succeed(
   changes: readonly Change[],
   reply: ReplySink,
 ): void {
-  // Logs a warning for values that are valid but probably not what the operator meant.
   for (const { name, value } of changes) settings.remark(name, value);
   reply.ok();
 }

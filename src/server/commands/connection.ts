@@ -25,7 +25,6 @@ import type { ShownRole } from '../shown-role.js';
 import { redisVersion } from './info.js';
 import { moduleList } from './modules.js';
 
-/** The parts of the server that these commands use. */
 export interface ConnectionCommandParts {
   readonly extensions: Extensions;
   readonly group: Group;
@@ -33,16 +32,11 @@ export interface ConnectionCommandParts {
   readonly sharedSettings: SharedSettings;
   readonly dispatcher: Dispatcher;
   readonly acl: Acl;
-  /** Decides whether this node calls itself a master or a replica to a client. */
   readonly shownRole: ShownRole;
   readonly live: Pick<LiveSettings, 'isStandalone'>;
   readonly monitors: Monitors;
   readonly pubsub: PubSub;
   readonly tracking: Tracking;
-  /**
-   * CLIENT MAINT_NOTIFICATIONS, which tells a client where to connect before this node stops
-   * serving it.
-   */
   readonly maintenance: Maintenance;
 }
 
@@ -88,10 +82,8 @@ export function connectionCommands(parts: ConnectionCommandParts): LocalSpec[] {
         parts.pubsub.forget(client);
         parts.tracking.disable(client);
         parts.maintenance.turnOff(client);
-        // Makes the client the default user again, or the user that its certificate names.
         parts.acl.assignInitialUser(client);
         parts.monitors.forget(client);
-        // Ends CLIENT REPLY OFF.
         client.replies.turn(true);
         client.reply.simple('RESET');
         client.replies.protocol = 2;

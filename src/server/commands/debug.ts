@@ -10,7 +10,6 @@ import { noPush, noSuchSample, replySamples } from '../../statemachine/api/scrip
 import type { Client } from '../clients/client.js';
 import { container, type LocalSpec, local } from '../local-spec.js';
 
-/** The parts of the server that these commands use. */
 export interface DebugCommandParts {
   readonly report: GroupReport;
 }
@@ -140,7 +139,6 @@ const clientSamples: ReadonlyMap<string, (reply: ReplySink, client: Client) => v
     (reply, client) => {
       if (client.protocol === 2) return reply.error(noPush);
       client.push(
-        // This is a RESP3 push message with two elements.
         encodePush(3, 2, (message) => {
           message.text('server-cpu-usage');
           message.integer(42);

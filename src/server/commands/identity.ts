@@ -48,7 +48,6 @@ export function identityCommand(parts: IdentityParts): LocalSpec {
  */
 function shardIds({ group, report, clusterMap }: IdentityParts): string[] | null {
   const isKnown = report.clusterId !== null && report.loadingInfo() === null;
-  // `clusterMap.refusal` is set while the slot map is unknown.
   if (!isKnown || clusterMap.refusal !== null) return null;
   const { state } = group.state.shards;
   return state === null ? [] : [state, ...otherShards(state)].map(({ id }) => redisShardId(id));

@@ -31,7 +31,7 @@ export class SectionText {
   private replace(at: number, name: string, value: string | number): void {
     const line = `${name}:${value}\r\n`;
     // Errorstats lists error codes, which a script may choose and which are already raw bytes. All
-    // other sections hold text, which bytesOfSetting() encodes as UTF-8.
+    // other sections hold text.
     const needsEncoding = nonAscii.test(line) && this.title !== 'Errorstats';
     this.names[at] = name;
     this.values[at] = value;

@@ -32,7 +32,6 @@ import { SectionText } from './info-text.js';
 import { moduleInfo } from './modules.js';
 import { type LogRewrite, lastSaveSeconds } from './persistence.js';
 
-/** The parts of the server that these commands use. */
 export interface InfoCommandParts {
   readonly nodeId: string;
   readonly configFile: string | null;
@@ -222,10 +221,7 @@ function server(parts: InfoCommandParts): Fields {
   ];
 }
 
-/**
- * Reports on read leases, with which a node serves linearizable reads without a round trip.
- * `waitedMs` is how long writes have waited for each lease holder while this node was the leader.
- */
+/** Reports on read leases. */
 function leaseFields({ isHeld, reads, holders, waitedMs }: LeaseReport): Fields {
   return [
     ['lease_held', isHeld ? 1 : 0],
@@ -299,10 +295,7 @@ function scripting({ report }: InfoCommandParts): Fields {
  * Redis, it also includes deleted data that hasn't been freed yet.
  */
 function memory(parts: InfoCommandParts): Fields {
-  // `measured.used` is the memory in use by V8's heap and external buffers, and `measured.reserved`
-  // also includes the heap's free space.
   const measured = memoryStats(parts);
-  // `protectedBytes` is the size of the keys that are never evicted.
   const { usedBytes, unfreedBytes, allocatedBytes, protectedBytes, keys } =
     parts.report.keyspaceInfo();
   const used = usedBytes + unfreedBytes + parts.extensions.usedBytes;
@@ -315,7 +308,6 @@ function memory(parts: InfoCommandParts): Fields {
   const { stats } = parts;
   const peak = Math.max(stats.peakDatasetBytes, used);
   const overhead = keys * keyOverheadBytes;
-  // The replies that TGCACHE ONCE stores for retried writes.
   const once = parts.report.onceInfo();
   return [
     ...sized('used_memory', used),
@@ -444,8 +436,6 @@ function loading({ report, clock }: InfoCommandParts): Fields {
  */
 function persistence(parts: InfoCommandParts): Fields {
   const { report } = parts;
-  // `lastMs` and `currentMs` are the durations of the last and the running snapshot, and are
-  // negative if there is none. `earliest` is the oldest point that `backup extract` can recover.
   const { lastMs, currentMs, taken, changes, failed, earliest } = report.snapshotInfo();
   const seconds = (ms: number) => (ms < 0 ? -1 : Math.floor(ms / 1000));
   return [
@@ -519,7 +509,6 @@ function stats(parts: InfoCommandParts): Fields {
   const { denied } = parts.acl.log;
   const ofKeys = report.keyspaceInfo();
   const { evicted, evictedWithoutTtl, hits, misses } = ofKeys;
-  // How late the event loop runs its timers, in milliseconds.
   const delay = counted.loopDelay.late;
   return [
     ['total_connections_received', counted.connections],
@@ -563,7 +552,6 @@ function stats(parts: InfoCommandParts): Fields {
     ['tracking_total_bytes', tracking.tableBytes],
     ['tracking_total_prefixes', tracking.prefixCount],
     ['unexpected_error_replies', 0],
-    // `caughtErrors` are errors that a script caught, so that no client received them.
     ['total_error_replies', counted.errors + counted.caughtErrors],
     ['dump_payload_sanitizations', 0],
     ['total_reads_processed', counted.reads],
@@ -592,7 +580,6 @@ function replication(parts: InfoCommandParts, client: Client): Fields {
   const leaderId = group.leader()?.id;
   const leader = nodes.find(({ id }) => id === leaderId);
   const offset = nodes.find(({ self }) => self)?.offset ?? 0;
-  // The bytes received of a snapshot from the leader, or null if it isn't sending one.
   const received = report.receivedBytes();
   const fields: [string, string | number][] = [['role', isMaster ? 'master' : 'slave']];
   if (!isMaster) {
@@ -673,7 +660,6 @@ function latencystats({ usage, settings }: InfoCommandParts): Fields {
   });
 }
 
-/** Describes each database. `timedValues` is the number of hashes with fields that expire. */
 function keyspace({ report }: InfoCommandParts): Fields {
   return report
     .keyspaceInfo()

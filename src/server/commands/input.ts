@@ -10,7 +10,6 @@ import { type LocalSpec, local } from '../local-spec.js';
 
 export interface InputCommandParts {
   readonly clients: ReadonlyMap<number, Client>;
-  /** `base` is random, so it distinguishes this process from other nodes and earlier runs. */
   readonly senders: { readonly base: number };
   readonly clock: Clock;
 }
@@ -56,9 +55,7 @@ export function inputCommand({ clients, senders, clock }: InputCommandParts): Lo
  */
 function stateOf(client: Client): 'busy' | 'partial' | 'idle' {
   const { pending, isReady, memory, unreadBytes, isLastInPipeline } = client;
-  // The client is waiting for memory, or has used up its share of the clients' budget.
   const isHeldBack = memory.isWaiting || !memory.hasSpace;
   if (pending > 0 || !isReady || isHeldBack || unreadBytes > 0) return 'busy';
-  // `isLastInPipeline` means that the connection has no further input buffered.
   return isLastInPipeline ? 'idle' : 'partial';
 }

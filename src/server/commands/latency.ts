@@ -12,7 +12,6 @@ import type { LatencyEvents } from '../metrics/latency-events.js';
 import type { UsageMeter } from '../metrics/usage.js';
 import { latencyDiagnosis, latencyGraph } from './latency-report.js';
 
-/** The parts of the server that these commands use. */
 export interface LatencyCommandParts {
   readonly clock: Clock;
   readonly table: CommandTable;

@@ -8,7 +8,6 @@ import type { Client } from '../clients/client.js';
 import type { Maintenance } from '../clients/maintenance.js';
 import { type LocalSpec, local } from '../local-spec.js';
 
-/** The parts of the server that these commands use. */
 export interface MaintenanceCommandParts {
   readonly maintenance: Maintenance;
 }

@@ -17,7 +17,6 @@ import type { ReplySink } from '../../resp/reply-sink.js';
 import type { Client } from '../clients/client.js';
 import { type LocalSpec, local, type Outcome } from '../local-spec.js';
 
-/** The parts of the server that these commands use. */
 export interface MemberCommandParts {
   readonly group: Group;
   readonly membership: Membership;
@@ -99,7 +98,6 @@ function list(parts: MemberCommandParts, client: Client, args: Args, reply: Repl
 function promotionOf({ role, staysLearner, isSpare }: MemberRow): string {
   if (role !== 'learner') return '';
   if (isSpare) return 'spare';
-  // With `staysLearner`, only an operator promotes the learner.
   return staysLearner ? 'manual' : 'automatic';
 }
 
@@ -111,7 +109,6 @@ function fieldsOfRow(row: MemberRow): FieldValue {
     'peer-address': row.peerAddress,
     'client-address': row.clientAddress ?? '',
     connected: row.connected ? 'yes' : 'no',
-    // This is the number of log entries by which the member is behind, if that is known.
     lag: row.lag === null ? '' : String(row.lag),
     readiness: row.readiness ?? '',
   });
@@ -127,8 +124,7 @@ async function answer(
   const { reply } = client;
   if (result.kind === 'error') reply.error(result.text);
   else if (result.kind === 'refused') refuse(parts, result.refusal, args, reply);
-  // `note` is a hint for the operator, which may quote the command's arguments. A line break in it
-  // would end the reply.
+  // The note may quote the command's arguments, and a line break in it would end the reply.
   else reply.simple(`OK ${result.note}`.trimEnd().replace(/[\r\n]/g, ' '));
 }
 

@@ -8,7 +8,6 @@ import { keyspaceSubcommands } from '../../statemachine/api/commands.js';
 import { container, type LocalSpec, local } from '../local-spec.js';
 import { type MemoryParts, memoryStats } from '../metrics/memory.js';
 
-/** The parts of the server that these commands use. */
 export interface MemoryCommandParts extends MemoryParts {
   readonly report: GroupReport;
 }
@@ -41,7 +40,6 @@ export function memoryCommands(parts: MemoryCommandParts): LocalSpec[] {
 }
 
 function stats(parts: MemoryCommandParts, reply: ReplySink): void {
-  // `used` is the heap and external arrays, and `reserved` is what the system has assigned to them.
   const memory = memoryStats(parts);
   const { keys } = parts.report.keyspaceInfo();
   const share = (part: number, whole: number) => (whole === 0 ? 0 : (part * 100) / whole);
@@ -81,7 +79,6 @@ function stats(parts: MemoryCommandParts, reply: ReplySink): void {
 /** Returns the report of MEMORY DOCTOR. */
 function diagnosis(parts: MemoryCommandParts): string {
   const { used, peak, resident, dataset } = memoryStats(parts);
-  // This is the node's warning about its memory limit, if it has one.
   const { warning } = parts.report.memory.facts();
   const found = warning ? [`Warning: ${warning}.`] : [];
   const isMeasurable = dataset >= smallBytes;

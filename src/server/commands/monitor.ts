@@ -2,7 +2,6 @@
 import { type LocalSpec, local } from '../local-spec.js';
 import type { Monitors } from '../pushes/monitors.js';
 
-/** The parts of the server that these commands use. */
 export interface MonitorCommandParts {
   readonly monitors: Monitors;
 }

@@ -9,7 +9,6 @@ import type { Dispatcher } from '../dispatcher.js';
 import { type LocalSpec, local } from '../local-spec.js';
 import { newSecret } from '../once.js';
 
-/** The parts of the server that these commands use. */
 export interface OnceCommandParts {
   readonly random: Random;
   readonly dispatcher: Dispatcher;
@@ -35,7 +34,6 @@ export function onceCommands(parts: OnceCommandParts): readonly LocalSpec[] {
         // Append a random secret that only this user can use, which becomes part of the session's
         // name.
         const args = given.with(newSecret(client.user, parts.random, parts.group.level));
-        // execute() returns the kind of stall if the command has to wait, and otherwise null.
         return parts.dispatcher.execute(client, openSessionSpec, args) ?? undefined;
       },
     ),

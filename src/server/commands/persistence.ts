@@ -12,7 +12,6 @@ import type { Client } from '../clients/client.js';
 import { type LocalSpec, local, type Outcome } from '../local-spec.js';
 import type { ServerStats } from '../metrics/stats.js';
 
-/** The parts of the server that these commands use. */
 export interface PersistenceCommandParts {
   readonly group: Group;
   readonly sharedSettings: SharedSettings;
@@ -79,16 +78,12 @@ export function lastSaveSeconds({ report, stats }: PersistenceCommandParts): num
   return Math.floor((report.snapshotInfo().lastAtMs ?? stats.startedAtMs) / 1000);
 }
 
-/**
- * Returns the reason why no snapshot can be started. takeSnapshot() returns null if one is already
- * being written, or if the node has no state yet.
- */
+/** Returns the reason why no snapshot can be started. */
 function refusal(
   { group, report, sharedSettings }: PersistenceCommandParts,
   args: Args,
   what: string,
 ): string {
-  // `currentMs` is how long the current snapshot has been running, and negative if there is none.
   if (report.snapshotInfo().currentMs >= 0) return `ERR ${what} already in progress`;
   const why = sharedSettings.settingsKnown === 'loading' ? 'loading' : 'no-leader';
   return refusalText(why, group, { keys: noKeys }, args);
@@ -102,7 +97,6 @@ function save(
 ): Outcome {
   const taken = parts.report.takeSnapshot();
   if (taken === null) return reply.error(refusal(parts, args, 'Background save'));
-  // SAVE also deletes the copies of data that were kept on disk to undo flushes.
   return Promise.all([taken, parts.report.dropUndo()]).then(([isSaved, isDropped]) => {
     if (isSaved && isDropped) client.reply.ok();
     else if (isSaved)
@@ -118,9 +112,10 @@ function begun(client: Client): string {
   return client.session.queued === null ? 'started' : 'scheduled';
 }
 
-/** Whether a BGREWRITEAOF is running, and whether a BGSAVE waits for its end. */
+/** The state of BGREWRITEAOF, which INFO shows. */
 export interface LogRewrite {
   isRunning: boolean;
+  /** True if a BGSAVE is scheduled to follow it. */
   savesNext: boolean;
 }
 

@@ -13,7 +13,6 @@ import type { Client } from '../clients/client.js';
 import { container, type LocalSpec, local } from '../local-spec.js';
 import type { PubSub } from '../pushes/pubsub.js';
 
-/** The parts of the server that these commands use. */
 export interface PubSubCommandParts {
   readonly pubsub: PubSub;
   readonly settings: SettingsAccess;
@@ -70,10 +69,6 @@ export function pubsubCommands(parts: PubSubCommandParts): LocalSpec[] {
   ];
 }
 
-/**
- * In these specs, `channels` gives the argument positions that ACL rules check as channels, where
- * -1 is the last argument. `shardChannels` gives the positions that COMMAND reports as keys.
- */
 function subscribeSpec(pubsub: PubSub, { subscribe, kind, since, what }: Family): LocalSpec {
   const described = {
     ...shared,
@@ -121,7 +116,6 @@ function confirm(
   reply: ReplySink,
 ): void {
   const { subscriptions, session, protocol } = client;
-  // True while the next confirmation is the reply. `isSilent` means that replies are turned off.
   let answers = session.queued !== null && !client.replies.isSilent;
   for (const channel of channels) {
     if (channel !== null) change(channel);
@@ -197,7 +191,6 @@ function countsSpec(parts: PubSubCommandParts, name: string, kind: SubscriptionK
     syntax: '[channel [channel ...]]',
   };
   return local(name, -2, described, (_client, args, reply) => {
-    // listeners() counts this node's subscribers, and clusterCount() adds the other nodes'.
     const count = countsOwnOnly(parts) ? 'listeners' : 'clusterCount';
     const counts = args.texts(2).map((name) => [name, parts.pubsub[count](kind, name)]);
     writeValue(reply, counts.flat());

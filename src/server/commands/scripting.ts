@@ -1,6 +1,6 @@
 /**
  * SCRIPT and FUNCTION. Most of their subcommands, such as LOAD, are implemented by the state
- * machine (`keyspaceSubcommands`). This file adds KILL and DEBUG, which the node answers itself.
+ * machine. This file adds KILL and DEBUG, which the node answers itself.
  */
 import { keyspaceSubcommands } from '../../statemachine/api/commands.js';
 import { container, type LocalSpec, local } from '../local-spec.js';

@@ -20,7 +20,6 @@ import type { LiveSettings } from '../live-settings.js';
 import { container, type LocalSpec, local, type Outcome } from '../local-spec.js';
 import type { ShownRole } from '../shown-role.js';
 
-/** The parts of the server that these commands use. */
 export interface SentinelCommandParts {
   readonly nodeId: string;
   readonly group: Group;
@@ -110,8 +109,8 @@ function listReplicas(
   if (!live.isStandalone) return list(replicaNodes(seen), 'slave', seen, reply);
   // A transaction cannot wait for other nodes.
   if (client.session.queued !== null) return reply.array(0);
-  // With `cluster-enabled no`, followers call themselves masters. announce() asks them to report
-  // their real role to this client's next connections, and returns the IDs of those that will.
+  // With `cluster-enabled no`, followers call themselves masters, so they must first be asked to
+  // report their real role to this client.
   return shownRole.announce(client).then((ids) => {
     const ready = replicaNodes(seen).filter(({ id }) => ids.has(id));
     list(ready, 'slave', seen, client.reply);

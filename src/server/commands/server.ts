@@ -21,7 +21,6 @@ import { moduleList } from './modules.js';
 import { type OnceCommandParts, onceCommands } from './once.js';
 import { type TokenCommandParts, tokenCommands } from './token.js';
 
-/** The parts of the server that these commands use. */
 export interface ServerCommandParts
   extends Pick<ClusterCommandParts, 'clusterMap'>,
     InputCommandParts,
@@ -173,14 +172,10 @@ function stateCommands(parts: ServerCommandParts): LocalSpec[] {
       ...onceCommands(parts),
       forward,
       identityCommand(parts),
-      // TGCACHE INPUT, which reports the state of another connection's input.
       inputCommand(parts),
-      // TGCACHE SLOTS, which is like CLUSTER SLOTS but also works with `cluster-enabled no`.
       slotsForTools(parts),
       ...memberCommands(parts),
       raiseLevelSpec,
-      // TGCACHE FENCE, which keeps cache loads that began earlier from storing their values under a
-      // key prefix.
       fenceSpec,
       ...tokenCommands(parts),
       ...parts.extensions.all.flatMap(({ subcommands = [] }) => subcommands),

@@ -12,7 +12,6 @@ import { countKeys, type KeyTest, replyKeys } from '../../statemachine/api/value
 import type { Dispatcher } from '../dispatcher.js';
 import { type LocalSpec, local, type Outcome } from '../local-spec.js';
 
-/** The parts of the server that these commands use. */
 export interface SlotKeysParts {
   readonly group: Group;
   readonly dispatcher: Dispatcher;
@@ -38,7 +37,6 @@ export function countKeysInSlot(parts: SlotKeysParts): LocalSpec {
     if (Number.isNaN(slot)) return reply.error('ERR Invalid slot');
     // As in Redis Cluster, both commands only look at database 0.
     const { group } = parts;
-    // The keyspace is released while a snapshot replaces it. In that case, wait for the new one.
     if (!group.keyspace().isReleased) return countKeys(group.keyspace(), 0, isInSlot(slot), reply);
     const count = () => countKeys(group.keyspace(), 0, isInSlot(slot), client.reply);
     return group.untilKeys().then(count);
@@ -58,7 +56,6 @@ export function getKeysInSlot(parts: SlotKeysParts): LocalSpec {
   return local(spec.name, 4, described, (client, args, reply): Outcome => {
     const valid = !Number.isNaN(slotArgument(args)) && /^\d{1,9}$/.test(args.text(3));
     if (!valid) return reply.error('ERR Invalid slot or number of keys');
-    // execute() returns the kind of stall if the command has to wait, and otherwise null.
     return parts.dispatcher.execute(client, spec, args) ?? undefined;
   });
 }

@@ -8,7 +8,6 @@ import { container, type LocalSpec, local } from '../local-spec.js';
 import { withoutArguments } from '../metrics/redacted-arguments.js';
 import { maySeeWords, type SlowLog } from '../metrics/slow-log.js';
 
-/** The parts of the server that these commands use. */
 export interface SlowLogCommandParts {
   readonly slowLog: SlowLog;
   readonly table: CommandTable;
@@ -75,7 +74,6 @@ function get(parts: SlowLogCommandParts, user: User, args: Args, reply: ReplySin
   }
   const rows = slowLog.newest(count).map((entry) => {
     const { id, atSeconds, microseconds, address, clientName } = entry;
-    // Whether this user may see the command's arguments.
     const isSeen = maySeeWords(parts, user, entry);
     const texts = isSeen ? entry.args : withoutArguments(entry.cause.command, entry.args);
     return [id, atSeconds, microseconds, texts, address, clientName];

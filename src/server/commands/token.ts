@@ -12,7 +12,6 @@ import type { Client } from '../clients/client.js';
 import type { CommandTable } from '../command-table.js';
 import { type LocalSpec, local, type Outcome } from '../local-spec.js';
 
-/** The parts of the server that these commands use. */
 export interface TokenCommandParts {
   readonly group: Group;
   readonly clock: Clock;
@@ -43,7 +42,6 @@ export function tokenCommands(parts: TokenCommandParts): readonly LocalSpec[] {
  * as its user, so this requires permission to change passwords (ACL SETUSER).
  */
 function refusalOfOthers({ acl, table }: TokenCommandParts, client: Client): string | null {
-  // Checks the permission for a command other than the one that the client is running.
   return acl.refusalOfOther(client, table.named('acl|setuser')!);
 }
 
@@ -54,7 +52,7 @@ function token(parts: TokenCommandParts, client: Client, args: Args, reply: Repl
   return reply.error('ERR syntax error. Try TGCACHE HELP.');
 }
 
-/** Creates a token. The reply is the only place that ever contains it. */
+/** Creates a token. Only this reply ever contains it. */
 async function create(parts: TokenCommandParts, client: Client, args: Args): Promise<void> {
   const { acl, clock, group } = parts;
   const user = args.text(3);
@@ -66,8 +64,6 @@ async function create(parts: TokenCommandParts, client: Client, args: Args): Pro
     const created = acl.tokens.create(user, clock.wallMs());
     if (typeof created === 'string') return { error: created };
     made = created.token;
-    // These are the shared settings that store the token. acl.change() logs them, and resolves to
-    // null if that succeeds.
     return created.pairs;
   });
   if (outcome === null) client.reply.text(made);

@@ -6,7 +6,6 @@ import type { Client } from '../clients/client.js';
 import { type LocalSpec, local } from '../local-spec.js';
 import type { Tracking, TrackingMode } from '../pushes/tracking.js';
 
-/** The parts of the server that these commands use. */
 export interface TrackingCommandParts {
   readonly clients: ReadonlyMap<number, Client>;
   readonly tracking: Tracking;

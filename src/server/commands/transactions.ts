@@ -29,7 +29,6 @@ import type { MissingWatches } from '../pushes/missing-watches.js';
 import type { Monitors } from '../pushes/monitors.js';
 import type { PubSub } from '../pushes/pubsub.js';
 
-/** The parts of the server that these commands use. */
 export interface TransactionCommandParts {
   readonly missingWatches: Pick<MissingWatches, 'add'>;
   readonly nodeId: string;
@@ -117,7 +116,6 @@ function discard(client: Client, _args: Args, reply: ReplySink): void {
 function watchSpec(parts: TransactionCommandParts): SessionReadSpec {
   return {
     kind: 'session-read',
-    // The read is routed like the write that will follow it, so that both reach the same node.
     beforeWrite: true,
     name: 'watch',
     arity: -2,
@@ -156,7 +154,6 @@ function exec(
     parts.usage.failed(execSpec);
     return reply.error('ERR EXEC without MULTI');
   }
-  // `dirty` means that a command couldn't be queued, and `isRedirected` that one got MOVED.
   // With TGCACHE ONCE, MOVED doesn't abort here, as this shard may have an earlier attempt's reply.
   if (session.dirty || (session.isRedirected && args.attempt === null)) {
     // Wait for a pending WATCH, which would otherwise take effect after the abort has cleared the
@@ -326,7 +323,6 @@ function addCommand(
       client.replies.capture((sink) => runLocal(parts, client, spec, args, sink)),
     );
   } else if (spec.kind !== 'session-read') {
-    // If a restricted user runs a script, this attaches the user's ACL rules to the command.
     const sent = withRights(parts.nodeId, client, spec, args);
     transaction.queue(sent.spec, sent.args, client.database);
   }

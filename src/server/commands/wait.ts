@@ -102,12 +102,9 @@ function answerWhenStored(
   return whileWaiting(client, options, async (wait) => {
     let isKnown = true;
     for (let nth = 0; isKnown && writes.replicas < wanted && !wait.isOver; nth++) {
-      // refresh() waits briefly and counts the replicas again. `nth` is the number of earlier
-      // calls.
       isKnown = await writes.refresh(nth, untilMs);
     }
-    // A node that is no longer the leader does not know what the others have stored. If CLIENT
-    // UNBLOCK has ended the wait with an error, hasFailed() writes that reply.
+    // A node that is no longer the leader does not know what the others have stored.
     if (!isKnown) client.reply.error(deposedText);
     else if (!wait.hasFailed(client.reply)) answer(client.reply, writes.replicas);
   });

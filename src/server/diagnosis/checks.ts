@@ -1,7 +1,6 @@
 /**
  * The built-in health checks that a node runs on itself, and a leader on its cluster. Each returns
- * a finding for every problem that it detects. Features add their own checks. A finding's node is
- * null if it concerns the whole cluster.
+ * a finding for every problem that it detects. Features add their own checks.
  */
 
 import { duration, finding, unreachable } from '../../group/findings.js';
@@ -32,11 +31,7 @@ const silentMsMax = 3000;
 /** A shorter backlog of unapplied entries doesn't explain why a node is lagging. */
 const reportedBacklogMsMin = 1000;
 
-/**
- * Reports the first condition that keeps clients waiting, unless another check describes it. A node
- * is `stuck` after its disk has hung for a while, `lagging` if its state hasn't been current for
- * seconds, and `stalled` if entries are waiting but none has been applied for a while.
- */
+/** Reports the first condition that keeps clients waiting, unless another check describes it. */
 function service({ nodeId, group }: CheckedParts): Finding[] {
   for (const condition of group.status.conditions) {
     switch (condition) {
@@ -72,11 +67,10 @@ function describeLag(nodeId: string, backlogMs: number): string {
 }
 
 function leadership({ nodeId, group, report }: CheckedParts): Finding[] {
-  // These are the failed checks of `/readyz`. `loaded` comes first, so a node that is still loading
-  // doesn't report a missing leader.
+  // The `loaded` check comes first, so a node that is still loading doesn't report a missing
+  // leader.
   if (group.status.failedChecks[0] !== 'leader-known') return [];
   const noLeader = finding('no-leader', nodeId, `${nodeId} can't reach a leader.`);
-  // The voters that restarted with an empty data directory, if the rest can't form a majority.
   const emptied = report.emptiedMajority().join(', ');
   if (emptied === '') return [noLeader];
   const cause = `No leader can be elected, because these voters have lost their data: ${emptied}.`;
@@ -95,9 +89,6 @@ function followers({ group, report, clock }: CheckedParts): Finding[] {
 }
 
 function diskSpeed({ nodeId, group }: CheckedParts): Finding[] {
-  // `ailment` is how the node is degraded, or null. The times are those of writes to its log:
-  // `diskMs` is typical of recent ones, `worstDiskMs` is the slowest of the last few seconds, and
-  // `lastingDiskMs` is the sustained latency, which ignores brief spikes.
   const { ailment, diskMs, worstDiskMs } = group.health.own;
   if (ailment === 'hung-disk') {
     const cause =
@@ -149,7 +140,6 @@ function diskSpace({ nodeId, group, machineUsage: { disk } }: CheckedParts): Fin
 }
 
 function certificate({ nodeId, certificates, clock }: CheckedParts): Finding[] {
-  // A certificate is due if it has expired or will expire soon.
   const due = certificates().filter(({ isDue }) => isDue);
   if (due.length === 0) return [];
   const leftMs = Math.min(...due.map(({ expiresAtMs }) => expiresAtMs)) - clock.wallMs();

@@ -27,10 +27,7 @@ function overriding(parts: NoticeParts, name: string): string | null {
   return name === 'notify-keyspace-events' ? settings.redisValue(name) : null;
 }
 
-/**
- * Reports configured values that the cluster overrides. effectiveValue() only affects the eviction
- * policy, which it maps to one that the cluster's level supports.
- */
+/** Reports configured values that the cluster overrides. */
 function* ignoredSettings(parts: NoticeParts): Iterable<Notice> {
   for (const [name, configured] of parts.settings.configured) {
     const used = overriding(parts, name);
@@ -48,8 +45,6 @@ function* ignoredSettings(parts: NoticeParts): Iterable<Notice> {
 
 /** Reports a Redis policy that tgcache lacks, or that needs a higher cluster level. */
 function* replacedPolicy({ nodeId, settings, sharedSettings }: NoticeParts): Iterable<Notice> {
-  // `requested` is the policy as the operator wrote it, and `known` is what this release maps it
-  // to.
   const requested = settings.requested(policySetting)?.trim().toLowerCase();
   const known = settings.redisValue(policySetting)!;
   const used = effectiveValue(sharedSettings, policySetting, known);
@@ -68,7 +63,7 @@ function* replacedPolicy({ nodeId, settings, sharedSettings }: NoticeParts): Ite
   };
 }
 
-/** Reports unset `commandLimits`, the settings that limit one command's memory and work. */
+/** Reports the limits on one command's memory and work that haven't been set. */
 function* missingLimits({ settings, sharedSettings }: NoticeParts): Iterable<Notice> {
   const missing = commandLimits.filter((name) => sharedSettings.clusterSetting(name) === null);
   if (missing.length === 0) return;
@@ -119,9 +114,8 @@ const namedClientsMax = 3;
 const nameCharsMax = 60;
 
 /**
- * Warns about node-redis clients that have enabled maintenance notifications. A stopping node sends
- * them a MOVING message with another node's address. Once node-redis has switched to that node, it
- * no longer reconnects if the node crashes.
+ * Warns about node-redis clients that have enabled maintenance notifications. Once node-redis has
+ * followed a MOVING message to another node, it no longer reconnects if that node crashes.
  */
 function* movableNodeRedis({ nodeId, settings, clients }: NoticeParts): Iterable<Notice> {
   if (settings.redisValue('maint-notifications') !== 'yes') return;
@@ -148,7 +142,6 @@ function* movableNodeRedis({ nodeId, settings, clients }: NoticeParts): Iterable
 /** Returns no notices until the node knows its cluster's current settings. */
 export function findNotices(parts: NoticeParts): Notice[] {
   const { sharedSettings } = parts;
-  // A cluster is formed once its first leader has logged the shared settings.
   if (sharedSettings.settingsKnown !== 'current' || !isFormed(sharedSettings)) return [];
   const smallDisk = findSmallDisk(parts);
   return [

@@ -6,7 +6,6 @@ import { residentBytes } from '../../runtime/memory-sizes.js';
 import type { ActiveClients } from '../clients/active-clients.js';
 import type { ClientsBudget } from '../clients/memory/budget.js';
 
-/** The parts of the server that the statistics come from. */
 export interface MemoryParts {
   readonly report: GroupReport;
   readonly activeClients: ActiveClients;
@@ -35,7 +34,6 @@ export interface MemoryStats {
 }
 
 export function memoryStats({ report, stats, activeClients, budget }: MemoryParts): MemoryStats {
-  // `untouchedBytes` is buffer capacity that V8 counts, but that has no physical memory yet.
   const { usedBytes: dataset, untouchedBytes } = report.keyspaceInfo();
   const heap = getHeapStatistics();
   const used = usedBytes(heap) - untouchedBytes;
@@ -57,12 +55,10 @@ export function memoryStats({ report, stats, activeClients, budget }: MemoryPart
   };
 }
 
-/** Returns the used heap and external arrays, which contain the keys and values. */
 export function usedBytes(heap = getHeapStatistics()): number {
   return heap.used_heap_size + heap.external_memory;
 }
 
-/** Returns the memory that the system has assigned to the heap, and external arrays. */
 export function reservedBytes(heap = getHeapStatistics()): number {
   return heap.total_heap_size + heap.external_memory;
 }

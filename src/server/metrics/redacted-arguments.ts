@@ -10,8 +10,9 @@ import { fullName, type SpecBase } from '../../statemachine/api/specs.js';
 import { serverLimits } from '../limits.js';
 
 const hidden = '(redacted)';
-/** The values of SLOWLOG_ENTRY_MAX_ARGC and SLOWLOG_ENTRY_MAX_STRING in Redis. */
+/** The value of SLOWLOG_ENTRY_MAX_ARGC in Redis. */
 const logArgumentsMax = 32;
+/** The slow log truncates each argument to this length (Redis: SLOWLOG_ENTRY_MAX_STRING). */
 export const logBytesMax = 128;
 /** Each argument counts as this many extra bytes toward MONITOR's limit. */
 const bytesOfArgument = 16;
@@ -57,7 +58,6 @@ function shown(spec: SpecBase, args: Args, at: number, bytesMax: number): string
  * a script, the server appends that user's ACL rules as one more argument.
  */
 export function countSent(spec: SpecBase, args: Args): number {
-  // scriptAsUser() returns the variant of a script command that has that extra argument.
   return scriptAsUser(spec) === spec ? args.count - 1 : args.count;
 }
 

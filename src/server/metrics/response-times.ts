@@ -41,7 +41,6 @@ export class ResponseTimes {
   answered(client: object): void {
     if (this.client !== client) return;
     this.client = null;
-    // The histogram takes microseconds, and the number of measurements that the value stands for.
     this.histogram.note((this.clock.monotonicMs() - this.askedMs) * 1000, 1);
   }
 

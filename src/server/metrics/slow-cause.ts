@@ -40,14 +40,12 @@ export function slowCauseOf(
   // A logged EXEC has the whole transaction in its arguments, but the client only sent `EXEC`.
   if (isExec(spec)) return { ...common, argumentCount: 1, longestArgumentBytes: 4, valueBytes: 0 };
   let longest = 0;
-  // This leaves out the ACL rules that the server may have appended to a script's arguments.
   const argumentCount = countSent(spec, args);
   for (let at = 0; at < argumentCount; at++) longest = Math.max(longest, args.length(at));
   return {
     ...common,
     argumentCount,
     longestArgumentBytes: longest,
-    // A released keyspace has been replaced by a snapshot, and its keys can't be read.
     valueBytes: keyspace.isReleased ? 0 : valueBytes(keyspace, origin.database, spec, args),
   };
 }

@@ -74,7 +74,6 @@ export function maySeeWords(
   const { argumentCount, longestArgumentBytes, command: name } = command.cause;
   const words = wordsOf(command);
   const spec = table.named(name);
-  // The slow log truncates each argument to `logBytesMax`.
   if (spec === null || words.length < argumentCount || longestArgumentBytes > logBytesMax) {
     return false;
   }
@@ -109,8 +108,7 @@ interface SlowCommandsParts {
 
 /**
  * Answers another node's `slow-commands` request. It leaves out the commands that the web console
- * sends, because those only occur while someone is viewing the console. `details` has the requested
- * `count` and `order`, and the result is undefined if the count is invalid.
+ * sends, because those only occur while someone is viewing the console.
  */
 export function slowCommandsFor(
   { slowLog, live, clock }: SlowCommandsParts,

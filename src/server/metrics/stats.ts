@@ -80,10 +80,7 @@ export class ServerStats {
     this.errorsByCode.set(code, (count ?? 0) + 1);
   }
 
-  /**
-   * Call this periodically. `untouchedBytes` is buffer capacity that V8 counts, but that has no
-   * physical memory yet.
-   */
+  /** Call this periodically. */
   sample(nowMs: number, datasetBytes: number, untouchedBytes: number): void {
     const { commands, inputBytes, outputBytes } = this;
     // Only measure the event loop's delay while commands are arriving.

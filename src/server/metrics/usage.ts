@@ -190,9 +190,7 @@ export class UsageMeter implements ExecutionMeter {
     // Sampling would miss further slow calls, so measure each of the next few.
     current.exactThrough = Math.max(current.exactThrough, current.calls + sampleEvery);
     if (!(origin instanceof Client)) return;
-    // settle() updates the estimate of how long the client's pending commands will take. That only
-    // applies to commands that go through the group, which are those with an opcode. spend()
-    // charges the time to the client, which has to pause once it has used too much.
+    // Only commands that go through the group are ever pending, and those have an opcode.
     if (current.isLong && 'opcode' in spec) origin.time.settle(ms);
     origin.time.spend(ms);
   }

@@ -15,11 +15,6 @@ export interface HeldPublishersParts {
   readonly clock: Pick<Clock, 'monotonicMs' | 'endOfIteration'>;
   readonly broadcast: Pick<MessageBroadcast, 'isCongested' | 'mustWait'>;
   readonly deliveries: { readonly isBehind: boolean };
-  /**
-   * The memory limit that all clients share. `holdsPublishers` is true for a short time after
-   * unsent messages have exceeded it, so that slow subscribers can catch up before they are
-   * disconnected.
-   */
   readonly budget: { readonly eviction: { readonly holdsPublishers: boolean } };
   readonly pubsub: Pick<PubSub, 'hasSlowSubscriber' | 'isBackedUp'>;
 }
@@ -35,7 +30,6 @@ export class HeldPublishers {
   holds(client: Client, { name }: SpecBase, args: Args): boolean {
     if (name !== 'publish' && name !== 'spublish') return false;
     const { broadcast, deliveries, budget, clock } = this.parts;
-    // Another node, this node's writes to subscribers, or the clients' memory budget can't keep up.
     const mayHold = broadcast.isCongested || deliveries.isBehind || budget.eviction.holdsPublishers;
     const kind = name === 'publish' ? 'channel' : 'shard';
     if (mayHold && this.mustWait(client, { kind, channel: args.text(1) })) {
@@ -50,10 +44,8 @@ export class HeldPublishers {
     const { broadcast, budget, pubsub, clock } = this.parts;
     if (broadcast.mustWait(message)) return true;
     if (budget.eviction.holdsPublishers && pubsub.hasSlowSubscriber(message)) return true;
-    // A publisher waits at most `deliveryWaitMsMax` for this node's writes to its subscribers.
     const sinceMs = this.waiting.get(client) ?? Number.POSITIVE_INFINITY;
     const isOverdue = clock.monotonicMs() - sinceMs >= serverLimits.deliveryWaitMsMax;
-    // isBackedUp() is true if a subscriber's earlier messages should be written first.
     return !isOverdue && pubsub.isBackedUp(message);
   }
 
@@ -63,8 +55,8 @@ export class HeldPublishers {
     this.willWake = true;
     this.parts.clock.endOfIteration(() => {
       for (const client of [...this.waiting.keys()]) {
-        // A client's `stall` is 'wait' for as long as its PUBLISH is held. Otherwise, the command
-        // has ended in the meantime, for example because its user has changed and it was refused.
+        // If the client is no longer waiting, its command has ended in the meantime, for example
+        // because its user has changed and it was refused.
         if (client.stall === 'wait') client.resume();
         else this.waiting.delete(client);
       }

@@ -13,7 +13,6 @@ import type { PeerMessages } from './peer-messages.js';
 import type { PubSub } from './pubsub.js';
 
 export interface KeyEventsParts {
-  /** Delivers a message to this node's subscribers, behind any queued messages from other nodes. */
   readonly peerMessages: Pick<PeerMessages, 'deliverAfterQueued'>;
   readonly pubsub: PubSub;
   readonly clock: Pick<Clock, 'endOfIteration'>;

@@ -12,10 +12,7 @@ export class KeyListeners {
 
   constructor(private readonly group: { readonly hooks: Pick<GroupHooks, 'listen'> }) {}
 
-  /**
-   * Adds or removes a listener. A HandOutListener is a key listener that can also be told when an
-   * element is handed to a blocked client.
-   */
+  /** Adds or removes a listener. */
   use(listener: HandOutListener, inUse: boolean): void {
     if (this.active.includes(listener) === inUse) return;
     this.active = inUse
@@ -32,7 +29,6 @@ function allMembers(listeners: readonly MemberListener[]): MemberListener {
     changed(bytes, start, end) {
       for (const listener of listeners) listener.changed(bytes, start, end);
     },
-    // The command has changed too many members to list them.
     manyChanged() {
       for (const listener of listeners) listener.manyChanged();
     },
@@ -63,19 +59,15 @@ function all(listeners: readonly HandOutListener[]): HandOutListener {
   return {
     ...(members.length === 0 ? {} : { members: allMembers(members) }),
     ...allDetails(listeners),
-    // The key in this keyspace record was created, changed, moved or removed.
     recordChanged(record) {
       for (const listener of listeners) listener.recordChanged?.(record);
     },
-    // A write has ended, even within a script or transaction.
     applied(spec, args) {
       for (const listener of listeners) listener.applied?.(spec, args);
     },
-    // A command has changed one of a stream's consumer groups.
     regrouped(bytes, start, end, database) {
       for (const listener of listeners) listener.regrouped?.(bytes, start, end, database);
     },
-    // A logged command looked up a key that doesn't exist.
     lacked(bytes, start, end, database) {
       for (const listener of listeners) listener.lacked?.(bytes, start, end, database);
     },
@@ -85,16 +77,12 @@ function all(listeners: readonly HandOutListener[]): HandOutListener {
     removed(bytes, start, end, why, valueBytes) {
       for (const listener of listeners) listener.removed?.(bytes, start, end, why, valueBytes);
     },
-    // The key in the preceding event() call didn't exist before. It was written by a guarded fill
-    // (SET ... IFUNCHANGED), with which a client caches a value that it loaded after a miss.
     filled() {
       for (const listener of listeners) listener.filled?.();
     },
-    // A command would have removed this key if it had existed.
     invalidated(bytes, start, end, database) {
       for (const listener of listeners) listener.invalidated?.(bytes, start, end, database);
     },
-    // TGCACHE FENCE has invalidated the absent keys under this prefix.
     fenced(prefix) {
       for (const listener of listeners) listener.fenced?.(prefix);
     },
@@ -107,41 +95,33 @@ function all(listeners: readonly HandOutListener[]): HandOutListener {
     flushed(database) {
       for (const listener of listeners) listener.flushed?.(database);
     },
-    // This call and the next come before and after a command runs for a blocked client.
     handingOut(...handed) {
       for (const listener of listeners) listener.handingOut?.(...handed);
     },
     handedOut(...handed) {
       for (const listener of listeners) listener.handedOut?.(...handed);
     },
-    // Elements that a blocked client didn't receive were put back into their key.
     returned(...about) {
       for (const listener of listeners) listener.returned?.(...about);
     },
-    // A node's process was declared lost, so its blocked clients will receive nothing more.
     processLost(owner) {
       for (const listener of listeners) listener.processLost?.(owner);
     },
     settled() {
       for (const listener of listeners) listener.settled();
     },
-    // An event has affected a whole database, as SWAPDB does.
     databases(...about) {
       for (const listener of listeners) listener.databases?.(...about);
     },
-    // This shard has stopped serving the slots in `left`, and started serving those in `arrived`.
     servedSlotsChanged(left, arrived) {
       for (const listener of listeners) listener.servedSlotsChanged?.(left, arrived);
     },
-    // The key can no longer be evicted.
     becameProtected(bytes, start, end) {
       for (const listener of listeners) listener.becameProtected?.(bytes, start, end);
     },
-    // A node was found to have wrong data, so consumers of these changes must start over.
     distrusted() {
       for (const listener of listeners) listener.distrusted?.();
     },
-    // A snapshot has replaced the whole state.
     replaced() {
       for (const listener of listeners) listener.replaced?.();
     },

@@ -38,7 +38,6 @@ export class MissingWatches implements KeyListener {
     if (missing.sessions.has(session)) return;
     missing.sessions.add(session);
     this.keys.set(name, missing);
-    // The second argument adds or removes this listener, which is only needed while it has keys.
     this.listeners.use(this, true);
     session.missingWatches.push(() => {
       missing.sessions.delete(session);
@@ -47,13 +46,12 @@ export class MissingWatches implements KeyListener {
     });
   }
 
-  /** Called when the client is closed. */
   forget({ session }: { readonly session: Session }): void {
     session.endMissingWatches();
   }
 
   event(kind: string, _name: string, bytes: Uint8Array, start: number, end: number, of: number) {
-    // 'n' is the event class for new keys, and `of` is the key's database.
+    // Only the events for new keys matter.
     if (kind !== 'n') return;
     const missing = this.keys.get(watchName(bytes.subarray(start, end), of));
     if (missing !== undefined) this.created.add(missing);

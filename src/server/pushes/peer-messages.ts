@@ -73,9 +73,7 @@ export class PeerMessages {
   /** The payload only needs to stay valid during the call. */
   receive(sender: string, message: PublishedMessage): void {
     const { pubsub } = this.parts;
-    // `hasListeners` only covers ordinary channels and patterns, not shard channels (SSUBSCRIBE).
     if (message.kind === 'channel' && !pubsub.hasListeners) return;
-    // isBackedUp() is true if a subscriber's earlier messages should be written first.
     if (this.hasBudget && !this.queues.has(sender) && !pubsub.isBackedUp(message)) {
       this.deliver(message);
     } else if (!this.hasBudget || this.hasSubscribers(message)) {
@@ -114,10 +112,7 @@ export class PeerMessages {
     return count > 0;
   }
 
-  /**
-   * Delivers a message, and charges it to this turn. deliverInTurn() returns the number of
-   * recipients. Unlike `pubsub.deliver()`, it doesn't write to backed-up subscribers out of turn.
-   */
+  /** Delivers a message, and charges it to this turn. */
   private deliver(message: PublishedMessage): void {
     const { clock, pubsub } = this.parts;
     const begunMs = clock.monotonicMs();

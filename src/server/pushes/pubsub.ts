@@ -23,7 +23,6 @@ export class PubSub {
   private readonly tables = {
     channels: new Map<string, Set<Subscriber>>(),
     patterns: new PatternIndex<Set<Subscriber>>(),
-    // These are Redis's shard channels (SSUBSCRIBE), whose messages have the kind `shard`.
     shards: new Map<string, Set<Subscriber>>(),
   } as const;
   /**
@@ -37,7 +36,6 @@ export class PubSub {
     private readonly cluster: ClusterSubscribers,
     private readonly deliveries: { readonly isBehind: boolean },
   ) {
-    // `cluster` needs this node's subscriptions, which are reported to the other nodes.
     cluster.own = this;
   }
 
@@ -70,7 +68,6 @@ export class PubSub {
     return () => {
       this.forget(subscriber);
       for (const { kind, name, user } of saved) {
-        // mayHear() checks whether the user may subscribe to a channel or pattern.
         if (user.mayHear(name, kind === 'patterns')) this.subscribe(subscriber, kind, name, user);
       }
     };
@@ -105,7 +102,6 @@ export class PubSub {
   publish(message: PublishedMessage): number {
     if (this.withheld !== null) {
       this.withheld.push(message);
-      // reached() counts the other nodes' subscribers that would receive the message.
       return this.countHere(message) + this.cluster.reached(message);
     }
     if (message.kind !== 'shard') this.toOtherShards?.(message);
@@ -143,9 +139,8 @@ export class PubSub {
 
   /**
    * Sends a message whose source can't be made to wait, such as a keyspace notification, to this
-   * node's clients. If `encrypted` isn't null, only the clients with TLS (true) or without it
-   * (false) get it. Sentinel's `+switch-master` needs that, because it contains the leader's port,
-   * which differs for TLS.
+   * node's clients. Sentinel's `+switch-master` only goes to the clients with or without TLS,
+   * because it contains the leader's port.
    */
   deliver(message: PublishedMessage, encrypted: boolean | null = null): number {
     const { isBehind } = this.deliveries;
@@ -215,6 +210,7 @@ export class PubSub {
     return this.cluster.names(kind);
   }
 
+  /** Returns the number of subscribers on all reachable nodes, including this one. */
   clusterCount(kind: SubscriptionKind, name: string): number {
     return this.listeners(kind, name) + this.cluster.count(kind, name);
   }

@@ -28,7 +28,6 @@ interface Outside {
   readonly clock: Clock;
   readonly group: Group;
   readonly monitors: Monitors;
-  /** Delivers a message to this node's subscribers, behind any queued messages from other nodes. */
   readonly peerMessages: PeerMessages;
   readonly pubsub: PubSub;
   readonly stats: ServerStats;
@@ -40,15 +39,9 @@ export class ServerScriptHost implements ScriptHost {
 
   constructor(
     private readonly server: Outside,
-    /** `level` is the level given to redis.log(). */
     private readonly log: (level: number, text: string) => void,
   ) {}
 
-  /**
-   * Returns a script's permission checks. `stored` has its sender and that user's rules, and
-   * `level` is the cluster level. In all methods, `isApplied` is true if the script comes from the
-   * log, and false if it runs as a read on this node only.
-   */
   rightsOf(stored: string, isApplied: boolean, level: number): Rights {
     const { acl, table } = this.server;
     const sender = senderIn(stored);
@@ -57,16 +50,11 @@ export class ServerScriptHost implements ScriptHost {
     );
   }
 
-  /** True if MONITOR or another observer wants to see the commands that scripts run. */
   get isWatched(): boolean {
     return this.server.monitors.any;
   }
 
-  /**
-   * Reports a command that a script runs to MONITOR's clients, and to `monitors.observer`, with
-   * which a feature can watch commands. Only the node that has the script's client tells its
-   * observer. `by` identifies the running script and its keys.
-   */
+  /** Only the node that has the script's client tells its observer. */
   called(name: string, args: Args, database: number, isApplied: boolean, by: ScriptCall): void {
     const { group, monitors, table } = this.server;
     const spec = table.named(name);
@@ -76,17 +64,13 @@ export class ServerScriptHost implements ScriptHost {
     if (!isApplied || group.isLeader) monitors.notifyOfScript(database, spec, args);
   }
 
-  /**
-   * Reports a script's read to CLIENT TRACKING, as its client may cache what the script read.
-   * `readTracker` is that client's tracker if the script runs as a read, and null if the script
-   * comes from the log.
-   */
+  /** The script's client may cache what the script has read. */
   read(spec: SpecBase, args: Args): void {
     const { readTracker, applyingOrigin } = this.server.group.hooks;
     (readTracker ?? applyingOrigin?.tracker)?.read(spec, args);
   }
 
-  /** Counts an error that a script caught. Like other errors, only the client's node counts it. */
+  /** Like other errors, one that a script caught is only counted by the client's node. */
   caught(text: string, isApplied: boolean): void {
     const { group, stats } = this.server;
     if (!isApplied || group.hooks.applyingOrigin !== null) stats.noteCaughtError(text);

@@ -181,13 +181,11 @@ export class Tracking implements KeyListener {
     this.tracked.delete(client.id);
     client.tracker = null;
     if (state.mode.broadcast) this.broadcasts.remove(client.id, state.mode.prefixes);
-    // left() tells the table that a client is gone, so that it gradually removes its entries.
     if (this.tracked.size > 0) return this.table.left();
     this.table.clear();
     this.parts.listeners.use(this, false);
   }
 
-  /** Called when the client is closed. */
   forget(client: Client): void {
     this.disable(client);
   }
@@ -230,7 +228,6 @@ export class Tracking implements KeyListener {
 
   /** Registers keys that the client has just read, or invalidates them if the client is leaving. */
   remember(client: Client, keys: readonly string[]): void {
-    // `isMoving` means that the client has been told to move to another node.
     if (this.isStopping || client.session.isMoving) {
       if (keys.length > 0) this.notify(client, keys, 'forgotten');
     } else if (this.modeOf(client)?.broadcast === false) {
@@ -424,7 +421,6 @@ class ClientTracker implements ReadTracker {
     // An invalidation may have closed the client while its script runs.
     if (mode === null) return false;
     const { optIn, optOut } = mode;
-    // `pending` means that CLIENT CACHING was sent just before the current operation.
     const isChosen = this.client.session.caching === 'pending';
     return optIn ? isChosen : !(optOut && isChosen);
   }
@@ -446,8 +442,7 @@ class ClientTracker implements ReadTracker {
 
 /**
  * Sends an invalidation (Redis: sendTrackingMessage). RESP2 clients receive it as a channel
- * message, and only if they are subscribed. encodePush() takes the protocol version and the number
- * of elements.
+ * message, and only if they are subscribed.
  */
 function send(client: Client, keys: readonly string[] | null): void {
   if (client.protocol === 3) {
@@ -468,7 +463,7 @@ function send(client: Client, keys: readonly string[] | null): void {
   }
 }
 
-/** Null stands for all keys, after a flush. */
+/** `keys` is null after a flush, which invalidates all keys. */
 function writeKeys(message: ReplySink, keys: readonly string[] | null): void {
   if (keys === null) return message.nil();
   message.array(keys.length);

@@ -52,7 +52,6 @@ const preemptedInputBytesMax = 2 * 1024 * 1024;
 /** The most push message bytes to queue in a socket that reports its writes asynchronously. */
 const pushBurstBytesMax = 4 * 1024 * 1024;
 
-/** The parts of the server that a connection uses. */
 export interface RespConnectionParts {
   readonly group: Pick<Group, 'keyspace' | 'commandMemory'>;
   readonly clock: Pick<Clock, 'monotonicMs' | 'nextIteration' | 'wallMs'>;
@@ -68,7 +67,6 @@ export interface RespConnectionParts {
 
 export class RespConnection implements ClientLink {
   readonly client: Client;
-  /** This link accepts streamed replies, which the reply buffer calls "late" replies. */
   readonly takesLate = true;
   readonly replyMemory: ReplyMemory;
   private readonly certificateUsers: CertificateUsers;
@@ -117,7 +115,6 @@ export class RespConnection implements ClientLink {
     this.remote = socket instanceof RemoteSocket ? socket : null;
     this.client = server.connections.admit(this, socket);
     this.onSent = this.client.isEncrypted ? () => this.recycle() : undefined;
-    // left() records that the client has closed its side and sends no more commands.
     socket.on('end', () => this.client.left());
     socket.on('drain', () => this.onDrain());
     socket.on('error', ({ syscall }: NodeJS.ErrnoException) => {
@@ -173,13 +170,11 @@ export class RespConnection implements ClientLink {
     const isNext = this.needsInput && !this.inputPaused && this.held.byteLength === 0;
     if (!isNext || !client.isReady) return this.hold(bytes);
     const { answerTimes } = this.server;
-    // Starts measuring the command's response time.
     if (client.pending === 0 && this.parser.buffered === 0) answerTimes.asked(client);
     this.feed(bytes);
     this.next();
     // Drop the measurement if input is left over, or if CLIENT REPLY has turned replies off.
     if (this.parser.buffered > 0 || client.replies.isSilent) answerTimes.forget(client);
-    // The argument allows extra space for the rest of an incomplete command.
     this.parser.keep(!this.inputPaused);
     if (client.commands - this.commandsAtRest >= connectionCommandsPerIterationMax) this.rest();
   }
@@ -220,7 +215,6 @@ export class RespConnection implements ClientLink {
   /** Returns whether there is memory for the rest of an incomplete command or transaction. */
   private reserve(): boolean {
     const { memory, session } = this.client;
-    // A lower bound on the incomplete command's size, and how much of it has arrived.
     const { expected, held } = this.parser;
     const bytes = session.queuedBytes + expected;
     // Refuse a command that is far too large to store, without receiving the rest of it.
@@ -232,7 +226,6 @@ export class RespConnection implements ClientLink {
       return false;
     }
     if (!memory.reserveCommand(bytes, session.queuedBytes + held)) return false;
-    // Tells the I/O process how many more bytes of this command it may read.
     this.remote?.expect(memory.hasReserved ? expected - held : 0);
     return true;
   }
@@ -253,9 +246,8 @@ export class RespConnection implements ClientLink {
   private hold(bytes: Buffer): void {
     this.held.push(bytes);
     this.adjustInput();
-    // A client that isn't reading its replies only counts as `isBehind` while `held` has room. Once
-    // it is full, the commands must run anyway, and the flush at the end of this event loop
-    // iteration resumes them.
+    // Once the held input is full, the commands must run even though the client isn't reading its
+    // replies. The flush at the end of this event loop iteration resumes them.
     if (this.client.stall === 'unread' && !this.client.isBehind) this.client.scheduleFlush();
   }
 
@@ -270,7 +262,6 @@ export class RespConnection implements ClientLink {
     // subscribers, and buffering more of that client's input would use memory that their messages
     // need.
     const mayReadAhead = delayed.isActive && stall === null && bytes < preemptedInputBytesMax;
-    // The backlog is the held input. reserveSpare() only reserves memory for it if there is plenty.
     let isFull: boolean;
     if (stall === 'unread') isFull = !this.hasInputRoom || !memory.reserveBacklog(bytes);
     else if (mayReadAhead && memory.reserveSpare(bytes)) {
@@ -325,8 +316,8 @@ export class RespConnection implements ClientLink {
     const { output } = client;
     if (this.isFull) return;
     const reportsLater = this.remote !== null || client.isEncrypted;
-    // pieceBytesOf() lowers a size if memory is short. With a limit of 1, we stop as soon as the
-    // kernel leaves any bytes unsent.
+    // If memory is short, the limit drops so far that we stop as soon as the kernel leaves any
+    // bytes unsent.
     const most = reportsLater ? pieceBytesOf(output, pushBurstBytesMax) : 1;
     while (output.nextLate instanceof WaitingPushes && socket.writableLength < most) {
       this.makePiece();
@@ -385,9 +376,7 @@ export class RespConnection implements ClientLink {
       made.push(...output.takeParts());
     }
     this.write(this.writeLent(made, piece));
-    // The client is reading, so reset the count of periodic checks that found unread output.
     client.memory.unreadChecks = 0;
-    // Report the client's memory use to the budget that all clients share.
     client.measure();
   }
 
@@ -443,16 +432,11 @@ export class RespConnection implements ClientLink {
     return this.isDisconnected ? 0 : this.socket.writableLength;
   }
 
-  /**
-   * Calls `done` once no I/O process holds any of the replies so far, or with false if the
-   * connection closes first.
-   */
   whenSent(done: (isSent: boolean) => void): void {
     if (this.remote === null) done(true);
     else this.remote.whenSent(done);
   }
 
-  /** Called periodically. */
   check(nowMs: number): void {
     this.checkOutput(nowMs);
     this.checkEnd();

@@ -70,8 +70,6 @@ export class RespListener implements ClientListener {
       // Turn off the listener's own TCP keepalive, because `this.keepAlive` manages that per
       // socket.
       keepAlive: false,
-      // The listener may accept several connections at once, as long as they fit under
-      // `maxclients`. `surplus` is the number of open connections minus that limit.
       batches: { clock: server.clock, capacity: () => -server.connections.surplus },
       onArrival: () => {
         this.arrivals++;
@@ -143,7 +141,6 @@ export class RespListener implements ClientListener {
     const connection = new RespConnection(socket, this.server);
     this.connections.add(connection);
     socket.on('close', () => this.connections.delete(connection));
-    // If the node now has too many connections, this closes idle HTTP connections to make room.
     this.server.connections.accepted();
     return (bytes) => connection.receive(bytes);
   }

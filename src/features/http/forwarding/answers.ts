@@ -41,17 +41,15 @@ export async function askShard(
   { method, url, headers, body, isRouted, mayBlock = false }: Outgoing,
 ): Promise<Answer> {
   const { client } = exchange.caller;
-  // Once a login has been revoked, we can no longer tell which credentials to forward. NoAnswer's
-  // second argument says whether the request may have run.
+  // Once a login has been revoked, we can no longer tell which credentials to forward.
   if (!client.isAuthenticated) throw new NoAnswer('the login has ended', false);
   const fields = Object.entries({ ...headers, 'content-length': body.length });
   const lines = [`${method} ${url} HTTP/1.0`, ...fields.map((field) => field.join(': '))];
   const pieces = shards.send(shard, {
     sender: { ...senderFor(exchange, isRouted), sendsReceipt: true },
     bytes: [Buffer.from(`${lines.join('\r\n')}\r\n\r\n`, 'latin1'), body],
-    // `mayRepeat` allows a retry after status 503, which normally means that nothing was done. But
-    // if the request chose its shard with the query parameter `shard` (`isRouted` is false), a 503
-    // may also come from a script that returned an error after writing.
+    // If the request chose its shard with the query parameter `shard`, a 503 may also come from a
+    // script that returned an error after writing.
     mayRepeat: isRouted || method === 'GET',
     isWanted() {
       client.markActive();
@@ -60,8 +58,6 @@ export async function askShard(
         !exchange.request.socket.destroyed && !((method === 'GET' || mayBlock) && client.closed)
       );
     },
-    // These tell the other shard whether our client received the response. If it didn't, that shard
-    // puts back any element that it popped.
     onLeft: (run) => onAnswerEnd(exchange, run),
     delivered: () => delivered(exchange),
   });

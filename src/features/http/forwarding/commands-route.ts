@@ -41,10 +41,7 @@ async function runCommands(exchange: Exchange): Promise<void> {
   const reader = new ReplyReader((words) => lists.push(words as readonly Buffer[]));
   reader.take(Buffer.from(buffer, byteOffset, length));
   const commands = lists.map(commandOfAll);
-  // Select the database that the query names.
   await select(exchange);
-  // The header `upstash-sync-token` says how much of the log the client has already seen. If the
-  // request has one, make sure that its commands see at least that much.
   await syncWith(exchange);
   const replies = query.flag('transaction')
     ? [await runTransaction(caller, commands)]

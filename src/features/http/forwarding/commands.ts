@@ -50,7 +50,6 @@ const crossSlot = "CROSSSLOT Keys in request don't hash to the same slot";
 const isError = (reply: Reply): reply is Error => reply instanceof Error;
 
 export class RoutedCommands {
-  /** Whether the last reply was a status such as OK, and not a string. */
   saidStatus = false;
   /** The size in RESP of the replies that were received last. */
   replyBytes = 0;
@@ -122,8 +121,6 @@ export class RoutedCommands {
 
   private unitOf(shards: OtherShards, command: Args): Unit {
     const named = this.exchange.server.table.find(command);
-    // resolve() returns the command's or subcommand's spec, or an error text. `false` treats the
-    // command as being outside a transaction.
     const found = named === null ? '' : resolve(named, command, false);
     const spec: AnySpec | null = typeof found === 'string' ? null : found;
     return {
@@ -185,7 +182,6 @@ export class RoutedCommands {
         return { at: each.at, unit: rebuilt(each.unit), shard };
       });
       open = await Promise.all(next);
-      // Stop following MOVED after this many attempts.
       if (tries === httpLimits.forwardTriesMax) break;
     }
     return replies;
@@ -235,14 +231,12 @@ export class RoutedCommands {
   /**
    * Reserves memory for `bytes` more bytes of other shards' replies. It waits while the memory
    * budget that all of this node's clients share has no space for them.
-   * reserveReplies() takes the bytes to reserve, and how many of them have already arrived.
    */
   private async collect(bytes: number): Promise<void> {
     const { caller } = this.exchange;
     this.collectedBytes += bytes;
     const total = this.collectedBytes + caller.replyBytes;
     if (total > httpLimits.httpRepliesBytesMax) {
-      // `true` says that the commands may already have run.
       throw new NoAnswer(`the answers are over ${httpLimits.httpRepliesBytesMax} bytes`, true);
     }
     await new Promise<void>((resolve) => {

@@ -39,7 +39,7 @@ export function delivered(exchange: Exchange): Promise<boolean> {
   }
   return new Promise((resolve) => {
     // A later command in the same request may delay the response forever. So if it is still open
-    // after `undeliveredMsMax`, its replies count as delivered as long as the client is connected.
+    // after a while, its replies count as delivered as long as the client is connected.
     const cancel = clock.after(httpLimits.undeliveredMsMax, () => resolve(socket.writable));
     onAnswerEnd(exchange, (isSent) => {
       cancel();

@@ -14,7 +14,6 @@ export function proofOf(
   { user, isOpen, cookie }: Login,
 ): Sender['proof'] {
   const { acl } = server;
-  // The client didn't log in, because the default user needs no password.
   if (isOpen) return { kind: 'open' };
   const [, scheme, given = ''] = /^(\S+) +(.*)$/.exec(request.headers.authorization ?? '') ?? [];
   if (scheme?.toLowerCase() === 'basic') {
@@ -38,8 +37,6 @@ export function loginOfSender(
   const isShown = () => {
     if (proof.kind === 'token') return acl.tokens.userOf(proof.id) === name;
     if (proof.kind !== 'password') return proof.kind === 'certificate' || acl.defaultIsOpen;
-    // A browser login ends at `untilMs`, or when a logout revokes one of `ids`, which identify its
-    // cookie and the key that signed it.
     const { untilMs = Number.POSITIVE_INFINITY, ids = [] } = proof.cookie ?? {};
     if (untilMs < clock.wallMs() || ids.some((id) => acl.logouts.has(id))) return false;
     const { noPassword, passwords } = acl.passwordsOf(user);

@@ -31,7 +31,6 @@ export const senderShape = z.object({
   isOfConsole: z.boolean(),
   address: z.string(),
   port: z.number(),
-  /** True if the request goes there because of its keys. It is then not passed on again. */
   isRouted: z.boolean(),
   /** True if the sender can confirm that its client has got an answer. Release 0.7.0 cannot. */
   sendsReceipt: z.boolean().optional(),

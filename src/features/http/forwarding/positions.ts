@@ -18,7 +18,6 @@ const labelOf = ({ id }: { readonly id: string }) => `@${id.slice(0, 8)}`;
 /** Returns what this node appends to a position. It is empty until there is a second shard. */
 export function ownLabel({ server: { group } }: Exchange): string {
   const { state } = group.state.shards;
-  // `isAlone` means that the cluster isn't a shard, or has never known a second one.
   return isAlone(state) || group.level < Level.labelledPositions ? '' : labelOf(state!);
 }
 
@@ -57,7 +56,6 @@ export async function atIssuer(
   status: number,
 ): Promise<boolean> {
   const name = issuerOf(exchange, position)?.name;
-  // `exchange.shards` does the forwarding, and is null if this request must not be forwarded.
   if (name && exchange.shards !== null && !exchange.namesShard)
     return atChosenShard(exchange, name);
   refuseForeign(exchange, position, status);

@@ -11,7 +11,6 @@ import type { Parameter, Route } from '../route.js';
 import type { ClosestMember, ClusterMember, ClusterShape } from '../shapes/cluster.js';
 
 function memberOf(node: ClusterNode): ClusterMember {
-  // `offset` is the index of the newest log entry that the member is known to have.
   const { id, role, connected, zone, location, offset, httpAddress, port } = node;
   const clientAddress = port === 0 ? null : formatHostPort(node);
   return { id, role, connected, zone, location, offset, clientAddress, httpAddress };
@@ -26,7 +25,6 @@ function silentLeader({
   report,
   settings,
 }: Pick<Server, 'report' | 'settings'>): ClusterShape['silentLeader'] {
-  // The leader that this node last heard from, and how long ago that was.
   const heard = report.memberStatus()?.heard ?? null;
   const silenceMs = lateHeartbeats * Number(settings.redisValue('heartbeat-interval-ms'));
   return heard === null || heard.msAgo < silenceMs ? null : { node: heard.node, ms: heard.msAgo };

@@ -68,10 +68,8 @@ async function wholeJson({ server }: Exchange, reply: Reply): Promise<string> {
 async function runCommand(exchange: Exchange): Promise<void> {
   const { response, server } = exchange;
   const command = commandFrom(await bodyOf(exchange), wordOf);
-  // This switches to the database in the request's `db` parameter.
   await select(exchange);
   const begunMs = server.clock.monotonicMs();
-  // This runs the command here, or forwards it to the shard that owns its keys.
   const routed = new RoutedCommands(exchange);
   const reply = throwIfError(await routed.one(command));
   const ms = Math.round((server.clock.monotonicMs() - begunMs) * 100) / 100;

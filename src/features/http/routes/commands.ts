@@ -144,15 +144,11 @@ function encoderFor({ request }: Exchange): (reply: Reply) => string {
 function sendWithToken(exchange: Exchange, json: string): void {
   const { caller, response, server } = exchange;
   const applied = server.report.raftNumbers().lastApplied;
-  // `seenIndex` is the newest log index whose effects the client has seen on another node.
   const token = String(Math.max(applied, caller.client.seenIndex));
   sendText(response, 200, 'application/json', json, { 'upstash-sync-token': token });
 }
 
-/**
- * Runs a command and sends its reply. First, syncWith() ensures that the command will see
- * everything that the request's `upstash-sync-token` header covers.
- */
+/** Runs a command and sends its reply. */
 async function runOne(exchange: Exchange, command: Args): Promise<void> {
   await syncWith(exchange);
   const reply = throwIfError(await new RoutedCommands(exchange).one(command));

@@ -18,7 +18,6 @@ const keysAtOnce = 100;
 
 /** Adds to the error how many keys were set before the rest of the file was refused. */
 async function cutShort(error: HttpError | FileError, sender: KeySender): Promise<HttpError> {
-  // `notKnown` counts the keys that may or may not have been set, because the leader was lost.
   const { set, notKnown } = await sender.end();
   const unknown = notKnown === 0 ? '' : `, and ${notKnown} more may have been`;
   const { status, headers } = error instanceof HttpError ? error : new HttpError(400, '');
@@ -26,7 +25,7 @@ async function cutShort(error: HttpError | FileError, sender: KeySender): Promis
   return new HttpError(status, text, headers);
 }
 
-/** Imports the file in the request's body. The key filter, `isWanted`, accepts every key. */
+/** Imports the file in the request's body. */
 async function importKeys(exchange: Exchange): Promise<void> {
   const { bodies, caller, query, response, server } = exchange;
   await select(exchange);
@@ -38,14 +37,12 @@ async function importKeys(exchange: Exchange): Promise<void> {
   };
   const routed = new RoutedCommands(exchange);
   const sender = new KeySender((command) => routed.ask(commandOf(...command)), {
-    // Existing keys are kept unless the request says `replace`.
     keepsKnown: !query.flag('replace'),
     keysAtOnce,
   });
   try {
-    // This yields the body as it arrives. The callback says how much client memory the request
-    // needs once `received` bytes have arrived. The file is streamed, so that is only the size of
-    // the importer's buffers, and never more than has arrived.
+    // The file is streamed, so the request only needs memory for the importer's buffers, and never
+    // more than has arrived.
     const parts = bodies.parts(exchange, (received) => Math.min(held, received));
     await importFile(parts, sender, {
       valueBytesMax: server.live.bulkBytesMax,
@@ -53,7 +50,6 @@ async function importKeys(exchange: Exchange): Promise<void> {
       // Keys of database 0 in the file go to the request's database.
       databaseOf: (found) => found || database,
       isWanted: () => true,
-      // Import the file's function libraries too.
       takesFunctions: true,
       nowMs: () => server.clock.wallMs(),
     });

@@ -158,7 +158,6 @@ async function getKey(exchange: Exchange): Promise<void> {
   if (version) headers.etag = tagOf(version);
   Object.assign(headers, ttlHeaders(ttlMs, exchange.server.clock.wallMs()));
   if (version === null && match !== undefined) throw noVersion();
-  // isMatched() checks If-Match, and isExcluded() is true if If-None-Match covers this version.
   if (version && !isMatched(version, request.headers)) throw hasChanged();
   if (version && isExcluded(version, request.headers)) {
     return void response.writeHead(304, headers).end();
@@ -183,7 +182,6 @@ const isWrongType = (reply: Reply): reply is Error =>
 /**
  * Returns a non-string value as JSON, or null if the key no longer exists. Throws `refusal` if the
  * client only accepts bytes, and HttpError 403 if the user may not run DUMP on the key.
- * membersOfDump() is given the current Unix time, to turn hash fields' expiry times into TTLs.
  */
 async function collectionAt(exchange: Exchange, refusal: Error): Promise<Buffer | null> {
   const { caller, named, request, server } = exchange;

@@ -7,7 +7,6 @@ import type { Route } from '../route.js';
 
 async function logIn(exchange: Exchange): Promise<void> {
   const { access, caller, request, response, server } = exchange;
-  // This throws a 403 if protected mode refuses the machine that sent the request.
   access.checkAddress(request);
   const { user: name = 'default', password } = await parseJsonObject(exchange);
   if (typeof name !== 'string' || typeof password !== 'string') {
@@ -19,8 +18,6 @@ async function logIn(exchange: Exchange): Promise<void> {
 }
 
 async function logOut({ request, response, server }: Exchange): Promise<void> {
-  // `deleted` has the Set-Cookie values that delete the cookies. `isStored` is true once the
-  // cluster has recorded the logout, which also invalidates any copies of them.
   const { isStored, deleted } = await endLogin(server, request);
   const headers = { 'set-cookie': deleted };
   if (!isStored) {

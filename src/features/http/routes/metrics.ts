@@ -35,7 +35,6 @@ const reads =
   ({ report }) =>
     report.keyspaceInfo()[field];
 
-/** Omits a metric of the replicated state until the node has caught up after its start. */
 const ofState =
   (read: Reader): Reader =>
   (server) =>
@@ -58,7 +57,6 @@ function counter(name: string, help: string, read: Reader): Family {
   return (server) => metric.counter(name, help, read(server));
 }
 
-// Each family is one metric. Its help text also explains the fields that it reads.
 const families: readonly Family[] = [
   gauge('build_info', "Always 1. The label is this node's tgcache version.", () => [
     [1, { version }],
@@ -304,7 +302,6 @@ function commandTimes({ usage, table }: Server): readonly Timed[] {
   return [...groups].map(([group, histogram]) => [histogram, { group }]);
 }
 
-/** The histograms. `raftTimes` is null until the node has a log. */
 const timeFamilies: readonly TimeFamily[] = [
   {
     name: 'tgcache_command_duration_seconds',
@@ -336,7 +333,6 @@ function bucketsOf(name: string, [histogram, labels = {}]: Timed) {
     labels: { ...labels, ...more },
   });
   return [
-    // atMost() counts the samples up to a duration in microseconds.
     ...bounds.map((le) => value('bucket', histogram.atMost(le * 1e6), { le })),
     value('bucket', histogram.total, { le: '+Inf' }),
     value('sum', histogram.totalUs / 1e6),

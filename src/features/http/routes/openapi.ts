@@ -81,8 +81,6 @@ function answerOf(route: Route, status: number) {
     const headers = headersOf(route);
     return status === 304 ? { headers } : { headers, content: successOf(route) };
   }
-  // `alsoFor` is an error status whose body has the same type as a success, such as the plain-text
-  // 503 of the readiness check. All other errors are JSON.
   if (status === route.gives?.alsoFor) return { content: successOf(route) };
   const content = { 'application/json': { schema: error } };
   return status === 401 ? { headers: askForPassword, content } : { content };
@@ -104,7 +102,6 @@ function operationOf(route: Route) {
     parameters: [
       ...namesInPath(route).map((name) => ({ name, in: 'path', required: true, schema: text })),
       ...(queryParametersOf(route) ?? []).map(described('query')),
-      // Routes that cover one shard accept the parameter `shard`, which chooses it.
       ...(takesShard(route) ? [described('query')(shardParameter)] : []),
       ...headers.map(described('header')),
     ],

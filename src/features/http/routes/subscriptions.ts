@@ -65,7 +65,6 @@ async function subscribe(exchange: Exchange, command: string): Promise<void> {
   beginStream(response, 'text/event-stream');
   for (const each of [first, ...early]) send(each);
   caller.onPush = send;
-  // Send a comment regularly, so that proxies don't close the connection.
   const endKeepAlive = exchange.server.clock.every(aliveMs, () => response.write(':\n\n'));
   await over;
   endKeepAlive();

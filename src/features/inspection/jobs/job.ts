@@ -39,16 +39,11 @@ export interface JobRequest {
   readonly database: number;
   readonly match: Uint8Array;
   readonly type: string | null;
-  /** Used by `expire`. */
   readonly ttlMs: number | null;
   /** The keyspace's change counter when the keys were counted. Keys changed later are skipped. */
   readonly until: number;
 }
 
-/**
- * A job first `counts` the keys, and then `works` on them. It `waits` while there is no leader or
- * the cluster is busy. The other states are final.
- */
 export type JobState = 'counts' | 'works' | 'waits' | 'done' | 'stopped' | 'failed';
 
 export interface JobParts {
@@ -64,20 +59,14 @@ const retryDelayMs = 100;
 
 export class Job {
   state: JobState = 'counts';
-  /** Why the job failed or was cut short, or null. */
   why: string | null = null;
   readonly startedAtMs: number;
-  /** The number of keys to change, counted at the start. */
+  /** The counts of keys, which `Job` in ../shapes/jobs.ts describes. */
   keys = 0;
-  /** The number of keys that the job has changed. */
   done = 0;
-  /** The number of keys that needed no change, because they were gone or had no TTL to remove. */
   already = 0;
-  /** The number of keys that were skipped because they changed after the count. */
   spared = 0;
-  /** The number of keys that the user may read but not change. */
   refused = 0;
-  /** The number of keys whose outcome is unknown because the leader was lost. */
   notKnown = 0;
   private readonly begunMs: number;
   private endedMs: number | null = null;
@@ -183,7 +172,7 @@ export class Job {
     const { user } = this.worker.client;
     if (user.unrestricted) return 'meant';
     this.command.reset(keyspace.keyBuffer(record));
-    // An empty argument in place of the command name.
+    // The empty argument stands in for the command name.
     this.command.push(start, start);
     this.command.push(start, end);
     const denial = user.check(this.spec, this.command);
@@ -247,8 +236,6 @@ export class Job {
       const begunMs = clock.monotonicMs();
       const ending = await changeKeys(this.worker, left, action, ttlMs);
       this.state = ending.kind === 'later' ? 'waits' : 'works';
-      // `outdated` means that a key has changed since the scan, `later` that the cluster can't take
-      // the batch now, and `not-known` that the leader was lost.
       if (ending.kind === 'done') {
         this.done += ending.changed;
         this.already += left.length - ending.changed;

@@ -9,12 +9,6 @@ import type { Worker } from './key-changes.js';
 /** The report about a job that nodes send each other. */
 export type JobReport = ReturnType<typeof reportOf>;
 
-/**
- * A job first counts the matching keys that it has to change, and `keys` is that number. The other
- * counts are the keys that were changed (`done`), needed no change (`already`), were skipped
- * because they changed after the user counted them (`spared`), may not be changed by the user
- * (`refused`), or have an unknown outcome (`notKnown`). `why` is the reason for a failure.
- */
 function reportOf(job: Job) {
   const { id, request, state, why, startedAtMs, keys } = job;
   const { done, already, spared, refused, notKnown } = job;

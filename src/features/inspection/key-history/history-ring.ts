@@ -97,7 +97,6 @@ export class HistoryRing {
     if (this.count < this.capacity) return true;
     const entry = this.changes[(this.count & this.mask) * wordsPerChange + Word.entry]!;
     const oldestMs = this.entries[(entry & this.mask) * 2 + 1]!;
-    // `keyHistorySpanMs` is the age that a change must reach before it may be overwritten.
     if (nowMs - oldestMs >= inspectionLimits.keyHistorySpanMs) return true;
     this.beganMs = nowMs;
     return false;
@@ -203,7 +202,7 @@ export class HistoryRing {
     }
   }
 
-  /** Returns whether a change comes after this place in this log entry. */
+  /** Returns whether a change comes after the one with this ordinal in this log entry. */
   private isAfter(nth: number, index: number, place: number): boolean {
     const at = (nth & this.mask) * wordsPerChange;
     const found = this.indexAt(at);

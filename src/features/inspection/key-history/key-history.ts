@@ -27,7 +27,7 @@ export type ChangeKind = 'deleted' | 'expired' | 'changed';
 /** A change as nodes report it to each other. */
 export interface PastChange {
   readonly index: number;
-  /** The number of the change within its log entry. */
+  /** The number of the change within its log entry. Released nodes expect this name. */
   readonly place: number;
   readonly timeMs: number;
   /** The name in Redis' keyspace notifications, or flushall, flushdb or swapdb. */
@@ -100,7 +100,6 @@ function tailOf(bytes: Uint8Array, start: number, end: number): number {
   return tail | 0;
 }
 
-/** A `HandOutListener` is a `KeyListener` that also learns when blocked clients are served. */
 export class KeyHistory implements HandOutListener {
   private readonly rings: Readonly<Record<ChangeKind, HistoryRing>> = {
     deleted: new HistoryRing(inspectionLimits.keyHistoryChangesMax),
@@ -148,7 +147,6 @@ export class KeyHistory implements HandOutListener {
 
   constructor(private readonly parts: KeyHistoryParts) {
     this.replaced();
-    // Register for changes to keys. Passing `false` would unregister.
     parts.listeners.use(this, true);
   }
 
@@ -245,7 +243,7 @@ export class KeyHistory implements HandOutListener {
     end: number,
     database: number,
   ): void {
-    // The event classes are Redis's: `m` is a miss, `n` a new key, `x` expiry and `e` eviction.
+    // A miss changes nothing.
     if (kind === 'm') return;
     if (kind === 'n') {
       this.isNew = true;
@@ -255,7 +253,6 @@ export class KeyHistory implements HandOutListener {
     this.countOffset();
     const isExpired = kind === 'x' || kind === 'e';
     const ring = this.rings[isExpired ? 'expired' : isEnding(name) ? 'deleted' : 'changed'];
-    // A ring skips changes that arrive so fast that they would be overwritten within seconds.
     if (!ring.takes(this.parts.group.keyspace().unixMs)) return;
     const hash = hashBytes(bytes, start, end);
     const tail = tailOf(bytes, start, end);
@@ -266,7 +263,7 @@ export class KeyHistory implements HandOutListener {
     newest.tail = tail;
     newest.database = database;
     this.note(name, !isExpired);
-    // `isNew` belongs to the next event that leaves a key in place. In a RENAME, `rename_from` for
+    // `isNew` belongs to the next event after which the key exists. In a RENAME, `rename_from` for
     // the old name comes first, so the flag must survive until `rename_to` for the new name.
     if (ring === this.rings.changed) {
       newest.isNew = this.isNew;
@@ -281,7 +278,6 @@ export class KeyHistory implements HandOutListener {
    */
   private countOffset(): void {
     const index = this.parts.group.appliedIndex + 1;
-    // `index` is the entry that is being applied, which `appliedIndex` doesn't include yet.
     if (index !== this.countedIndex) {
       this.countedIndex = index;
       this.place = 0;
@@ -301,8 +297,7 @@ export class KeyHistory implements HandOutListener {
     newest.place = this.place;
     newest.isNew = false;
     newest.event = this.events.numberOf(name);
-    // `command` is null when hash fields expire, since that happens between commands.
-    // `applyingOrigin` is the client whose command is being applied, if it is on this node.
+    // There is no command when hash fields expire, since that happens between commands.
     const { command, sender } = this.served ?? {
       command: group.state.command,
       sender: group.hooks.applyingOrigin?.sender ?? 0,
@@ -313,10 +308,6 @@ export class KeyHistory implements HandOutListener {
     this.isNoting = true;
   }
 
-  /**
-   * Called before an element is popped for a blocked client. `owner` is the node process that the
-   * client is connected to, `wait` identifies its wait there, and `name` is its command.
-   */
   handingOut(owner: string, wait: number, name: string): void {
     const sender = this.parts.waitingClients.senderOf(owner, wait);
     this.served = { command: specByName(name)!, sender };
@@ -360,7 +351,7 @@ export class KeyHistory implements HandOutListener {
     this.isNew = false;
   }
 
-  /** A snapshot has replaced the state, without the changes that led to it. */
+  /** The changes that led to the snapshot are unknown. */
   replaced(): void {
     const { group } = this.parts;
     const sinceMs = group.appliedIndex === 0 ? 0 : group.keyspace().unixMs;

@@ -25,7 +25,6 @@ function isSender(value: unknown): value is Sender {
   return typeof id === 'number' && [name, address, user].every((text) => typeof text === 'string');
 }
 
-/** A ChangeSender is `[log index, place, key hash, sender's node, sender's number]`. */
 const isChange = (value: unknown): value is ChangeSender =>
   Array.isArray(value) &&
   value.length === 5 &&
@@ -33,7 +32,6 @@ const isChange = (value: unknown): value is ChangeSender =>
 
 /** Returns null if the answer is invalid. */
 function sendersIn(answer: unknown): ChangeSenders | null {
-  // The lists are for deleted keys, other changes to keys, and changes to whole databases.
   const { deleted, changed, databases } = Object(answer) as Partial<ChangeSenders>;
   const isWhole = [deleted, changed, databases].every(
     (some) => Array.isArray(some) && some.every(isChange),

@@ -43,7 +43,6 @@ export class EvictedJobs {
     const { msAgo } = this;
     if (msAgo === null || msAgo > foundMs || !this.parts.group.isLeader) return [];
     const cause = `Jobs may be lost: a key without a TTL was evicted ${duration(msAgo)} ago.`;
-    // `null` means that the finding concerns the whole cluster rather than one node.
     return [finding('evicted-jobs', null, cause)];
   }
 

@@ -85,7 +85,6 @@ const queueGauges: readonly Gauge[] = [
     'queue_length',
     'Length of a stream, or of a list or sorted set used as a queue.',
     (report) => {
-      // `report.all` has every queue, whereas `rows` only has those that get their own series.
       const total = sumOf(report.all.map(({ backlog }) => backlog.jobs));
       return withRest(
         report,
@@ -148,7 +147,6 @@ export async function queueMetrics(exchange: Exchange<QueueParts>): Promise<Metr
   // the node stops tracking one of them, and a Prometheus counter must never decrease.
   const returned = ofQueues(report, (row) => row.returned);
   return [
-    // `ofState` omits the samples until the node has caught up after its start.
     ...queueGauges.map(([name, help, read]) => gauge(name, help, ofState(server, read(report)))),
     counter(
       'queue_returned_jobs',

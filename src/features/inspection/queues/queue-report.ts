@@ -110,10 +110,8 @@ class Judge {
     const groups = [...(watched.groups?.values() ?? [])].map((each) => this.group(watched, each));
     groups.sort(worstFirst);
     // A short list with a TTL probably isn't a job queue, but holds a reply for a client that has
-    // since left. A `destination` only holds jobs that workers have moved there while they work on
-    // them. Neither needs a worker.
+    // since left. A destination only holds jobs that are being worked on. Neither needs a worker.
     const needsWorker = backlog.jobs >= (hasTtl ? fewJobs : 1) && role !== 'destination';
-    // `backlog.quietMs` is how long the queue has held jobs without any worker activity.
     const quietMs = needsWorker && waiting === 0 ? backlog.quietMs : null;
     const { state, stuckMs } = this.stateOf(backlog, quietMs, type !== 'stream' && !isCopy);
     return { watched, backlog, waiting, groups, state, stuckMs };
@@ -122,8 +120,6 @@ class Judge {
   private group(queue: WatchedQueue, watched: WatchedGroup): JudgedGroup {
     const { backlog, progress } = watched;
     const waiting = this.waiters.inGroup(queue, progress.name);
-    // `progress.seenMs` is the log time of any consumer's last command. It is 0 without consumers,
-    // and null if there are too many to check.
     const seenMs = progress.seenMs ? Math.max(0, Math.round(this.clockMs - progress.seenMs)) : null;
     // An undelivered entry shows that no worker is blocked or polling, since it would have received
     // the entry. If entries are only pending, we need complete information about the workers.

@@ -114,7 +114,6 @@ export class QueueWatch implements HandOutListener {
 
   /** False in a cluster that is only used as a cache. */
   get mayHaveQueues(): boolean {
-    // `names` remembers the keys that clients have blocked on.
     const { protectedKeys, names } = this.parts.group.keyspace();
     return this.queues.size > 0 || protectedKeys > 0 || names.size > 0;
   }
@@ -226,10 +225,8 @@ export class QueueWatch implements HandOutListener {
     const nowMs = clock.monotonicMs();
     const found = this.find(queue);
     const length = found?.type.openMembers?.(keyspace, found.record).collection.count ?? 0;
-    // Only types with consumer groups report their `progress`.
     const progress = found?.type.progress?.(keyspace, found.record);
     queue.backlog.measured(length, nowMs);
-    // `activeMs` is when the queue was last empty or a worker was last active.
     if (length === 0) queue.backlog.activeMs = nowMs;
     queue.oldestMs = progress?.oldestMs ?? null;
     queue.groupCount = progress?.groupCount ?? 0;
@@ -237,7 +234,6 @@ export class QueueWatch implements HandOutListener {
     queue.type = found.type.name;
     queue.hasTtl = keyspace.dueMs(found.record) !== 0;
     const name = Buffer.from(queue.key, 'latin1');
-    // The linked prefixes whose keys are written in another cluster, and only copied here.
     const { elsewhere } = group.state.homes;
     queue.isCopy = elsewhere.some(({ prefix }) => startsWith(name, 0, name.length, prefix));
     return isQueue(keyspace, found.record);
@@ -273,7 +269,6 @@ export class QueueWatch implements HandOutListener {
 
   private measureGroup(groups: Map<string, WatchedGroup>, progress: GroupProgress): void {
     const nowMs = this.parts.clock.monotonicMs();
-    // `lag` counts the undelivered entries, and `pending` the delivered but unacknowledged ones.
     const { name, lag, pending, lastId, hasUndelivered } = progress;
     let group = groups.get(name);
     if (group === undefined) {
@@ -313,7 +308,6 @@ export class QueueWatch implements HandOutListener {
     this.isHandingOut = false;
   }
 
-  /** Called when elements are put back because they never reached their worker. */
   returned(key: string, database: number, elements: number): void {
     this.returnedInAll += elements;
     const queue = this.remember(database, key);

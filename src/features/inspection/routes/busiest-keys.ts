@@ -92,7 +92,6 @@ export const busiestKeyRoutes: readonly Route[] = [
       200:
         'The keys, the busiest first. `hidden` counts keys that the user may not read, and ' +
         '`silent` names members that did not answer.',
-      // The 503 and 504 responses for when the cluster has no working leader.
       ...leaderErrors,
     },
     handle: giveBusiestKeys,

@@ -23,10 +23,7 @@ function isClient(value: unknown): value is BusiestClients['clients'][number] {
   return isWhole && numbers.every((name) => typeof row[name] === 'number');
 }
 
-/**
- * Parses a node's answer, or returns null if it isn't a list of clients. `total` counts all the
- * node's clients, and `found` those that match the search.
- */
+/** Parses a node's answer, or returns null if it isn't a list of clients. */
 function clientsIn(answer: unknown): BusiestClients | null {
   const { total, found, clients, groups = [], memory } = Object(answer) as Partial<BusiestClients>;
   if (typeof total !== 'number' || typeof found !== 'number' || !Array.isArray(clients))
@@ -41,7 +38,6 @@ function shownWait(wait: ClientWait, rights: QueueRights): ClientWait {
   return {
     ...wait,
     keys: keys.map(encodeName),
-    // `moreKeys` counts the keys that the client is blocked on, but that aren't listed.
     moreKeys: wait.moreKeys + wait.keys.length - keys.length,
     group: showsGroup ? encodeName(wait.group) : null,
   };
@@ -54,7 +50,6 @@ async function giveClients(exchange: Exchange): Promise<void> {
   const { byNode, silent } = await collect(server, 'clients', { count, match }, clientsIn);
   const rights = new QueueRights(exchange);
   const rows: ClientRow[] = [];
-  // This adds up the connections that have the same client name and host.
   const groups = new ClientGroups();
   let [total, found] = [0, 0];
   for (const [node, some] of byNode) {
@@ -69,7 +64,6 @@ async function giveClients(exchange: Exchange): Promise<void> {
     total,
     found,
     clients: rows.sort((a, b) => b.perSecond - a.perSecond).slice(0, count),
-    // The client name and host with the most connections.
     most: groups.largest[0] ?? null,
     memory: [...byNode].flatMap(([node, { memory }]) => (memory ? [{ node, ...memory }] : [])),
     silent,
@@ -89,7 +83,6 @@ async function endClient(exchange: Exchange): Promise<void> {
   const member = server.group.nodes().find((each) => each.id === node);
   if (member === undefined) throw new HttpError(404, 'no such node');
   if (!member.connected) throw new HttpError(503, `${node} cannot be reached; nothing was done`);
-  // If our own login is only provisional, have the other node confirm the credentials first.
   const refusal = await confirmAt(exchange, node, 'client|kill');
   if (refusal !== null) throw refusal;
   // The other node may itself wait for the leader.

@@ -27,30 +27,17 @@ const hourRows = 3_600_000 / rowMs;
 /** The number of rows of the metric history in one minute. */
 const recentRows = 60_000 / rowMs;
 
-/**
- * The eviction queue that a key leaves from, by the reason for its eviction. New keys start in
- * `probation`, and move to `main` if they are used. `heap` orders keys by their expiry time.
- */
+/** The eviction queue that a key leaves from, by the reason for its eviction. */
 const fromOf: Readonly<Partial<Record<EvictionRow['why'], Eviction['nextFrom']>>> = {
-  // The key wasn't used twice.
   unproven: 'probation',
-  // A key that reaches the end of the main queue spends one or two of its recorded uses to go
-  // through the queue again. This one doesn't have enough left.
   unpaid: 'main',
-  // It has enough uses, but this eviction has already spared as many keys as it may.
   'rounds-given': 'main',
-  // No other key expires sooner.
   'ends-first': 'heap',
-  // No key has a TTL, and this one is the least recently used.
   'idle-longest': 'main',
-  // The policy is plain LRU, and this key is the least recently used.
   'least-recent': 'main',
 };
 
-/**
- * Summarizes the recent evictions: over the last hour, and growth per minute. `returned` counts the
- * evicted keys that were set again soon after.
- */
+/** Summarizes the recent evictions: over the last hour, and growth per minute. */
 function latelyOf({ metricHistory }: Parts): Eviction['lately'] {
   const { columns } = metricHistory.take(hourRows);
   const known = (column: MetricColumn) => column.filter((value) => value !== null);
@@ -99,10 +86,6 @@ function rowsOf(
   const readable = new ReadableKeys(caller.client.session.user, server.table.named('get')!);
   const rows: NamedRow<Omit<EvictionRow, 'key'>>[] = [];
   let [place, nameBytes] = [0, 0];
-  // `leaves` means that the key would be evicted, and `place` is its rank among such keys. A new
-  // key that is much smaller than average starts with one or two free uses, and `usesForSize` is
-  // how many of its `uses` it got that way. `alsoStay` counts the unlisted keys before it that
-  // would be kept too.
   for (const { record, leaves, why, uses, usesForSize, alsoStay } of next) {
     if (leaves) place++;
     const db = keyspace.databaseOf(record);
@@ -146,19 +129,14 @@ async function giveEviction(exchange: Exchange<Parts>): Promise<void> {
     usedBytes: usedBytes + server.extensions.usedBytes,
     keys: size,
     queues: evictionPreview.queues(),
-    // The protected keys, which no policy evicts.
     kept: {
       keys: protectedKeys,
       bytes: protectedBytes,
       prefixes: server.sharedSettings.clusterSetting('keep-prefixes') ?? '',
     },
-    // Queue libraries may store a job's data in keys without a TTL, so `evictedJobs` watches for
-    // evictions of such keys.
     evictedWithoutTtlMsAgo: parts.evictedJobs.msAgo,
-    // The fraction of the memory or key limit that keys on probation may take up.
     probationShare: evictionPreview.probationShare,
     nextFrom: nextToLeave && (fromOf[nextToLeave.why] ?? null),
-    // True if clients are cycling through more keys than fit in memory.
     seesLoop: evictionPreview.seesLoop,
     hidden: next.length - rows.length,
     lately: latelyOf(parts),

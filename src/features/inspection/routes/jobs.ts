@@ -57,16 +57,13 @@ async function countKeys(exchange: Exchange<Parts>): Promise<void> {
   const isLeftOut = undumpable(exchange);
   let [until, notExportable]: [string | null, number] = [null, 0];
   const counted = await runKeyScan(exchange, (keyspace, record) => {
-    // `until` is a token with the keyspace's change counter and time when counting begins. Keys
-    // that are set after that may be counted, but a job that is given the token leaves them alone.
+    // Keys that are set after counting has begun may be counted, but a job that is given the token
+    // leaves them alone.
     until ??= momentNow(keyspace);
     figures.add(keyspace, record);
     if (isLeftOut(keyspace, record)) notExportable++;
   });
-  // Null means that the client has disconnected.
   if (counted === null) return;
-  // `soonGone` counts the keys that expire within half an hour, and `usedMost` those with the
-  // highest use count.
   const { keys, bytes, soonGone, usedMost, samples } = figures;
   const count: KeyCount = {
     keys,
@@ -135,8 +132,6 @@ async function beginJob(exchange: Exchange<Parts>): Promise<void> {
   const keyspace = server.group.keyspace();
   // An `until` token is only valid in the shard that issued it.
   refuseForeign(exchange, until ?? null, 409);
-  // Get the keyspace's change counter from the token. It is null if that is invalid or over an hour
-  // old.
   const changes = changesAt(withoutLabel(until ?? momentNow(keyspace)), keyspace);
   if (changes === null) throw new HttpError(409, 'the count is too old: count again');
   if (parts.jobs.isFull) throw busy('this node is running too many jobs');
@@ -155,7 +150,6 @@ async function beginJob(exchange: Exchange<Parts>): Promise<void> {
  * connection.
  */
 function workerFor({ caller, request, server }: Exchange): Worker {
-  // Without a remote address, this only refuses if the node is stopping or is at `maxclients`.
   const refusal = server.connections.refusal(undefined);
   if (refusal !== null) throw busy(refusal);
   const { remoteAddress, remotePort, localAddress, localPort } = request.socket;
@@ -171,10 +165,7 @@ function shapeOf(node: string, { match, ...report }: JobReport): Job {
 }
 
 const texts = ['id', 'user', 'match', 'action', 'state'] as const;
-/**
- * A job's counts of keys: changed, in no need of a change, skipped because they changed after the
- * count, not permitted, and with an unknown outcome.
- */
+/** The fields of a job that count keys. */
 const changed = ['done', 'already', 'spared', 'refused', 'notKnown'] as const;
 const numbers = ['db', 'startedAt', 'tookMs', 'keys', ...changed] as const;
 

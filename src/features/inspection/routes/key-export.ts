@@ -111,7 +111,6 @@ class Lines {
     const row = { key, fields: { keyEncoding: 'percent', type, ttlMs } };
     if (isTree(keyspace.typeOf(record))) return this.addCollection(row, keyspace, record);
     if (keyspace.valueLength(record) > pieceBytes) {
-      // A held value stays readable until it is released, even if the key changes.
       return this.addLong(row, piecesOf(keyspace.holdValue(record)));
     }
     const bytes = valueAt(keyspace, record);
@@ -122,7 +121,6 @@ class Lines {
     // The arguments disable error statistics, and allow replies that are generated piece by piece.
     const reply = new ReplyBuffer(() => {}, true);
     typeOfValue(keyspace, record).dump(keyspace, record, reply);
-    // A large value's DUMP is a "late" reply, which is generated piece by piece.
     if (reply.nextLate !== null) return this.addLong(row, piecesOfDump(reply.nextLate));
     const bulk = reply.take()!;
     const payload = bulk.subarray(bulk.indexOf('\r\n') + 2, -2);
@@ -202,7 +200,6 @@ async function exportKeys(exchange: Exchange<ScanParts>): Promise<void> {
   const { caller, request, response, server, parts } = exchange;
   await select(exchange);
   const { user } = caller.client;
-  // `changedIndex` is the last log entry that changed the user's permissions.
   const { changedIndex } = user;
   if (!(await canExportAll(exchange))) return;
   const lines = new Lines(response, server);

@@ -29,9 +29,7 @@ const countIn = (answer: unknown) => (typeof answer === 'number' ? answer : null
 const reasons: Readonly<Record<number, KeyFacts['kept']>> = {
   [Protection.waitedFor]: 'waited-for',
   [Protection.byPrefix]: 'prefix',
-  // The value is a stream with consumer groups.
   [Protection.byValue]: 'groups',
-  // The key was written with NOEVICT, and still has its TTL.
   [Protection.untilDue]: 'noevict',
 };
 
@@ -64,9 +62,7 @@ async function giveFacts(exchange: Exchange<Parts>): Promise<void> {
   const key = named.key!;
   // This fails for a user who may not read the key.
   await ask(caller, 'TYPE', key);
-  // The version is 0 if the key doesn't exist, and null if the user may not run WATCH.
   const version = await versionOf(caller, askIfAllowed(exchange, 'watch', key), key);
-  // This is the time and log index (`entry`) of the key's last change, or null if they are unknown.
   const changed = version === null ? null : parts.changeTimes.of(version);
   await server.group.untilKeys();
   const keyspace = server.group.keyspace();
@@ -78,12 +74,10 @@ async function giveFacts(exchange: Exchange<Parts>): Promise<void> {
   const kept = reasons[keyspace.protection(record)] ?? null;
   const uses = keyspace.useCount(record);
   const name = key.toString('latin1');
-  // The numbers of clients that track the key with CLIENT TRACKING, and that are blocked on it.
   const [holders, waiting] = await Promise.all([
     countAll(server, 'holders-of-key', name),
     countAll(server, 'waits-for-key', { db: caller.client.database, key: name }),
   ]);
-  // `state` is null unless this cluster is a shard.
   const { state } = server.group.state.shards;
   const facts: KeyFacts = {
     key: encodePart(key),
@@ -119,7 +113,6 @@ export const keyFactRoutes: readonly Route<Parts>[] = [
         'The row of the key in the list of keys, and more details. Details that this node does ' +
         'not know are null.',
       404: 'There is no such key.',
-      // The 503 and 504 responses for when the cluster has no working leader.
       ...leaderErrors,
     },
     handle: giveFacts,

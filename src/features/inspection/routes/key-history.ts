@@ -71,8 +71,6 @@ function merge(all: readonly PastChanges[], count: number): PastChanges {
   for (const change of all.flatMap(({ changes }) => changes)) {
     const position = positionOf(change);
     const known = merged.get(position);
-    // `sender` only identifies the client by its node and number. `client` holds its details, if
-    // the reporting node has them.
     const isMore = change.sender !== null && !known?.client;
     if (known === undefined || isMore) merged.set(position, change);
   }
@@ -87,7 +85,6 @@ function merge(all: readonly PastChanges[], count: number): PastChanges {
     changed: earliest('changed'),
   };
   const shown = newest.slice(0, count);
-  // `since` is the time from which each kind of change is complete, and 0 means from the start.
   const isWhole = since.changed === 0 && shown.length < count;
   return { changes: withoutOtherFlushes(shown, !isWhole), since };
 }

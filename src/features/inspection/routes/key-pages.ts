@@ -31,7 +31,6 @@ async function listKeys(exchange: Exchange<ScanParts>): Promise<void> {
   const { query, response, server } = exchange;
   const count = query.number('count') ?? 100;
   const given = query.text('cursor');
-  // A cursor from another shard is forwarded to that shard, or refused with status 400.
   if (await atIssuer(exchange, given, 400)) return;
   const cursor = given && withoutLabel(given);
   await select(exchange);
@@ -112,8 +111,7 @@ export async function runKeyScan(
 
 /**
  * Returns a cursor that identifies the last row of a page. The next page begins after that row,
- * even if keys have changed in between. `rank` is the size or expiry time to sort by, and `head` is
- * the key's name. If a long name was truncated, `hash` is the hash of the whole name.
+ * even if keys have changed in between.
  */
 function cursorOf({ rank, head, hash }: Ranked): string {
   return `${rank}/${encodePart(head)}${hash === null ? '' : `/${hash}`}`;
@@ -151,9 +149,7 @@ async function listInOrder(
     if (isStillAt(keyspace, found[shown]!, caller.client.database)) rows.add(keyspace, record);
   }
   const page: Omit<OrderedKeyPage, 'keys'> = {
-    // `behind` counts the keys that sort after the request's cursor.
     cursor: first.behind > shown ? cursorOf(found[shown - 1]!) + ownLabel(exchange) : null,
-    // `found` counts the matching keys, and `looked` all keys that the user may read.
     found: first.found,
     looked: begun.looked,
   };

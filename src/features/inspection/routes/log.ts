@@ -1,8 +1,7 @@
 /**
  * Shows the Raft log: its newest entries, or the results of a search through the entries that are
- * in memory. Entries that began a term or changed the members are called *milestones*. The list of
- * the newest entries includes them even if they are much older, because operators need to know
- * about elections and membership changes.
+ * in memory. The list of the newest entries includes the milestones even if they are much older,
+ * because operators need to know about elections and membership changes.
  */
 
 import {
@@ -69,7 +68,6 @@ function patternIn({ query }: Exchange, kind: Kind | null): Buffer | null {
 
 function readableKeys({ caller, server }: Exchange): KeyFilter['mayRead'] {
   const { user, isProvisional } = caller.client.session;
-  // While `logins` is `local`, provisional logins may still read this node's data.
   if (isProvisional && server.group.status.logins !== 'local') return () => false;
   const reading = server.table.named('type')!;
   const key = new Args();
@@ -83,8 +81,6 @@ function readableKeys({ caller, server }: Exchange): KeyFilter['mayRead'] {
 /** Builds an entry's row. `at` is its Unix time in ms, and `did` summarizes what it did. */
 function seen(log: LogReport, entry: Entry, at: number | null, did: LogEntrySummary): Seen {
   const { index, term, data } = entry;
-  // The notes count the keys that expired or were evicted while the entry was applied. A node only
-  // takes them for a few seconds after each request to this route (`log.watch()`).
   const notes = log.notesOf(index);
   const { expired = null, evicted = null } = notes ?? {};
   return { index, term, at, did, bytes: data.length, expired, evicted };
@@ -137,7 +133,7 @@ function newest(log: LogReport, range: Range, filter: KeyFilter): Look {
     } else {
       const known = milestones.find((each) => each.entry.index === index);
       // If the node no longer remembers this milestone, its time, its term's leader and the
-      // previous membership (`before`) are unknown.
+      // previous membership are unknown.
       entries.push(seenMilestone(log, known ?? { entry, atMs: null, leader: null, before: null }));
     }
   }
@@ -162,7 +158,7 @@ const commandsPerClockCheck = 100;
 
 /**
  * Searches from the newest entry back, for at most logSearchMs. Other clients are served in
- * between. `searchNext()` returns true once it has found a match or reached the entry's end.
+ * between.
  */
 async function find(
   log: LogReport,
@@ -180,7 +176,6 @@ async function find(
     if (entry === null || isEnd) return { entries, lookedTo: index + 1 };
     search.open(entry);
     while (!search.searchNext(commandsPerClockCheck) || clock.monotonicMs() > restMs) {
-      // Keep the entry readable beyond this event loop iteration.
       log.keep(entry);
       await new Promise<void>((resolve) => clock.nextIteration(resolve));
       restMs = clock.monotonicMs() + logSearchStepMs;
@@ -199,7 +194,6 @@ function disksOf(
   { id, configuration }: RaftStatus,
   leaders: LeadersLog | null,
 ): readonly LogDisk[] {
-  // `through` is the last index on a node's disk, and `answers` is whether it responds.
   const own = { node: id, through: log.stableIndex, answers: true };
   const disks =
     leaders?.disks ??
@@ -222,7 +216,6 @@ function latelyOf(log: LogReport, last: LogIndex, nowMs: number, leaders: Leader
       if (stampMs !== null) return stampMs;
     }
   };
-  // "Recent" means within the last `logLatelyMs`.
   let [before, through] = [log.firstIndex - 1, last];
   while (before < through) {
     const middle = Math.ceil((before + through) / 2);
@@ -233,7 +226,6 @@ function latelyOf(log: LogReport, last: LogIndex, nowMs: number, leaders: Leader
   const ms = isWhole
     ? limits.logLatelyMs
     : Math.min(limits.logLatelyMs, Math.max(1, nowMs - stampAt(before + 1)));
-  // `ms` is the period that these entries cover, and `slowestMs` the longest recent commit time.
   return { entries: last - before, ms, slowestMs: leaders?.slowestMs ?? null };
 }
 
@@ -258,12 +250,10 @@ async function giveLog(exchange: Exchange): Promise<void> {
   if (query.has('match')) await checkRight(exchange, 'type');
   const { log } = server.report;
   if (log === null) throw busy('this node has no log yet');
-  // Make the node record details about each entry for the next few seconds.
   log.watch();
   const { status } = log;
   const { term, leader, lastLogIndex } = status;
   const { entries, lookedTo } = await lookAt(exchange, log, lastLogIndex);
-  // The leader knows each node's progress, and how long each entry took to commit (`tookMs`).
   const leaders = await askLeadersLog(
     server,
     entries.map(({ index }) => index),

@@ -26,8 +26,8 @@ async function sendMetricHistory({
   const isMember = server.group.nodes().some(({ id }) => id === node);
   if (node !== null && !isMember) throw new HttpError(404, 'no such node');
   const count = (minutes * 60_000) / rowMs;
-  // A row holds all metrics for one five-second interval. Ask for one more than we need, because if
-  // another node hasn't started the newest row yet, the response ends one row earlier.
+  // Ask for one row more than we need, because if another node hasn't started the newest row yet,
+  // the response ends one row earlier.
   const { byNode, silent } = await collect(server, 'last-hour', count + 1, parseMetricRows, node);
   // take(0) returns no rows, but still gives the number of this node's newest one.
   const merged = mergeMetrics(byNode, parts.metricHistory.take(0).newest, count);

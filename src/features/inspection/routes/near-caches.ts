@@ -21,8 +21,7 @@ function cachesIn(answer: unknown): readonly NearCache[] | null {
     typeof each.keys === 'number' &&
     [each.addresses, each.folders, each.prefixes, each.lastTold].every(Array.isArray);
   if (!answer.every(isCache)) return null;
-  // Supply defaults if a node omits `feeds`, the statistics of change feeds, or `ways`, the number
-  // of connections per invalidation method.
+  // Another release may omit these fields.
   return answer.map((each) => ({ feeds: noFeeds, ways: [['', each.instances]], ...each }));
 }
 
@@ -32,11 +31,7 @@ const shownTold = ({ key, why, atMs }: Invalidation): ToldKey => ({
   timeMs: atMs,
 });
 
-/**
- * Merges what the nodes know about one application. `ways` counts its connections per invalidation
- * method, `told` is the number of invalidations sent, and `lastTold` lists the newest ones.
- * `isAbout` means that `keys` is an estimate, and `nearShare` is the hit ratio.
- */
+/** Merges what the nodes know about one application. */
 function mergeCaches(
   parts: readonly (readonly [node: string, cache: NearCache])[],
 ): NearApplication {
@@ -55,7 +50,6 @@ function mergeCaches(
     ways.set(way, (ways.get(way) ?? 0) + clients);
   }
   const { name, address } = caches[0]!;
-  // `lagMs` is the longest time that a client takes to learn of a change, as the clients report it.
   const { reads, lagMs, ...feeds } = caches.map((cache) => cache.feeds).reduce(joinFeeds, noFeeds);
   return {
     name: textOf(name),

@@ -21,7 +21,6 @@ import type { ClusterNodes, MemberStatus, NodeFacts, NodeRow } from '../shapes/n
  */
 const answerMsMax = 500;
 
-/** What each node reports about itself. Its `standing` is its Raft state. */
 type Said = ReadonlyMap<string, NodeFacts | undefined>;
 
 async function giveNodes({ response, server }: Exchange): Promise<void> {
@@ -30,7 +29,6 @@ async function giveNodes({ response, server }: Exchange): Promise<void> {
   const leads = newest(standings.filter(({ role }) => role === 'leader'));
   const newestSaid = newest(standings);
   const known = new Map(server.group.nodes().map((node) => [node.id, node]));
-  // `true` returns what this node knows, even if it isn't the leader.
   const rows = server.membership.list(true);
   const now = server.clock.wallMs();
   const shape: ClusterNodes = {
@@ -40,13 +38,11 @@ async function giveNodes({ response, server }: Exchange): Promise<void> {
     voters: (leads ?? newestSaid)?.voters ?? [],
     nodes: (typeof rows === 'string' ? [] : rows).map((row) => {
       const node = known.get(row.id);
-      // `isHere` means that we could ask the node, so it is silent if it didn't answer.
       const isHere = server.peerRpc.isConnected(row.id) || row.id === server.nodeId;
       const isSilent = isHere ? said.get(row.id) === undefined : node?.connected !== true;
       const silentSince = isSilent ? lastContact(row.id, node, standings, now) : null;
       return { ...rowOf(row, node, said, leads, server.extensions.usedBytes), silentSince };
     }),
-    // These are the lost members whose places spare nodes have taken.
     replaced: parseSpareNodes(server.sharedSettings.clusterSetting(spareNodesSetting)).replaced,
     backupAt: lastBackup(server.sharedSettings)?.takenAtMs ?? null,
   };
@@ -61,7 +57,6 @@ async function giveNodes({ response, server }: Exchange): Promise<void> {
 }
 
 function findingsOf(nodes: readonly NodeRow[], now: number): Finding[] {
-  // `silentSince` comes from lastContact(), so 0 means never connected, and 1 an unknown time.
   const silent = nodes.flatMap(({ id, silentSince: since }) =>
     since ? unreachable(id, since === 1 ? null : now - since) : [],
   );
@@ -72,10 +67,6 @@ function newest(standings: readonly MemberStatus[]): MemberStatus | undefined {
   return [...standings].sort((a, b) => b.term - a.term)[0];
 }
 
-/**
- * In the row, `says` is the node's own report, `follows` is its replication progress as the leader
- * sees it, and `snapshot` is the progress of a snapshot transfer, from 0 to 1.
- */
 function rowOf(
   row: MemberRow,
   node: ClusterNode | undefined,
@@ -83,8 +74,6 @@ function rowOf(
   leads: MemberStatus | undefined,
   indexBytes: number,
 ): Omit<NodeRow, 'silentSince'> {
-  // `staysLearner` marks a learner that is never promoted automatically. A spare is a node that
-  // stands by to replace a lost member.
   const { id, staysLearner, isSpare, peerAddress, clientAddress } = row;
   const says = said.get(id) ?? null;
   const role = leads?.leader === id ? 'leader' : row.role === 'learner' ? 'learner' : 'follower';
@@ -117,7 +106,6 @@ function lastContact(
   now: number,
 ): number {
   if (node === undefined) return 0;
-  // Each node reports the last leader that it `heard` from, and a leader reports its followers.
   const heard = standings.flatMap(({ heard: leader, followers, lastIndex }) => [
     ...(leader?.node === id ? [now - leader.msAgo] : []),
     // Skip a follower that has acknowledged no entries to this leader. Its `heardMsAgo` may just be
@@ -140,7 +128,6 @@ async function giveLeaders({ response, server }: Exchange): Promise<void> {
       // Prefer a fresh count. The recorded one may be outdated, but it remains available after the
       // nodes that knew it are gone.
       const now = before === undefined ? null : countUncertainWrites(before, row, answers);
-      // `notKnown` counts the writes whose outcome clients didn't learn because of this change.
       return { ...row, notKnown: now ?? row.notKnown };
     }),
   };

@@ -19,9 +19,7 @@ async function giveQueues(exchange: Exchange<QueueParts>): Promise<void> {
     hidden: report.all.length - report.readable,
     stuck: countInState(report, 'stuck'),
     growing: countInState(report, 'grows'),
-    // The time between two points of a queue's history.
     historyStepMs: pointMs,
-    // True if there may be more queues or groups than this node measures.
     isPartial: parts.queueWatch.isFull,
     silent: report.silent,
   };

@@ -23,7 +23,6 @@ const longBytes = 1024 * 1024;
 const manyArguments = 1000;
 
 function reasonOf({ cause }: SlowCommand): SlowReason | null {
-  // `valueBytes` is the length of the first key's value after the command.
   const { command, argumentCount, longestArgumentBytes, valueBytes } = cause;
   if (command === 'keys') return { kind: 'every-key' };
   if (longestArgumentBytes >= longBytes) {
@@ -43,7 +42,6 @@ function rowOf(node: string, command: SlowCommand, isSeen: boolean): SlowCommand
     ms: microseconds / 1000,
     command: cause.command,
     words: isSeen ? words.map(encodePart) : null,
-    // This is the number of arguments that the slow log didn't keep.
     moreWords: cause.argumentCount - words.length,
     client: clientName,
     address,
@@ -51,10 +49,7 @@ function rowOf(node: string, command: SlowCommand, isSeen: boolean): SlowCommand
   };
 }
 
-/**
- * Parses the answer of a node. Returns null if it is not a slow log. `lately` is the number of its
- * slow commands that ran in the last hour.
- */
+/** Parses the answer of a node. Returns null if it is not a slow log. */
 function logIn(answer: unknown): SlowCommands | null {
   const { slowerThanUs, total, lately, commands } = Object(answer) as Partial<SlowCommands>;
   if (typeof slowerThanUs !== 'number' || !Array.isArray(commands)) return null;

@@ -75,7 +75,6 @@ export class Call {
 
   /** In a sharded cluster, throws unless this shard owns the index and all of its keys. */
   checkShard(definition?: Definition): void {
-    // `shard` is null unless this cluster is a shard.
     const { shard } = this.parts.group.keyspace().slots;
     if (shard === null) return;
     const refusal = refusalOfSlot(shard, slotOfIndex(this.name));
@@ -98,7 +97,6 @@ export class Call {
 
   refusalText(refusal: Refusal, level = Level.searchIndexes): string {
     const spec = { ...this.spec, level };
-    // `seenBy` gives the nodes' addresses that this client can use, such as their TLS ports.
     return refusalText(refusal, seenBy(this.client, this.parts.group), spec, noArguments);
   }
 }
@@ -106,17 +104,11 @@ export class Call {
 /**
  * Sends a no-op read on the client's behalf, so that leases and local reads work as they do for
  * DBSIZE. Once that read completes, this node's state is fresh enough for the reply.
- *
- * An `Origin` is the sender of a read, normally a client, and the node's read path uses its fields.
  */
 class ReadBarrier implements Origin {
-  /** The number of unanswered reads, which the server updates. */
   pending = 0;
-  /** The batch with the client's newest write. The read waits for it, and for `seenIndex`. */
   lastWrite: number;
-  /** The newest log index whose effects the client has seen on another node, or 0. */
   seenIndex: number;
-  /** True if the client accepts stale reads. */
   readonly stale: boolean;
   // The read has no keys and no result, so the RESP version, CLIENT TRACKING and the database don't
   // matter.
@@ -128,11 +120,9 @@ class ReadBarrier implements Origin {
    * this extra read poses as one of them.
    */
   readonly isOfConsole = true;
-  /** As after CLIENT NO-TOUCH, the read doesn't count as a use of any key. */
   readonly noTouch = true;
   /** It stays empty unless the read fails. */
   readonly reply = new ReplyBuffer();
-  /** The node calls this once it has answered the read. */
   answered = () => {};
 
   constructor(private readonly client: Client) {
@@ -141,10 +131,7 @@ class ReadBarrier implements Origin {
     this.stale = client.stale;
   }
 
-  /**
-   * Returns an error if the client's login has been revoked while the read was waiting. That can
-   * happen to a provisional login, which a node accepts before it has confirmed the password.
-   */
+  /** A provisional login may have been revoked while the read was waiting. */
   denied(): string | null {
     return this.client.isAuthenticated ? null : noAuth;
   }
@@ -183,14 +170,11 @@ export function specOf(parts: CommandParts, command: SearchCommand): LocalSpec {
       client.parkedUntilMs = 0;
       return answer(command, call, barrier);
     }
-    // If the refusal is likely to clear up soon, the command waits and is run again.
     if (parts.dispatcher.mayWait(client, refusal)) return 'wait';
     return reply.error(call.refusalText(refusal));
   });
-  // This is the barrier's no-op read. A session read is one that needs more than the keyspace.
   const read: SessionReadSpec = {
     ...spec,
-    // A write's barrier always needs a ReadIndex round, whatever the settings say.
     ...(access === 'write' && { isAlwaysConfirmed: true }),
     kind: 'session-read',
     run() {},

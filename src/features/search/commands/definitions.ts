@@ -36,7 +36,6 @@ export const ftCreate: SearchCommand = {
     if (name.length > NAME_BYTES_MAX) throw unsupported(`names above ${NAME_BYTES_MAX} bytes`);
     const definition = parseDefinition(words);
     call.checkRights('read', definition);
-    // With shards, this throws unless this shard owns the index and all the keys that it covers.
     call.checkShard(definition);
     if (indexes.find(name) !== null) throw new SearchError(indexExists);
     const most = searchLimits.searchIndexesMax;
@@ -58,8 +57,6 @@ export const ftDropIndex: SearchCommand = {
     const args = new Arguments(call.words.filter((word) => word !== ''));
     const deletesKeys = args.takes('DD');
     if (args.hasMore) throw args.unknown('FT.DROPINDEX');
-    // This looks up the index, and throws the given error if there is none. `named.text` is its
-    // stored definition.
     const named = call.open(unknownIndex);
     // Delete the definition last, so that the command can be retried after an error.
     if (deletesKeys) await deleteKeys(call, named);
@@ -120,7 +117,6 @@ function* nextKeys(index: SearchIndex, cursor: { record: number; end: number }):
   const keys: Uint8Array[] = [];
   yield* index.catchUp();
   for (let bytes = 0; cursor.record < cursor.end && bytes < DELETED_BYTES; cursor.record++) {
-    // Let other work run after every 1,024 records.
     if (endsBatch(cursor.record)) {
       yield;
       yield* index.catchUp();

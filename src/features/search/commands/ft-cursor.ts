@@ -28,7 +28,6 @@ export function openCursor(
   table: Table,
   options: CursorOptions,
 ): Answer {
-  // `at` is the next row to return, and `count` is the number of rows per reply.
   const cursor = { index, table, user: call.client.user, at: 0, ...options };
   const id = table.rows.length > cursor.count ? call.parts.indexes.cursors.add(cursor) : 0;
   return nextRows(call, cursor, id);
@@ -49,8 +48,6 @@ export const ftCursor: SearchCommand = {
     const id = args.count('the cursor');
     const count = isRead && args.takes('COUNT') ? args.count('COUNT') : 0;
     if (args.hasMore) throw args.unknown('FT.CURSOR');
-    // open() looks up the index and checks permissions. Its argument is the error for a missing
-    // index.
     const cursor = cursors.use(id, call.open(noSuchIndex(call.name)).index, call.client.user);
     if (cursor === null)
       throw new SearchError(isRead ? 'Cursor not found' : 'Cursor does not exist');

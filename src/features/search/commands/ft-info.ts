@@ -49,7 +49,6 @@ export const ftInfo: SearchCommand = {
     // Wait for the index to catch up. Libraries derive new key names from `num_docs`, so a count
     // that is too low would make them overwrite documents.
     for (;;) {
-      // The first build is the scan after FT.CREATE, as opposed to a rebuild at startup.
       const { isFirstBuild } = named.index;
       const waitMs = isFirstBuild ? buildMsMax : searchLimits.searchTimeoutMs;
       try {
@@ -66,7 +65,7 @@ export const ftInfo: SearchCommand = {
 
 /**
  * node-redis 4 reads this reply by position, so the order matters. The fields up to
- * `stopwords_list` stay where earlier releases had them, and each later field is placed where that
+ * `stopwords_list` stay where earlier releases had them, and each later field goes where that
  * client expects the corresponding statistic.
  */
 function describe({ name, client, parts }: Call, index: SearchIndex): Answer {
@@ -107,7 +106,6 @@ function describe({ name, client, parts }: Call, index: SearchIndex): Answer {
 }
 
 function describeField(field: Field, protocol: 2 | 3): FieldValue {
-  // `place.path` is the hash field or JSON path that is indexed.
   const { name, type, flags, place } = field;
   const all = { identifier: place.path, attribute: name, type, ...field.describe() };
   return protocol === 3 ? fieldsOf({ ...all, flags }) : [...Object.entries(all).flat(), ...flags];

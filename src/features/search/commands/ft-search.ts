@@ -144,8 +144,6 @@ function* copy(
   isWhole: boolean,
   ...[key, hit, charge]: Parameters<Plan<Content>['load']>
 ): Steps<Content> {
-  // Content is a list of name and value pairs. Each name and value is itself an array of pieces, so
-  // that a large text can be copied over several steps.
   const content: Content = [];
   for (const [name, at] of sources) {
     charge(name.length);

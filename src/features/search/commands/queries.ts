@@ -46,8 +46,7 @@ export async function runQuery<Found>(
     })
     .finally(() => {
       call.checkRights('read', named.index.definition);
-      // With shards, an index belongs to the hash slot of its name. This throws if that slot is no
-      // longer served here, for example because it has migrated during the search.
+      // The slot of the index's name may have migrated during the search.
       call.checkShard(named.index.definition);
     });
   return prepared.answer(found);

@@ -37,7 +37,6 @@ export function numberText(number: number): string {
 
 /** Returns a range of a table's rows, without keeping the other rows in memory. */
 export function resultsOf(table: Table, from = 0, to = table.rows.length): Results {
-  // `showsNull` is set after GROUPBY, when missing values are returned as null, not omitted.
   const { names, total, showsNull } = table;
   const rows = table.rows.slice(from, to);
   const entryAt = (nth: number): Entry => {
@@ -58,9 +57,7 @@ export function replyResults(results: Results, reply: ReplySink, protocol: 2 | 3
 }
 
 class ResultsReply implements StreamedReply {
-  // The reply's total size in bytes, where 0 means that it isn't known in advance.
   readonly length = 0;
-  // The memory that only this reply keeps alive.
   readonly heldBytes: number;
   private readonly steps: Steps;
   private reply!: ReplySink;
@@ -72,7 +69,6 @@ class ResultsReply implements StreamedReply {
     this.steps = results.cursor === undefined ? entries : this.withCursor(entries, results.cursor);
   }
 
-  /** Writes the next piece. Returns true once the reply is complete. */
   next(reply: ReplySink): boolean {
     this.reply = reply;
     this.leftBytes = pieceBytesOf(reply, agreedLimits.streamedPieceBytes);

@@ -88,7 +88,7 @@ export abstract class Field<Values = unknown> {
   /** Stores a row's values. Its old terms are already removed. Slow types return steps to run. */
   abstract add(row: number, values: Values, terms: SharedTerms): Steps | undefined;
 
-  /** Removes a row by moving the last row into its place. Its terms are already removed. */
+  /** Removes a row by giving its number to the last row. Its terms are already removed. */
   remove(_row: number, _last: number): void {}
 
   /** Parses what follows `@name` in a query. Returns null if it isn't this type's syntax. */

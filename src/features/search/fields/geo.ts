@@ -1,6 +1,6 @@
 /**
  * The GEO field type. It stores positions such as `13.4,52.5`, and answers radius queries such as
- * `@place:[13 52 50 km]` by narrowing down the latitude and then checking the exact distance.
+ * `@location:[13 52 50 km]` by narrowing down the latitude and then checking the exact distance.
  */
 
 import { Level } from '../../../levels.js';
@@ -29,16 +29,15 @@ const TOLERANCE = 1e-6;
 export class GeoField extends Field<readonly Position[]> {
   readonly type = 'GEO';
   override level = Level.extendedSearchFields;
+  /** These two columns only hold each row's first position. */
   private readonly latitudes = new SortedNumbers(this.place.meter);
   private readonly longitudes = new Doubles(this.place.meter);
 
-  /** `place` holds the settings that every field has, such as its name, path and meter. */
   constructor(place: FieldPlace, args: Arguments) {
     super(place);
     this.readFlags(args, ['SORTABLE', 'UNF', 'NOINDEX', 'INDEXMISSING']);
   }
 
-  /** Parses the field's string values. Returns null if any of them isn't a valid position. */
   read(key: KeyReader): Position[] | null {
     const positions = key.values(this.at, 'texts').map(positionOf);
     return positions.every((each) => each !== null) ? positions : null;
@@ -47,12 +46,11 @@ export class GeoField extends Field<readonly Position[]> {
   add(row: number, positions: readonly Position[], { postings }: SharedTerms): undefined {
     this.latitudes.set(row, positions[0]?.latitude ?? Number.NaN);
     this.longitudes.set(row, positions[0]?.longitude ?? Number.NaN);
-    // `latitudes` and `longitudes` only hold a row's first position. Flag a row that has more with
-    // a posting, so that queries know to read the rest from its key.
+    // Flag a row that has more than one position, so that queries know to read the rest from its
+    // key.
     if (positions.length > 1) postings.add(row, this.mark);
   }
 
-  /** Removes a row by moving the `last` row into its place. */
   override remove(row: number, last: number): void {
     this.latitudes.replaceRow(row, last);
     this.longitudes.replaceRow(row, last);
@@ -67,7 +65,6 @@ export class GeoField extends Field<readonly Position[]> {
   }
 
   within(center: Position, radius: number, unitName: string): Condition {
-    // Each unit is a pair of its name and its length in meters.
     const unit = distanceUnits.find(([name]) => name === unitName.toUpperCase());
     if (unit === undefined) throw new SearchError('Invalid GeoFilter unit: use m, km, ft or mi');
     if (!(radius > 0)) throw new SearchError('Invalid GeoFilter radius: it must be above 0');
@@ -87,7 +84,6 @@ export class GeoField extends Field<readonly Position[]> {
       at.latitude >= low &&
       at.latitude <= high &&
       (angle >= 180 || distanceBetween(center, at) <= metres);
-    // `fitsFirst` tests a row's first position, and `fitsAny` reads all positions from its key.
     return new Range(latitudes, this.mark, {
       low,
       high,

@@ -10,6 +10,7 @@ import { Range } from './range.js';
 export class NumericField extends Field<readonly number[]> {
   readonly type = 'NUMERIC';
   override readonly sortsAs = 'number';
+  /** Each row's first number. */
   private readonly numbers = new SortedNumbers(this.place.meter);
 
   constructor(place: FieldPlace, args: Arguments) {
@@ -17,7 +18,6 @@ export class NumericField extends Field<readonly number[]> {
     this.readFlags(args, ['SORTABLE', 'UNF', 'NOINDEX', 'INDEXMISSING']);
   }
 
-  /** Returns the field's numbers in this key, or null if any value isn't a valid number. */
   read(key: KeyReader): number[] | null {
     const numbers = key.values(this.at, 'numbers').map(parseNumber);
     return numbers.some(Number.isNaN) ? null : numbers;
@@ -25,12 +25,11 @@ export class NumericField extends Field<readonly number[]> {
 
   add(row: number, numbers: readonly number[], { postings }: SharedTerms): undefined {
     this.numbers.set(row, numbers[0] ?? Number.NaN);
-    // `this.numbers` only holds each row's first number. If a row has more, as from a JSON array, a
-    // posting of the field's mark records that, so that searches know to read the key.
+    // Flag a row that has more than one number, as from a JSON array, so that searches know to read
+    // the key.
     if (numbers.length > 1) postings.add(row, this.mark);
   }
 
-  /** Removes a row by moving the index's `last` row into its place. */
   override remove(row: number, last: number): void {
     this.numbers.replaceRow(row, last);
   }
@@ -66,7 +65,6 @@ export class NumericField extends Field<readonly number[]> {
     const fits = (number: number) =>
       (excludesLow ? number > low : number >= low) &&
       (excludesHigh ? number < high : number <= high);
-    // `fitsFirst` tests a row's first number, and `fitsAny` reads all numbers from its key.
     return new Range(this.numbers, this.mark, {
       low,
       high,

@@ -34,8 +34,6 @@ export class Phrase implements Condition {
 
   *match(index: IndexView, among: RowSet): Steps<RowSet> {
     const found = new RowSet(index.rows.count);
-    // This fast prefilter scans a text's raw bytes for the first place where the phrase could
-    // start.
     const start = new PhraseStart(this.words, this.skipped);
     for (const batch of among.batches()) {
       for (let nth = 0; nth < batch.length; nth++) {
@@ -52,10 +50,7 @@ export class Phrase implements Condition {
     return found;
   }
 
-  /**
-   * Assumes that all `among` candidates match. Each costs KEY_WORK to read its key, plus one unit
-   * of work per word in an average row.
-   */
+  /** Assumes that all `among` candidates match. */
   *estimate({ rows }: IndexView, among: number): Steps<Estimate> {
     yield;
     return { rows: among, work: among * (KEY_WORK + rows.words / (rows.count || 1)) };
@@ -75,7 +70,6 @@ export class Phrase implements Condition {
       const more = key.values(at, 'texts', start);
       texts = texts.length === 0 ? more : texts.concat(more);
     }
-    // `workBytes` is the cost of reading the key, as an equivalent number of bytes.
     this.leftBytes -= key.workBytes;
     return texts;
   }
@@ -85,7 +79,6 @@ export class Phrase implements Condition {
     while (text.hasMore && this.matched < this.words.length) {
       if (this.leftBytes <= 0) return false;
       const from = text.at;
-      // skipPast() returns true if it finds the first word within the next STEP_BYTES.
       if (this.matched === 0) this.matched = Number(text.skipPast(this.words[0]!, STEP_BYTES));
       else {
         const word = text.nextWord();

@@ -31,7 +31,6 @@ export class Range implements Condition {
     this.withSeveral = new Terms([termOfSeveral]);
   }
 
-  /** Returns the rows in `among` that match. */
   *match(index: IndexView, among: RowSet): Steps<RowSet> {
     const { test } = this;
     const found = new RowSet(index.rows.count);
@@ -48,7 +47,6 @@ export class Range implements Condition {
     }
     for (const batch of (yield* this.withSeveral.match(index, among)).batches()) {
       for (const row of batch) {
-        // This is null if the key has changed, in which case a later round reevaluates the row.
         const key = index.open(row);
         if (key !== null && test.fitsAny(key)) found.add(row);
         yield;
@@ -57,10 +55,6 @@ export class Range implements Condition {
     return found;
   }
 
-  /**
-   * Estimates how many of `among` candidates match, and the work to find them. The unit of work is
-   * reading one posting, and reading a key costs `KEY_WORK` units.
-   */
   *estimate(index: IndexView, among: number): Steps<Estimate> {
     const first = Math.min(among, this.column.estimateCount(this.test.low, this.test.high));
     const { rows: several } = yield* this.withSeveral.estimate(index, among);

@@ -67,7 +67,6 @@ export class TagField extends Field<readonly string[]> {
     const texts: string[] = [];
     const affixes: Condition[] = [];
     do {
-      // Reject syntax that we don't support, such as fuzzy matches and wildcards.
       scanner.refuseLacking();
       scanner.countTerms(1);
       const quoted = scanner.take(quotation);
@@ -75,7 +74,6 @@ export class TagField extends Field<readonly string[]> {
       const text = quoted ? literalOf(quoted[1] ?? quoted[2]!) : textOf(scanner, found[2]!);
       // A search for the empty tag is an error unless the field has INDEXEMPTY.
       if (text === '') checkEmptyValues([this]);
-      // An affix is a prefix or suffix match, such as `sho*` or `*oes`. It is null without a star.
       const affix = quoted
         ? null
         : affixOf([this], isCaseSensitive ? text : lowerCase(text), found);

@@ -43,7 +43,7 @@ export class Terms implements Condition {
   *estimate(index: IndexView, among: number): Steps<Estimate> {
     yield;
     const postings = countPostings(index, yield* this.find(index));
-    // `work` is measured in postings read. Visiting a candidate row instead counts as 32 of them.
+    // Visiting a candidate row counts as reading 32 postings.
     return { rows: Math.min(among, postings), work: Math.min(32 * among, postings) };
   }
 
@@ -73,7 +73,6 @@ class Affix implements Condition {
   *match(index: IndexView, among: RowSet): Steps<RowSet> {
     const { begin, end } = this;
     const { dictionary } = index.rows.postings;
-    // Term numbers are below `dictionary.limit`, and `has` is false for unused ones.
     const fits = (term: number) => dictionary.has(term) && dictionary.fits(term, begin, end);
     if (isFewRows(index, among, dictionary.limit)) return yield* byTermsOfRows(index, among, fits);
     const found = new RowSet(index.rows.count);

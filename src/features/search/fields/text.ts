@@ -17,7 +17,6 @@ export class TextField extends Field<readonly string[]> {
   readonly type = 'TEXT';
   weight = 1;
 
-  /** `place` holds the settings that every field has, such as its name, path and stop words. */
   constructor(place: FieldPlace, args: Arguments) {
     super(place);
     const WEIGHT = () => {
@@ -99,7 +98,6 @@ export class TextScope {
       return this.word('', true);
     }
     const words = new Words(text, new Set()).next(text.length);
-    // `named` holds the stop words that appear in the quoted text.
     const named = new Set(words.filter((word) => stopWords.has(word)));
     if (named.size > 0 || words.length === 0) scanner.countTerms(named.size);
     const isExact = phrase !== undefined || scanner.options.isVerbatim;
@@ -128,7 +126,6 @@ export class TextScope {
         if (stem !== word) own.push(field.mark + stem);
       }
       texts.push(...own);
-      // Record the terms for BM25. `counts` means that a term affects the score.
       for (const text of own) scanner.scored.push({ text, weight: field.weight, counts: true });
     }
     return new Terms(texts);

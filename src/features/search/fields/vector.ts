@@ -27,7 +27,6 @@ export class VectorField extends Field<Vector | 'none'> {
 
   constructor(place: FieldPlace, outer: Arguments) {
     super(place);
-    // `isSingle` means that the path selects at most one value.
     if (place.keyType === 'JSON' && !checkPath(place.path).isSingle) {
       throw unsupported(`several vectors in one field, as in ${place.path}`);
     }

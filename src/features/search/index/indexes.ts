@@ -72,11 +72,9 @@ export class Indexes implements KeyListener {
     // Cursors may use up to half of the memory for data that searches copy from keys.
     this.cursors = new Cursors(parts.clock, parts.random, () => this.bytesMax.copied / 2);
     parts.sharedSettings.onSettings((changed) => {
-      // `changed` lists the names of the changed settings, or is null if any of them may have
-      // changed.
       if (changed === null) return this.followDefinitions();
-      // `isNew` means that a client has just run FT.CREATE. A node that is still catching up after
-      // its start only replays definitions that were created earlier.
+      // A node that is still catching up after its start only replays definitions that were created
+      // earlier.
       const isNew = parts.sharedSettings.settingsKnown === 'current';
       for (const setting of changed) {
         if (!setting.startsWith(indexPrefix)) continue;
@@ -184,13 +182,11 @@ export class Indexes implements KeyListener {
     }
   }
 
-  /** The keyspace calls this after a command's changes. Indexing doesn't need it. */
   settled(): void {}
 
   /** The node-wide memory limits. Searches and cursors together stay within the sum of the two. */
   private get bytesMax() {
     const { searchWaitingBytesMax: waiting, searchCopiedBytesMax: copied } = searchLimits;
-    // A factor of at most 1, which scales the limits down to fit this node's memory budget.
     const share = this.parts.live.searchesShare;
     return { waiting: waiting * share, copied: copied * share };
   }
@@ -223,7 +219,6 @@ export class Indexes implements KeyListener {
   private create(name: string, text: string, isNew = false): NamedIndex {
     const { group, random, clock } = this.parts;
     const keyspace = () => group.keyspace();
-    // The random number seeds the hash of terms, so that clients can't choose words that collide.
     const index = new SearchIndex(text, new Meter(this.meter), keyspace, random.below(2 ** 30));
     index.isFirstBuild = isNew;
     const named = { name, text, index, queue: new TaskQueue(index, clock) };
@@ -272,7 +267,6 @@ export class Indexes implements KeyListener {
     const { clock, group } = this.parts;
     this.isScheduled = false;
     if (group.keyspace().isReleased) return;
-    // A queue `isAwaited` if a connected client is waiting for one of its searches.
     if (this.isStopped && !this.isAnyBusy(({ queue }) => queue.isAwaited)) return;
     // Indexing gets a longer time slice while changed keys are waiting.
     const isHurried = this.isAnyBusy(({ index }) => index.records.markedCount > 0);

@@ -19,10 +19,6 @@ const excessShare = 1 / 8;
 export class ReservedMemory {
   private isLogging = false;
 
-  /**
-   * `memory.usedBytesMax` is the limit for keys and indexes together: maxmemory, or less if the
-   * voters don't have that much memory. 0 means unlimited.
-   */
   constructor(
     private readonly group: Pick<Group, 'isLeader' | 'keyspace'>,
     private readonly settings: SharedSettings,

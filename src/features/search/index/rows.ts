@@ -1,7 +1,7 @@
 /**
- * The contents of an index, stored as columns with one row per key. Removing a row moves the last
- * row into its place, so there are no gaps. Nothing here may be read while write() or remove() is
- * in progress.
+ * The contents of an index, stored as columns with one row per key. When a row is removed, the last
+ * row takes over its number, so there are no gaps. Nothing here may be read while write() or
+ * remove() is in progress.
  */
 import type { KeyReader } from '../documents.js';
 import type { Field } from '../fields/field.js';
@@ -35,7 +35,6 @@ export class Rows {
   constructor(
     private readonly fields: readonly Field[],
     meter: Meter,
-    /** A random seed for hashing terms, so that clients can't choose words that collide. */
     seed: number,
   ) {
     this.tableMeter = new Meter(meter);
@@ -74,7 +73,7 @@ export class Rows {
       const steps = this.fields[nth]!.add(row, byField[nth], this);
       if (steps !== undefined) yield* steps;
     }
-    // A row that lacks a field gets that field's `secondMark` as a term, which `ismissing()` finds.
+    // `ismissing()` finds a row by this term.
     for (const { secondMark } of missing) this.postings.add(row, secondMark);
     this.wordCounts.set(row, this.words - wordsBefore);
   }

@@ -58,7 +58,6 @@ export class SearchIndex {
     text: string,
     readonly meter: Meter,
     readonly keyspace: () => StreamedView,
-    /** A random seed for hashing terms, so that clients can't choose words that collide. */
     seed: number,
   ) {
     const definition = definitionOf(text, meter);
@@ -211,7 +210,6 @@ export class SearchIndex {
     const key = this.covers(keyspace, record) ? openKey(keyspace, record) : null;
     const values = key && rows.read(key);
     const before = records.rowOf(record);
-    // FAILED takes the place of a row if the key has an invalid value.
     if (before === FAILED) this.failures--;
     if (key === null || values === null) {
       if (key !== null) this.failures++;
@@ -231,7 +229,7 @@ export class SearchIndex {
     const { rows } = this;
     yield* rows.remove(row);
     this.changed?.add(row);
-    // Removing a row moves the last one into its place, so both row numbers have changed.
+    // The last row takes over a removed row's number, so both numbers have changed.
     this.changed?.add(rows.count);
     if (row < rows.count) this.records.setRow(rows.records.get(row), row);
   }

@@ -28,7 +28,6 @@ export interface Task extends Work<unknown> {
   readonly untilMs: number;
   /** Approximate memory of its command. */
   readonly bytes: number;
-  /** `hasLeft` is true once the client has closed its side of the connection. */
   readonly client: { readonly closed: boolean; readonly hasLeft: boolean };
   resolve(result: unknown): void;
   reject(error: unknown): void;
@@ -50,10 +49,6 @@ export class TaskQueue {
   private choosingMs: number | null = null;
 
   constructor(
-    /**
-     * Its `copiedBytes` counts what the running search has copied from keys, so we reset it when
-     * that search ends.
-     */
     readonly index: SearchIndex,
     private readonly clock: Pick<Clock, 'monotonicMs'>,
   ) {}
@@ -63,7 +58,6 @@ export class TaskQueue {
   }
 
   get hasWork(): boolean {
-    // A stalled index can't make progress until memory is freed.
     return (this.tasks.length > 0 || this.index.isBehind) && !this.index.isStalled;
   }
 

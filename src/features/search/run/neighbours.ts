@@ -61,7 +61,6 @@ export class Neighbours implements BoundsReceiver {
   /** Returns null if the row is outside of the radius, or its key has changed. */
   distanceOf(row: number): number | null {
     const { field, vector } = this.near;
-    // open() returns null if the key has changed, and read() returns 'none' if it has no vector.
     const key = this.index.open(row);
     const stored = key === null ? 'none' : field.read(key);
     if (stored === 'none') return null;
@@ -69,7 +68,6 @@ export class Neighbours implements BoundsReceiver {
     return exact <= this.radius ? exact : null;
   }
 
-  /** Receives a candidate from the scan, with the lower and upper bounds of its distance. */
   take(row: number, least: number, most: number): void {
     const { heap } = this;
     this.found.add(row);

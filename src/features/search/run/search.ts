@@ -72,7 +72,6 @@ export function* estimateWork(index: SearchIndex, plan: Plan<unknown>): Steps<nu
   const { query, limit } = plan;
   yield* index.catchUp();
   const { rows, work } = yield* query.condition.estimate(index, index.rows.count);
-  // `width` is the number of bytes in a quantized vector, and KEY_WORK the cost of reading a key.
   // The factors are rough weights. Each match costs 4 units, plus one per 16 bytes of its vectors.
   // Sorting by text reads each ranked key once, and loading a hit counts as four key reads.
   const perRow = query.nears.reduce((sum, { field }) => sum + field.vectors.width / 16, 4);
@@ -132,7 +131,6 @@ class Attempt<Loaded> {
   *run(): Steps<Result<Loaded> | null> {
     const { index, ranking, nearest, needed } = this;
     const { offset, limit } = this.plan;
-    // `walks` counts the index's full scans. If another one starts, the search has to restart.
     const { walks } = index;
     for (let rows = RowSet.all(index.rows.count); index.walks === walks; ) {
       yield* this.judge(rows);
@@ -169,7 +167,6 @@ class Attempt<Loaded> {
   private *takeChanges(): Steps<RowSet> {
     const { index } = this;
     const changed = new RowSet(index.rows.count);
-    // While it catches up, the index records each changed row in this set.
     index.changed = changed;
     try {
       yield* index.catchUp();
@@ -197,7 +194,6 @@ class Attempt<Loaded> {
     // Reading a key is slow, so in that case yield after every row.
     for (const batch of readsKeys ? rows.batches(1) : rows.batches()) {
       for (let nth = 0; nth < batch.length; nth++) this.offer(batch[nth]!);
-      // Once enough offered matches have piled up, `settle` merges them into the ranking.
       if (ranking.isCrowded) yield* ranking.settle();
       yield;
     }
@@ -217,8 +213,6 @@ class Attempt<Loaded> {
     const score = this.scores?.of(row) ?? 0;
     let sortValue: Value = typeof sortBy === 'number' ? (distances[sortBy] ?? 0) : score;
     if (typeof sortBy === 'object') sortValue = sortBy.sortValue(this.index, row);
-    // `bar` is the best match that has been discarded. Anything that ranks after it is discarded
-    // too.
     const { bar } = this.ranking;
     // In a large search, most matches are rejected here, before an object is allocated for them.
     const isSorted = bar !== null && this.nearest === null;

@@ -7,7 +7,6 @@ import { type Steps, sorted } from '../steps.js';
 import { type Expression, numberOf, type Row } from '../syntax/expression-parser.js';
 import { compareValues } from './ranking.js';
 
-/** A `Row` here isn't a place in an index, but an array with one value per column. */
 export type Stage = (rows: readonly Row[]) => Steps<readonly Row[]>;
 
 export const reducerNames = ['COUNT', 'SUM', 'MIN', 'MAX', 'AVG'] as const;

@@ -7,7 +7,6 @@ import { Doubles, PAGE_LENGTH, PAGE_SHIFT } from './pages.js';
 
 export const NEVER = Number.POSITIVE_INFINITY;
 
-/** `Doubles` is an array of numbers, stored in pages of PAGE_LENGTH elements. */
 export class Deadlines extends Doubles {
   /** No row is due before this time. */
   earliestMs = NEVER;

@@ -136,7 +136,6 @@ export class Dictionary {
   /** Returns four bytes of the text of a term. */
   private wordAt(term: number, nth: number): number {
     if (nth < 2) return this.fact(term, HEAD + nth);
-    // `locate` returns a pair's offset, and sets `texts.page` to the array that holds it.
     const at = this.texts.locate(term, (nth >>> 1) - 1);
     return this.texts.page[at + (nth & 1)]!;
   }

@@ -92,7 +92,7 @@ abstract class Column<Page extends NumberPage> {
     this.capacity = Math.min(this.capacity, this.pages.length * PAGE_LENGTH);
   }
 
-  /** Removes a row by moving the last row into its place. */
+  /** Removes a row by giving its number to the last row. */
   replaceRow(row: number, last: number): void {
     this.set(row, this.get(last));
     this.shorten(last);

@@ -157,7 +157,6 @@ export class PairLists {
     while (pages.length * RUN_PAIRS < length) {
       pages.push(this.meter.add(new Int32Array(2 * RUN_PAIRS)));
     }
-    // This frees the pages beyond the given number, which may be fractional, except for some slack.
     this.meter.shorten(pages, length / RUN_PAIRS);
   }
 
@@ -182,7 +181,6 @@ export class PairLists {
       block >>> shift === pages.length ||
       pool.start(block) + width > pool.page(block).length
     ) {
-      // This doubles the first page until it reaches the given length, and then adds pages.
       this.meter.grow(pages, Int32Array, width << shift);
     }
     pool.page(block)[pool.start(block)] = owner;

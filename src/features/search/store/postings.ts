@@ -25,7 +25,6 @@ export class Postings {
 
   constructor(
     readonly meter: Meter,
-    /** A random seed for hashing terms, so that clients can't choose words that collide. */
     seed: number,
   ) {
     this.dictionary = new Dictionary(meter, seed);
@@ -47,7 +46,6 @@ export class Postings {
     }
     const rows = byTerm.length(term);
     if (rows > 0) {
-      // locate() returns a pair's offset, and sets `page` to the array that holds it.
       const at = byTerm.locate(term, rows - 1);
       if (byTerm.page[at] === row) {
         if ((byTerm.page[at + 1]! & TIMES_MAX) < TIMES_MAX) byTerm.page[at + 1]!++;
@@ -71,13 +69,13 @@ export class Postings {
       if (endsBatch(nth)) yield;
     }
     byRow.resize(row, 0);
-    // There are `size` terms, with numbers below `limit`. Removed terms leave gaps, which we close
-    // once they exceed half the number of terms by more than a page.
+    // Removed terms leave gaps in the numbering, which we close once they exceed half the number of
+    // terms by more than a page.
     const { size, limit } = this.dictionary;
     if (limit > 1.5 * size + PAGE_LENGTH) yield* this.closeGaps();
   }
 
-  /** Removes a row that has been cleared, by moving the last row into its place. */
+  /** Removes a row that has been cleared, by giving its number to the last row. */
   *replaceRow(row: number, last: number): Steps {
     assert(last > 0 || this.size + this.dictionary.size === 0, 'postings have outlived all rows');
     yield* renumber(this.byRow, this.byTerm, last, row, 0);
@@ -90,8 +88,6 @@ export class Postings {
 
   /** Calls `visit` for each row in `among` that contains the term. */
   *eachRow(term: number, among: RowSet, visit: (row: number, times: number) => void): Steps {
-    // A run is RUN_PAIRS contiguous pairs. `locate` returns a pair's offset, and sets `page` to the
-    // array that holds it.
     for (let first = 0; first < this.countRows(term); first += RUN_PAIRS) {
       const start = this.byTerm.locate(term, first);
       visitRun(this.byTerm.page, start, this.endOfRun(term, first, start), among, visit);
@@ -141,7 +137,7 @@ export class Postings {
       const row = byTerm.page[at]!;
       const link = byTerm.page[at + 1]!;
       byTerm.set(term, position, row, link);
-      // Store the moved posting's new position in the second half (1) of its row's pair.
+      // Store the moved posting's new position in its row's pair.
       this.byRow.setHalf(row, link >>> TIMES_BITS, 1, position);
     }
     byTerm.resize(term, last);

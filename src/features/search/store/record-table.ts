@@ -66,7 +66,6 @@ export class RecordTable {
     const { lists } = this;
     const rank = this.rankOf(record);
     if (rank === lists.length(number)) return 0;
-    // `locate` returns a pair's offset, and sets `lists.page` to the array that holds it.
     const at = lists.locate(number, rank);
     return lists.page[at] === record ? lists.page[at + 1]! : 0;
   }

@@ -17,7 +17,7 @@ export class SortedNumbers {
   private readonly orders: Uint16Array[] = [];
   /** For each page, the number of positions that `orders` lists. */
   private readonly counts: number[] = [];
-  /** The number of rows that `orders` has space for. meter.grow() returns the new capacity. */
+  /** The number of rows that `orders` has space for. */
   private capacity = 0;
 
   constructor(private readonly meter: Meter) {
@@ -45,7 +45,7 @@ export class SortedNumbers {
     this.orders[page]![rank] = at;
   }
 
-  /** Removes a row by moving the last row into its place. */
+  /** Removes a row by giving its number to the last row. */
   replaceRow(row: number, last: number): void {
     assert(last === this.rows - 1, 'a column has another number of rows than its index');
     this.set(row, this.get(last));

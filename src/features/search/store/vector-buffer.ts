@@ -12,7 +12,10 @@ const [SQUARES_MIN, SQUARES_MAX] = [1e-120, 1e120];
 class ShortFloat {
   private readonly bias: number;
   private readonly largest: number;
-  /** The unit in the last place for each exponent. The last exponent means infinity or NaN. */
+  /**
+   * The value of the fraction's lowest bit for each exponent. The last exponent means infinity or
+   * NaN.
+   */
   private readonly units: Float64Array;
 
   constructor(private readonly fractionBits: number) {

@@ -67,10 +67,7 @@ export function distance(metric: Metric, one: Vector, other: Vector): number {
   return 1 - (metric === 'IP' ? product : product / (Math.sqrt(ofOne * ofOther) || 1));
 }
 
-/**
- * A query vector, quantized to 16 bits for the kernel, which is the SIMD routine that computes the
- * dot products (kernel.ts).
- */
+/** A query vector, quantized to 16 bits for the kernel (kernel.ts). */
 export interface Probe {
   readonly numbers: Int16Array;
   readonly unit: number;
@@ -115,7 +112,7 @@ export class Vectors {
     this.view(row, 1).set(rounded);
   }
 
-  /** Removes a row by moving the last row into its place. */
+  /** Removes a row by giving its number to the last row. */
   replaceRow(row: number, last: number): void {
     this.view(row, 1).set(this.view(last, 1));
     this.stack.shorten(last / this.rowsPerPage);
@@ -138,7 +135,6 @@ export class Vectors {
       const pageEnd = first - (first % rowsPerPage) + rowsPerPage;
       // Rows that are near each other are copied together.
       while (to < rows.length && rows[to]! < pageEnd && rows[to]! - rows[to - 1]! <= 2) to++;
-      // `bytes` is the kernel's memory, in which the stored vectors go at offset VECTORS_AT.
       bytes.set(this.view(first, rows[to - 1]! - first + 1), VECTORS_AT);
       this.scanCopied(probe, rows, from, to, receiver);
     }
@@ -151,8 +147,6 @@ export class Vectors {
     to: number,
     out: BoundsReceiver,
   ) {
-    // The kernel computes each vector's dot product with the query, and stores it at the vector's
-    // start. `products` and `doubles` are views of the kernel's memory.
     const { multiply, products, doubles } = loadKernel();
     const { width, stride } = this;
     const isL2 = this.metric === 'L2';

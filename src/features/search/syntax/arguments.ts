@@ -72,7 +72,7 @@ export class Arguments {
     return new Arguments(items);
   }
 
-  /** Returns the error for an unsupported next argument. `place` is the command's name. */
+  /** Returns the error for an unsupported next argument of this command. */
   unknown(place: string): SearchError {
     return unsupported(`the argument \`${this.text(place)}\` of ${place}`);
   }

@@ -26,7 +26,6 @@ export class CommonOptions implements QueryOptions {
 
   private readParameters(args: Arguments): void {
     while (args.hasMore) {
-      // text() returns the next argument. It only uses the option's name if it has to throw.
       const name = args.text('PARAMS');
       if (this.parameters.has(name))
         throw new SearchError(`Duplicate parameter \`${shown(name)}\``);

@@ -1,5 +1,5 @@
 /**
- * A fast prefilter for phrase queries. It scans raw bytes for the first place where the phrase
+ * A fast prefilter for phrase queries. It scans raw bytes for the first offset at which the phrase
  * could start, which is much faster than splitting the text with Words (words.ts).
  */
 import { isSeparator, type StopWords } from './words.js';

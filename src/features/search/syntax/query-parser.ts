@@ -62,8 +62,6 @@ class QueryParser {
     if (scanner.take(/=>/y)) this.nearest();
     scanner.expect(/$/y);
     const scored = new Map<string, number>();
-    // `counts` says whether a term affects the score. A tag only does if it is optional or
-    // weighted.
     for (const { text, weight, counts } of scanner.scored) {
       if (counts) scored.set(text, Math.max(weight, scored.get(text) ?? 0));
     }
@@ -119,7 +117,6 @@ class QueryParser {
     const { scanner } = this;
     if (scanner.take(/@/y)) return this.inFields(scope);
     const number = scanner.take(patterns.negativeNumber);
-    // Search for a negative number as a word. `true` asks for an exact match, without stemming.
     if (number !== null) return scope.word(number[0], true);
     const sign = scanner.take(/[-~]/y);
     if (sign !== null) return this.signed(scope, sign[0] === '~');
@@ -129,7 +126,6 @@ class QueryParser {
       return inner;
     }
     if (scanner.take(/ismissing\(/iy)) return this.missing();
-    // Reject syntax that we don't support, such as fuzzy matches and wildcards.
     scanner.refuseLacking();
     const quoted = scanner.take(quotation);
     if (quoted !== null) return scope.quoted(quoted);
@@ -158,8 +154,6 @@ class QueryParser {
     const field = this.field();
     this.scanner.expect(/\)/y);
     this.scanner.countTerms(1);
-    // Rows without a value for the field are indexed under its `secondMark` alone, whereas stems
-    // use that mark as a prefix. A stem is never empty, so the two kinds of term can't collide.
     if (field.has('INDEXMISSING')) return new Terms([field.secondMark]);
     throw new SearchError(
       `'ismissing' requires field '${shown(field.name)}' to be defined with 'INDEXMISSING'`,

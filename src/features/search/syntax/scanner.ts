@@ -29,6 +29,7 @@ export class Scanner {
     return found;
   }
 
+  /** Like take(), but throws if the pattern does not match. */
   expect(pattern: RegExp): RegExpExecArray {
     const found = this.take(pattern);
     if (found === null) throw this.error();
@@ -46,6 +47,7 @@ export class Scanner {
     return result;
   }
 
+  /** Counts toward the limit on a query's terms, and throws above it. */
   countTerms(count: number): void {
     this.terms += Math.max(1, count);
     check(this.terms, searchLimits.searchQueryTermsMax, 'terms');

@@ -102,20 +102,15 @@ export class Checks {
     };
     check.untilMs = clock.monotonicMs() + shardLimits.checkLeaseMs;
     this.running.set(data.id, check);
-    // The observer gets the commands that MONITOR would show.
     monitors.observe(this.observer);
     if (data.isLast) this.end(data.id);
-    // `isCut` means that a limit was reached, so the lists are incomplete.
     const { commands, findings, programs, isCut } = check.traffic;
     return {
       run: check.run,
       commands,
       isCut,
       findings: [...findings.values(), ...findingsOfNode(this.server)],
-      // The number of commands with keys per client program, which is identified by its host, user
-      // and client library.
       programs: [...programs],
-      // The client programs that have read the slot map, as cluster clients do.
       mapReaders: [...clusterMap.readers.programs],
     };
   }

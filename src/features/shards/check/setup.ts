@@ -21,15 +21,11 @@ export function findingsOfCluster({
   extensions,
   group,
 }: Pick<Server, 'acl' | 'table' | 'extensions' | 'group'>): readonly Finding[] {
-  // describe() returns a selector's key patterns, and is empty if it allows no keys.
   const usesKeys = (user: User) =>
     user.enabled && user.selectors.some(({ keys }) => keys.describe() !== '');
   const readsMap = (user: User) => mapCommands.some((name) => user.mayRun(table.named(name)!));
   const users = acl.all.filter((user) => usesKeys(user) && !readsMap(user));
-  // These are the search indexes whose keys may be in several hash slots.
   const indexes = extensions.all.flatMap((extension) => extension.indexesAcrossSlots?.() ?? []);
-  // Links copy key prefixes between clusters. `here` lists the linked prefixes that clients write
-  // in this cluster, and `elsewhere` those that it only copies.
   const { here, elsewhere } = group.state.homes;
   return [
     ...users.map(({ name }) => finding('user', name)),

@@ -66,9 +66,7 @@ interface Used {
 }
 
 export class Traffic implements CommandObserver {
-  /** The number of commands that were checked. */
   commands = 0;
-  /** True if the limit of findings or programs was reached, so that the lists are incomplete. */
   isCut = false;
   readonly findings = new Map<string, Finding>();
   /** The number of commands with keys, by client program (its host, user and client library). */
@@ -143,9 +141,9 @@ export class Traffic implements CommandObserver {
   }
 
   private countProgram(client: Client): void {
-    // Only count clients that would have to switch to Redis Cluster mode. `goesToLeader` identifies
-    // the two kinds that wouldn't: HTTP requests, which nodes forward to the right shard, and
-    // tgcache's own client, which finds the shards by itself.
+    // Only count clients that would have to switch to Redis Cluster mode. HTTP requests wouldn't,
+    // because nodes forward them to the right shard, and neither would tgcache's own client, which
+    // finds the shards by itself.
     if (client.goesToLeader) return;
     const program = programOf(client);
     const count = this.programs.get(program) ?? 0;
@@ -154,7 +152,7 @@ export class Traffic implements CommandObserver {
   }
 
   private note(kind: FindingKind, what: string, from: Client | null, example: () => string): void {
-    // `endsWithLogin` (close the client when its login ends) is only set for HTTP clients.
+    // Only HTTP clients end with their login.
     const http = from?.session.endsWithLogin === true ? ' over HTTP' : '';
     const client = from === null ? '' : programOf(from) + http;
     const id = `${kind}\n${what}\n${client}`;

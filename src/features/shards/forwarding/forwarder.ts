@@ -105,10 +105,7 @@ export class Forwarder implements OtherShards {
     return this.state.shards.filter(({ isRemoved }) => !isRemoved);
   }
 
-  /**
-   * Sends a request to a shard, and yields the response in pieces. On failure it throws NoAnswer,
-   * whose second argument is true if the request may have run there.
-   */
+  /** Sends a request to a shard, and yields the response in pieces. Throws NoAnswer on failure. */
   async *send(name: string, request: ForwardedRequest): AsyncGenerator<Buffer> {
     const shard = this.members().find((each) => each.name === name);
     if (shard === undefined) throw new NoAnswer(`the shard ${name} was removed`, false);
@@ -120,7 +117,6 @@ export class Forwarder implements OtherShards {
     this.requests.set(shard.id, count + 1);
     try {
       const kept = this.takeIdle(shard);
-      // `mayRepeat` means that a 503 proves that nothing was done.
       if (kept !== null && (yield* this.exchange(shard, kept, request, request.mayRepeat))) return;
       const connection = await this.peers.connect(shard).catch((error) => {
         throw new NoAnswer(expected(error).reason, false);
@@ -166,7 +162,6 @@ export class Forwarder implements OtherShards {
           throw new NoAnswer(`${text} (${expected(error).reason})`, !isRefused);
         });
         const bytes = reply.subarray(1);
-        // The first byte says whether the response continues, is complete or was cut short.
         if (reply[0] === Piece.cut) throw new NoAnswer(`the shard ${shard.name} broke off`, true);
         if (isFirst && bytes.length > 0 && seemsCutOff(bytes)) {
           isHealthy = false;
@@ -175,7 +170,6 @@ export class Forwarder implements OtherShards {
         }
         isFirst &&= bytes.length === 0;
         words = ['HTTP', 'READ', ''];
-        // The response is complete and has a popped element, so it needs sendReceipt() below.
         if (reply[0] === Piece.lastBeforeReceipt) {
           this.checkDelivery(shard, request, askedMs);
           delivered = request.delivered();

@@ -12,8 +12,8 @@ import { Receiver } from './receiver.js';
 export type Forwarding = ReturnType<typeof createForwarding>;
 
 export function createForwarding({ server, machine, config, use }: FeatureHost, log: ShardLog) {
-  // Forwarding has its own connections, and tells them that the node never stops (`isStopped`).
-  // That way, a stopping node can still finish its HTTP requests.
+  // Forwarding has its own connections, which stay open so that a stopping node can still finish
+  // its HTTP requests.
   const peers = new PeerConnections({
     ...server,
     machine,
@@ -24,7 +24,6 @@ export function createForwarding({ server, machine, config, use }: FeatureHost, 
   const receiver = new Receiver(server.clock, log, (socket) => use(http).serveForwarded(socket));
   return {
     receiver,
-    // A shard only forwards requests if it shares its users, and is neither restored nor removed.
     otherShards: () => (forwardsHttp(log.state) ? forwarder.current() : null),
     check() {
       forwarder.check();

@@ -40,7 +40,6 @@ export class Receiver {
 
   /** An error reply to SEND guarantees that the request hasn't started. */
   run(client: Client, args: Args, reply: ReplySink): Outcome {
-    // Run this command again once the client's earlier commands have been answered.
     if (client.pending > 0) return 'drain';
     if (args.is(3, 'SEND')) {
       const { state } = this.log;
@@ -90,10 +89,9 @@ export class Receiver {
 
   private replyWithPiece(client: Client, socket: ForwardedSocket): Promise<void> {
     const { clock } = this;
-    // Reply after `forwardedPulseMs` at the latest, to show that this node is alive.
+    // Reply regularly, to show that this node is alive.
     return whileWaiting(client, { clock, ms: shardLimits.forwardedPulseMs }, async (wait) => {
       socket.onChange = () => wait.end();
-      // The socket has news if there are bytes to take, or if it has closed.
       if (!socket.hasNews) await new Promise<void>((resolve) => wait.onEnd(resolve));
       // The sender has given up, so stop any blocking command before it pops an element.
       if (client.isGone) socket.destroy();

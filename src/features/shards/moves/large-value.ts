@@ -40,16 +40,12 @@ export class LargeValue {
    */
   update(tools: CopyTools, record: number): 'equal' | 'changed' | 'unfinished' {
     const { keyspace, batch, trees } = tools;
-    // The form says how a value of that type is stored, and the marks say whether the target may
-    // evict it while it is incomplete.
     const shape = batch.shapeOf(record) | (batch.openingMarks(record) << 16);
     if (shape !== this.shape) {
       batch.open(record);
       [this.shape, this.tree, this.digests, this.length, this.nextPiece] = [shape, [], [], 0, 0];
     }
     if (!isTree(keyspace.typeOf(record))) return this.updateString(tools, record);
-    // This adds splices, which are removals and insertions of items, to the batch. `copy` describes
-    // what the target then has.
     const { copy, isEqual } = trees.update(
       this.tree,
       batch.rootOf(record),

@@ -47,7 +47,6 @@ const shared = {
 export function moveCommands(parts: MoveCommandParts): LocalSpec[] {
   const cancel = async () => {
     await parts.log.current();
-    // A null name stops all migrations.
     return parts.log.apply('stop', { name: null, outcome: 'cancelled', message: '' });
   };
   return [
@@ -84,7 +83,7 @@ interface Request {
 }
 
 function requestsIn(args: Args): readonly Request[] {
-  // valkey-cli 9.1 appends a zero byte to an argument. printed() returns only the text before it.
+  // valkey-cli 9.1 appends a zero byte to an argument.
   const words = args.texts(2).map((_, nth) => args.printed(2 + nth).toLowerCase());
   const requests: Request[] = [];
   for (let at = 0; at < words.length; ) {
@@ -114,7 +113,6 @@ function rangeOf(...words: readonly [string, string]): SlotRange {
 async function migrate(parts: MoveCommandParts, requests: readonly Request[]): Promise<string> {
   const { log, random } = parts;
   const state = await log.current();
-  // An `Order` describes one migration. Its `bytes` are filled in once the slots are measured.
   const wanted = requests.map(({ node, slots, mayEvict }): Order => {
     const target = state.shards.find((shard) =>
       shard.nodes.some(({ id }) => redisNodeId(nodeOfShard(shard.id, id)) === node),
@@ -122,8 +120,7 @@ async function migrate(parts: MoveCommandParts, requests: readonly Request[]): P
     if (target === undefined) throw new ShardError(`ERR Unknown node name: ${node.slice(0, 64)}`);
     return { name: random.bytes(20).toString('hex'), to: target.id, slots, bytes: 0, mayEvict };
   });
-  // Try the rule without logging it. If it refuses, the state is unchanged and `answer` says why.
-  // Here, `facts` is what rules need to know about the keyspace, such as its time and level.
+  // Try the rule without logging it.
   const [planned, answer] = rules.plan(state, { orders: wanted }, parts.group.state.shards.facts);
   if (planned === state) throw new ShardError(answer);
   const sizes = await measureSlots(parts);
@@ -158,7 +155,6 @@ function checkFit(
   space: Space,
 ): void {
   const target = shardOf(state, to)!;
-  // A move has no `outcome` as long as further steps may begin.
   const open = state.moves.filter((move) => move.outcome === null && move.to === to);
   const slots = unite(...open.map(({ left }) => left));
   for (const [unit, counts, free, limit] of [
@@ -173,8 +169,8 @@ function checkFit(
         (mayEvict ? 'move fewer slots' : 'let it evict keys with --evict (EVICT in this command)'),
     );
   }
-  // With shards, each search index belongs to one slot, and its memory counts toward that slot's
-  // size. `growing` lists the slots whose index is still being built, so their size isn't final.
+  // A search index's memory counts toward its slot's size, which isn't final while the index is
+  // being built.
   if (!mayEvict && space.freeBytes !== null && sizes.growing.some((slot) => hasSlot(slots, slot))) {
     throw new ShardError(
       'TRYAGAIN a search index of the slots is being built, and may not fit into the target: ' +

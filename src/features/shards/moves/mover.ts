@@ -55,8 +55,6 @@ export class Mover {
     return state.moves.map((move) => {
       const { name, slots, left, createdMs, bytes } = move;
       const driver = this.driver?.giving.move === name ? this.driver : null;
-      // `progressMs` is the time at which the target last stored a batch, or 0. `task.problem` is
-      // the reason why the last attempt failed.
       const problem = driver?.progressMs ? '' : this.task.problem;
       const copied = move.movedBytes + (driver?.copiedBytes ?? 0);
       return {
@@ -65,8 +63,6 @@ export class Mover {
         to: shardOf(state, move.to)!.name,
         slots,
         left,
-        // `outcome` is set once no more steps will begin. The move only `isOver` when its last step
-        // is closed too, and the migrated keys have been deleted here.
         state: move.isOver ? move.outcome! : 'running',
         ...(driver === null ? {} : { phase: driver.phase }),
         message: move.message || (name === active ? driver?.waitsFor || problem : ''),

@@ -181,10 +181,7 @@ export class SlotCopy implements KeyListener, CopyTools {
     this.unfinished.delete(value);
   }
 
-  /**
-   * Continues the unfinished large values in round-robin order. update() returns `changed` if a
-   * string was modified while it was being sent, and so needs another pass.
-   */
+  /** Continues the unfinished large values in round-robin order. */
   private addLarge(): void {
     const { unfinished } = this;
     for (const value of unfinished) {

@@ -48,7 +48,6 @@ export async function measureSlots({
     }
     await new Promise<void>((resolve) => clock.nextIteration(resolve));
   }
-  // Features report the memory that they use per slot, such as the size of a search index.
   const indexes = extensions.all.flatMap((each) => each.slotBytes?.() ?? []);
   const growing = indexes.filter(({ isComplete }) => !isComplete).map(({ slot }) => slot);
   for (const { slot, bytes: derived } of indexes) {

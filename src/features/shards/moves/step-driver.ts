@@ -106,11 +106,9 @@ export class StepDriver {
     const facts = await checkTarget(this.parts, this.target, this.mayEvict);
     // If the target's level is lower than ours, ask it to raise its level before it gets any keys.
     if (facts.level < group.level) await matchLevel(this.parts, this.target);
-    // The target's clock is at most `behindMs` behind ours.
     const { wallAheadMs, behindMs, batchBytesMax } = facts;
     this.batchBytesMax = batchBytesMax;
     this.checkOpen();
-    // Adding `shiftMs` converts a time from our log's clock to the target's.
     const shiftMs = Math.round(this.wallAheadMs - wallAheadMs);
     const copy = new SlotCopy(
       group.state.shards.keyspace,
@@ -170,14 +168,13 @@ export class StepDriver {
    */
   private async catchUp(copy: SlotCopy): Promise<void> {
     const { catchUpBatchesMax, moveBatchBytes } = shardLimits;
-    // The copy is falling behind once its backlog of changed keys is over half its limit.
     for (let [hadAll, rounds] = [false, 0]; !copy.isFallingBehind; ) {
       const hasAll = await this.sendSome(copy);
       if (hasAll && hadAll) return;
       if (hasAll) await this.awaitAnswers(0);
       hadAll = hasAll;
       // Once all keys have been scanned, allow a fixed number of rounds, plus four for each batch
-      // that those keys (`foundBytes`) fill, so that a larger copy gets longer to catch up.
+      // that those keys fill, so that a larger copy gets longer to catch up.
       const roundsMax = catchUpBatchesMax + (4 * copy.foundBytes) / moveBatchBytes;
       if (copy.isScanned && ++rounds > roundsMax) return;
     }
@@ -214,11 +211,8 @@ export class StepDriver {
       if (mayReturn && passedMs > shardLimits.handedOutWaitMsMax) {
         throw new ShardError(`TRYAGAIN ${unreadJobs}`);
       }
-      // `expiryOwed` means that some expired keys may not have been removed yet.
       const mayRevive = copy.keyspace.expiryOwed && passedMs <= behindMs;
       copy.fill();
-      // `isEqual` means that this batch brings the target up to date, and `seal` then completes the
-      // values that were sent in pieces.
       const isLast = copy.isEqual && !mayReturn && !mayRevive;
       if (isLast) copy.seal();
       this.sendBatch(copy);
@@ -292,7 +286,6 @@ export class StepDriver {
   /** Returns the popped elements that may still be put back into keys of the migrating slots. */
   private handedOut(): readonly Handed[] {
     const { all } = this.parts.group.state.handedOut;
-    // `answer` is the reply with the elements, and `undo` is the command that would put them back.
     return all.filter(({ undo, answer }) => undo && this.isMoving[slotOfElements(answer)] === 1);
   }
 

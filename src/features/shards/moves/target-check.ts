@@ -70,7 +70,6 @@ export function factsAsTarget(parts: FactsParts): TargetFacts {
     wallAheadMs,
     unixMs: group.clockMs + wallAheadMs,
     supportedLevel: supportedLevel(parts),
-    // The nodes that haven't reported which level they support.
     unreported: group.nodes().flatMap(({ id, level }) => (level === null ? id : [])),
     holdsLevel: settings.redisValue('auto-raise-level') === 'no',
     settings: equalSettings.map((name) => [name, sharedSettings.clusterSetting(name) ?? '']),

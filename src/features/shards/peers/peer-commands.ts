@@ -58,9 +58,7 @@ export class PeerCommands {
       -5,
       {
         ...described,
-        // Don't wait for the client's pending commands.
         anytime: true,
-        // RULE and STORE submit another command to the log, and statistics only count that one.
         delegates: true,
         summary: 'Receives updates, keys and published messages from another shard.',
         syntax: '<ASK | RULE | STORE | PUBLISH | HTTP> argument argument [argument ...]',
@@ -82,7 +80,6 @@ export class PeerCommands {
     if (log.state === null) return reply.error(noShardError);
     const begun = this.proofs.get(client);
     if (begun === undefined) {
-      // `key` is the shards' shared secret, and `false` means that the other side connected to us.
       const proof = peers.proof(log.state.key, false);
       const answer = Buffer.concat(proof.answer(bytes) ?? []);
       if (answer.length === 0) return reply.error(onlyShards);
@@ -126,7 +123,6 @@ export class PeerCommands {
     if (!args.is(2, 'ASK') || !Object.hasOwn(answers, name)) {
       return reply.error('ERR this node runs a version that does not know the request');
     }
-    // Run this command again once the client's earlier commands have been answered.
     if (client.pending > 0) return 'drain';
     const details = args.text(4);
     return replyLater(client, async () => {

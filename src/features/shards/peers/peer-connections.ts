@@ -168,7 +168,6 @@ export class PeerConnections {
     try {
       const proof = this.proof(key, true);
       const answer = await send(proof.challenge);
-      // `conclude` returns our proof, or null if the other side doesn't know the secret.
       const own = answer instanceof Uint8Array ? proof.conclude(answer) : null;
       if (own === null) {
         throw new ShardError('ERR it belongs to other shards, or has another cluster-secret');

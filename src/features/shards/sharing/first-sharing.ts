@@ -38,10 +38,7 @@ export interface SharingPlan {
   }[];
 }
 
-/**
- * What a shard reports before sharing starts: its standing, the settings that would be shared, the
- * nodes that are too old to share users, and a digest of its `requirepass`.
- */
+/** What a shard reports before sharing starts. */
 type Unshared = ShardMethods['unshared']['result'];
 
 export function unsharedOf({ store, facts, group }: FirstSharingParts): Unshared {
@@ -55,7 +52,6 @@ export function unsharedOf({ store, facts, group }: FirstSharingParts): Unshared
 export async function share(parts: FirstSharingParts, isDryRun: boolean): Promise<SharingPlan> {
   const { log, store, peers, exchange } = parts;
   const shards = otherShards(await log.current());
-  // This throws if this shard is restored or removed.
   checkMember(store.standing);
   const others = await Promise.all(shards.map((shard) => askUnshared(parts, shard)));
   const wasShared = [store, ...others.map(({ standing }) => standing)].some(
@@ -69,15 +65,13 @@ export async function share(parts: FirstSharingParts, isDryRun: boolean): Promis
     for (const shard of shards) {
       await peers.using(shard, (other) => other.ask('raiseLevel', null, shardLimits.shardWriteMs));
     }
-    // found() starts the first epoch of shared users, from this shard's settings and the given
-    // ones.
     await store.found(ownKeyEvents(parts, others)).catch((cause: unknown) => {
       throw new ShardError(
         `UNCERTAIN sharing may have begun, so repeat this: ${expected(cause).reason}`,
       );
     });
   }
-  // Sync with every shard until it has the shared users. Epoch 0 means that it doesn't yet.
+  // Sync with every shard until it has the shared users, and with them an epoch.
   const { missing } = await exchange.confirm(({ epoch }) => epoch > 0);
   if (missing.length === 0) return { wasShared, shards: plan };
   throw new ShardError(`UNCERTAIN sharing has begun, but ${missing[0]!.reason}; it will follow`);

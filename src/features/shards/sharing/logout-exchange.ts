@@ -27,7 +27,6 @@ export class LogoutExchange {
 
   /** Sends the logouts that this connection has not carried yet. */
   async send(other: PeerConnection): Promise<void> {
-    // These are the logouts that happened on this shard.
     const { own } = this.parts.acl.logouts;
     const unsent = own.filter(([id]) => !this.sent.get(other)?.has(id));
     if (unsent.length === 0) return;
@@ -49,9 +48,7 @@ export class LogoutExchange {
   /** Stores the logouts that another shard has sent. */
   async take(logouts: SettingPairs): Promise<true> {
     const { acl, clock, group } = this.parts;
-    // `share` changes shared settings without a permission check.
     const outcome = await acl.share(() => acl.logouts.addOfShard(logouts, clock.wallMs()));
-    // Null means success. There is no client command to refuse, so the arguments are empty.
     if (outcome !== null) throw new ShardError(changeRefusal(outcome, group, new Args()));
     return true;
   }

@@ -48,10 +48,7 @@ export function changesToOrder(present: SettingPairs, pairs: SettingPairs): Sett
   return [...changes];
 }
 
-/**
- * The server stores changes to users and settings through this `ChangeRoute`. A change's `basis` is
- * the stamp of the state that it was computed from.
- */
+/** A change's `basis` is the stamp of the state that it was computed from. */
 export class OrderedChanges implements ChangeRoute {
   constructor(private readonly parts: ChangeParts) {}
 
@@ -97,8 +94,6 @@ export class OrderedChanges implements ChangeRoute {
       const stamp = await store.write((own) => {
         const changes = changesToOrder(store.pairsOf(pairs.map(([name]) => name)), pairs);
         const names = changes.map(([name]) => name);
-        // This is the next state, or null unless we are the ordering shard and our stamp is
-        // `basis`.
         const next = ordered(own, basis, names);
         isOutdated = next === null;
         // Return the state to store, followed by any settings to change along with it.
@@ -117,7 +112,6 @@ export class OrderedChanges implements ChangeRoute {
   private async submit(order: OrderMethod['params']): Promise<Stamp | null> {
     const { store, exchange } = this.parts;
     const { news, sharing } = store.standing;
-    // This throws if the shard is restored or removed.
     checkMember({ news, sharing });
     if (sharing.epoch === 0) {
       throw new ShardError(

@@ -16,8 +16,6 @@ export function endOutdatedLogins(
   let known = store.sharing;
   let wasOutdated = false;
   sharedSettings.onSettings(() => {
-    // `isShared` means that shared users are turned on, and `sharing` is the parsed setting of that
-    // name.
     const [{ state }, { sharing, isShared }] = [log, store];
     // The users that were both blocked and unblocked since the previous state.
     const blocked = sharedSettings.settingsKnown === 'loading' ? [] : missedBlocks(known, sharing);
@@ -30,9 +28,7 @@ export function endOutdatedLogins(
       isShared && sharing.isJoining && (wasOutdated || ownSlots(state!).length === 0);
     wasOutdated = state?.isRestored === true || isJoining;
     if (others === 'keep' && blocked.length === 0) return;
-    // Decide for each open login whether to end it, check it again or keep it.
     acl.lateLogins.judge(({ user }) => (blocked.includes(user.name) ? 'end' : others));
-    // Close the clients whose logins have ended.
     acl.endLoggedOut();
   });
 }

@@ -35,10 +35,7 @@ import type { OwnFacts } from '../own-facts.js';
 import type { SharingMessage, Update } from '../peers/methods.js';
 import { expected, ShardError, type ShardLog } from '../shard-log.js';
 
-/**
- * The settings that shards share besides users. A new shard copies them even if sharing is off. The
- * setting `passwordIsShared` exists if the default user's passwords are stored in the log.
- */
+/** The settings that shards share besides users. A new shard copies them even if sharing is off. */
 export const copiedSettings = [...commonSettings, ...policyFlags, passwordIsShared];
 const sharedPrefixes = [userPrefix, tokenPrefix, lastRulesPrefix, historyPrefix];
 /** The name of the shared setting that holds this shard's `Sharing`, as JSON. */
@@ -65,6 +62,7 @@ type Written = readonly [sharing: Sharing, settings?: SettingPairs];
 export class SharedStore {
   constructor(private readonly parts: StoreParts) {}
 
+  /** True if shared users are turned on. */
   get isShared(): boolean {
     return sharesUsers(this.parts.log.state);
   }
@@ -96,9 +94,7 @@ export class SharedStore {
 
   /**
    * Builds a sync message. If the other shard would adopt our stamp, the message also has the
-   * settings that it lacks: those changed `since` its stamp, or all of them if `since` is null.
-   * merged() predicts the other shard's state after it has heard from us. It ignores a restored
-   * sender's state unless `isRepair` is true.
+   * settings that it lacks.
    */
   messageFor(other: Standing | null, isRepair: boolean): SharingMessage {
     const { standing } = this;
@@ -136,12 +132,9 @@ export class SharedStore {
   /** Starts the first epoch from this shard's settings, unless it already has a shared state. */
   async found(settings: SettingPairs = []): Promise<void> {
     await this.start();
-    // A user's history records when it was created and its recent changes, so that a shard that
-    // missed them can end the affected logins. Clear the histories, or another shard that has a
-    // user with the same name would see a different creation time, conclude that its user had been
-    // deleted, and end that user's logins.
+    // Clear the users' histories, or another shard that has a user with the same name would see a
+    // different creation time, conclude that its user had been deleted, and end that user's logins.
     const histories = changesBetween(this.parts.sharedSettings.clusterSettings(historyPrefix), []);
-    // appointed() below starts a new epoch, with this shard as the ordering shard.
     const pairs = [...settings, ...histories];
     await this.write((own) =>
       own.sharing.epoch > 0 ? [own.sharing] : [appointed(own, own.news.id, this.unixMs), pairs],

@@ -120,7 +120,8 @@ export class SharingExchange {
    * Makes `to` the ordering shard by starting a new epoch. `answers` are the states that sync()
    * returned for other shards. The caller must have synced with them first, so that the epoch
    * starts from the newest state. If possible, the current ordering shard starts the epoch, because
-   * it may be ordering a change right now. `places` overrides the shards' known addresses, by ID.
+   * it may be ordering a change right now. `destinations` overrides the shards' known addresses, by
+   * ID.
    */
   async passRole(
     to: string,
@@ -128,9 +129,7 @@ export class SharingExchange {
     places: ReadonlyMap<string, Destination> = new Map(),
   ): Promise<void> {
     const { store, peers, log } = this.parts;
-    // This is the ordering shard's ID if it answered and can start the next epoch, or else null.
     const active = activeOrderer(store.sharing, answers);
-    // appointed() returns our state with a new epoch, in which `to` is the ordering shard.
     if (active === null) await store.write((own) => [appointed(own, to, store.unixMs)]);
     else {
       await peers.using(places.get(active) ?? shardOf(log.known(), active)!, async (other) => {

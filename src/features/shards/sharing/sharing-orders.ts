@@ -47,7 +47,6 @@ export interface OrderResult {
 /** The addresses at which the other shards answered the census, by shard ID. */
 type Places = ReadonlyMap<string, Destination>;
 
-/** In checkMember() and isMember(), a member is a shard that is neither restored nor removed. */
 export class SharingOrders {
   constructor(private readonly parts: OrderParts) {}
 
@@ -79,11 +78,9 @@ export class SharingOrders {
   async unblock(user: string): Promise<OrderResult> {
     const { store, acl, exchange } = this.parts;
     const takesPart = isMember((await this.current()).news);
-    // The block may not have reached this shard yet, so sync with the others first. confirm() syncs
-    // with each shard until its state passes the given test, and lists those that didn't.
+    // The block may not have reached this shard yet, so sync with the others first.
     if (takesPart && !blockedUsers(store.sharing).includes(user))
       await exchange.confirm(() => true);
-    // A user's mark is a number that grows with each block and unblock, or 0 if there was none.
     if (acl.find(user) === null && markOf(store.sharing, user) === 0) {
       throw new ShardError('ERR there is no user with this name');
     }
@@ -165,7 +162,6 @@ export class SharingOrders {
     // surviving shards do it instead.
     const hasOnlyLosses = lost.length > 0 && all.every(({ isRestored }) => !isRestored);
     if (!all.some(sharesUsers) || !(store.standing.news.isRestored || hasOnlyLosses)) return;
-    // With `true`, sync() may adopt a restored shard's users, which it normally ignores.
     const answers = [];
     for (const place of places.values()) {
       answers.push(await peers.using(place, (other) => exchange.sync(other, true)));

@@ -25,14 +25,10 @@ export function createSharing(server: Server, given: Given) {
   const exchange = new SharingExchange({ ...server, ...given, store });
   const parts = { ...server, ...given, store, exchange };
   const changes = new OrderedChanges(parts);
-  // From now on, the ACL stores all its changes through this object.
   server.acl.route = changes;
   const logouts = new LogoutExchange(parts);
-  // The ACL calls this after a logout, to pass it on to the other shards.
   server.acl.logouts.spread = async () => (store.isShared ? logouts.sendToAll() : undefined);
   endOutdatedLogins(server, given.log, store);
-  // `order` logs a change if this is the ordering shard, and `appoint` passes that role on.
-  // `unshared` returns the users and settings that this shard would lose by starting to share.
   const answers = {
     logouts: (ended) => logouts.take(ended),
     sharing: (message) => exchange.answer(message),

@@ -48,8 +48,6 @@ export class ClientsBudget {
 
   constructor(private readonly parts: BudgetParts) {
     const soon = (run: () => void) => parts.clock.endOfIteration(run);
-    // A pool's first argument is how many checks a client's turn lasts: `commandTurnChecksMax` for
-    // a large command, and `backlogTurnChecksMax` for commands queued behind unread replies.
     const inputPool = () =>
       new Pool(budgetLimits.commandTurnChecksMax, soon, (bytes) => this.waitsForSnapshot(bytes));
     [this.input, this.passingOn, this.ofShards] = [inputPool(), inputPool(), inputPool()];
@@ -64,9 +62,7 @@ export class ClientsBudget {
    * snapshot covers them. If too many pile up, they move to LevelDB, which takes a lot of memory.
    */
   private waitsForSnapshot(commandBytes: number): boolean {
-    // Entries above this size stay in the journal until a snapshot covers them.
     const isLong = commandBytes > limits.movedEntryBytesMax;
-    // `isOvertaken` means that the log is too far ahead of the snapshot in progress.
     return isLong && this.bytesMax > 0 && this.parts.report.snapshotInfo().isOvertaken;
   }
 
@@ -84,7 +80,6 @@ export class ClientsBudget {
   get usedBytes(): number {
     const { inputs, output, pushes } = this;
     const pooled = inputs.reduce((sum, { used }) => sum + used, output.used);
-    // `forwardedBytes` is the size of the followers' writes that this leader hasn't applied yet.
     return pooled + pushes.bytes + this.parts.group.forwardedBytes;
   }
 
@@ -123,8 +118,6 @@ export class ClientsBudget {
   divide(): void {
     const { group } = this.parts;
     const least = this.size * poolShareMin;
-    // `limitedBytes` is the size of the queued pushes, except for the largest one. Leaving that out
-    // lets a single message of any size be delivered.
     const half = (this.size - this.pushes.limitedBytes) / 2;
     // The leader holds everything that its followers forward, so they split one pool's size.
     const input = group.isLeader

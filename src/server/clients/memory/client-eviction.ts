@@ -1,6 +1,6 @@
 /**
  * Disconnects clients as a last resort, when their unread output or stalled uploads exceed the
- * budget. The largest go first. Time is counted in periodic checks, which run every 100 ms.
+ * budget. The largest go first.
  */
 
 import type { Clock } from '../../../ports.js';
@@ -11,7 +11,6 @@ import type { Account, Uploader } from './pool.js';
 export interface EvictableClient extends Uploader {
   readonly lastActiveMs: number;
   readonly isWaitingForMemory: boolean;
-  /** The memory of its streamed replies, and how many consecutive checks found unread output. */
   readonly memory: Pick<ClientMemory, 'streamedBytes' | 'unreadChecks'>;
   readonly replies: { readonly pushBytes: number };
 }
@@ -26,7 +25,6 @@ export interface EvictionParts {
 interface Budget {
   readonly size: number;
   readonly pushBytesMax: number;
-  /** `limitedBytes` is the size of all queued push messages except the largest. */
   readonly pushes: { readonly limitedBytes: number };
 }
 
@@ -80,7 +78,6 @@ export class ClientEviction {
   private checkPushes(): void {
     this.pushesGrew();
     if (this.excessChecks === null) return;
-    // A check doesn't count if the backlog has shrunk by `catchUpShareMin` of the budget.
     const gain = this.leastBytes - this.pushBytes;
     if (gain < this.budget.size * budgetLimits.catchUpShareMin) this.excessChecks++;
     this.leastBytes = Math.min(this.leastBytes, this.pushBytes);
@@ -111,7 +108,6 @@ export class ClientEviction {
    * evicted, and any one client may exceed the budget.
    */
   private checkReplies(): void {
-    // A client is idle after `silentMsMin` without activity and `silentChecksMin` without reading.
     const idleSinceMs = this.parts.clock.wallMs() - budgetLimits.silentMsMin;
     const idle = this.largestBy(budgetLimits.silentChecksMin, (client) => {
       const isSilent = client.lastActiveMs < idleSinceMs && !client.isWaitingForMemory;

@@ -121,7 +121,6 @@ export class ClientMemory {
 
   /** Whether reading from the client is paused until a reservation is granted. */
   get isWaiting(): boolean {
-    // `wanted` is the size of the reservation that an account is waiting for.
     return this.input.wanted > 0 || this.output.wanted > 0;
   }
 
@@ -211,8 +210,6 @@ export class ClientMemory {
   /** Called when a command outside of a transaction has run, or is pending. */
   releaseCommand(): void {
     if (this.input.reserved === 0 && this.input.wanted === 0) return;
-    // With `true`, an account that has overdrawn the pool remains the overdrawn one, because its
-    // memory is still in use and is now charged instead.
     this.pools.input.release(this.input, true);
     this.charge();
   }
@@ -221,7 +218,7 @@ export class ClientMemory {
    * Reserves memory for the backlog: commands that are queued until the client reads its replies.
    */
   reserveBacklog(bytes: number): boolean {
-    // The reservation includes space for one more read from the socket (`clientReadBytes`).
+    // The reservation includes space for one more read from the socket.
     if (bytes >= budgetLimits.allowanceBytes) {
       return this.pools.output.reserve(this.output, bytes + limits.clientReadBytes, bytes);
     }

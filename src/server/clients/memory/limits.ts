@@ -1,7 +1,4 @@
-/**
- * Limits for client memory, which the README explains. Durations that are named `...Checks...`
- * count periodic checks, which run every 100 ms.
- */
+/** Limits for client memory, which the README explains. */
 import { assert } from '../../../errors.js';
 import { KiB } from '../../../limits.js';
 
@@ -24,11 +21,9 @@ export const budgetLimits = {
   unknownReplyBytes: 64 * KiB,
   /** The cap on the predicted reply size. Larger replies are streamed. */
   expectedReplyBytesMax: 256 * KiB,
-  /**
-   * How long one client may overdraw a pool while others wait: one second for a large command, and
-   * less for commands that are queued behind unread replies.
-   */
+  /** How long one client may overdraw a pool for a large command while others wait. */
   commandTurnChecksMax: 10,
+  /** The same limit for commands that are queued behind unread replies. */
   backlogTurnChecksMax: 3,
   /** An upload has stalled if it sends less than this in `stalledSenderChecksMax` checks. */
   progressBytesMin: 64 * KiB,

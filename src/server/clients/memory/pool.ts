@@ -161,7 +161,6 @@ export class Pool {
   check(): void {
     const mayInterrupt = this.isContended && !this.isClogged;
     for (const account of this.reserving) {
-      // A client counts as making progress each time it has sent another `progressBytesMin`.
       if (account.filled - account.filledBefore >= budgetLimits.progressBytesMin) restart(account);
       if (account.wanted > 0 || account.owner.isWaitingForNode) continue;
       account.idleChecks++;

@@ -27,8 +27,6 @@ export class PushMemory {
 
   hold(push: Push): void {
     this.bytes += referenceBytes;
-    // `holders` counts the lists that refer to the message. Only the first is charged for its
-    // bytes.
     if (push.holders++ > 0) return;
     this.bytes += push.length + messageOverheadBytes;
     if (push.length >= (this.longest?.length ?? 0)) this.longest = push;
