@@ -89,7 +89,7 @@ export async function shutDown(parts: ShutdownParts, drainMs: number): Promise<v
   await blockingWrites?.settleAll(drainMs);
   // The checks had to run until now, because they end waits and retry failed log writes.
   parts.checks.stop();
-  parts.stats.loopDelay.watch(false);
+  parts.stats.loopDelay.stop();
 }
 
 /**

@@ -142,7 +142,7 @@ export class ChangeFeed implements KeyListener {
     if (this.ring === null) {
       this.ring = new ChangeRing({ pieceBytes, from: this.now }, changeLimits.changesBytesMax);
       this.followers = new FeedFollowers(this.ring, (read, error) => this.fail(read, error));
-      listeners.use(this, true);
+      listeners.add(this);
     }
     if (!withValues) return;
     this.valuesUntilMs = this.heldUntilMs;
@@ -181,7 +181,7 @@ export class ChangeFeed implements KeyListener {
       ring.bytesMax = changeLimits.changesBytesMax;
     }
     if (nowMs <= this.heldUntilMs) return;
-    this.parts.listeners.use(this, false);
+    this.parts.listeners.remove(this);
     this.ring = null;
     this.followers = null;
   }

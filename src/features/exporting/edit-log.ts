@@ -84,7 +84,7 @@ export class EditLog implements KeyListener {
     // If an edit would take more than half a piece, the key's whole state is sent instead.
     const options = { pieceBytes: exportLimits.editsPieceBytes, from: this.now };
     this.ring = new ChangeRing(options, exportLimits.editsBytesMax);
-    listeners.use(this, true);
+    listeners.add(this);
   }
 
   /**
@@ -104,7 +104,7 @@ export class EditLog implements KeyListener {
   /** Called periodically. */
   tick(): void {
     if (this.ring === null || this.parts.clock.monotonicMs() <= this.heldUntilMs) return;
-    this.parts.listeners.use(this, false);
+    this.parts.listeners.remove(this);
     this.ring = null;
   }
 

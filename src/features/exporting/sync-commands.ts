@@ -163,10 +163,10 @@ export class SyncCommands {
     const { clock, dataDir, group, listeners } = this.parts;
     const free = await freeBytes(dataDir);
     const copy: KeyCopy = new KeyCopy(group, spool, () => {
-      listeners.use(copy, false);
+      listeners.remove(copy);
       onMoment();
     });
-    listeners.use(copy, true);
+    listeners.add(copy);
     try {
       await group.untilKeys();
       while (!copy.step()) {
@@ -183,7 +183,7 @@ export class SyncCommands {
       await spool.flush();
       return copy.rounds;
     } finally {
-      listeners.use(copy, false);
+      listeners.remove(copy);
       copy.close();
     }
   }

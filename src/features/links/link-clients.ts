@@ -116,9 +116,9 @@ export class RunningLinks implements LinkClients {
         ? connection.ask(...words)
         : connection.askWithoutTimeout(words, signal));
       const isLost = reply instanceof Error && connection.isClosed;
-      return isLost ? new NoAnswer(reply.message, true) : reply;
+      return isLost ? new NoAnswer(reply.message, { wasSent: true }) : reply;
     } catch (error) {
-      return new NoAnswer(reasonsOf(servers, (error as AggregateError).errors), false);
+      return new NoAnswer(reasonsOf(servers, (error as AggregateError).errors), { wasSent: false });
     } finally {
       for (const connection of connections) connection.close();
     }

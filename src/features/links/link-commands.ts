@@ -8,7 +8,7 @@ import { Level } from '../../levels.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
-import { whileWaiting } from '../../server/clients/blocked.js';
+import { noTimeout, whileWaiting } from '../../server/clients/blocked.js';
 import type { Client } from '../../server/clients/client.js';
 import type { CommandTable } from '../../server/command-table.js';
 import { type LocalSpec, local } from '../../server/local-spec.js';
@@ -120,7 +120,7 @@ async function link(parts: LinkCommandParts, client: Client, args: Args): Promis
     const prefix = prefixText(args.view(4));
     const error = denial(parts, client, 'read', [prefix]);
     if (error !== null) return client.reply.error(error);
-    return whileWaiting(client, { clock, ms: 0 }, async (wait) =>
+    return whileWaiting(client, { clock, ms: noTimeout }, async (wait) =>
       replyJson(client.reply, await links.compare(name, prefix, wait.signal())),
     );
   }
@@ -261,7 +261,7 @@ async function read(parts: LinkCommandParts, client: Client, args: Args): Promis
   if (error !== null) return client.reply.error(error);
   if (isHome) return answer(client, links.giveHome(about, args.text(4), isIncomplete));
   if (isClose) return answer(client, links.forgetReader(about));
-  return whileWaiting(client, { clock, ms: 0 }, async (wait) => {
+  return whileWaiting(client, { clock, ms: noTimeout }, async (wait) => {
     const digest = await links.digest(about, wait.signal());
     if (digest === null) client.reply.error(comparisonEnded);
     else client.reply.text(JSON.stringify(digest));
@@ -320,7 +320,7 @@ function next(parts: LinkCommandParts, client: Client, args: Args): Promise<void
   // NEXT's argument is the log index up to which the other cluster has everything.
   reader.acknowledged = Math.max(reader.acknowledged, Number(args.text(3)));
   if (hasEvicted) reader.evicted = Number(args.text(5));
-  return whileWaiting(client, { clock, ms: 0 }, async (wait) => {
+  return whileWaiting(client, { clock, ms: noTimeout }, async (wait) => {
     wait.onEnd(() => reader.end());
     const batch = await reader.next(missing);
     if (typeof batch === 'string') return client.reply.error(batch);

@@ -12,12 +12,12 @@ export type LinkAccess = Pick<LinkDefinition, 'servers' | 'user' | 'password' | 
 
 /** The error for a command that the other cluster didn't answer. */
 export class NoAnswer extends Error {
-  constructor(
-    message: string,
-    /** True if the command was sent, in which case it may have taken effect, or may still do so. */
-    readonly wasSent: boolean,
-  ) {
+  /** True if the command was sent, in which case it may have taken effect, or may still do so. */
+  readonly wasSent: boolean;
+
+  constructor(message: string, { wasSent }: { readonly wasSent: boolean }) {
     super(message);
+    this.wasSent = wasSent;
   }
 }
 

@@ -197,7 +197,8 @@ export class Links {
       const known = home ?? past.home;
       return known === undefined ? [] : [[prefix, known] as const];
     });
-    const origins = originsOf(this.parts.sharedSettings, prefixes, '');
+    const unknownReader = '';
+    const origins = originsOf(this.parts.sharedSettings, prefixes, unknownReader);
     return { homes: Object.fromEntries(homes), origins };
   }
 
@@ -463,7 +464,8 @@ export class Links {
     // The count comes with each acknowledgement. Log a new entry, so that the one we get is fresh.
     const error = await linkChanges.advance();
     if (error !== null) return error;
-    const report = await linkReaders.wait(name, group.appliedIndex, untilMs, () => false);
+    const isCancelled = () => false;
+    const report = await linkReaders.wait(name, group.appliedIndex, untilMs, isCancelled);
     if (typeof report === 'string') return report;
     if (report !== null) return report.evicted ?? 0;
     return (

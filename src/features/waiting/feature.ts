@@ -48,7 +48,7 @@ function create({ server }: FeatureHost): Waiting {
   const blockingKeys = () =>
     [
       ['total_blocking_keys', new Set([...waitingClients.keyNames(), ...keyWaits.names]).size],
-      ['total_blocking_keys_on_nokey', waitingClients.keyNames(true).size],
+      ['total_blocking_keys_on_nokey', waitingClients.keyNames({ onlyReads: true }).size],
     ] as const;
   return {
     waitedKeys,

@@ -65,14 +65,14 @@ export class KeyWaits implements KeyListener {
       stream.readers.set(check, lowest);
       stream.lowestId = lower(lowest, stream.lowestId);
     }
-    parts.listeners.use(this, true);
+    parts.listeners.add(this);
     return () => {
       for (const name of names) {
         const stream = streams.get(name);
         stream?.readers.delete(check);
         if (stream?.readers.size === 0) streams.delete(name);
       }
-      if (streams.size === 0) parts.listeners.use(this, false);
+      if (streams.size === 0) parts.listeners.remove(this);
     };
   }
 

@@ -110,6 +110,7 @@ export class LostNodes {
       this.givenUpIndex = group.appliedIndex;
     };
     const words = [lostOutcome(settings), owner];
-    if (!this.writer.writeAsLeader(settleSpec, words, 0, done)) this.givingUp.delete(owner);
+    const database = 0;
+    if (!this.writer.writeAsLeader(settleSpec, words, database, done)) this.givingUp.delete(owner);
   }
 }

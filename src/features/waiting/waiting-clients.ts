@@ -202,7 +202,7 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
    * The keys for which clients of this node wait, each with its database. With `onlyReads`, only
    * those whose removal ends the wait with an error.
    */
-  keyNames(onlyReads = false): Set<string> {
+  keyNames({ onlyReads = false } = {}): Set<string> {
     const names = new Set<string>();
     for (const { spec, args, database, isAnswered } of this.waits.values()) {
       if (isAnswered || (onlyReads && spec.waiting!.reads === undefined)) continue;
@@ -293,8 +293,8 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
     };
     this.waits.set(wait, waiting);
     this.byClient.set(client, waiting);
-    listeners.use(this, true);
-    listeners.use(this.settlement, true);
+    listeners.add(this);
+    listeners.add(this.settlement);
     if (attempt !== null) {
       const name = attemptName(...waiting.attempt);
       this.attempts.set(name, (this.attempts.get(name) ?? new Set()).add(waiting));

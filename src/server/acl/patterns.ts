@@ -58,6 +58,14 @@ export class KeyPatterns {
     );
   }
 
+  allowReading(args: Args, index: number): boolean {
+    return this.allow(args, index, true, false);
+  }
+
+  allowWriting(args: Args, index: number): boolean {
+    return this.allow(args, index, false, true);
+  }
+
   /**
    * Returns whether one pattern allows all keys with this prefix. That is certain if it matches the
    * prefix and ends with a star, which no backslash or bracket may turn into a plain character.

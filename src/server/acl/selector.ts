@@ -100,12 +100,12 @@ export class Selector {
   allowsReading(spec: CheckedSpec | null, args: Args): boolean {
     const { commands, keys } = this;
     const allows = spec === null ? commands.allowsReading : commands.allows(spec, () => null);
-    return allows && keys.allow(args, 0, true, false);
+    return allows && keys.allowReading(args, 0);
   }
 
   /** Returns whether this command may write the key in argument 0. */
   allowsWriting(spec: CheckedSpec, args: Args): boolean {
-    return this.keys.allow(args, 0, false, true) && this.commands.allows(spec, () => null);
+    return this.keys.allowWriting(args, 0) && this.commands.allows(spec, () => null);
   }
 
   describe(): string {
@@ -132,7 +132,7 @@ export class Selector {
     }
     // A guard key is only compared and never changed, so read permission is enough.
     for (const index of spec.keys.guardsAt?.(args) ?? []) {
-      if (!this.keys.allow(args, index, true, false)) return { reason: 'key', index };
+      if (!this.keys.allowReading(args, index)) return { reason: 'key', index };
     }
     const index = spec.keys.patternAt?.(args) ?? 0;
     if (index === 0 || this.keys.allowsReadingAll) return null;

@@ -25,5 +25,5 @@ export function maySeeArguments(user: User, spec: CheckedSpec, args: Args): bool
 
 /** A user that may only write to a key must not see what others write there. */
 function mayRead({ selectors }: User, args: Args, at: number): boolean {
-  return selectors.some(({ keys }) => keys.allow(args, at, true, false));
+  return selectors.some(({ keys }) => keys.allowReading(args, at));
 }

@@ -12,6 +12,9 @@ const stopsText = 'TRYAGAIN this node stops; send the command to another node';
  * was nothing to return. It took nothing, but replying nil might be wrong.
  */
 export const noLeaderInTime = 'TRYAGAIN no leader confirmed in time; the command was not executed';
+/** The `ms` of a wait without a time limit. */
+export const noTimeout = 0;
+
 /** Node.js timers support at most 24 days. Longer waits are treated as unlimited. */
 export const timerMsMax = 2 ** 31 - 1;
 

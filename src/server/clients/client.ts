@@ -368,7 +368,7 @@ export class Client implements Origin, Subscriber, Recipient {
         this.stall = 'drain';
         return;
       }
-      replies.turn(true);
+      replies.turnOn();
     }
     const { skips } = replies;
     const stall = this.parts.dispatcher.dispatch(this, args);

@@ -118,9 +118,15 @@ export class ReplyQueue {
     return this.later.take() ?? new Uint8Array(0);
   }
 
-  /** Implements CLIENT REPLY ON and OFF. Push messages are sent even if replies are off. */
-  turn(on: boolean): void {
-    this.sink = on && !this.isClosed ? this.output : nullSink;
+  /** Implements CLIENT REPLY ON. */
+  turnOn(): void {
+    this.sink = this.isClosed ? nullSink : this.output;
+    this.skips = null;
+  }
+
+  /** Implements CLIENT REPLY OFF. Push messages are still sent. */
+  turnOff(): void {
+    this.sink = nullSink;
     this.skips = null;
   }
 

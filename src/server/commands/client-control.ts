@@ -150,10 +150,10 @@ function pause({ pause: paused }: ClientControlParts, args: Args, reply: ReplySi
  */
 function setReplies(client: Client, args: Args, reply: ReplySink): void {
   if (args.is(2, 'ON')) {
-    client.replies.turn(true);
+    client.replies.turnOn();
     // `reply` discards its output if replies were off, so use the client's new sink.
     client.reply.ok();
-  } else if (args.is(2, 'OFF')) client.replies.turn(false);
+  } else if (args.is(2, 'OFF')) client.replies.turnOff();
   else if (args.is(2, 'SKIP')) client.replies.skipNext();
   else reply.error(syntaxError);
 }

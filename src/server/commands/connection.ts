@@ -84,7 +84,7 @@ export function connectionCommands(parts: ConnectionCommandParts): LocalSpec[] {
         parts.maintenance.turnOff(client);
         parts.acl.assignInitialUser(client);
         parts.monitors.forget(client);
-        client.replies.turn(true);
+        client.replies.turnOn();
         client.reply.simple('RESET');
         client.replies.protocol = 2;
       },

@@ -38,6 +38,10 @@ export class LoopDelay {
     this.cancel = on ? this.clock.every(sampleMs, () => this.sample()) : null;
   }
 
+  stop(): void {
+    this.watch(false);
+  }
+
   /** Delays in ms: the 99th percentile within the window, and the maximum since the last reset. */
   get late(): { readonly p99: number; readonly max: number } {
     const second = Math.floor(this.clock.monotonicMs() / 1000);

@@ -12,7 +12,15 @@ export class KeyListeners {
 
   constructor(private readonly group: { readonly hooks: Pick<GroupHooks, 'listen'> }) {}
 
-  /** Adds or removes a listener. */
+  add(listener: HandOutListener): void {
+    this.use(listener, true);
+  }
+
+  remove(listener: HandOutListener): void {
+    this.use(listener, false);
+  }
+
+  /** Adds the listener if it is in use, and otherwise removes it. */
   use(listener: HandOutListener, inUse: boolean): void {
     if (this.active.includes(listener) === inUse) return;
     this.active = inUse

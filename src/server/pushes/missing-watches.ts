@@ -28,7 +28,7 @@ export class MissingWatches implements KeyListener {
 
   constructor(
     private readonly group: Pick<Group, 'keyspace'>,
-    private readonly listeners: Pick<KeyListeners, 'use'>,
+    private readonly listeners: Pick<KeyListeners, 'add' | 'use'>,
   ) {}
 
   add(session: Session, key: Uint8Array): void {
@@ -38,7 +38,7 @@ export class MissingWatches implements KeyListener {
     if (missing.sessions.has(session)) return;
     missing.sessions.add(session);
     this.keys.set(name, missing);
-    this.listeners.use(this, true);
+    this.listeners.add(this);
     session.missingWatches.push(() => {
       missing.sessions.delete(session);
       if (missing.sessions.size === 0) this.keys.delete(name);

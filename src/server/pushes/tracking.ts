@@ -162,7 +162,7 @@ export class Tracking implements KeyListener {
   enable(client: Client, mode: TrackingMode): void {
     if (this.tracked.size === 0) {
       this.heldSinceMs = this.parts.clock.monotonicMs();
-      this.parts.listeners.use(this, true);
+      this.parts.listeners.add(this);
     }
     const known = this.modeOf(client)?.prefixes.length ?? 0;
     this.tracked.set(client.id, new TrackingState(mode));
@@ -183,7 +183,7 @@ export class Tracking implements KeyListener {
     if (state.mode.broadcast) this.broadcasts.remove(client.id, state.mode.prefixes);
     if (this.tracked.size > 0) return this.table.left();
     this.table.clear();
-    this.parts.listeners.use(this, false);
+    this.parts.listeners.remove(this);
   }
 
   forget(client: Client): void {

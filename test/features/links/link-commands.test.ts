@@ -369,10 +369,13 @@ it('says whether a home may move that has not answered', async () => {
   onTestFinished(() => ask.mockRestore());
   for (const [answer, shown] of [
     [
-      new NoAnswer('silence', false),
+      new NoAnswer('silence', { wasSent: false }),
       /^ERR the home stays in the cluster 'sa'.*: silence\. Only if .* FORCE/,
     ],
-    [new NoAnswer('silence', true), /^UNCERTAIN the cluster 'sa' has not answered, so .* may/],
+    [
+      new NoAnswer('silence', { wasSent: true }),
+      /^UNCERTAIN the cluster 'sa' has not answered, so .* may/,
+    ],
     [new Error('CLUSTERDOWN no leader'), /^CLUSTERDOWN the cluster 'sa' answered: no leader/],
     [new Error("ERR the cluster 'eu' lacks"), /^ERR the cluster 'eu' lacks/],
   ] as const) {
@@ -398,7 +401,7 @@ it('replaces copies by those from the same home without a question', async () =>
   await expect(add()).rejects.toThrow(/there are keys under these prefixes/);
   await link('ADD', 'sa', 'host:1', 'PREFIX', 'j:', 'REPLACE');
   for (const answer of [
-    new NoAnswer('silence', false),
+    new NoAnswer('silence', { wasSent: false }),
     JSON.stringify({ homes: { 'j:': { ...known, home: 'oc' } } }),
     'a wrong answer',
   ]) {

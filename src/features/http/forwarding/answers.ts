@@ -42,7 +42,7 @@ export async function askShard(
 ): Promise<Answer> {
   const { client } = exchange.caller;
   // Once a login has been revoked, we can no longer tell which credentials to forward.
-  if (!client.isAuthenticated) throw new NoAnswer('the login has ended', false);
+  if (!client.isAuthenticated) throw new NoAnswer('the login has ended', { mayHaveRun: false });
   const fields = Object.entries({ ...headers, 'content-length': body.length });
   const lines = [`${method} ${url} HTTP/1.0`, ...fields.map((field) => field.join(': '))];
   const pieces = shards.send(shard, {
@@ -64,7 +64,8 @@ export async function askShard(
   let first = Buffer.alloc(0);
   while (!first.includes('\r\n\r\n')) {
     const { value, done } = await pieces.next();
-    if (done === true) throw new NoAnswer(`the shard ${shard} has sent no answer`, true);
+    if (done === true)
+      throw new NoAnswer(`the shard ${shard} has sent no answer`, { mayHaveRun: true });
     first = Buffer.concat([first, value]);
   }
   const headEnd = first.indexOf('\r\n\r\n');

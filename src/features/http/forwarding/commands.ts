@@ -121,7 +121,8 @@ export class RoutedCommands {
 
   private unitOf(shards: OtherShards, command: Args): Unit {
     const named = this.exchange.server.table.find(command);
-    const found = named === null ? '' : resolve(named, command, false);
+    const isQueued = false;
+    const found = named === null ? '' : resolve(named, command, isQueued);
     const spec: AnySpec | null = typeof found === 'string' ? null : found;
     return {
       commands: [command],
@@ -237,7 +238,9 @@ export class RoutedCommands {
     this.collectedBytes += bytes;
     const total = this.collectedBytes + caller.replyBytes;
     if (total > httpLimits.httpRepliesBytesMax) {
-      throw new NoAnswer(`the answers are over ${httpLimits.httpRepliesBytesMax} bytes`, true);
+      throw new NoAnswer(`the answers are over ${httpLimits.httpRepliesBytesMax} bytes`, {
+        mayHaveRun: true,
+      });
     }
     await new Promise<void>((resolve) => {
       if (caller.client.closed || caller.memory.reserveReplies(total, total, resolve)) resolve();

@@ -57,12 +57,12 @@ export interface ForwardedRequest {
 
 /** The other shard didn't send a complete response. The message names it, and has no error code. */
 export class NoAnswer extends Error {
-  constructor(
-    message: string,
-    /** False if the request has certainly not begun there. */
-    readonly mayHaveRun: boolean,
-  ) {
+  /** False if the request has certainly not begun there. */
+  readonly mayHaveRun: boolean;
+
+  constructor(message: string, { mayHaveRun }: { readonly mayHaveRun: boolean }) {
     super(message);
+    this.mayHaveRun = mayHaveRun;
   }
 }
 

@@ -77,7 +77,7 @@ export interface HistoryRequest {
 export interface KeyHistoryParts {
   readonly nodeId: string;
   readonly group: Pick<Group, 'appliedIndex' | 'keyspace' | 'hooks' | 'state'>;
-  readonly listeners: Pick<KeyListeners, 'use'>;
+  readonly listeners: Pick<KeyListeners, 'add'>;
   readonly senders: Pick<Senders, 'of'>;
   readonly waitingClients: Pick<WaitingClients, 'senderOf'>;
 }
@@ -147,7 +147,7 @@ export class KeyHistory implements HandOutListener {
 
   constructor(private readonly parts: KeyHistoryParts) {
     this.replaced();
-    parts.listeners.use(this, true);
+    parts.listeners.add(this);
   }
 
   /** Answers the request of another node. Returns undefined if it is invalid. */

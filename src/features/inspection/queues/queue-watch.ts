@@ -99,7 +99,7 @@ export class QueueWatch implements HandOutListener {
   private isHandingOut = false;
 
   constructor(private readonly parts: Parts) {
-    parts.listeners.use(this, true);
+    parts.listeners.add(this);
   }
 
   get all(): Iterable<WatchedQueue> {

@@ -21,6 +21,10 @@ import type { ClusterNodes, MemberStatus, NodeFacts, NodeRow } from '../shapes/n
  */
 const answerMsMax = 500;
 
+/** The values of `silentSince` that aren't times. */
+const neverConnected = 0;
+const unknownTime = 1;
+
 type Said = ReadonlyMap<string, NodeFacts | undefined>;
 
 async function giveNodes({ response, server }: Exchange): Promise<void> {
@@ -58,7 +62,7 @@ async function giveNodes({ response, server }: Exchange): Promise<void> {
 
 function findingsOf(nodes: readonly NodeRow[], now: number): Finding[] {
   const silent = nodes.flatMap(({ id, silentSince: since }) =>
-    since ? unreachable(id, since === 1 ? null : now - since) : [],
+    since ? unreachable(id, since === unknownTime ? null : now - since) : [],
   );
   return [...silent, ...nodes.flatMap(({ says }) => says?.findings ?? [])];
 }
@@ -95,17 +99,14 @@ function rowOf(
   };
 }
 
-/**
- * Returns when any node last received something from this one, as Unix time in ms. Returns 0 if it
- * was added but never connected, and 1 if the time is not known.
- */
+/** Returns `silentSince`, which is when any node last received something from this one. */
 function lastContact(
   id: string,
   node: ClusterNode | undefined,
   standings: readonly MemberStatus[],
   now: number,
 ): number {
-  if (node === undefined) return 0;
+  if (node === undefined) return neverConnected;
   const heard = standings.flatMap(({ heard: leader, followers, lastIndex }) => [
     ...(leader?.node === id ? [now - leader.msAgo] : []),
     // Skip a follower that has acknowledged no entries to this leader. Its `heardMsAgo` may just be
@@ -114,7 +115,7 @@ function lastContact(
       .filter((each) => each.node === id && each.lacksEntries < lastIndex)
       .map((each) => now - each.heardMsAgo),
   ]);
-  return Math.max(node.lostAt ?? 1, ...heard);
+  return Math.max(node.lostAt ?? unknownTime, ...heard);
 }
 
 async function giveLeaders({ response, server }: Exchange): Promise<void> {

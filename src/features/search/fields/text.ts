@@ -80,7 +80,8 @@ export class TextScope {
     const affix = affixOf(fields, word, found);
     const isLeftOut = this.stopWords.has(word) && !found[2]!.startsWith('$');
     // With VERBATIM, a word doesn't match other words with the same stem.
-    if (affix === null && !isLeftOut) return this.word(word, scanner.options.isVerbatim);
+    if (affix === null && !isLeftOut)
+      return this.word(word, { isExact: scanner.options.isVerbatim });
     scanner.countTerms(fields.length);
     return affix;
   }
@@ -95,13 +96,13 @@ export class TextScope {
     const text = phrase ?? loose!;
     if (text === '') {
       checkEmptyValues(fields);
-      return this.word('', true);
+      return this.word('', { isExact: true });
     }
     const words = new Words(text, new Set()).next(text.length);
     const named = new Set(words.filter((word) => stopWords.has(word)));
     if (named.size > 0 || words.length === 0) scanner.countTerms(named.size);
     const isExact = phrase !== undefined || scanner.options.isVerbatim;
-    const parts = words.flatMap((word) => (named.has(word) ? [] : this.word(word, isExact)));
+    const parts = words.flatMap((word) => (named.has(word) ? [] : this.word(word, { isExact })));
     if (parts.length === 0) return nothing;
     if (words.length === 1) return parts[0]!;
     // Any other stop words in a key's text are ignored between the words of the phrase.
@@ -111,7 +112,7 @@ export class TextScope {
     return new AllOf([...parts, ...phrases.map((each) => new Phrase(places, each, skipped))]);
   }
 
-  word(word: string, isExact: boolean): Condition {
+  word(word: string, { isExact }: { readonly isExact: boolean }): Condition {
     const { scanner, fields } = this;
     scanner.countTerms(fields.length);
     if (word === '') return new Terms(fields.map(({ mark }) => mark));

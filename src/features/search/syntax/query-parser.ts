@@ -117,7 +117,8 @@ class QueryParser {
     const { scanner } = this;
     if (scanner.take(/@/y)) return this.inFields(scope);
     const number = scanner.take(patterns.negativeNumber);
-    if (number !== null) return scope.word(number[0], true);
+    // Search for a negative number as a word.
+    if (number !== null) return scope.word(number[0], { isExact: true });
     const sign = scanner.take(/[-~]/y);
     if (sign !== null) return this.signed(scope, sign[0] === '~');
     if (scanner.take(/\(/y)) {

@@ -108,18 +108,21 @@ export class Forwarder implements OtherShards {
   /** Sends a request to a shard, and yields the response in pieces. Throws NoAnswer on failure. */
   async *send(name: string, request: ForwardedRequest): AsyncGenerator<Buffer> {
     const shard = this.members().find((each) => each.name === name);
-    if (shard === undefined) throw new NoAnswer(`the shard ${name} was removed`, false);
+    if (shard === undefined)
+      throw new NoAnswer(`the shard ${name} was removed`, { mayHaveRun: false });
     const count = this.requests.get(shard.id) ?? 0;
     const isSilent = silentShards(this.state).includes(shard.id);
     if (count >= (isSilent ? shardLimits.forwardedToSilentMax : shardLimits.forwardedRequestsMax)) {
-      throw new NoAnswer(`too many requests of this node wait for the shard ${name}`, false);
+      throw new NoAnswer(`too many requests of this node wait for the shard ${name}`, {
+        mayHaveRun: false,
+      });
     }
     this.requests.set(shard.id, count + 1);
     try {
       const kept = this.takeIdle(shard);
       if (kept !== null && (yield* this.exchange(shard, kept, request, request.mayRepeat))) return;
       const connection = await this.peers.connect(shard).catch((error) => {
-        throw new NoAnswer(expected(error).reason, false);
+        throw new NoAnswer(expected(error).reason, { mayHaveRun: false });
       });
       yield* this.exchange(shard, connection, request, false);
     } finally {
@@ -159,10 +162,11 @@ export class Forwarder implements OtherShards {
           this.closeIdle((idle) => idle.shard === shard.id);
           const isRefused = words[1] === 'SEND' && !connection.isClosed;
           const text = `the shard ${shard.name} ${isRefused ? 'refuses' : 'has not answered'}`;
-          throw new NoAnswer(`${text} (${expected(error).reason})`, !isRefused);
+          throw new NoAnswer(`${text} (${expected(error).reason})`, { mayHaveRun: !isRefused });
         });
         const bytes = reply.subarray(1);
-        if (reply[0] === Piece.cut) throw new NoAnswer(`the shard ${shard.name} broke off`, true);
+        if (reply[0] === Piece.cut)
+          throw new NoAnswer(`the shard ${shard.name} broke off`, { mayHaveRun: true });
         if (isFirst && bytes.length > 0 && seemsCutOff(bytes)) {
           isHealthy = false;
           this.closeIdle((idle) => idle.shard === shard.id);
@@ -194,11 +198,11 @@ export class Forwarder implements OtherShards {
     // A stopping node marks its clients as closed even though they are still waiting, so deliver
     // anyway. If we dropped the response, a job that BLMOVE has moved wouldn't be put back.
     if (this.stoppedAtMs === null && !request.isWanted()) {
-      throw new NoAnswer('the node has closed the client', true);
+      throw new NoAnswer('the node has closed the client', { mayHaveRun: true });
     }
     // The other shard puts the element back after `receiptMsMax`, so we stop at half of that.
     if (this.clock.elapsedMs() - askedMs <= shardLimits.receiptMsMax / 2) return;
-    throw new NoAnswer(`the answer of the shard ${name} came too late`, true);
+    throw new NoAnswer(`the answer of the shard ${name} came too late`, { mayHaveRun: true });
   }
 
   private release({ id }: Shard, connection: PeerConnection, isUsable: boolean): void {

@@ -46,7 +46,7 @@ export class SlotCopy implements KeyListener, CopyTools {
    */
   constructor(
     readonly keyspace: Keyspace,
-    listeners: Pick<KeyListeners, 'use'>,
+    listeners: Pick<KeyListeners, 'add' | 'remove'>,
     private readonly isMoving: Uint8Array,
     shiftMs: number,
     mayEvict = false,
@@ -54,11 +54,11 @@ export class SlotCopy implements KeyListener, CopyTools {
     this.batch = new MovedKeys(keyspace, shiftMs, mayEvict);
     this.trees = new TreeChanges(keyspace.nodes);
     this.endRecord = keyspace.recordLimit;
-    listeners.use(this, true);
+    listeners.add(this);
     // `trees` has to see changes to trees, so that it can find the items that differ from the copy.
     const endWatch = keyspace.watchTrees(this.trees);
     this.close = () => {
-      listeners.use(this, false);
+      listeners.remove(this);
       endWatch();
     };
   }

@@ -80,7 +80,7 @@ export class PeerCommands {
     if (log.state === null) return reply.error(noShardError);
     const begun = this.proofs.get(client);
     if (begun === undefined) {
-      const proof = peers.proof(log.state.key, false);
+      const proof = peers.proof(log.state.key, 'acceptor');
       const answer = Buffer.concat(proof.answer(bytes) ?? []);
       if (answer.length === 0) return reply.error(onlyShards);
       this.proofs.set(client, proof);

@@ -112,15 +112,12 @@ export class PeerConnections {
     return [['second_secret_shards', [...new Set(names)].sort().join(',')]];
   }
 
-  /**
-   * Starts our side of a handshake. `key` is the shards' secret key, and `isDialer` is true if this
-   * node opened the connection.
-   */
-  proof(key: string, isDialer: boolean): PeerProof {
+  /** Starts our side of a handshake. `key` is the shards' secret key. */
+  proof(key: string, side: 'dialer' | 'acceptor'): PeerProof {
     const { secrets, random } = this.parts;
     return new PeerProof(
       secrets.map((secret) => `${key} ${secret}`),
-      isDialer,
+      side === 'dialer',
       random.bytes(nonceBytes),
     );
   }
@@ -166,7 +163,7 @@ export class PeerConnections {
     const send = (bytes: Uint8Array) =>
       connection.send(['SHARD-LOGIN', bytes], shardLimits.shardAnswerMs);
     try {
-      const proof = this.proof(key, true);
+      const proof = this.proof(key, 'dialer');
       const answer = await send(proof.challenge);
       const own = answer instanceof Uint8Array ? proof.conclude(answer) : null;
       if (own === null) {

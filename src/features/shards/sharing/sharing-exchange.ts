@@ -63,7 +63,7 @@ export class SharingExchange {
    * lack and reveals what it lacks, and a second one sends that if necessary. With `isRepair`, a
    * restored shard's users may be adopted, whereas they are normally ignored.
    */
-  async sync(other: PeerConnection, isRepair = false): Promise<Standing> {
+  async sync(other: PeerConnection, { isRepair = false } = {}): Promise<Standing> {
     const { store } = this.parts;
     const send = async (message: SharingMessage) => {
       const answer = await other.ask('sharing', message, shardLimits.shardWriteMs);

@@ -164,7 +164,7 @@ export class SharingOrders {
     if (!all.some(sharesUsers) || !(store.standing.news.isRestored || hasOnlyLosses)) return;
     const answers = [];
     for (const place of places.values()) {
-      answers.push(await peers.using(place, (other) => exchange.sync(other, true)));
+      answers.push(await peers.using(place, (other) => exchange.sync(other, { isRepair: true })));
     }
     if (store.sharing.epoch === 0) await store.found();
     await exchange.passRole(ordererAfter(census, store.sharing), answers, places);
@@ -181,6 +181,6 @@ export class SharingOrders {
     // We don't know whether the address is a TLS port. If this shard uses TLS, try that first.
     const nodes = (hasTls ? [address, null] : [null]).map((tls) => ({ ...address, tls }));
     const place = { id: null, name: 'that was named', nodes };
-    await peers.using(place, (other) => exchange.sync(other, true));
+    await peers.using(place, (other) => exchange.sync(other, { isRepair: true }));
   }
 }

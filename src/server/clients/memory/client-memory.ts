@@ -210,7 +210,7 @@ export class ClientMemory {
   /** Called when a command outside of a transaction has run, or is pending. */
   releaseCommand(): void {
     if (this.input.reserved === 0 && this.input.wanted === 0) return;
-    this.pools.input.release(this.input, true);
+    this.pools.input.releaseAsCharge(this.input);
     this.charge();
   }
 

@@ -132,12 +132,20 @@ export class Pool {
     return account.reserved === 0 && account !== this.overdrawn && this.mustWait(bytes);
   }
 
+  /** Releases the account's reservation, or cancels its wait for one. */
+  release(account: Account): void {
+    this.endReservation(account, false);
+  }
+
   /**
-   * Releases the account's reservation, or cancels its wait for one. `becomesCharge` means that the
-   * memory is still in use and is now charged instead, so an account that has overdrawn the pool
-   * remains the overdrawn one until it is empty.
+   * Like release(), for memory that is still in use and is now charged instead. An account that has
+   * overdrawn the pool remains the overdrawn one until it is empty.
    */
-  release(account: Account, becomesCharge = false): void {
+  releaseAsCharge(account: Account): void {
+    this.endReservation(account, true);
+  }
+
+  private endReservation(account: Account, becomesCharge: boolean): void {
     if (account.reserved === 0 && account.wanted === 0) return;
     this.used -= account.reserved;
     account.reserved = 0;

@@ -38,7 +38,8 @@ class Pair {
   begin(): void {
     const { keyspace } = this.source.machine;
     const listeners = {
-      use: (each: SlotCopy, isUsed: boolean) => keyspace.listen(isUsed ? each : null),
+      add: (each: SlotCopy) => keyspace.listen(each),
+      remove: () => keyspace.listen(null),
     };
     this.copy = new SlotCopy(keyspace, listeners, slotTable([[0, 16_383]]), this.shiftMs);
   }
