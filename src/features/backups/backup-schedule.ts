@@ -13,7 +13,7 @@ import type { Settings } from '../../settings/settings.js';
 import { writeBackupFile } from '../../storage/backup-file.js';
 import { missingSpace } from '../../storage/disk-space.js';
 import { storageLimits } from '../../storage/limits.js';
-import { openBackupPlace } from './backup-place.js';
+import { openBackupDirectory } from './backup-directory.js';
 import { recordBackup } from './last-backup.js';
 
 export interface BackupScheduleOptions {
@@ -126,7 +126,7 @@ export class BackupSchedule {
   private async writeIfDue(): Promise<number> {
     const { clock } = this.options;
     if (this.settingError !== null) throw new Error(this.settingError);
-    await openBackupPlace(this.dir, this.options.dataDir);
+    await openBackupDirectory(this.dir, this.options.dataDir);
     this.newestMs = (await this.stored()).at(-1)?.takenAtMs ?? Number.NEGATIVE_INFINITY;
     const leftMs = Math.min(this.newestMs, clock.wallMs()) + this.intervalMs - clock.wallMs();
     if (leftMs > 0) return leftMs;

@@ -37,7 +37,7 @@ import {
 } from './change-reader.js';
 import { ChangeRing, type Cursor, type Mark, type RecordedChange } from './change-ring.js';
 import { FeedFollowers } from './feed-followers.js';
-import { type FeedPlace, fromBegin, positionOf } from './feed-id.js';
+import { type FeedPosition, fromBegin, positionOf } from './feed-id.js';
 import { FeedRead, type FeedWanted } from './feed-read.js';
 import { changeLimits } from './limits.js';
 import { ShardLabel } from './shard-label.js';
@@ -157,7 +157,7 @@ export class ChangeFeed implements KeyListener {
 
   /** The position after everything that is applied here. */
   get now(): Position {
-    return { index: this.parts.group.appliedIndex, place: Number.POSITIVE_INFINITY };
+    return { index: this.parts.group.appliedIndex, ordinal: Number.POSITIVE_INFINITY };
   }
 
   /** Called periodically. */
@@ -247,7 +247,11 @@ export class ChangeFeed implements KeyListener {
    * Starts to read for XREAD, with the changes after `from`, or with new changes if that is null. A
    * complete answer contains everything that was acknowledged before the request.
    */
-  async read(wanted: FeedWanted, user: User, from: FeedPlace | null): Promise<FeedRead | NoReader> {
+  async read(
+    wanted: FeedWanted,
+    user: User,
+    from: FeedPosition | null,
+  ): Promise<FeedRead | NoReader> {
     const { group, clock, table } = this.parts;
     if (this.readerCount >= changeLimits.changeReadersMax) return 'full';
     this.hold(wanted.hasValues);
@@ -289,7 +293,7 @@ export class ChangeFeed implements KeyListener {
   }
 
   /** Returns null if the changes after this position are no longer held. */
-  private cursorBehind(from: FeedPlace | null, withValues: boolean): Cursor | null {
+  private cursorBehind(from: FeedPosition | null, withValues: boolean): Cursor | null {
     const ring = this.ring!;
     if (from === null || from === fromBegin) return ring.end();
     return ring.behind(positionOf(from), withValues);
@@ -314,10 +318,10 @@ export class ChangeFeed implements KeyListener {
    * continue from there.
    */
   positionOf(reader: ChangeReader): string {
-    const { place } = reader;
-    if (!place.isAtChange) return positionText(this.now);
-    const { index, place: nth } = place.position;
-    return positionText({ index, place: nth - 1 });
+    const { currentCursor: cursor } = reader;
+    if (!cursor.isAtChange) return positionText(this.now);
+    const { index, ordinal: nth } = cursor.position;
+    return positionText({ index, ordinal: nth - 1 });
   }
 
   // Delivery
@@ -561,7 +565,7 @@ export class ChangeFeed implements KeyListener {
   servedSlotsChanged(): void {
     const { last } = this.ring!;
     const index = this.parts.group.appliedIndex + 1;
-    this.ring!.restart({ index, place: last.index === index ? last.place + 1 : 1 });
+    this.ring!.restart({ index, ordinal: last.index === index ? last.ordinal + 1 : 1 });
     if (this.othersRead) this.replicateNow();
     this.runSoon();
   }

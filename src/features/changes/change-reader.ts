@@ -91,7 +91,7 @@ export class ChangeReader implements Reader {
   }
 
   /** The position of the reader: all changes before it were checked. */
-  get place(): Cursor {
+  get currentCursor(): Cursor {
     return this.cursor;
   }
 

@@ -27,7 +27,7 @@ export type RecordedChange = {
 /** Positions of the 8-byte numbers at the start of a change's header. */
 const At = { index: 0, timeMs: 1, ttlMs: 2, valueBytes: 3 } as const;
 /** Positions of the 4-byte numbers that follow. */
-const Word = { place: 8, keyBytes: 9, version: 10, heldBytes: 11 } as const;
+const Word = { ordinal: 8, keyBytes: 9, version: 10, heldBytes: 11 } as const;
 /** Positions of the single bytes that follow. */
 const Byte = {
   event: 48,
@@ -72,7 +72,7 @@ class Piece {
 
   /** Returns the position of the change that begins at this offset. */
   positionAt(at: number): Position {
-    return { index: this.numbers[at / 8 + At.index]!, place: this.words[at / 4 + Word.place]! };
+    return { index: this.numbers[at / 8 + At.index]!, ordinal: this.words[at / 4 + Word.ordinal]! };
   }
 
   /** Returns an offset from which a search finds all changes after the position. */
@@ -149,15 +149,15 @@ export class ChangeRing {
     const { value, valueStart } = noted;
     const heldBytes = value === null ? 0 : noted.valueBytes!;
     const length = recordBytes(keyBytes + heldBytes);
-    const place = this.last.index === index ? this.last.place + 1 : 1;
+    const ordinal = this.last.index === index ? this.last.ordinal + 1 : 1;
     // The key is too large for a piece. The stream would be wrong without this change, so it starts
     // again after it.
-    if (length > this.options.pieceBytes) return this.restart({ index, place });
+    if (length > this.options.pieceBytes) return this.restart({ index, ordinal });
     if (this.newest.end + length > this.options.pieceBytes) this.turn();
     const piece = this.newest;
     const at = piece.end;
     piece.numbers[at / 8 + At.index] = index;
-    piece.words[at / 4 + Word.place] = place;
+    piece.words[at / 4 + Word.ordinal] = ordinal;
     piece.words[at / 4 + Word.keyBytes] = keyBytes;
     piece.bytes[at + Byte.isWhole] = key === null ? 1 : 0;
     piece.words[at / 4 + Word.heldBytes] = value === null ? notHeld : heldBytes;
@@ -169,7 +169,7 @@ export class ChangeRing {
     this.write(piece, at, noted);
     if (at - piece.steps.at(-1)! >= stepBytes) piece.steps.push(at);
     piece.end += length;
-    piece.last = { index, place };
+    piece.last = { index, ordinal };
     this.newestAt = at;
   }
 

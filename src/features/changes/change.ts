@@ -6,7 +6,7 @@
  */
 export interface Position {
   readonly index: number;
-  readonly place: number;
+  readonly ordinal: number;
 }
 
 export interface Change {
@@ -29,18 +29,18 @@ export interface Change {
 }
 
 /** Formats a position as `48309018-2`, or as `48309018` for the end of the entry. */
-export function positionText({ index, place }: Position): string {
-  return place === Number.POSITIVE_INFINITY ? String(index) : `${index}-${place}`;
+export function positionText({ index, ordinal }: Position): string {
+  return ordinal === Number.POSITIVE_INFINITY ? String(index) : `${index}-${ordinal}`;
 }
 
 /** Parses a position. Returns null if the text is invalid. */
 export function positionIn(text: string): Position | null {
-  const [, index, place] = /^(\d{1,15})(?:-(\d{1,10}))?$/.exec(text) ?? [];
+  const [, index, ordinal] = /^(\d{1,15})(?:-(\d{1,10}))?$/.exec(text) ?? [];
   if (index === undefined) return null;
-  return { index: Number(index), place: place ? Number(place) : Number.POSITIVE_INFINITY };
+  return { index: Number(index), ordinal: ordinal ? Number(ordinal) : Number.POSITIVE_INFINITY };
 }
 
 /** Returns true if `one` comes after `other` in the log. */
 export function isAfter(one: Position, other: Position): boolean {
-  return one.index === other.index ? one.place > other.place : one.index > other.index;
+  return one.index === other.index ? one.ordinal > other.ordinal : one.index > other.index;
 }

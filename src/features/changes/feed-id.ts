@@ -17,7 +17,7 @@ import { logs } from '../../group/log-number.js';
 import type { Position } from './change.js';
 
 /** A decoded feed ID. */
-export interface FeedPlace {
+export interface FeedPosition {
   readonly index: number;
   /** Number of changes of the entry that were sent; `behindAll` or more means all of them. */
   readonly place: number;
@@ -30,7 +30,7 @@ export interface FeedPlace {
  * entry's changes that a ring can hold.
  */
 export const behindAll = 5_000_000;
-const placeMax = 9_999_999;
+const ordinalMax = 9_999_999;
 /**
  * The value of `due` for a complete scan, in IDs with the same log index as the scan's last keys.
  * Going back to 0 would make those IDs smaller than the previous ones. This exceeds every record
@@ -41,16 +41,16 @@ const allGiven = 920_000_000;
 const lowDigits = 10;
 
 /** The ID 0, with which a new reader asks for all existing keys. */
-export const fromBegin: FeedPlace = { index: 0, place: 0, due: 1 };
+export const fromBegin: FeedPosition = { index: 0, place: 0, due: 1 };
 
-export function feedId({ index, place, due }: FeedPlace, log: number): string {
+export function feedId({ index, place: ordinal, due }: FeedPosition, log: number): string {
   // The number that identifies the log takes the last three digits.
-  const low = String(place * logs + log);
+  const low = String(ordinal * logs + log);
   return `${index}-${due === 0 ? low : due + low.padStart(lowDigits, '0')}`;
 }
 
 /** Returns null if the text is not an ID, and `too-old` if it belongs to another log. */
-export function placeOfId(text: string, log: number): FeedPlace | 'too-old' | null {
+export function placeOfId(text: string, log: number): FeedPosition | 'too-old' | null {
   const [, index, second] = /^(\d{1,15})(?:-(\d{1,19}))?$/.exec(text) ?? [];
   if (index === undefined) return null;
   const isBare = Number(second ?? 0) === 0;
@@ -64,17 +64,17 @@ export function placeOfId(text: string, log: number): FeedPlace | 'too-old' | nu
 }
 
 /** Returns whether existing keys remain to be sent. */
-export function isLoading({ due }: FeedPlace): boolean {
+export function isLoading({ due }: FeedPosition): boolean {
   return due !== 0 && due !== allGiven;
 }
 
-export function positionOf({ index, place }: FeedPlace): Position {
-  return { index, place: place >= behindAll ? Number.POSITIVE_INFINITY : place };
+export function positionOf({ index, place: ordinal }: FeedPosition): Position {
+  return { index, ordinal: ordinal >= behindAll ? Number.POSITIVE_INFINITY : ordinal };
 }
 
 /** Returns the position for a mark after the whole entry. It is always greater than `last`. */
-export function markBehind(last: FeedPlace, index: number): FeedPlace {
+export function markBehind(last: FeedPosition, index: number): FeedPosition {
   if (index > last.index) return { index, place: behindAll, due: 0 };
-  const place = last.place < behindAll ? behindAll : Math.min(last.place + 1, placeMax);
-  return { index, place, due: last.due === 0 ? 0 : allGiven };
+  const ordinal = last.place < behindAll ? behindAll : Math.min(last.place + 1, ordinalMax);
+  return { index, place: ordinal, due: last.due === 0 ? 0 : allGiven };
 }

@@ -17,7 +17,14 @@ import type { Position } from './change.js';
 import type { Ending, Reader } from './change-reader.js';
 import type { Cursor } from './change-ring.js';
 import { FeedEntries } from './feed-entries.js';
-import { behindAll, type FeedPlace, feedId, fromBegin, isLoading, markBehind } from './feed-id.js';
+import {
+  behindAll,
+  type FeedPosition,
+  feedId,
+  fromBegin,
+  isLoading,
+  markBehind,
+} from './feed-id.js';
 import { changeLimits } from './limits.js';
 import { PackedChanges } from './packed-changes.js';
 
@@ -40,7 +47,7 @@ export interface FeedReadParts {
   readonly wallMs: () => number;
   readonly readable: ReadableKeys;
   /** The position after which the read starts. */
-  readonly from: FeedPlace;
+  readonly from: FeedPosition;
   /** The log's number (group/log-number.ts), which every feed ID includes. */
   readonly log: number;
   /** The shard that marks identify. Its ID is null if the cluster isn't a shard. */
@@ -71,7 +78,7 @@ export class FeedRead implements Reader {
   /** True if the read must be answered without waiting for changes, even if only with a mark. */
   private isDue = false;
   /** The position of the newest entry. */
-  private last: FeedPlace;
+  private last: FeedPosition;
   /** The next record in the scan of existing keys, or null once they have all been sent. */
   private record: number | null;
   /**
@@ -262,9 +269,9 @@ export class FeedRead implements Reader {
     if (isRead && record === ABSENT) return this.skip();
     const ttlMs = hasValue ? cursor.ttlMs : null;
     const fields = 2 + (isWhole ? 0 : 1) + (hasValue ? 1 : 0) + (ttlMs === null ? 0 : 1);
-    const { index, place } = this.note(cursor);
+    const { index, ordinal } = this.note(cursor);
     const before = entries.byteLength;
-    this.begin({ index, place, due: this.due }, fields);
+    this.begin({ index, place: ordinal, due: this.due }, fields);
     entries.field('event', cursor.event);
     const valueStart = keyStart + keyBytes;
     if (!isWhole) entries.bytes('key', bytes, keyStart, valueStart);
@@ -289,7 +296,7 @@ export class FeedRead implements Reader {
     const { packed, entries } = this;
     if (packed === null) return;
     this.packed = null;
-    this.begin({ index: packed.last.index, place: packed.last.place, due: 0 }, 3);
+    this.begin({ index: packed.last.index, place: packed.last.ordinal, due: 0 }, 3);
     entries.field('event', 'packed');
     entries.field('index', String(packed.first.index));
     entries.bytes('changes', packed.bytes, 0, packed.length);
@@ -308,10 +315,10 @@ export class FeedRead implements Reader {
     return this.record === null ? 0 : this.record + 1;
   }
 
-  private begin(place: FeedPlace, fields: number): void {
+  private begin(position: FeedPosition, fields: number): void {
     this.givePacked();
-    this.entries.begin(feedId(place, this.parts.log), fields);
-    this.last = place;
+    this.entries.begin(feedId(position, this.parts.log), fields);
+    this.last = position;
     this.skipped = 0;
   }
 
@@ -343,7 +350,7 @@ export class FeedRead implements Reader {
     const ttlMs = wanted.hasValues ? remainingTtlMs(this.parts.group, record) : null;
     const start = keyspace.keyStart(record);
     const before = entries.byteLength;
-    this.begin(this.currentPlace, 1 + (wanted.hasValues ? 1 : 0) + (ttlMs === null ? 0 : 1));
+    this.begin(this.checkedPosition, 1 + (wanted.hasValues ? 1 : 0) + (ttlMs === null ? 0 : 1));
     entries.bytes('key', keyspace.keyBuffer(record), start, start + keyspace.keyLength(record));
     if (wanted.hasValues) entries.value(keyspace, record);
     if (ttlMs !== null) entries.field('ttl', String(ttlMs));
@@ -351,13 +358,13 @@ export class FeedRead implements Reader {
   }
 
   /** The position up to which everything was checked. */
-  private get currentPlace(): FeedPlace {
+  private get checkedPosition(): FeedPosition {
     const { group } = this.parts;
     const { due } = this;
     const cursor = this.cursor!;
     if (!cursor.isAtChange) return { index: group.appliedIndex, place: behindAll, due };
-    const { index, place } = cursor.position;
-    return { index, place: place - 1, due };
+    const { index, ordinal } = cursor.position;
+    return { index, place: ordinal - 1, due };
   }
 
   // End of the read
@@ -374,17 +381,18 @@ export class FeedRead implements Reader {
   }
 
   /**
-   * Ends an answer after which more entries follow. An entry with the event `place` gives the client an ID past the
-   * keys and changes that were just skipped, so that its next read doesn't check them again.
+   * Ends an answer after which more entries follow. An entry with the event `place` gives the
+   * client an ID past the keys and changes that were just skipped, so that its next read doesn't
+   * check them again.
    */
   private endPartial(): void {
-    if (this.skipped > 0) this.giveEvent('place', this.currentPlace);
+    if (this.skipped > 0) this.giveEvent('place', this.checkedPosition);
     this.close(null);
   }
 
-  private giveEvent(event: string, place: FeedPlace): void {
+  private giveEvent(event: string, position: FeedPosition): void {
     const shard = event === 'mark' ? this.parts.shard.id : null;
-    this.begin(place, shard === null ? 2 : 3);
+    this.begin(position, shard === null ? 2 : 3);
     this.entries.field('event', event);
     this.entries.field('time', String(this.parts.wallMs()));
     if (shard !== null) this.entries.field('shard', shard);

@@ -40,7 +40,10 @@ export function getCommand({ group }: PositionParts): SessionReadSpec {
     run(origin, context, args, reply) {
       // The position is the end of the last fully applied entry. This read may run between two
       // commands of the next entry, so the client must still receive that entry's changes.
-      const position = positionText({ index: group.appliedIndex, place: Number.POSITIVE_INFINITY });
+      const position = positionText({
+        index: group.appliedIndex,
+        ordinal: Number.POSITIVE_INFINITY,
+      });
       replyStrings(context, args, 2, reply, (sink) => {
         sink.array(args.count - 1);
         sink.text(position + label.suffixFor(args, 2));

@@ -28,7 +28,7 @@ export class PackedChanges {
     this.length += headBytes + keyBytes;
     if (this.length > this.bytes.length) this.bytes = Buffer.concat([this.bytes], 2 * this.length);
     this.bytes.writeUInt32LE(position.index - this.first.index, at);
-    this.bytes.writeUInt32LE(position.place, at + 4);
+    this.bytes.writeUInt32LE(position.ordinal, at + 4);
     this.bytes.writeUInt32LE(2 * keyBytes + Number(isGone), at + 8);
     copyBytes(this.bytes, at + headBytes, bytes, keyStart, keyStart + keyBytes);
     this.last = position;

@@ -110,7 +110,7 @@ export class EditLog implements KeyListener {
 
   /** The position after everything that is applied here. */
   get now(): Position {
-    return { index: this.parts.group.appliedIndex, place: Number.POSITIVE_INFINITY };
+    return { index: this.parts.group.appliedIndex, ordinal: Number.POSITIVE_INFINITY };
   }
 
   /**

@@ -152,10 +152,10 @@ export class MetricHistory {
       keys,
       leads: group.isLeader ? 1 : 0,
     };
-    const place = row % inspectionLimits.metricRowsMax;
-    this.rows[place] = row;
+    const position = row % inspectionLimits.metricRowsMax;
+    this.rows[position] = row;
     metricNames.forEach((name, at) => {
-      this.values[at * inspectionLimits.metricRowsMax + place] = metrics[name];
+      this.values[at * inspectionLimits.metricRowsMax + position] = metrics[name];
     });
   }
 
@@ -170,9 +170,9 @@ export class MetricHistory {
     const { rows, values } = this;
     const column: (number | null)[] = [];
     for (let row = after + 1; row <= through; row++) {
-      const place = row % inspectionLimits.metricRowsMax;
-      const value = values[at * inspectionLimits.metricRowsMax + place]!;
-      const isKnown = rows[place] === row && Number.isFinite(value);
+      const position = row % inspectionLimits.metricRowsMax;
+      const value = values[at * inspectionLimits.metricRowsMax + position]!;
+      const isKnown = rows[position] === row && Number.isFinite(value);
       // More digits would only make the response larger.
       column.push(isKnown ? Math.round(value * 1000) / 1000 : null);
     }

@@ -24,7 +24,7 @@ const comparedBytesMax = 1024;
 const noBytes = new Uint8Array(0);
 
 /** Returns the position after all of a log entry's changes. */
-export const endOf = (index: number): Position => ({ index, place: Number.POSITIVE_INFINITY });
+export const endOf = (index: number): Position => ({ index, ordinal: Number.POSITIVE_INFINITY });
 
 class Segment {
   /** Null if the segment is only on disk. */
@@ -48,7 +48,7 @@ class Segment {
   begin(bytes: number): this {
     this.bytes = Buffer.allocUnsafe(Math.max(bytes, linkLimits.linkSegmentBytes));
     this.bytes.writeDoubleLE(this.from.index, 0);
-    this.bytes.writeDoubleLE(this.from.place, 8);
+    this.bytes.writeDoubleLE(this.from.ordinal, 8);
     return this;
   }
 }
@@ -89,7 +89,7 @@ export class KeyLog {
           await files.remove(file);
           continue;
         }
-        const from = { index: head.readDoubleLE(0), place: head.readDoubleLE(8) };
+        const from = { index: head.readDoubleLE(0), ordinal: head.readDoubleLE(8) };
         const segment = new Segment(file, from);
         segment.used = segment.stored = bytes;
         segments.push(segment);
@@ -164,7 +164,7 @@ export class KeyLog {
   add(index: number, change: KeyChange): void {
     const isSame = this.last.index === index;
     if (isSame && this.repeats(change)) return;
-    this.last = { index, place: isSame ? this.last.place + 1 : 1 };
+    this.last = { index, ordinal: isSame ? this.last.ordinal + 1 : 1 };
     this.write(this.last, change);
     const { kind, database, bytes, start, end } = change;
     const isKept = kind === RecordKind.key && end - start <= comparedBytesMax;
@@ -206,7 +206,7 @@ export class KeyLog {
   store(appliedIndex: number): Promise<void> {
     if (appliedIndex > this.through) {
       const mark = { database: 0, kind: RecordKind.mark, bytes: noBytes, start: 0, end: 0 };
-      this.write(endPlace(appliedIndex), { ...mark, members: [] });
+      this.write(markPosition(appliedIndex), { ...mark, members: [] });
       this.through = appliedIndex;
     }
     this.storing = this.storing.then(() => this.storeAll());
@@ -290,7 +290,7 @@ export class KeyLog {
 }
 
 /** The position of a mark, which comes after every change in its entry. */
-const endPlace = (index: number): Position => ({ index, place: 2 ** 32 - 1 });
+const markPosition = (index: number): Position => ({ index, ordinal: 2 ** 32 - 1 });
 
 /**
  * Iterates over the changes. Call `load` before the first one, and whenever `needsLoad` is true.

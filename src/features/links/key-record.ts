@@ -24,7 +24,7 @@ export const RecordKind = {
 } as const;
 
 export const recordHeadBytes = 22;
-const At = { index: 4, place: 12, database: 16, kind: 17, keyBytes: 18 } as const;
+const At = { index: 4, ordinal: 12, database: 16, kind: 17, keyBytes: 18 } as const;
 
 /** A change to record. The key is a range of `bytes`, while the members' names are copies. */
 export interface KeyChange {
@@ -45,13 +45,13 @@ export function recordBytes({ start, end, members }: KeyChange): number {
 export function writeRecord(
   target: Buffer,
   at: number,
-  { index, place }: Position,
+  { index, ordinal }: Position,
   change: KeyChange,
 ): void {
   const { database, kind, bytes, start, end, members } = change;
   target.writeUInt32LE(recordBytes(change), at);
   target.writeDoubleLE(index, at + At.index);
-  target.writeUInt32LE(place, at + At.place);
+  target.writeUInt32LE(ordinal, at + At.ordinal);
   target[at + At.database] = database;
   target[at + At.kind] = kind;
   target.writeUInt32LE(end - start, at + At.keyBytes);
@@ -84,7 +84,10 @@ export class KeyRecord {
 
   get position(): Position {
     const { bytes, at } = this;
-    return { index: bytes.readDoubleLE(at + At.index), place: bytes.readUInt32LE(at + At.place) };
+    return {
+      index: bytes.readDoubleLE(at + At.index),
+      ordinal: bytes.readUInt32LE(at + At.ordinal),
+    };
   }
 
   get database(): number {

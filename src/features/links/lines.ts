@@ -89,15 +89,15 @@ export function conflictOf(one: Home, other: Home): Reason | null {
  * Updates the home after the links or readers have changed. With neither left, the cluster leaves
  * its lineage. If it has links but doesn't know the home, it is pending on one of them.
  */
-export function settled(state: PrefixState): PrefixState {
+export function withHomeSettled(state: PrefixState): PrefixState {
   const { home, links, readers } = state;
-  if (links.length === 0) return readers.length === 0 ? left(state) : state;
+  if (links.length === 0) return readers.length === 0 ? withoutLineage(state) : state;
   if (home !== null && (home.epoch > 0 || links.includes(home.home))) return state;
   return { ...state, home: { ...home, home: links[0]!, epoch: 0, via: [] } };
 }
 
 /** Leaves the lineage, and records in `past` its last epoch and whether we were the home. */
-function left(state: PrefixState): PrefixState {
+function withoutLineage(state: PrefixState): PrefixState {
   const { own, home, past } = state;
   if (home === null) return state;
   const { line, epoch } = home;
@@ -117,7 +117,7 @@ function lastEpochOf({ home, past }: PrefixState): number {
  * source that is certainly not in that lineage. If a third cluster prevents it from leaving, that
  * cluster's name is returned instead of a state.
  */
-export function added(
+export function withLinkAdded(
   state: PrefixState,
   source: string,
   theirs: Home | null | undefined,
@@ -126,7 +126,7 @@ export function added(
   const { own, home, readers } = state;
   const links = [...new Set([...state.links, source])].sort();
   if (home === null || isPending(home)) {
-    const next = settled({ ...state, links });
+    const next = withHomeSettled({ ...state, links });
     const keepsKeys = !replaces && (home === null || home.keepsKeys) ? true : undefined;
     return { ...next, home: { ...next.home!, keepsKeys } };
   }
@@ -137,7 +137,7 @@ export function added(
   // if a third cluster shares it.
   if (theirs === null && (home.home === own || third !== undefined)) return stays;
   if (theirs !== null && conflictOf(home, theirs) !== 'line') return stays;
-  return third ?? settled(left(stays));
+  return third ?? withHomeSettled(withoutLineage(stays));
 }
 
 /** Lets a pending link without REPLACE proceed, once no keys were found that it would overwrite. */
@@ -150,7 +150,7 @@ export function foundEmpty(state: PrefixState): PrefixState {
  * Removes a link, a reader or both. If that would leave a remaining reader with copies that nothing
  * keeps up to date, that reader's name is returned instead of a state.
  */
-export function removed(
+export function withLinkRemoved(
   state: PrefixState,
   link: string | null,
   reader: string | null,
@@ -158,11 +158,13 @@ export function removed(
   const links = state.links.filter((name) => name !== link);
   const readers = state.readers.filter((name) => name !== reader);
   const isCutOff = links.length === 0 && sourceLinkOf(state) !== undefined;
-  return isCutOff && readers.length > 0 ? readers[0]! : settled({ ...state, links, readers });
+  return isCutOff && readers.length > 0
+    ? readers[0]!
+    : withHomeSettled({ ...state, links, readers });
 }
 
 /** Returns the state after the home has moved from this cluster to another one. */
-export function given(state: PrefixState, to: string): PrefixState {
+export function withHomeMoved(state: PrefixState, to: string): PrefixState {
   const { epoch, line } = state.home!;
   return { ...state, home: { home: to, epoch: epoch + 1, via: [], isLast: true, line } };
 }
@@ -172,7 +174,7 @@ export function given(state: PrefixState, to: string): PrefixState {
  * count of moves, so the latest FORCE wins as long as the clocks agree. `newLine` is a random name
  * in case a new lineage is needed, or undefined if the cluster's level is too low for lineages.
  */
-export function forced(
+export function withHomeForced(
   state: PrefixState,
   nowMs: number,
   newLine: string | undefined,
@@ -180,18 +182,18 @@ export function forced(
   const known = (state.home ?? state.past.home)!;
   const epoch = Math.max(nowMs, known.epoch + 1, lastEpochOf(state) + 1);
   const line = isPending(known) ? (state.past.home?.line ?? newLine) : known.line;
-  return settled(entered(state, { home: state.own, epoch, via: [], line }));
+  return withHomeSettled(withHome(state, { home: state.own, epoch, via: [], line }));
 }
 
 /** Sets the current home, and forgets any earlier home role that `past` has recorded. */
-function entered(state: PrefixState, home: Home): PrefixState {
+function withHome(state: PrefixState, home: Home): PrefixState {
   return { ...state, home, past: { epochs: state.past.epochs } };
 }
 
 /**
  * Adopts a home with a higher epoch. This can take the home role away from us, but never grants it.
  */
-function heard(state: PrefixState, { home, epoch }: Home): PrefixState {
+function withNewerHome(state: PrefixState, { home, epoch }: Home): PrefixState {
   const { own } = state;
   const known = state.home!;
   if (epoch <= known.epoch || (home === own && known.home !== own)) return state;
@@ -228,18 +230,18 @@ export function refusalOf(state: PrefixState, caller: Caller): Reason | null {
 }
 
 /** Registers a reader, unless it is refused. A prefix's first reader starts a new lineage. */
-export function called(
+export function withReader(
   state: PrefixState,
   caller: Caller,
   newLine: string | undefined,
 ): PrefixState {
   const { own, past } = state;
   const others = state.readers.filter((name) => name !== caller.name);
-  if (refusalOf(state, caller) !== null) return settled({ ...state, readers: others });
+  if (refusalOf(state, caller) !== null) return withHomeSettled({ ...state, readers: others });
   const line = past.home?.line ?? (caller.home === null ? newLine : undefined);
   const home = state.home ?? { home: own, epoch: past.home?.epoch ?? 1, via: [], line };
-  const next = entered({ ...state, readers: [...others, caller.name].sort() }, home);
-  return caller.home === null ? next : heard(next, caller.home);
+  const next = withHome({ ...state, readers: [...others, caller.name].sort() }, home);
+  return caller.home === null ? next : withNewerHome(next, caller.home);
 }
 
 /**
@@ -258,15 +260,15 @@ export function offerTo(state: PrefixState, caller: Caller): Home {
 // Rules for the reader of a link
 
 /** Applies a source's news about the home. A pending cluster joins the source's lineage. */
-export function told(state: PrefixState, link: string, theirs: Home): PrefixState {
+export function afterNews(state: PrefixState, link: string, theirs: Home): PrefixState {
   const { own, home, past } = state;
-  if (!isPending(home)) return heard(state, theirs);
+  if (!isPending(home)) return withNewerHome(state, theirs);
   const { line } = theirs;
   const hasLines = line !== undefined && past.home?.line !== undefined;
   const role = (hasLines ? past.home?.line === line : theirs.home === own) ? past.home : undefined;
   const writer = continues(state, link) ? link : undefined;
   const joined = role ?? { home: link, epoch: 0, via: [], line, link: writer };
-  return heard(entered(state, joined), theirs);
+  return withNewerHome(withHome(state, joined), theirs);
 }
 
 /**
@@ -275,16 +277,16 @@ export function told(state: PrefixState, link: string, theirs: Home): PrefixStat
  * position ignores the answer, and learns of a new home later, along with the changes that preceded
  * it. `isServed` is true if the source sends the prefix's keys over this connection.
  */
-export function answered(
+export function afterAnswer(
   state: PrefixState,
   link: string,
   theirs: Home | undefined,
   isServed: boolean,
 ): PrefixState {
   if (isServed && continues(state, link) && !isPending(state.home)) return state;
-  const next = theirs === undefined ? state : told(state, link, theirs);
+  const next = theirs === undefined ? state : afterNews(state, link, theirs);
   if (!isServed || sourceLinkOf(next) !== link) return next;
-  return entered(next, { ...next.home!, via: [], link });
+  return withHome(next, { ...next.home!, via: [], link });
 }
 
 /**
@@ -292,7 +294,7 @@ export function answered(
  * the home role. It never grants the role for an epoch that this cluster has already known, because
  * the cluster may have been the home in that epoch, and have moved the home elsewhere since.
  */
-export function copied(state: PrefixState, sent: Home): PrefixState {
+export function afterCopy(state: PrefixState, sent: Home): PrefixState {
   const { home, epoch, via } = sent;
   const known = state.home!;
   const isOwn = home === state.own;

@@ -38,7 +38,7 @@ import { batchHeadIn, type Opened, openedIn, originsIn } from './link-messages.j
 import { homesIn, type LinkDefinition, ownName, positionOf } from './link-settings.js';
 import { nestingError } from './nesting.js';
 import { hasKeys, visitPrefixes } from './prefix-scan.js';
-import { allPrefixStates, prefixStatesIn, stored } from './prefix-states.js';
+import { allPrefixStates, prefixStatesIn, settingsOf } from './prefix-states.js';
 
 export interface LinkClientParts extends LinkConnectionParts, LinkHomesParts {
   readonly report: Pick<GroupReport, 'clusterId'>;
@@ -295,7 +295,7 @@ export class LinkClient {
     const error = await linkChanges.change(() => {
       if (this.isStopped) return [];
       const prefixStateOf = prefixStatesIn(sharedSettings);
-      return pending.flatMap((prefix) => stored(prefix, foundEmpty(prefixStateOf(prefix))));
+      return pending.flatMap((prefix) => settingsOf(prefix, foundEmpty(prefixStateOf(prefix))));
     });
     if (error !== null) throw new Error(`this cluster has not stored the homes: ${error}`);
   }
@@ -321,7 +321,7 @@ export class LinkClient {
   ): Promise<Opened | null> {
     const { sharedSettings } = this.parts;
     const { at, copy } = this.position;
-    const [cluster, place] = at.split(' ') as [string, string?];
+    const [cluster, sourcePosition] = at.split(' ') as [string, string?];
     const copies = (copy?.prefixes ?? []).filter((prefix) => continued.has(prefix));
     const has = this.position.prefixes.filter((prefix) => continued.has(prefix));
     const request: LinkRequest = {
@@ -331,7 +331,7 @@ export class LinkClient {
       prefixes,
       has,
       copies,
-      from: place === undefined ? null : { cluster, at: place },
+      from: sourcePosition === undefined ? null : { cluster, at: sourcePosition },
       // Accept a full copy once no source node has the changes after our position.
       copiesAgain: this.tooOldCount >= this.servers.length,
       bytesPerSecond: this.definition.bytesPerSecond,

@@ -9,19 +9,19 @@ import { Level } from '../../levels.js';
 import { type Home, versionSetting } from '../../statemachine/api/links.js';
 import { reasonText } from './line-texts.js';
 import {
-  answered,
+  afterAnswer,
+  afterCopy,
+  afterNews,
   basisOf,
   conflictOf,
   continues,
-  copied,
   isPending,
   type PrefixState,
-  told,
 } from './lines.js';
 import type { LinkChanges } from './link-changes.js';
 import { type Opened, originsIn, type SentHome } from './link-messages.js';
 import { withOrigins } from './nesting.js';
-import { prefixesOf, prefixStatesIn, stored } from './prefix-states.js';
+import { prefixesOf, prefixStatesIn, settingsOf } from './prefix-states.js';
 
 export interface LinkHomesParts {
   readonly group: Group;
@@ -116,7 +116,7 @@ export class LinkHomes {
     const found = this.usable(opened.homes ?? opened.moved);
     return this.store([...this.bases.keys()], (state, prefix) => {
       const theirs = found.get(prefix);
-      const next = answered(state, link, theirs, opened.served.includes(prefix));
+      const next = afterAnswer(state, link, theirs, opened.served.includes(prefix));
       return theirs ? withOrigins(next, link, theirs.home, originsIn(opened, prefix)) : next;
     });
   }
@@ -131,7 +131,7 @@ export class LinkHomes {
     await this.store([...found.keys()], (state, prefix) =>
       served.includes(prefix) && !isPending(state.home)
         ? state
-        : told(state, this.link, found.get(prefix)!),
+        : afterNews(state, this.link, found.get(prefix)!),
     );
   }
 
@@ -148,7 +148,7 @@ export class LinkHomes {
     const prefixStateOf = prefixStatesIn(this.parts.sharedSettings);
     return Object.fromEntries(
       [...this.offered].flatMap(([prefix, sent]) => {
-        const { own, home } = copied(prefixStateOf(prefix), sent);
+        const { own, home } = afterCopy(prefixStateOf(prefix), sent);
         return home?.home === own ? [[prefix, { ...sent, ...home }]] : [];
       }),
     );
@@ -161,7 +161,7 @@ export class LinkHomes {
   async complete(): Promise<void> {
     const grants = this.grants();
     const others = [...this.offered.keys()].filter((prefix) => !Object.hasOwn(grants, prefix));
-    await this.store(others, (state, prefix) => copied(state, this.offered.get(prefix)!));
+    await this.store(others, (state, prefix) => afterCopy(state, this.offered.get(prefix)!));
     for (const prefix of others) this.offered.delete(prefix);
   }
 
@@ -198,7 +198,7 @@ export class LinkHomes {
       this.compare();
       const prefixStateOf = prefixStatesIn(sharedSettings);
       next = this.isEnded ? [] : prefixes.map((each) => [each, rule(prefixStateOf(each), each)]);
-      return next.flatMap(([prefix, state]) => stored(prefix, state));
+      return next.flatMap(([prefix, state]) => settingsOf(prefix, state));
     });
     this.isStoring = false;
     if (error !== null) throw new Error(`this cluster has not stored the homes: ${error}`);

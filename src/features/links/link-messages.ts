@@ -141,13 +141,13 @@ const areOrigins = byPrefix(
  * Matches a position such as `42`, `42-3` or `42-3/1000`. The parts are a log index, the number of
  * a change within that entry, and the next record of a full copy.
  */
-const isPlace = matches(/^\d{1,15}(-\d{1,10})?(\/\d{1,15})?$/);
+const isPositionText = matches(/^\d{1,15}(-\d{1,10})?(\/\d{1,15})?$/);
 const isCluster = matches(/^[\w.-]{0,64}$/);
 
 function isPosition(found: unknown): boolean {
   if (typeof found !== 'object') return false;
   const from = found as { cluster?: unknown; at?: unknown } | null;
-  return from === null || (isCluster(from.cluster) && isPlace(from.at));
+  return from === null || (isCluster(from.cluster) && isPositionText(from.at));
 }
 
 /**
@@ -205,7 +205,7 @@ export const openedIn = (text: string): Opened | string =>
 export const batchHeadIn = (text: string): BatchHead | string =>
   read<BatchHead>(
     {
-      at: isPlace,
+      at: isPositionText,
       copying: arePrefixes,
       isFirst: isBoolean,
       share: isNumber,

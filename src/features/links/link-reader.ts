@@ -142,10 +142,13 @@ export class LinkReader {
     const others = served.filter((prefix) => !known.includes(prefix));
     const returned = returnedTo(sharedSettings, asked, others, recorded);
     const continues = [...known, ...returned.keys()];
-    const places = [...returned.values()].map(endOf);
-    if (known.length > 0 && at !== null) places.push(at);
-    const first = places.reduce((one, other) => (isAfter(one, other) ? other : one), places[0]!);
-    const mayContinue = places.length > 0 && (at?.index ?? 0) <= group.appliedIndex;
+    const positions = [...returned.values()].map(endOf);
+    if (known.length > 0 && at !== null) positions.push(at);
+    const first = positions.reduce(
+      (one, other) => (isAfter(one, other) ? other : one),
+      positions[0]!,
+    );
+    const mayContinue = positions.length > 0 && (at?.index ?? 0) <= group.appliedIndex;
     const cursor = mayContinue ? keyLog.after(first) : null;
     if (cursor === null && continues.length > 0 && !asked.copiesAgain) return tooOld;
     const now = keyLog.after(endOf(group.appliedIndex))!;
@@ -362,9 +365,9 @@ export class LinkReader {
     const known = this.large.get(name);
     const nowMs = this.parts.clock.monotonicMs();
     if (known !== undefined && nowMs < known.dueMs && !this.isUrgent(record.position)) {
-      const { index, place } = record.position;
+      const { index, ordinal } = record.position;
       const key = { database, bytes: Buffer.from(bytes.subarray(keyStart, keyEnd)) };
-      known.held ??= { key, since: { index, place: place - 1 } };
+      known.held ??= { key, since: { index, ordinal: ordinal - 1 } };
       return true;
     }
     const intervalMs = size / linkLimits.linkWholeBytesPerMs;
@@ -474,7 +477,8 @@ interface UnsentHome {
 }
 
 /** Returns the last log index whose changes are all included in a position. */
-const completeIndex = ({ index, place }: Position) => (Number.isFinite(place) ? index - 1 : index);
+const completeIndex = ({ index, ordinal }: Position) =>
+  Number.isFinite(ordinal) ? index - 1 : index;
 
 const idOf = ({ home, epoch, via, line }: Home) => `${line} ${epoch} ${home} ${via.join()}`;
 

@@ -11,12 +11,12 @@ import type { Client } from '../../server/clients/client.js';
 import { jsonText, ownNameSetting } from '../../statemachine/api/links.js';
 import { linkLimits } from './limits.js';
 import { refusedText } from './line-texts.js';
-import { called, settled } from './lines.js';
+import { withHomeSettled, withReader } from './lines.js';
 import type { LinkChanges, SettingChange } from './link-changes.js';
 import type { LinkRequest } from './link-messages.js';
 import { LinkReader, type LinkReaderParts } from './link-reader.js';
 import { ownName, readerPrefix, readersIn } from './link-settings.js';
-import { callerOf, prefixStatesIn, stored } from './prefix-states.js';
+import { callerOf, prefixStatesIn, settingsOf } from './prefix-states.js';
 
 /** What a node reports about a cluster that copies keys from it. */
 export interface ReaderReport {
@@ -117,8 +117,8 @@ export class LinkReaders {
       const state = prefixStateOf(prefix);
       const others = state.readers.filter((name) => name !== asked.reader);
       return asked.linked.includes(prefix)
-        ? { prefix, state: called(state, callerOf(asked, prefix), line) }
-        : { prefix, state: settled({ ...state, readers: others }) };
+        ? { prefix, state: withReader(state, callerOf(asked, prefix), line) }
+        : { prefix, state: withHomeSettled({ ...state, readers: others }) };
     });
     const since = group.appliedIndex;
     // For each prefix, we store the log index since which its changes have been recorded for this
@@ -130,7 +130,7 @@ export class LinkReaders {
     return [
       [ownNameSetting, asked.source],
       [readerPrefix + asked.reader, jsonText(Object.fromEntries(prefixes))],
-      ...next.flatMap(({ prefix, state }) => stored(prefix, state)),
+      ...next.flatMap(({ prefix, state }) => settingsOf(prefix, state)),
     ];
   }
 

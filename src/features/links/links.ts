@@ -22,7 +22,14 @@ import {
   positionPrefix,
 } from '../../statemachine/api/links.js';
 import { linkLimits } from './limits.js';
-import { added, forced, given, isPending, type Origin, removed } from './lines.js';
+import {
+  isPending,
+  type Origin,
+  withHomeForced,
+  withHomeMoved,
+  withLinkAdded,
+  withLinkRemoved,
+} from './lines.js';
 import type { LinkChanges, SettingChange } from './link-changes.js';
 import { digestIn, type KnownHomes, knownHomesIn, originsIn } from './link-messages.js';
 import { originsOf } from './link-offer.js';
@@ -41,10 +48,10 @@ import {
   readersIn,
 } from './link-settings.js';
 import { type LinkClients, NoAnswer } from './link-status.js';
-import { addRefusal, forceRefusal, isHomeAround, moveRefusal } from './nesting.js';
+import { addRefusal, forceRefusal, isHomeOfOverlapping, moveRefusal } from './nesting.js';
 import { digestOf, type PrefixDigest } from './prefix-digest.js';
 import { hasKeys, type PrefixScanParts } from './prefix-scan.js';
-import { allPrefixStates, prefixesOf, prefixStatesIn, stored } from './prefix-states.js';
+import { allPrefixStates, prefixesOf, prefixStatesIn, settingsOf } from './prefix-states.js';
 
 export interface LinksParts extends PrefixScanParts {
   readonly group: Group;
@@ -114,7 +121,7 @@ export class Links {
     // Ask the source about the prefixes that may conflict with ours: those that are already linked
     // and would be replaced, and those that overlap a prefix whose home is this cluster.
     const shared = link.prefixes.filter(
-      (prefix) => (link.replaces && all.has(prefix)) || isHomeAround(all, prefix),
+      (prefix) => (link.replaces && all.has(prefix)) || isHomeOfOverlapping(all, prefix),
     );
     const theirs = await Promise.race([this.askHomes(link, shared), sleep(clock, contactMs)]);
     const error = await linkChanges.change(() => this.withLink(link, theirs ?? new Map()));
@@ -265,7 +272,7 @@ export class Links {
     const read = new Map(Object.entries(reader?.prefixes ?? {}));
     const changes: SettingChange[] = [];
     for (const prefix of prefixes) {
-      const next = added(prefixStateOf(prefix), name, theirs.get(prefix)?.home, replaces);
+      const next = withLinkAdded(prefixStateOf(prefix), name, theirs.get(prefix)?.home, replaces);
       if (typeof next === 'string') {
         return (
           `ERR the cluster '${name}' has '${prefix}' in another lineage than this one, which ` +
@@ -274,7 +281,7 @@ export class Links {
         );
       }
       if (!next.readers.includes(name)) read.delete(prefix);
-      changes.push(...stored(prefix, next));
+      changes.push(...settingsOf(prefix, next));
     }
     if (reader !== undefined)
       changes.push([readerPrefix + name, jsonText(Object.fromEntries(read))]);
@@ -286,7 +293,7 @@ export class Links {
       const prefixState = prefixStateOf(former);
       if (prefixState.home !== null) continue;
       changes.push(
-        ...stored(former, { ...prefixState, past: { epochs: prefixState.past.epochs } }),
+        ...settingsOf(former, { ...prefixState, past: { epochs: prefixState.past.epochs } }),
       );
     }
     return changes;
@@ -358,7 +365,7 @@ export class Links {
     const [prefixStateOf, moves] = [prefixStatesIn(sharedSettings), movesIn(sharedSettings)];
     const changes: SettingChange[] = [];
     for (const prefix of prefixes) {
-      const next = removed(prefixStateOf(prefix), link, reader);
+      const next = withLinkRemoved(prefixStateOf(prefix), link, reader);
       if (typeof next === 'string') {
         return (
           `ERR the cluster '${next}' copies '${prefix}' from here, and no other link would bring ` +
@@ -366,7 +373,7 @@ export class Links {
         );
       }
       if (moves.get(prefix)?.to === reader) changes.push([movePrefix + prefix, '']);
-      changes.push(...stored(prefix, next));
+      changes.push(...settingsOf(prefix, next));
     }
     return changes;
   }
@@ -554,8 +561,8 @@ export class Links {
         'new home: first add or resume one there'
       );
     }
-    const next = given(prefixStatesIn(sharedSettings)(prefix), to);
-    return [...stored(prefix, next), [movePrefix + prefix, '']];
+    const next = withHomeMoved(prefixStatesIn(sharedSettings)(prefix), to);
+    return [...settingsOf(prefix, next), [movePrefix + prefix, '']];
   }
 
   /**
@@ -582,7 +589,7 @@ export class Links {
       const nested = forceRefusal(allPrefixStates(sharedSettings), prefix);
       if (nested !== null) return nested;
       const nowMs = Math.floor(this.parts.clock.wallMs());
-      return stored(prefix, forced(prefixState, nowMs, linkChanges.newLine()));
+      return settingsOf(prefix, withHomeForced(prefixState, nowMs, linkChanges.newLine()));
     });
   }
 

@@ -20,7 +20,7 @@ function heardIn(state?: PrefixState): readonly Origin[] {
 }
 
 /** Returns the other prefixes that overlap this one, and whose home is another cluster. */
-function foreignAround(all: PrefixStates, prefix: string): readonly Origin[] {
+function foreignOverlapping(all: PrefixStates, prefix: string): readonly Origin[] {
   return [...all].flatMap(([other, { own, home }]) =>
     other !== prefix && overlap(other, prefix) && home !== null && home.home !== own
       ? [{ prefix: other, home: home.home, keys: other }]
@@ -29,7 +29,7 @@ function foreignAround(all: PrefixStates, prefix: string): readonly Origin[] {
 }
 
 /** Returns whether this cluster is the home of another prefix that overlaps this one. */
-export const isHomeAround = (all: PrefixStates, prefix: string): boolean =>
+export const isHomeOfOverlapping = (all: PrefixStates, prefix: string): boolean =>
   [...all].some(([other, each]) => other !== prefix && overlap(other, prefix) && isHomeOf(each));
 
 /** Returns the origins to report to a reader of this prefix. */
@@ -38,7 +38,7 @@ export function originsFor(all: PrefixStates, prefix: string, reader: string): r
   const found = [
     // If the reader is the home, don't echo its own origins back to it, since ours may be stale.
     ...(state?.home?.home === reader ? [] : heardIn(state)),
-    ...foreignAround(all, prefix).flatMap((each) => [each, ...heardIn(all.get(each.prefix))]),
+    ...foreignOverlapping(all, prefix).flatMap((each) => [each, ...heardIn(all.get(each.prefix))]),
   ]
     .filter(({ keys }) => overlap(keys, prefix))
     .map((each) => (each.keys.length < prefix.length ? { ...each, keys: prefix } : each));
@@ -84,13 +84,15 @@ export function addRefusal(
   // Refuse if an overlapping prefix has its home elsewhere, and this cluster has no link for it. If
   // it does have a link, this change must be removing that link, because the caller has already
   // checked that the resulting links don't overlap.
-  const lost = foreignAround(all, prefix).find((each) => all.get(each.prefix)!.links.length === 0);
+  const lost = foreignOverlapping(all, prefix).find(
+    (each) => all.get(each.prefix)!.links.length === 0,
+  );
   return lost === undefined ? null : `ERR ${comesFrom(lost)}: link '${lost.prefix}' instead`;
 }
 
 /** Returns why this cluster must not give the home of a prefix to another one, or null. */
 export function moveRefusal(all: PrefixStates, prefix: string): string | null {
-  const [origin] = foreignAround(all, prefix);
+  const [origin] = foreignOverlapping(all, prefix);
   if (origin === undefined) return null;
   return (
     `ERR ${comesFrom(origin)}, which would still accept writes: first make this cluster the ` +
@@ -125,7 +127,10 @@ export function nestingError(
     return ring === undefined ? null : `remove this link, which closes a ring: ${ringText(ring)}`;
   }
   // An origin doesn't compete with us for keys that we don't write, or that came from us anyway.
-  const harmless = [...foreignAround(all, prefix), ...origins.filter(({ home }) => home === own)];
+  const harmless = [
+    ...foreignOverlapping(all, prefix),
+    ...origins.filter(({ home }) => home === own),
+  ];
   const rival = origins.find((each) => !harmless.some(({ keys }) => each.keys.startsWith(keys)));
   if (rival === undefined) return null;
   return (

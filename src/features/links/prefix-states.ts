@@ -3,7 +3,13 @@
  */
 
 import { homePrefix, homeText, jsonIn, jsonText } from '../../statemachine/api/links.js';
-import { type Caller, isPending, type PrefixState, settled, sourceLinkOf } from './lines.js';
+import {
+  type Caller,
+  isPending,
+  type PrefixState,
+  sourceLinkOf,
+  withHomeSettled,
+} from './lines.js';
 import type { SettingChange } from './link-changes.js';
 import type { LinkRequest } from './link-messages.js';
 import {
@@ -23,9 +29,9 @@ export function prefixStatesIn(
   own = ownName(settings) ?? '',
 ): (prefix: string) => PrefixState {
   const [homes, links, readers] = [homesIn(settings), [...linksIn(settings)], readersIn(settings)];
-  // Releases up to 0.5.0 store links without a home, which `settled` turns into pending ones.
+  // Releases up to 0.5.0 store links without a home, which become pending ones here.
   return (prefix) =>
-    settled({
+    withHomeSettled({
       own,
       home: homes.get(prefix) ?? null,
       links: links.flatMap(([name, link]) => (link.prefixes.includes(prefix) ? [name] : [])).sort(),
@@ -44,7 +50,7 @@ export function allPrefixStates(settings: Settings): PrefixStates {
 }
 
 /** Returns the settings that store a prefix's state, except for its links and readers. */
-export function stored(
+export function settingsOf(
   prefix: string,
   { home, past, origins }: PrefixState,
 ): readonly SettingChange[] {

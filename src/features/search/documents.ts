@@ -199,9 +199,9 @@ class HashReader extends BoundedReader implements KeyReader {
   *copyAll(charge: Charge): Steps<Content> {
     const content: Content = [];
     const strings = new HashStrings(this.open(), 'both');
-    for (let place = 0, { count } = this.open(); place < count; place++) {
-      const name = yield* copyPieces(() => this.itemAt(place, strings, 0), charge);
-      const value = yield* copyPieces(() => this.itemAt(place, strings, 1), charge);
+    for (let position = 0, { count } = this.open(); position < count; position++) {
+      const name = yield* copyPieces(() => this.itemAt(position, strings, 0), charge);
+      const value = yield* copyPieces(() => this.itemAt(position, strings, 1), charge);
       if (name !== null && value !== null) content.push([name, value]);
       yield;
     }
@@ -230,9 +230,9 @@ class HashReader extends BoundedReader implements KeyReader {
   /**
    * Returns the name (`half` 0) or value (1) of the field at this index, or null if it has expired.
    */
-  private itemAt(place: number, strings: HashStrings, half: 0 | 1): Uint8Array | null {
+  private itemAt(position: number, strings: HashStrings, half: 0 | 1): Uint8Array | null {
     const { tree } = this.open();
-    tree.seekAt(place);
+    tree.seekAt(position);
     tree.read();
     const { bytes, start, end } = tree.nodes;
     if (strings.isExpired?.(bytes, start)) return null;
@@ -270,13 +270,14 @@ class JsonReader extends BoundedReader implements KeyReader {
   values(at: Locator, type: keyof typeof kindsByType, from?: TextStart): string[] {
     const { reader } = this;
     const values: string[] = [];
-    this.eachValue(at, (place) => {
-      const { kind } = place;
+    this.eachValue(at, (location) => {
+      const { kind } = location;
       if (kind === 'null') return;
       if (!kindsByType[type].includes(kind)) this.isWrong = true;
-      else if (type === 'numbers') values.push(String(numberAt(place.bytes, place.at)));
+      else if (type === 'numbers') values.push(String(numberAt(location.bytes, location.at)));
       else {
-        const bytes = kind === 'string' ? reader.string(place) : textOf(reader, place, compact);
+        const bytes =
+          kind === 'string' ? reader.string(location) : textOf(reader, location, compact);
         const text = this.text(bytes, 0, bytes.length, from);
         if (text !== null) values.push(text);
       }
@@ -309,11 +310,11 @@ class JsonReader extends BoundedReader implements KeyReader {
     };
     const reader = new Reader({ page }, new Work(PATH_STEPS_MAX));
     try {
-      const [place] = new Selection(reader, reader.root()).select(path.segments);
-      if (place === undefined) return null;
+      const [location] = new Selection(reader, reader.root()).select(path.segments);
+      if (location === undefined) return null;
       reader.work.stepsMax = Number.POSITIVE_INFINITY;
-      if (!path.isRoot) return yield* copyValue(reader, place, charge);
-      return { text: yield* copyJson(reader, place, charge), isNumber: false };
+      if (!path.isRoot) return yield* copyValue(reader, location, charge);
+      return { text: yield* copyJson(reader, location, charge), isNumber: false };
     } catch (error) {
       throw error instanceof Refusal ? new SearchError(error.message) : error;
     }
@@ -324,20 +325,20 @@ class JsonReader extends BoundedReader implements KeyReader {
   }
 
   /** Visits the values that a path selects, flattening arrays by one level. */
-  private eachValue(at: Locator, visit: (place: Place) => void): void {
-    this.eachSelected(at, (place) => {
-      if (place.kind === 'array') this.reader.forEach(place, visit);
-      else if (place.kind !== 'null') visit(place);
+  private eachValue(at: Locator, visit: (location: Place) => void): void {
+    this.eachSelected(at, (location) => {
+      if (location.kind === 'array') this.reader.forEach(location, visit);
+      else if (location.kind !== 'null') visit(location);
     });
   }
 
   /** Returns the number of values that the path selects. */
-  private eachSelected({ path }: Locator, visit: (place: Place) => void): number {
+  private eachSelected({ path }: Locator, visit: (location: Place) => void): number {
     const { reader } = this;
     try {
-      const places = new Selection(reader, reader.root()).select(path.segments);
-      for (const place of places) visit(place);
-      return places.length;
+      const locations = new Selection(reader, reader.root()).select(path.segments);
+      for (const location of locations) visit(location);
+      return locations.length;
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
       this.isWrong = true;
@@ -351,25 +352,25 @@ class JsonReader extends BoundedReader implements KeyReader {
  * an object's members can be large too, if one of them has a long name.
  */
 function isStringPage({ bytes, start, end }: Page): boolean {
-  const place = placeOf(bytes, start);
-  return place.kind === 'string' && place.end === end;
+  const location = placeOf(bytes, start);
+  return location.kind === 'string' && location.end === end;
 }
 
-function* copyValue(reader: Reader, place: Place, charge: Charge): Steps<CopiedField> {
-  const { kind } = place;
+function* copyValue(reader: Reader, location: Place, charge: Charge): Steps<CopiedField> {
+  const { kind } = location;
   if (kind === 'null') return { text: null, isNumber: false };
   if (kind === 'string') {
-    return { text: yield* copyPieces(() => reader.string(place), charge), isNumber: false };
+    return { text: yield* copyPieces(() => reader.string(location), charge), isNumber: false };
   }
-  const text = yield* copyJson(reader, place, charge);
+  const text = yield* copyJson(reader, location, charge);
   if (kind === 'boolean') return { text: [text[0] === 'true' ? '1' : '0'], isNumber: true };
   return { text, isNumber: kindsByType.numbers.includes(kind) };
 }
 
-function* copyJson(reader: Reader, place: Place, charge: Charge): Steps<Pieces> {
+function* copyJson(reader: Reader, location: Place, charge: Charge): Steps<Pieces> {
   const pieces: Piece[] = [];
   const out = new ByteBuffer();
-  const steps = new TextWriter(reader, out, compact, PIECE_BYTES).write(place);
+  const steps = new TextWriter(reader, out, compact, PIECE_BYTES).write(location);
   for (;;) {
     const { done } = steps.next();
     pieces.push(...(yield* copyPieces(() => out.view(), charge))!);

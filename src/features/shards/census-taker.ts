@@ -43,12 +43,12 @@ export interface CensusRequest {
 }
 
 /** Identifies a shard together with its addresses, so that each combination is only tried once. */
-const placeOf = ({ id, nodes }: Shard) =>
+const addressKeyOf = ({ id, nodes }: Shard) =>
   JSON.stringify([id, nodes.map(({ host, port, tls }) => [host, port, tls]).sort()]);
 
 export class CensusTaker {
   /** The addresses at which each of the other shards answered, by shard ID. */
-  readonly places = new Map<string, Destination>();
+  readonly destinations = new Map<string, Destination>();
 
   constructor(
     private readonly parts: CensusParts,
@@ -91,7 +91,7 @@ export class CensusTaker {
 
   /** Asks the same shards again. */
   async again(census: Census): Promise<Census> {
-    const others = [...this.places.values()].map((place) => this.ask(place));
+    const others = [...this.destinations.values()].map((destination) => this.ask(destination));
     const all = await Promise.all([this.ownNews(), ...others]);
     if (missingShards(all).every(({ id }) => census.lost.includes(id))) return { ...census, all };
     throw new ShardError('TRYAGAIN another shard has appeared');
@@ -112,13 +112,13 @@ export class CensusTaker {
   private async findAll() {
     const own = await this.ownNews();
     let all = [own];
-    const take = (news: ShardNews, place: Destination) => {
+    const take = (news: ShardNews, destination: Destination) => {
       if (all.some(({ id }) => id === news.id)) return;
-      this.places.set(news.id, { ...place, id: news.id, name: ownShard(news).name });
+      this.destinations.set(news.id, { ...destination, id: news.id, name: ownShard(news).name });
       const heard = [...all, news];
       // Ignore a cluster's news if a repair has since made another cluster that shard.
       all = heard.filter((each) => !wasReplaced(each, heard));
-      for (const each of heard) if (!all.includes(each)) this.places.delete(each.id);
+      for (const each of heard) if (!all.includes(each)) this.destinations.delete(each.id);
       if (all[0] === own) return;
       throw new ShardError(
         `ERR another cluster has become the shard ${ownShard(own).name}: stop this one for good`,
@@ -128,17 +128,17 @@ export class CensusTaker {
     for (const address of this.request.via) {
       const nodes = (hasTls ? [address, null] : [null]).map((tls) => ({ ...address, tls }));
       // The shard's ID and name aren't known yet, so errors call it "the shard that was named".
-      const place = { id: null, name: 'that was named', nodes };
-      take(await this.ask(place), place);
+      const destination = { id: null, name: 'that was named', nodes };
+      take(await this.ask(destination), destination);
     }
     const [tried, failures] = [new Set<string>(), new Map<string, string>()];
     for (;;) {
       const missing = missingShards(all).map(({ id }) => id);
       const next = all
         .flatMap(({ shards }) => shards)
-        .find((shard) => missing.includes(shard.id) && !tried.has(placeOf(shard)));
+        .find((shard) => missing.includes(shard.id) && !tried.has(addressKeyOf(shard)));
       if (next === undefined) return { all, failures };
-      tried.add(placeOf(next));
+      tried.add(addressKeyOf(next));
       const news = await this.ask(next).catch(expected);
       if (news instanceof NotReady && this.request.lost.includes(next.name)) {
         throw new ShardError(
@@ -160,13 +160,16 @@ export class CensusTaker {
     const nodes = former.flatMap((shard) =>
       shard.nodes.map((node) => ({ ...shard, nodes: [node] })),
     );
-    const places = new Map(nodes.map((each) => [placeOf(each), each]));
+    const destinations = new Map(nodes.map((each) => [addressKeyOf(each), each]));
     for (const shard of all.map(ownShard)) {
       // The made-up news of a returning shard has its old addresses, which must still be checked.
       if (this.request.returning.some(({ id }) => id === shard.id)) continue;
-      for (const node of shard.nodes) places.delete(placeOf({ ...shard, nodes: [node] }));
+      for (const node of shard.nodes)
+        destinations.delete(addressKeyOf({ ...shard, nodes: [node] }));
     }
-    await Promise.all([...places.values()].map((place) => this.checkStopped(place)));
+    await Promise.all(
+      [...destinations.values()].map((destination) => this.checkStopped(destination)),
+    );
   }
 
   private async checkStopped(shard: Shard): Promise<void> {
@@ -185,8 +188,8 @@ export class CensusTaker {
     return this.parts.facts.newsFrom(await this.parts.log.current());
   }
 
-  private ask(place: Destination): Promise<ShardNews> {
-    return this.parts.peers.using(place, (other) => other.ask('news', null));
+  private ask(destination: Destination): Promise<ShardNews> {
+    return this.parts.peers.using(destination, (other) => other.ask('news', null));
   }
 }
 

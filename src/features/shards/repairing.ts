@@ -93,7 +93,7 @@ export class Repairs {
   async plan(request: CensusRequest): Promise<{ readonly shards: readonly PlannedRepair[] }> {
     const taker = new CensusTaker(this.parts, request);
     const census = await this.checkedCensus(taker);
-    const hasOldUsers = await this.parts.orders.checkRepair(census, taker.places);
+    const hasOldUsers = await this.parts.orders.checkRepair(census, taker.destinations);
     const [owners, last] = [verdicts(census).map(({ run }) => run), lastOwners(census)];
     const shards = census.all.map((news): PlannedRepair => {
       const { id, name } = ownShard(news);
@@ -121,16 +121,16 @@ export class Repairs {
       // news, which we skip.
       for (const news of first.all.slice(1)) await log.learn(news);
       // If necessary, adopt the newest surviving shared users, and start a new epoch for them.
-      await orders.repair(first, taker.places);
+      await orders.repair(first, taker.destinations);
       changes = await this.reclaim(await taker.confirmed(await this.endSteps(taker, first)));
     } catch (error) {
       if (expected(error).code !== 'TRYAGAIN') throw error;
       return { emptySlots: [], droppedSlots: [], waitsFor: expected(error).reason };
     }
     // Exchange news with every shard, so that the repair survives if any of them is lost next.
-    for (const place of taker.places.values()) {
+    for (const destination of taker.destinations.values()) {
       const told = await peers
-        .using(place, async (other) => {
+        .using(destination, async (other) => {
           await log.learn(await other.ask('news', newsOf(log.known())));
           if (sharesUsers(log.state)) await exchange.sync(other);
         })
@@ -164,9 +164,9 @@ export class Repairs {
     for (let round = 0; round < 2 && stepEndings(census).length > 0; round++) {
       for (const { at, rule, details } of stepEndings(census)) {
         // This shard has no entry in `destinations`.
-        const place = taker.places.get(at);
-        if (place === undefined) await log.apply(rule, details);
-        else await peers.using(place, (other) => other.apply(rule, details));
+        const destination = taker.destinations.get(at);
+        if (destination === undefined) await log.apply(rule, details);
+        else await peers.using(destination, (other) => other.apply(rule, details));
       }
       census = await taker.again(census);
     }

@@ -35,7 +35,7 @@ export class AclLog {
   note(event: AclEvent, nowMs: number): void {
     this.denied[event.reason]++;
     const at = this.entries.findIndex(
-      (entry, place) => place < groupingEntries && isLike(entry, event, nowMs),
+      (entry, position) => position < groupingEntries && isLike(entry, event, nowMs),
     );
     const [known] = at < 0 ? [] : this.entries.splice(at, 1);
     const { id = this.nextId++, count = 0, createdMs = nowMs } = known ?? {};

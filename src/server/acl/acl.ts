@@ -198,7 +198,7 @@ export class Acl {
     const user = this.find(name);
     if (user === null) return null;
     const hash = hashPassword(password);
-    const holds = () => user.takes(hash, this.passwordsOf(user));
+    const holds = () => user.acceptsPassword(hash, this.passwordsOf(user));
     return holds() ? { user, isOpen: false, holds } : null;
   }
 
@@ -312,8 +312,9 @@ export class Acl {
       // A follower's write from a client without credentials needn't wait either, because the
       // leader refuses forwarded commands from a node whose users differ from its own
       // (node/shared-settings/current-users.ts).
-      const isSeen = spec.kind !== 'write' || this.parts.group.isLeader || session.login.isOpen;
-      if (isSeen) return false;
+      const needsNoWait =
+        spec.kind !== 'write' || this.parts.group.isLeader || session.login.isOpen;
+      if (needsNoWait) return false;
     } else if (session.login.isOpen && !spec.flags.includes('admin')) return false;
     if (this.retriesLogin(client)) return true;
     if (client.session.secondCheck === 'sure') session.confirmed();
@@ -625,8 +626,8 @@ export class Acl {
       const { session, listens, stall } = client;
       // A client without a login may still log in. A command that waits is refused when it is
       // dispatched again.
-      const isLeft = session.login.isOpen ? !listens && stall !== 'busy' : stall === 'wait';
-      if (!client.isAuthenticated && !isLeft) client.finish();
+      const staysConnected = session.login.isOpen ? !listens && stall !== 'busy' : stall === 'wait';
+      if (!client.isAuthenticated && !staysConnected) client.finish();
     }
   }
 }

@@ -157,7 +157,7 @@ export class User implements Passwords {
    * Returns whether the user can log in with this password. Pass `among` to check against other
    * passwords than the user's own, as when the default user also accepts this node's `requirepass`.
    */
-  takes(passwordHash: string, among: Passwords = this): boolean {
+  acceptsPassword(passwordHash: string, among: Passwords = this): boolean {
     const matches = isOneOf(passwordHash, among.passwords);
     return this.enabled && !this.deleted && (among.noPassword || matches);
   }
@@ -217,7 +217,7 @@ export class User implements Passwords {
   }
 
   /** Returns whether the user may subscribe to this channel or pattern. */
-  mayHear(channel: string, isPattern: boolean): boolean {
+  maySubscribe(channel: string, isPattern: boolean): boolean {
     return !this.deleted && this.selectors.some((each) => each.channels.allow(channel, isPattern));
   }
 

@@ -67,7 +67,7 @@ export class Maintenance {
   private readonly leaving = new Set<Client>();
   private draining = false;
   /** True if this node has been the leader, and hasn't learned of its successor yet. */
-  private led = false;
+  private wasLeader = false;
   private sequence = 0;
 
   constructor(private readonly parts: MaintenanceParts) {
@@ -88,14 +88,14 @@ export class Maintenance {
    */
   before(client: Client, mode: MaintenanceMode, { kind, name }: ClientCommand): string | null {
     const { isMoving } = client.session;
-    const stays = lostByMoving.has(name);
-    if (!mode.used && (stays || kind !== 'local')) {
+    const tiesToNode = lostByMoving.has(name);
+    if (!mode.used && (tiesToNode || kind !== 'local')) {
       mode.used = true;
       // The connection may have changed hands (see canMove), and its new owner wasn't notified.
       mode.notifiedAtMs = null;
       if (isRedisPy(client)) mode.setUp = this.setUpOf(client);
     }
-    return isMoving && stays ? movingText : null;
+    return isMoving && tiesToNode ? movingText : null;
   }
 
   turnOff(client: Client): void {
@@ -203,9 +203,9 @@ export class Maintenance {
 
   private leaderChanged(): void {
     const { group, clients, live } = this.parts;
-    if (group.isLeader) this.led = true;
-    else if (this.led && group.leader() !== null) {
-      this.led = false;
+    if (group.isLeader) this.wasLeader = true;
+    else if (this.wasLeader && group.leader() !== null) {
+      this.wasLeader = false;
       if (live.followerWrites === 'forward') return;
       for (const client of clients.values()) {
         // Clients that accept stale reads can continue to read here.

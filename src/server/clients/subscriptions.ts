@@ -49,7 +49,7 @@ export class Subscriptions {
     const mayKeep =
       (isPattern: boolean) =>
       ([name, user]: readonly [string, User]) =>
-        !changed.has(user) || user.mayHear(name, isPattern);
+        !changed.has(user) || user.maySubscribe(name, isPattern);
     return [...channels, ...shards].every(mayKeep(false)) && [...patterns].every(mayKeep(true));
   }
 }

@@ -145,19 +145,22 @@ function shardChannelsOf(spec: AnySpec): KeySpec | undefined {
 
 /** Returns the key specifications. Keys that are used in the same way share one. */
 function keySpecs(spec: AnySpec): readonly FieldValue[] {
-  const keySpec = (use: string, places: Fields) =>
-    fieldsOf({ flags: statuses(use.split(' ')), ...places });
+  const keySpec = (use: string, search: Fields) =>
+    fieldsOf({ flags: statuses(use.split(' ')), ...search });
   const channels = shardChannelsOf(spec);
-  if (channels !== undefined) return [keySpec('not_key', keyPlaces(channels, 0, true))];
+  if (channels !== undefined) return [keySpec('not_key', keySearch(channels, 0, true))];
   const { first, useOf, storesFirst = false } = spec.keys;
   if (first === 0) return [];
   const uses = usesOf(spec);
   const more = useOf === undefined ? '' : ' variable_flags';
   return [
-    ...(storesFirst ? [keySpec(storedUse, keyPlaces(oneKey, 0, true))] : []),
-    ...uses.map((use, at) => keySpec(use + more, keyPlaces(spec.keys, at, at === uses.length - 1))),
+    ...(storesFirst ? [keySpec(storedUse, keySearch(oneKey, 0, true))] : []),
+    ...uses.map((use, at) => keySpec(use + more, keySearch(spec.keys, at, at === uses.length - 1))),
     ...otherKeys(spec.keys).map(({ use, after }) =>
-      keySpec(use, after === null ? unknownPlaces : placesAfter(after, Math.abs(spec.arity), 0, 0)),
+      keySpec(
+        use,
+        after === null ? unknownSearch : searchAfterKeyword(after, Math.abs(spec.arity), 0, 0),
+      ),
     ),
   ];
 }
@@ -178,7 +181,7 @@ function otherKeys({ patternAt, storedAt, storedAfter }: KeySpec): readonly Othe
 
 const searchSpec = (type: string, spec: Fields) => fieldsOf({ type, spec: fieldsOf(spec) });
 
-const unknownPlaces: Fields = {
+const unknownSearch: Fields = {
   begin_search: searchSpec('unknown', {}),
   find_keys: searchSpec('unknown', {}),
 };
@@ -187,10 +190,10 @@ const unknownPlaces: Fields = {
  * Returns where the keys of one specification begin and how to find the others. It describes the
  * command's key number `at`, counting from 0, and with `isLast` all later keys too.
  */
-function keyPlaces(keys: KeySpec, at: number, isLast: boolean): Fields {
+function keySearch(keys: KeySpec, at: number, isLast: boolean): Fields {
   const { first, last, step: keystep, countAt, behind } = keys;
   // A limit of 2 means that the first half of the remaining arguments are keys, as in XREAD.
-  if (behind !== undefined) return placesAfter(behind, first, -1, 2);
+  if (behind !== undefined) return searchAfterKeyword(behind, first, -1, 2);
   const begin = first + at * keystep;
   const end = isLast ? last : begin;
   const lastkey = end < 0 ? end : end - begin;
@@ -207,7 +210,12 @@ function keyPlaces(keys: KeySpec, at: number, isLast: boolean): Fields {
  * Returns a key specification for keys that follow a keyword. The search for the keyword starts at
  * argument `startfrom`, and `lastkey` and `limit` select the keys among the arguments after it.
  */
-function placesAfter(keyword: string, startfrom: number, lastkey: number, limit: number): Fields {
+function searchAfterKeyword(
+  keyword: string,
+  startfrom: number,
+  lastkey: number,
+  limit: number,
+): Fields {
   return {
     begin_search: searchSpec('keyword', { keyword, startfrom }),
     find_keys: searchSpec('range', { lastkey, keystep: 1, limit }),

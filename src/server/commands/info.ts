@@ -605,8 +605,8 @@ function replication(parts: InfoCommandParts, client: Client): Fields {
   fields.push(['connected_slaves', replicas.filter((node) => node.connected).length]);
   for (const [at, node] of replicas.entries()) {
     const state = node.connected ? 'online' : 'offline';
-    const place = `ip=${node.host},port=${node.port}`;
-    fields.push([`slave${at}`, `${place},state=${state},offset=${node.offset},lag=0`]);
+    const address = `ip=${node.host},port=${node.port}`;
+    fields.push([`slave${at}`, `${address},state=${state},offset=${node.offset},lag=0`]);
   }
   fields.push(
     ['master_failover_state', 'no-failover'],

@@ -68,7 +68,8 @@ export class PubSub {
     return () => {
       this.forget(subscriber);
       for (const { kind, name, user } of saved) {
-        if (user.mayHear(name, kind === 'patterns')) this.subscribe(subscriber, kind, name, user);
+        if (user.maySubscribe(name, kind === 'patterns'))
+          this.subscribe(subscriber, kind, name, user);
       }
     };
   }

@@ -35,13 +35,13 @@ function announceTo(
 ): void {
   const deliver = (channel: string, text: string) =>
     pubsub.deliver({ kind: 'channel', channel, payload: Buffer.from(text) }, isEncrypted);
-  const place = ({ host, port }: NodeAddress) => `${host} ${port}`;
-  deliver('+switch-master', `${masterName} ${place(previous)} ${place(leader)}`);
+  const addressOf = ({ host, port }: NodeAddress) => `${host} ${port}`;
+  deliver('+switch-master', `${masterName} ${addressOf(previous)} ${addressOf(leader)}`);
   // Also announce each replica with `+slave`. node-redis depends on that, because it subscribes to
   // `switch-master` without the plus sign, and so never receives the message above.
   for (const node of replicaNodes(group)) {
     const name = `${node.host}:${node.port}`;
-    deliver('+slave', `slave ${name} ${place(node)} @ ${masterName} ${place(leader)}`);
+    deliver('+slave', `slave ${name} ${addressOf(node)} @ ${masterName} ${addressOf(leader)}`);
   }
 }
 

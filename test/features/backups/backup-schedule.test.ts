@@ -3,7 +3,7 @@
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { openBackupPlace } from '../../../src/features/backups/backup-place.js';
+import { openBackupDirectory } from '../../../src/features/backups/backup-directory.js';
 import { BackupSchedule } from '../../../src/features/backups/backup-schedule.js';
 import type { GroupReport, OpenBackup } from '../../../src/group/group.js';
 import { Settings } from '../../../src/settings/settings.js';
@@ -137,16 +137,20 @@ it('deletes old ones on a full disk, writes no snapshot there, and reports it on
 });
 
 it('does not create a directory again that has disappeared, nor uses another disk', async () => {
-  const place = path.join(dir, 'disk', 'backups');
-  await openBackupPlace(place, dir);
-  rmSync(place, { recursive: true });
-  await expect(openBackupPlace(place, dir)).rejects.toThrow(/has disappeared: mount its disk/);
-  expect(existsSync(place)).toBe(false);
-  mkdirSync(place);
-  await openBackupPlace(place, dir, '/dev');
-  await expect(openBackupPlace(place, dir, dir)).rejects.toThrow(/is now on that of the system/);
+  const backupDir = path.join(dir, 'disk', 'backups');
+  await openBackupDirectory(backupDir, dir);
+  rmSync(backupDir, { recursive: true });
+  await expect(openBackupDirectory(backupDir, dir)).rejects.toThrow(
+    /has disappeared: mount its disk/,
+  );
+  expect(existsSync(backupDir)).toBe(false);
+  mkdirSync(backupDir);
+  await openBackupDirectory(backupDir, dir, '/dev');
+  await expect(openBackupDirectory(backupDir, dir, dir)).rejects.toThrow(
+    /is now on that of the system/,
+  );
   rmSync(path.join(dir, 'backup-place'));
-  await openBackupPlace(place, dir, dir);
+  await openBackupDirectory(backupDir, dir, dir);
 });
 
 it('reports a failure once, and tries again', async () => {

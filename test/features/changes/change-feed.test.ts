@@ -105,9 +105,9 @@ describe('the stream of changes', { tags: 'release' }, () => {
     one.settle();
     for (const entry of log.slice(0, half)) other.log.replay(entry);
     other.settle();
-    const place = positionIn(other.feed.positionOf(first.reader))!;
-    expect(place.index).toBe(half);
-    const second = await one.follow({}, place);
+    const position = positionIn(other.feed.positionOf(first.reader))!;
+    expect(position.index).toBe(half);
+    const second = await one.follow({}, position);
     one.settle();
     expect([...first.changes, ...second.changes]).toEqual(whole.changes);
     const middle = whole.changes[100]!;
@@ -214,8 +214,8 @@ describe('a reader', () => {
     expect([slow.ending, slow.changes.length]).toEqual(['too-old', 0]);
     expect(newest.ending).toBeNull();
     expect(newest.changes.length + newest.skipped).toBe(count);
-    await expect(world.follow({}, { index: 1, place: 1 })).rejects.toThrow('too-old');
-    await expect(world.follow({}, { index: count - 1, place: 1 })).resolves.toBeTruthy();
+    await expect(world.follow({}, { index: 1, ordinal: 1 })).rejects.toThrow('too-old');
+    await expect(world.follow({}, { index: count - 1, ordinal: 1 })).resolves.toBeTruthy();
   });
 
   it('must start again after a snapshot, and after a key that is too long', async () => {
@@ -228,14 +228,14 @@ describe('a reader', () => {
     world.log.run('MSET', 'k'.repeat(changeLimits.changesPieceBytes), 'x', 'next', 'x');
     world.settle();
     expect(second.ending).toBe('too-old');
-    const third = await world.follow({}, { index: 1, place: 1 });
+    const third = await world.follow({}, { index: 1, ordinal: 1 });
     world.settle();
     expect(third.changes.map(({ key }) => String(key))).toEqual(['next']);
   });
 
   it('with a position of another log is refused', async () => {
     const world = new FeedWorld();
-    await expect(world.follow({}, { index: 9, place: 1 })).rejects.toThrow('too-old');
+    await expect(world.follow({}, { index: 9, ordinal: 1 })).rejects.toThrow('too-old');
   });
 });
 

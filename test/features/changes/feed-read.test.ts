@@ -3,7 +3,7 @@
  * existed. This holds for any writes, at whichever nodes it continues and from whichever entry.
  */
 import { expect, it, vi } from 'vitest';
-import { type FeedPlace, fromBegin, placeOfId } from '../../../src/features/changes/feed-id.js';
+import { type FeedPosition, fromBegin, placeOfId } from '../../../src/features/changes/feed-id.js';
 import { FeedRead } from '../../../src/features/changes/feed-read.js';
 import { newestLevel } from '../../../src/levels.js';
 import { type Reply, ReplyReader } from '../../../src/resp/reply.js';
@@ -166,7 +166,7 @@ async function readOnce(
     hasValues: true,
     countMax,
   };
-  const read = await world.feed.read(wanted, anybody, placeOfId(id, 0) as FeedPlace);
+  const read = await world.feed.read(wanted, anybody, placeOfId(id, 0) as FeedPosition);
   if (typeof read === 'string') return [];
   if (draw.below(2) === 0) read.endSoon();
   world.feed.resume(read);
@@ -275,7 +275,7 @@ it('the TTL of a current key is the remaining one, however old the newest entry 
 
 it('a change costs only the reads that it concerns', async () => {
   const world = new FeedWorld();
-  const readOf = async (prefix: string, from: FeedPlace | null = null) => {
+  const readOf = async (prefix: string, from: FeedPosition | null = null) => {
     const wanted = {
       prefix: Buffer.from(prefix),
       database,

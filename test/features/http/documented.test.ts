@@ -39,17 +39,17 @@ it('holds for all paths of keys', async () => {
   const seen = new Set<string>();
   const run = async (request: (typeof operations)[number], data: fc.GeneratorValue) => {
     const { path, method, described } = request;
-    const given = described.parameters.map(({ name, in: place }) => ({
-      place,
+    const given = described.parameters.map(({ name, in: location }) => ({
+      location,
       name,
       value: data(() => values[name] ?? anyValue),
       isLeftOut: data(fc.integer, { min: 0, max: 3 }) > 0,
     }));
-    const named = given.find(({ place }) => place === 'path')?.value ?? '';
+    const named = given.find(({ location }) => location === 'path')?.value ?? '';
     const sent = given.filter(({ isLeftOut }) => !isLeftOut);
-    const query = sent.filter(({ place }) => place === 'query');
+    const query = sent.filter(({ location }) => location === 'query');
     const words = query.map(({ name, value }) => `${name}=${value}`);
-    const headers = sent.filter(({ place }) => place === 'header');
+    const headers = sent.filter(({ location }) => location === 'header');
     const target = `${path.replace('{key}', named)}?${words.join('&')}`;
     const body = described.requestBody === undefined ? {} : { body: data(fc.string) };
     const got = await node.http(method.toUpperCase(), target, {

@@ -88,8 +88,8 @@ describe.each(waysToNode)('$way', ({ start }) => {
     const whole = rdb(string('a', 'x'), string('second', 'a longer value'));
     const cut = await importFile(whole.subarray(0, 30));
     expect(cut.status).toBe(400);
-    const place = "at byte 30, in the value of 'second'";
-    expect(cut.error).toBe(`the file is truncated (${place}); 1 keys were set before`);
+    const location = "at byte 30, in the value of 'second'";
+    expect(cut.error).toBe(`the file is truncated (${location}); 1 keys were set before`);
     whole[whole.length - 1] = 1;
     expect((await importFile(whole)).error).toMatch(
       /^the file is damaged: its checksum is wrong; /,

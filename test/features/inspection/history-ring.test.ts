@@ -10,7 +10,7 @@ const change = (hash: number, index: number, timeMs: number): RecordedEvent => (
   tail: -7,
   database: 15,
   index,
-  place: 1,
+  ordinal: 1,
   timeMs,
   event: 120,
   command: 1000,
@@ -23,9 +23,9 @@ describe('the ring of changes', () => {
   it('returns all parts of a change', () => {
     const ring = new HistoryRing(8);
     ring.add(change(-5, 3, 1000));
-    ring.add({ ...change(-5, 3, 1000), isNew: false, place: 2 });
+    ring.add({ ...change(-5, 3, 1000), isNew: false, ordinal: 2 });
     ring.add(change(6, 4, 2000));
-    const both = [{ ...change(-5, 3, 1000), isNew: false, place: 2 }, change(-5, 3, 1000)];
+    const both = [{ ...change(-5, 3, 1000), isNew: false, ordinal: 2 }, change(-5, 3, 1000)];
     expect(ring.find(-5, -7, 15, 10)).toEqual(both);
     expect(ring.find(-5, -7, 15, 1)).toEqual(both.slice(0, 1));
     expect(ring.find(-5, -7, 14, 10)).toEqual([]);

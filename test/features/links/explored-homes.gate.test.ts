@@ -34,10 +34,10 @@ const passedOn = [
 ];
 
 /** Lets a cluster take the home of any reader for one of its own history. */
-const trusting: Rules['called'] = (state, caller, newLine) => {
+const trusting: Rules['withReader'] = (state, caller, newLine) => {
   const home = caller.home && { ...caller.home, line: state.home?.line };
   const readers = [...new Set([...state.readers, caller.name])];
-  return lines.called({ ...state, readers }, { ...caller, home }, newLine);
+  return lines.withReader({ ...state, readers }, { ...caller, home }, newLine);
 };
 
 /** Each begins near its fault, so that few states are needed. */
@@ -46,14 +46,14 @@ const mistakes: Record<string, Bounds & { readonly fault: RegExp }> = {
     start: [...repointed, 'write a', 'home c b', 'sync b c'],
     orders: 0,
     fault: /lost/,
-    mistake: { called: trusting },
+    mistake: { withReader: trusting },
   },
   'a cluster without a line believes any reader': {
     start: [...repointed, 'write a', 'home c b', 'sync b c'],
     orders: 0,
     fault: /lost/,
     isUpgraded: true,
-    mistake: { called: trusting },
+    mistake: { withReader: trusting },
   },
   'a pending cluster begins a line for its reader': {
     start: ['add b a', 'add c b'],
@@ -61,9 +61,9 @@ const mistakes: Record<string, Bounds & { readonly fault: RegExp }> = {
     only: /^home/,
     fault: /refused/,
     mistake: {
-      called(state, caller, line) {
+      withReader(state, caller, line) {
         const home = lines.isPending(state.home) ? null : state.home;
-        return lines.called({ ...state, home }, caller, line);
+        return lines.withReader({ ...state, home }, caller, line);
       },
     },
   },
@@ -71,13 +71,15 @@ const mistakes: Record<string, Bounds & { readonly fault: RegExp }> = {
     start: none,
     orders: 1,
     fault: /lost/,
-    mistake: { added: (state, source, theirs) => lines.added(state, source, theirs, true) },
+    mistake: {
+      withLinkAdded: (state, source, theirs) => lines.withLinkAdded(state, source, theirs, true),
+    },
   },
   'a cluster forgets the epoch of a line that it leaves': {
     start: passedOn,
     orders: 0,
     fault: /two homes/,
-    mistake: { copied: (state, sent) => lines.copied({ ...state, past: {} }, sent) },
+    mistake: { afterCopy: (state, sent) => lines.afterCopy({ ...state, past: {} }, sent) },
   },
   'a home without links forgets its role': {
     start: [...pair, 'remove a b'],
@@ -85,7 +87,7 @@ const mistakes: Record<string, Bounds & { readonly fault: RegExp }> = {
     only: /^home/,
     fault: /refused/,
     mistake: {
-      called: (state, caller, line) => lines.called({ ...state, past: {} }, caller, line),
+      withReader: (state, caller, line) => lines.withReader({ ...state, past: {} }, caller, line),
     },
   },
   'news grants the role of the home': {
@@ -94,9 +96,9 @@ const mistakes: Record<string, Bounds & { readonly fault: RegExp }> = {
     only: /^home/,
     fault: /lost/,
     mistake: {
-      called(state, caller, line) {
-        const next = lines.called(state, caller, line);
-        return caller.home?.home === next.own ? lines.copied(next, caller.home) : next;
+      withReader(state, caller, line) {
+        const next = lines.withReader(state, caller, line);
+        return caller.home?.home === next.own ? lines.afterCopy(next, caller.home) : next;
       },
     },
   },
@@ -105,7 +107,7 @@ const mistakes: Record<string, Bounds & { readonly fault: RegExp }> = {
     orders: 1,
     only: /^force c/,
     fault: /refused/,
-    mistake: { forced: (state, _, line) => lines.forced(state, 0, line) },
+    mistake: { withHomeForced: (state, _, line) => lines.withHomeForced(state, 0, line) },
   },
   'a position counts although others have written the keys': {
     start: [...pair, 'force b'],
@@ -128,10 +130,10 @@ const mistakes: Record<string, Bounds & { readonly fault: RegExp }> = {
     isUpgraded: true,
     fault: /refused/,
     mistake: {
-      called(state, caller, line) {
+      withReader(state, caller, line) {
         const { own, home } = state;
         const named = home?.home === own ? { ...home, line: home.line ?? line } : home;
-        return lines.called({ ...state, home: named }, caller, line);
+        return lines.withReader({ ...state, home: named }, caller, line);
       },
     },
   },

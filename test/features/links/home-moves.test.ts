@@ -10,22 +10,22 @@ import type { WriteSpec } from '../../../src/statemachine/specs/command-spec.js'
 import { type ScenarioNode, startNode, until } from '../../harness/scenario/index.js';
 import { eventually } from '../../harness/scenario/situations.js';
 
-interface Place {
+interface Site {
   readonly node: ScenarioNode;
   readonly redis: Redis;
 }
 
-async function start(): Promise<Place> {
+async function start(): Promise<Site> {
   const node = await startNode();
   return { node, redis: node.ioredis() };
 }
 
-const statusAt = ({ node }: Place) => node.use(features.links).linkClients.statuses[0]!;
+const statusAt = ({ node }: Site) => node.use(features.links).linkClients.statuses[0]!;
 
-let eu: Place;
-let us: Place;
+let eu: Site;
+let us: Site;
 
-async function add(to: Place, from: Place, name: string, own: string): Promise<void> {
+async function add(to: Site, from: Site, name: string, own: string): Promise<void> {
   const servers = `127.0.0.1:${from.node.port}`;
   const words = [name, servers, 'AS', own, 'PREFIX', 'k:', 'REPLACE'];
   await to.redis.call('TGCACHE', 'LINK', 'ADD', ...words);
@@ -37,7 +37,7 @@ beforeAll(async () => {
   us = await start();
 });
 
-const setWhenHome = ({ redis }: Place, key: string, value: string) =>
+const setWhenHome = ({ redis }: Site, key: string, value: string) =>
   eventually(() => redis.set(key, value).catch(() => null), 'OK');
 
 it('keeps all writes, and the old home needs only the changes since', async () => {

@@ -66,7 +66,7 @@ it('returns the changes after a position, and counts equal ones in a row once', 
   add(log, 6, 'b');
   add(log, 7, 'b');
   expect(await read(log.after(endOf(0)))).toEqual(['a', 'b+m+n', 'b', 'b']);
-  expect(await read(log.after({ index: 5, place: 1 }))).toEqual(['b+m+n', 'b', 'b']);
+  expect(await read(log.after({ index: 5, ordinal: 1 }))).toEqual(['b+m+n', 'b', 'b']);
   const cursor = log.after(endOf(6));
   expect(await read(cursor)).toEqual(['b']);
   add(log, 8, 'c');

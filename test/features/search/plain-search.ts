@@ -4,7 +4,7 @@ import { ReplyBuffer } from '../../../src/resp/reply-buffer.js';
 import { commandOf } from '../../../src/resp/words.js';
 import { keyspaceSpecs } from '../../../src/statemachine/api/commands.js';
 import type { ScenarioNode, Value } from '../../harness/scenario/index.js';
-import { drawPlace, drawTree, holds, type PlainValues, print, tags, words } from './query-trees.js';
+import { drawPoint, drawTree, holds, type PlainValues, print, tags, words } from './query-trees.js';
 import { blobOf, type Dice, times } from './searches.js';
 
 export type KeyType = 'HASH' | 'JSON';
@@ -45,7 +45,7 @@ export function drawPut(dice: Dice, key: string, type: KeyType): string[] {
   const t = times(below(5), () => pick(words)).join(' ');
   const g = times(1 + below(2), () => pick(tags));
   const n = below(30) === 0 ? 'wrong' : below(20);
-  const p = below(30) === 0 ? '0,89' : drawPlace(dice).join();
+  const p = below(30) === 0 ? '0,89' : drawPoint(dice).join();
   const vectors = Object.fromEntries(
     vectorEntries.map(([name, of]) => {
       const vector = drawVector(dice).slice(below(100) === 0 ? 1 : 0);
@@ -56,7 +56,7 @@ export function drawPut(dice: Dice, key: string, type: KeyType): string[] {
   if (type === 'HASH') {
     return ['HSET', key, 'x', '1', ...some({ t, g: g.join(), n: `${n}`, p, ...vectors }).flat()];
   }
-  const several = below(4) === 0 && { n: [n, below(20)], p: [p, drawPlace(dice).join()] };
+  const several = below(4) === 0 && { n: [n, below(20)], p: [p, drawPoint(dice).join()] };
   const document = some({ t, g, n, p, ...vectors, ...several });
   return ['JSON.SET', key, '$', JSON.stringify(Object.fromEntries(document))];
 }
@@ -86,14 +86,14 @@ export function readAll(node: ScenarioNode, type: KeyType): PlainKey[] {
         content,
         words: t?.split(' ') ?? [],
         fields: Object.keys(all),
-        places: [p].flat().map((text) => text.split(',').map(Number)),
+        points: [p].flat().map((text) => text.split(',').map(Number)),
         tags: g,
         numbers: [n].flat().map(Number),
         vectors: { v, w, h, b },
       };
     })
     .filter(
-      ({ numbers, places }) => !numbers.some(Number.isNaN) && places.every((at) => at[1] < 86),
+      ({ numbers, points }) => !numbers.some(Number.isNaN) && points.every((at) => at[1] < 86),
     )
     .filter(({ vectors }) => Object.values(vectors).every((each) => (each?.length ?? 3) === 3));
 }

@@ -8,18 +8,18 @@ export interface PlainValues {
   readonly words: readonly string[];
   readonly tags: readonly string[];
   readonly numbers: readonly number[];
-  readonly places: readonly Place[];
+  readonly points: readonly Point[];
   /** The names of the fields that the key has. */
   readonly fields: readonly string[];
 }
 
-export type Place = readonly [longitude: number, latitude: number];
+export type Point = readonly [longitude: number, latitude: number];
 type Spelling = 'bare' | 'quoted' | 'parameter';
 
 export type Tree =
   | { is: 'all' | 'empty' }
   | { is: 'missing'; field: string }
-  | { is: 'circle'; center: Place; metres: number }
+  | { is: 'circle'; center: Point; metres: number }
   | { is: 'and' | 'or'; parts: Tree[] }
   | { is: 'not' | 'optional' | 'weighted'; part: Tree }
   | { is: 'word'; word: string; spelling: Exclude<Spelling, 'quoted'> }
@@ -35,15 +35,15 @@ const stemOf = (word: string) => word.replace(/s$/, '');
 const isStop = (word: string) => stopWords.includes(word);
 
 /** Some are near a pole, or on both sides of the date line. */
-export const drawPlace = ({ below, pick }: Dice): Place => [
+export const drawPoint = ({ below, pick }: Dice): Point => [
   pick([-180, 0, 176]) + below(17) / 4,
   pick([-2, 81]) + below(17) / 4,
 ];
 
 /** Measures by the straight line through the earth, which is not the formula of the server. */
-function metresBetween(...places: [Place, Place]): number {
-  const [one, other] = places.map((place) => {
-    const [east, north] = [(place[0] * Math.PI) / 180, (place[1] * Math.PI) / 180];
+function metresBetween(...points: [Point, Point]): number {
+  const [one, other] = points.map((point) => {
+    const [east, north] = [(point[0] * Math.PI) / 180, (point[1] * Math.PI) / 180];
     return [Math.cos(north) * Math.cos(east), Math.cos(north) * Math.sin(east), Math.sin(north)];
   });
   return (
@@ -68,7 +68,7 @@ export function drawTree(dice: Dice, depth: number): Tree {
   return pick<Tree>([
     { is: pick(['all', 'empty']) },
     { is: 'missing', field: pick([...'tgnpv']) },
-    { is: 'circle', center: drawPlace(dice), metres: 1000 * (1 + below(pick([600, 25_000]))) },
+    { is: 'circle', center: drawPoint(dice), metres: 1000 * (1 + below(pick([600, 25_000]))) },
     { is: 'word', word, spelling: 'bare' },
     { is: 'word', word: pick([word, word, '--', '*']), spelling: 'parameter' },
     { is: pick(['phrase', 'phrase', 'loose']), words: times(below(4), () => pick(words)) },
@@ -143,7 +143,7 @@ export function holds(tree: Tree, key: PlainValues): boolean | null {
     case 'missing':
       return !key.fields.includes(tree.field);
     case 'circle':
-      return key.places.some((place) => metresBetween(place, tree.center) <= tree.metres);
+      return key.points.some((point) => metresBetween(point, tree.center) <= tree.metres);
     case 'optional':
       return holds(tree.part, key) === null ? null : true;
     case 'weighted':

@@ -36,7 +36,7 @@ const commands = new AclCommands([
   ),
 ]);
 
-const accepts = (user: User, password: string) => user.takes(hashPassword(password));
+const accepts = (user: User, password: string) => user.acceptsPassword(hashPassword(password));
 
 /** Rules are separated by spaces, and selectors are in parentheses. */
 function userOf(rules: string): User {

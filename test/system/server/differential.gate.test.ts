@@ -148,7 +148,7 @@ async function descriptions(of: number): Promise<Map<string, CommandInfo>> {
 }
 
 /** Leaves out the notes that Redis has for some keys. */
-function placesAndTips([name, , , first, last, step, , tips, keys]: CommandInfo): unknown {
+function keyPositionsAndTips([name, , , first, last, step, , tips, keys]: CommandInfo): unknown {
   const specs = (keys as unknown[][]).map((spec) => spec.slice(spec.indexOf('flags')));
   // Redis 7.2 no longer tells clients to divide this command.
   return { first, last, step, tips: name === 'msetnx' ? [] : tips, specs };
@@ -205,7 +205,7 @@ describe('beside redis-server', () => {
     const differences: unknown[] = [];
     for (const name of both) {
       const [own, other] = [ours.get(name)!, theirs.get(name)!];
-      expect([name, placesAndTips(own)]).toEqual([name, placesAndTips(other)]);
+      expect([name, keyPositionsAndTips(own)]).toEqual([name, keyPositionsAndTips(other)]);
       const [flags, wanted] = [flagsOf(own), flagsOf(other)];
       // Redis 7.2 allows blocking commands in scripts, where they do not wait.
       const isOld = (flag: string) => flag === 'noscript' && wanted.includes('blocking');

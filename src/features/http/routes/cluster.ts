@@ -50,7 +50,10 @@ const earthKm = 6371;
 const radians = (degrees: number) => (degrees * Math.PI) / 180;
 
 /** Returns the distance along the surface of the earth (haversine formula). */
-function distanceKm([latitude, longitude]: Place, [toLatitude, toLongitude]: Place): number {
+function distanceKm(
+  [latitude, longitude]: Coordinates,
+  [toLatitude, toLongitude]: Coordinates,
+): number {
   const [from, to] = [radians(latitude), radians(toLatitude)];
   const half = (degrees: number) => Math.sin(radians(degrees) / 2) ** 2;
   const share =
@@ -58,7 +61,7 @@ function distanceKm([latitude, longitude]: Place, [toLatitude, toLongitude]: Pla
   return 2 * earthKm * Math.asin(Math.min(1, Math.sqrt(share)));
 }
 
-type Place = readonly [latitude: number, longitude: number];
+type Coordinates = readonly [latitude: number, longitude: number];
 
 function degreesIn(text: string, most: number): number {
   const value = /^-?\d+(\.\d+)?$/.test(text) ? Number(text) : Number.NaN;
@@ -68,12 +71,12 @@ function degreesIn(text: string, most: number): number {
 
 function giveClosest(exchange: Exchange): void {
   const { named, response, server } = exchange;
-  const here: Place = [degreesIn(String(named.lat), 90), degreesIn(String(named.lon), 180)];
+  const here: Coordinates = [degreesIn(String(named.lat), 90), degreesIn(String(named.lon), 180)];
   const rows: ClosestMember[] = server.group.nodes().flatMap((node) => {
     if (!canServe(node)) return [];
     const { id, zone, location, clientAddress, httpAddress } = memberOf(node);
-    const place = location?.split(',').map(Number) as Place | undefined;
-    const km = place === undefined ? null : Math.round(distanceKm(here, place) * 10) / 10;
+    const there = location?.split(',').map(Number) as Coordinates | undefined;
+    const km = there === undefined ? null : Math.round(distanceKm(here, there) * 10) / 10;
     return [{ id, zone, km, clientAddress, httpAddress }];
   });
   const far = Number.POSITIVE_INFINITY;

@@ -42,10 +42,10 @@ const askForPassword = {
   'WWW-Authenticate': { description: 'How to send a user and a password.', schema: text },
 };
 
-const described = (place: string) => (parameter: Parameter) => {
+const described = (location: string) => (parameter: Parameter) => {
   const { name, about: description, type, least, most, values } = parameter;
   const schema = { type, minimum: least, maximum: most, enum: values };
-  return { name, in: place, description, schema };
+  return { name, in: location, description, schema };
 };
 
 function schemaOf(type: string): Schema {

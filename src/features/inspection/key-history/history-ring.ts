@@ -18,7 +18,7 @@ export interface RecordedEvent {
   database: number;
   /** The index of the log entry, and the number of the change within it, from 1 on. */
   index: number;
-  place: number;
+  ordinal: number;
   /** Unix time in milliseconds. */
   timeMs: number;
   /** The event's name and the command, as indexes into the tables in key-history.ts. */
@@ -35,10 +35,10 @@ export interface RecordedEvent {
 }
 
 /** Identifies the client that made a change. `hash` is the key's hash. */
-export type ReportedSender = Pick<RecordedEvent, 'index' | 'place' | 'hash' | 'sender' | 'node'>;
+export type ReportedSender = Pick<RecordedEvent, 'index' | 'ordinal' | 'hash' | 'sender' | 'node'>;
 
 /** Positions of the 4-byte numbers of a change. */
-const Word = { hash: 0, tail: 1, entry: 2, place: 3, sender: 4, rest: 5 } as const;
+const Word = { hash: 0, tail: 1, entry: 2, ordinal: 3, sender: 4, rest: 5 } as const;
 const wordsPerChange = 6;
 /** The number of changes, and of entries, for which a ring makes space at first. */
 const reservedMin = 1024;
@@ -115,7 +115,7 @@ export class HistoryRing {
     changes[at + Word.hash] = event.hash;
     changes[at + Word.tail] = event.tail;
     changes[at + Word.entry] = this.entryCount - 1;
-    changes[at + Word.place] = event.place;
+    changes[at + Word.ordinal] = event.ordinal;
     changes[at + Word.sender] = event.sender;
     changes[at + Word.rest] =
       (event.isNew ? 1 << Bit.isNew : 0) |
@@ -178,8 +178,14 @@ export class HistoryRing {
       const at = (nth & this.mask) * wordsPerChange;
       const sender = changes[at + Word.sender]!;
       if (sender === 0 || nodeIn(changes[at + Word.rest]!) !== node) continue;
-      const place = changes[at + Word.place]!;
-      found.push({ index: this.indexAt(at), place, hash: changes[at + Word.hash]!, sender, node });
+      const ordinal = changes[at + Word.ordinal]!;
+      found.push({
+        index: this.indexAt(at),
+        ordinal,
+        hash: changes[at + Word.hash]!,
+        sender,
+        node,
+      });
     }
     return found;
   }
@@ -189,12 +195,12 @@ export class HistoryRing {
     const { changes } = this;
     const oldest = Math.max(0, this.count - this.capacity);
     let nth = this.count - 1;
-    for (const { index, place, hash, sender, node } of reported) {
-      while (nth >= oldest && this.isAfter(nth, index, place)) nth--;
+    for (const { index, ordinal, hash, sender, node } of reported) {
+      while (nth >= oldest && this.isAfter(nth, index, ordinal)) nth--;
       if (nth < oldest) return;
       const at = (nth & this.mask) * wordsPerChange;
       // The other node may have recorded changes that were left out here.
-      if (this.isAfter(nth, index, place - 1) && changes[at + Word.hash] === hash) {
+      if (this.isAfter(nth, index, ordinal - 1) && changes[at + Word.hash] === hash) {
         changes[at + Word.sender] = sender;
         changes[at + Word.rest] =
           (changes[at + Word.rest]! & ~(0xff << Bit.node)) | (node << Bit.node);
@@ -203,10 +209,10 @@ export class HistoryRing {
   }
 
   /** Returns whether a change comes after the one with this ordinal in this log entry. */
-  private isAfter(nth: number, index: number, place: number): boolean {
+  private isAfter(nth: number, index: number, ordinal: number): boolean {
     const at = (nth & this.mask) * wordsPerChange;
     const found = this.indexAt(at);
-    return found > index || (found === index && this.changes[at + Word.place]! > place);
+    return found > index || (found === index && this.changes[at + Word.ordinal]! > ordinal);
   }
 
   private indexAt(at: number): number {
@@ -224,7 +230,7 @@ export class HistoryRing {
       timeMs: entries[entry + 1]!,
       hash: changes[at + Word.hash]!,
       tail: changes[at + Word.tail]!,
-      place: changes[at + Word.place]!,
+      ordinal: changes[at + Word.ordinal]!,
       sender: changes[at + Word.sender]!,
       isNew: rest >> Bit.isNew === 1,
       event: bits(Bit.event, Bit.isNew),

@@ -45,7 +45,7 @@ export interface PastChange {
 /** The client of a change, as nodes report it to each other. */
 export type ChangeSender = readonly [
   index: number,
-  place: number,
+  ordinal: number,
   /** The hash of the key, or 0 for a change of a whole database. */
   hash: number,
   node: string,
@@ -125,7 +125,7 @@ export class KeyHistory implements HandOutListener {
     tail: 0,
     database: 0,
     index: 0,
-    place: 0,
+    ordinal: 0,
     timeMs: 0,
     event: 0,
     command: 0,
@@ -135,7 +135,7 @@ export class KeyHistory implements HandOutListener {
   };
   /** The log entry whose changes are counted, and their number so far. */
   private countedIndex = 0;
-  private place = 0;
+  private ordinal = 0;
   /** Whether the current command has already changed a key. */
   private isNoting = false;
   /**
@@ -180,11 +180,11 @@ export class KeyHistory implements HandOutListener {
     };
   }
 
-  private shown({ index, place, timeMs, isNew, ...event }: RecordedEvent): PastChange {
+  private shown({ index, ordinal, timeMs, isNew, ...event }: RecordedEvent): PastChange {
     const command = this.commands.at(event.command);
     return {
       index,
-      place,
+      place: ordinal,
       timeMs,
       isNew,
       event: this.events.at(event.event),
@@ -205,7 +205,7 @@ export class KeyHistory implements HandOutListener {
     const ofRing = (ring: HistoryRing): readonly ChangeSender[] =>
       ring
         .ofNodeAfter(node, after, inspectionLimits.keyHistorySendersMax)
-        .map(({ index, place, hash, sender }) => [index, place, hash, nodeId, sender]);
+        .map(({ index, ordinal, hash, sender }) => [index, ordinal, hash, nodeId, sender]);
     return {
       deleted: ofRing(this.rings.deleted),
       changed: ofRing(this.rings.changed),
@@ -219,14 +219,14 @@ export class KeyHistory implements HandOutListener {
   learnSenders({ deleted, changed, databases }: ChangeSenders): void {
     const add = (ring: HistoryRing, changes: readonly ChangeSender[]) =>
       ring.addSenders(
-        changes.map(([index, place, hash, node, sender]) => {
-          return { index, place, hash, sender, node: this.nodes.numberOf(node) };
+        changes.map(([index, ordinal, hash, node, sender]) => {
+          return { index, ordinal, hash, sender, node: this.nodes.numberOf(node) };
         }),
       );
     add(this.rings.deleted, deleted);
     add(this.rings.changed, changed);
-    for (const [index, place, , ...sender] of databases) {
-      const isIt = (change: PastChange) => change.index === index && change.place === place;
+    for (const [index, ordinal, , ...sender] of databases) {
+      const isIt = (change: PastChange) => change.index === index && change.place === ordinal;
       this.databaseChanges = this.databaseChanges.map((change) =>
         isIt(change) ? { ...change, sender } : change,
       );
@@ -280,9 +280,9 @@ export class KeyHistory implements HandOutListener {
     const index = this.parts.group.appliedIndex + 1;
     if (index !== this.countedIndex) {
       this.countedIndex = index;
-      this.place = 0;
+      this.ordinal = 0;
     }
-    this.place++;
+    this.ordinal++;
   }
 
   /** Fills in what does not depend on the key. */
@@ -294,7 +294,7 @@ export class KeyHistory implements HandOutListener {
       newest.index = index;
       newest.timeMs = group.keyspace().unixMs;
     }
-    newest.place = this.place;
+    newest.ordinal = this.ordinal;
     newest.isNew = false;
     newest.event = this.events.numberOf(name);
     // There is no command when hash fields expire, since that happens between commands.

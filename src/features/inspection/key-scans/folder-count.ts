@@ -71,22 +71,22 @@ export class FolderCount {
   /** Returns null if the folder is not counted separately. */
   private folderAt(bytes: Uint8Array, start: number, end: number): Folder | null {
     const hash = hashBytes(bytes, start, end);
-    let place = hash;
+    let bucket = hash;
     for (let tried = 0; tried < attemptsMax; tried++) {
-      const known = this.folders.get(place);
+      const known = this.folders.get(bucket);
       if (known === undefined) {
-        return this.isFixed ? null : this.insert(place, hash, bytes.subarray(start, end));
+        return this.isFixed ? null : this.insert(bucket, hash, bytes.subarray(start, end));
       }
       if (known.name.length === end - start && isAt(known.name, bytes, start, end)) return known;
-      place = rehash(place);
+      bucket = rehash(bucket);
     }
     return null;
   }
 
-  private insert(place: number, hash: number, name: Uint8Array): Folder {
+  private insert(bucket: number, hash: number, name: Uint8Array): Folder {
     if (this.folders.size >= inspectionLimits.foldersCountedMax) this.forgetSmall();
     const folder = { name: new Uint8Array(name), keys: 0, bytes: 0 };
-    this.folders.set(place, folder);
+    this.folders.set(bucket, folder);
     this.names.add(hash);
     return folder;
   }
@@ -96,9 +96,9 @@ export class FolderCount {
     this.isRough = true;
     const most = inspectionLimits.foldersCountedMax / 2;
     const least = this.keysOfLargest(most);
-    for (const [place, { keys }] of this.folders) {
+    for (const [bucket, { keys }] of this.folders) {
       if (this.folders.size <= most) return;
-      if (keys <= least) this.folders.delete(place);
+      if (keys <= least) this.folders.delete(bucket);
     }
   }
 
@@ -177,8 +177,8 @@ class DistinctNames {
 
   /** The estimated number of distinct names. */
   get about(): number {
-    const places = this.bits.length * 8;
-    const free = Math.max(1, places - this.set);
-    return Math.round(places * Math.log(places / free));
+    const bitCount = this.bits.length * 8;
+    const free = Math.max(1, bitCount - this.set);
+    return Math.round(bitCount * Math.log(bitCount / free));
   }
 }

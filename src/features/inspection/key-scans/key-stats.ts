@@ -32,9 +32,9 @@ export class KeyStats {
     else if (uses >= usedMost && this.usedMost !== null) this.usedMost++;
     if (keyspace.keyLength(record) > sampleBytesMax) return;
     // This is reservoir sampling, which gives each key the same chance of being in the sample.
-    const place = this.random.below(++this.sampled);
+    const index = this.random.below(++this.sampled);
     if (this.samples.length < samplesMax) this.samples.push(keyOf(keyspace, record));
-    else if (place < samplesMax) this.samples[place] = keyOf(keyspace, record);
+    else if (index < samplesMax) this.samples[index] = keyOf(keyspace, record);
   }
 }
 

@@ -85,9 +85,9 @@ function rowsOf(
   const keyspace = server.group.keyspace();
   const readable = new ReadableKeys(caller.client.session.user, server.table.named('get')!);
   const rows: NamedRow<Omit<EvictionRow, 'key'>>[] = [];
-  let [place, nameBytes] = [0, 0];
+  let [rank, nameBytes] = [0, 0];
   for (const { record, leaves, why, uses, usesForSize, alsoStay } of next) {
-    if (leaves) place++;
+    if (leaves) rank++;
     const db = keyspace.databaseOf(record);
     const start = keyspace.keyStart(record);
     const end = start + keyspace.keyLength(record);
@@ -97,7 +97,7 @@ function rowsOf(
     nameBytes += end - start;
     const fields = {
       db,
-      place: leaves ? place : null,
+      place: leaves ? rank : null,
       why,
       uses,
       usesForSize,

@@ -106,7 +106,7 @@ function describe({ name, client, parts }: Call, index: SearchIndex): Answer {
 }
 
 function describeField(field: Field, protocol: 2 | 3): FieldValue {
-  const { name, type, flags, place } = field;
-  const all = { identifier: place.path, attribute: name, type, ...field.describe() };
+  const { name, type, flags, settings } = field;
+  const all = { identifier: settings.path, attribute: name, type, ...field.describe() };
   return protocol === 3 ? fieldsOf({ ...all, flags }) : [...Object.entries(all).flat(), ...flags];
 }

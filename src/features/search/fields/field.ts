@@ -35,7 +35,7 @@ export type Flag =
   | 'INDEXMISSING';
 
 /** The settings that every field has, whatever its type. */
-export interface FieldPlace {
+export interface FieldSettings {
   readonly name: string;
   /** The field of a hash, or a path in a document. */
   readonly path: string;
@@ -73,11 +73,11 @@ export abstract class Field<Values = unknown> {
   /** Numbers are sorted by their indexed values, whereas texts have to be read from the keys. */
   readonly sortsAs: 'text' | 'number' | null = 'text';
 
-  constructor(readonly place: FieldPlace) {
-    this.name = place.name;
-    this.at = new Locator(place.path);
-    this.mark = String.fromCharCode(place.number);
-    this.secondMark = String.fromCharCode(FIELDS_MAX + place.number);
+  constructor(readonly settings: FieldSettings) {
+    this.name = settings.name;
+    this.at = new Locator(settings.path);
+    this.mark = String.fromCharCode(settings.number);
+    this.secondMark = String.fromCharCode(FIELDS_MAX + settings.number);
   }
 
   /**
@@ -138,7 +138,7 @@ export abstract class Field<Values = unknown> {
     }
     // Redis sorts these fields without normalizing them, and reports that with the UNF flag.
     const isUnchanged =
-      this.sortsAs === 'number' || this.place.keyType === 'JSON' || given.has('CASESENSITIVE');
+      this.sortsAs === 'number' || this.settings.keyType === 'JSON' || given.has('CASESENSITIVE');
     if (given.has('SORTABLE') && isUnchanged) given.add('UNF');
     this.flags = allowed.filter((flag) => given.has(flag));
     if (this.has('INDEXEMPTY') || this.has('INDEXMISSING')) this.level = Level.extendedSearchFields;

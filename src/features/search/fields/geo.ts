@@ -19,7 +19,7 @@ import { SortedNumbers } from '../store/sorted-numbers.js';
 import { type Arguments, badArgument, parseNumber } from '../syntax/arguments.js';
 import type { QueryScanner } from '../syntax/query-scanner.js';
 import { type Condition, nothing } from './condition.js';
-import { Field, type FieldPlace, type SharedTerms } from './field.js';
+import { Field, type FieldSettings, type SharedTerms } from './field.js';
 import { Range } from './range.js';
 
 const POSITION_BYTES_MAX = 128;
@@ -30,11 +30,11 @@ export class GeoField extends Field<readonly Position[]> {
   readonly type = 'GEO';
   override level = Level.extendedSearchFields;
   /** These two columns only hold each row's first position. */
-  private readonly latitudes = new SortedNumbers(this.place.meter);
-  private readonly longitudes = new Doubles(this.place.meter);
+  private readonly latitudes = new SortedNumbers(this.settings.meter);
+  private readonly longitudes = new Doubles(this.settings.meter);
 
-  constructor(place: FieldPlace, args: Arguments) {
-    super(place);
+  constructor(settings: FieldSettings, args: Arguments) {
+    super(settings);
     this.readFlags(args, ['SORTABLE', 'UNF', 'NOINDEX', 'INDEXMISSING']);
   }
 

@@ -4,17 +4,17 @@ import { SortedNumbers } from '../store/sorted-numbers.js';
 import { type Arguments, parseNumber } from '../syntax/arguments.js';
 import type { QueryScanner } from '../syntax/query-scanner.js';
 import { type Condition, type IndexView, Not, nothing } from './condition.js';
-import { Field, type FieldPlace, type SharedTerms } from './field.js';
+import { Field, type FieldSettings, type SharedTerms } from './field.js';
 import { Range } from './range.js';
 
 export class NumericField extends Field<readonly number[]> {
   readonly type = 'NUMERIC';
   override readonly sortsAs = 'number';
   /** Each row's first number. */
-  private readonly numbers = new SortedNumbers(this.place.meter);
+  private readonly numbers = new SortedNumbers(this.settings.meter);
 
-  constructor(place: FieldPlace, args: Arguments) {
-    super(place);
+  constructor(settings: FieldSettings, args: Arguments) {
+    super(settings);
     this.readFlags(args, ['SORTABLE', 'UNF', 'NOINDEX', 'INDEXMISSING']);
   }
 

@@ -24,7 +24,7 @@ export class Phrase implements Condition {
   /** The `skipped` stop words are ignored when they appear between the words of the phrase. */
   constructor(
     /** Where the text fields to search are found in each key. */
-    private readonly places: readonly Locator[],
+    private readonly locators: readonly Locator[],
     private readonly words: readonly string[],
     private readonly skipped: StopWords,
   ) {
@@ -61,12 +61,12 @@ export class Phrase implements Condition {
   }
 
   private textsOf(index: IndexView, row: number, start: PhraseStart): string[] {
-    const { places } = this;
+    const { locators } = this;
     const key = index.open(row);
-    this.leftBytes -= ITEM_BYTES * (1 + places.length);
+    this.leftBytes -= ITEM_BYTES * (1 + locators.length);
     if (key === null) return [];
     let texts: string[] = [];
-    for (const at of places) {
+    for (const at of locators) {
       const more = key.values(at, 'texts', start);
       texts = texts.length === 0 ? more : texts.concat(more);
     }

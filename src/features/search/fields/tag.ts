@@ -6,7 +6,7 @@ import type { QueryScanner } from '../syntax/query-scanner.js';
 import { quotation } from '../syntax/scanner.js';
 import { literalOf, lowerCase, tagOf } from '../syntax/words.js';
 import { AnyOf, type Condition } from './condition.js';
-import { checkEmptyValues, Field, type FieldPlace, type SharedTerms } from './field.js';
+import { checkEmptyValues, Field, type FieldSettings, type SharedTerms } from './field.js';
 import { affixOf, Terms } from './terms.js';
 
 const unquotedTag = /(\*?)((?:\\.|[^\\|{}*])+)(\*?)/sy;
@@ -14,10 +14,10 @@ const unquotedTag = /(\*?)((?:\\.|[^\\|{}*])+)(\*?)/sy;
 export class TagField extends Field<readonly string[]> {
   readonly type = 'TAG';
   /** Splits a value into tags. If it is empty, the whole value is one tag. */
-  private separator = this.place.keyType === 'HASH' ? ',' : '';
+  private separator = this.settings.keyType === 'HASH' ? ',' : '';
 
-  constructor(place: FieldPlace, args: Arguments) {
-    super(place);
+  constructor(settings: FieldSettings, args: Arguments) {
+    super(settings);
     const SEPARATOR = () => {
       this.separator = args.text('SEPARATOR');
     };

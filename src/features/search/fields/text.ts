@@ -9,7 +9,7 @@ import type { Arguments } from '../syntax/arguments.js';
 import type { QueryScanner } from '../syntax/query-scanner.js';
 import { lowerCase, type StopWords, stemOf, Words } from '../syntax/words.js';
 import { AllOf, type Condition, nothing } from './condition.js';
-import { checkEmptyValues, Field, type FieldPlace, type SharedTerms } from './field.js';
+import { checkEmptyValues, Field, type FieldSettings, type SharedTerms } from './field.js';
 import { Phrase } from './phrase.js';
 import { affixOf, Terms } from './terms.js';
 
@@ -17,8 +17,8 @@ export class TextField extends Field<readonly string[]> {
   readonly type = 'TEXT';
   weight = 1;
 
-  constructor(place: FieldPlace, args: Arguments) {
-    super(place);
+  constructor(settings: FieldSettings, args: Arguments) {
+    super(settings);
     const WEIGHT = () => {
       this.weight = args.number('WEIGHT');
     };
@@ -44,7 +44,7 @@ export class TextField extends Field<readonly string[]> {
     // The field's mark without a word is the term for an empty text.
     if (this.has('INDEXEMPTY') && texts.includes('')) postings.add(row, this.mark);
     for (const text of texts) {
-      for (const words = new Words(text, this.place.stopWords); words.hasMore; yield) {
+      for (const words = new Words(text, this.settings.stopWords); words.hasMore; yield) {
         for (const word of words.next()) {
           postings.add(row, this.mark, word);
           const stem = hasStems ? stemOf(word) : word;
@@ -107,9 +107,9 @@ export class TextScope {
     if (words.length === 1) return parts[0]!;
     // Any other stop words in a key's text are ignored between the words of the phrase.
     const skipped = { has: (word: string) => stopWords.has(word) && !named.has(word) };
-    const places = fields.flatMap((field) => (field.has('NOINDEX') ? [] : field.at));
+    const locators = fields.flatMap((field) => (field.has('NOINDEX') ? [] : field.at));
     const phrases = phrase === undefined ? [...named].map((word) => [word]) : [words];
-    return new AllOf([...parts, ...phrases.map((each) => new Phrase(places, each, skipped))]);
+    return new AllOf([...parts, ...phrases.map((each) => new Phrase(locators, each, skipped))]);
   }
 
   word(word: string, { isExact }: { readonly isExact: boolean }): Condition {

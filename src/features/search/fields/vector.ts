@@ -9,7 +9,7 @@ import { SearchError, unsupported } from '../search-error.js';
 import { type Vector, VectorBuffer, type VectorType, vectorTypes } from '../store/vector-buffer.js';
 import { type Metric, Vectors } from '../store/vectors.js';
 import { type Arguments, badArgument } from '../syntax/arguments.js';
-import { Field, type FieldPlace } from './field.js';
+import { Field, type FieldSettings } from './field.js';
 
 const DIMENSIONS_MAX = 32_768;
 /**
@@ -25,10 +25,10 @@ export class VectorField extends Field<Vector | 'none'> {
   private readonly tuning = new Map<string, number>();
   private readonly buffer: VectorBuffer;
 
-  constructor(place: FieldPlace, outer: Arguments) {
-    super(place);
-    if (place.keyType === 'JSON' && !checkPath(place.path).isSingle) {
-      throw unsupported(`several vectors in one field, as in ${place.path}`);
+  constructor(settings: FieldSettings, outer: Arguments) {
+    super(settings);
+    if (settings.keyType === 'JSON' && !checkPath(settings.path).isSingle) {
+      throw unsupported(`several vectors in one field, as in ${settings.path}`);
     }
     this.algorithm = outer.choice('the vector algorithm', ['FLAT', 'HNSW']);
     let type: VectorType | null = null;
@@ -53,9 +53,9 @@ export class VectorField extends Field<Vector | 'none'> {
       );
     }
     this.readFlags(outer, ['INDEXMISSING']);
-    this.vectors = new Vectors(place.meter, dimensions, metric);
+    this.vectors = new Vectors(settings.meter, dimensions, metric);
     this.buffer = new VectorBuffer(type, dimensions);
-    place.meter.add(this.buffer.numbers);
+    settings.meter.add(this.buffer.numbers);
   }
 
   /** Returns the field's attributes for FT.INFO. 16 and 200 are the HNSW options' defaults. */

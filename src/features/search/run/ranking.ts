@@ -52,6 +52,7 @@ export class Ranking<Hit extends { readonly row: number }> {
     best.length = kept;
   }
 
+  /** Merges the offered matches into `best`. */
   *settle(): Steps {
     const { order, capacity, offered } = this;
     if (offered.length === 0) return;

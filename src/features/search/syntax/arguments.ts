@@ -73,7 +73,7 @@ export class Arguments {
   }
 
   /** Returns the error for an unsupported next argument of this command. */
-  unknown(place: string): SearchError {
-    return unsupported(`the argument \`${this.text(place)}\` of ${place}`);
+  unknown(command: string): SearchError {
+    return unsupported(`the argument \`${this.text(command)}\` of ${command}`);
   }
 }

@@ -93,7 +93,7 @@ export class StepDriver {
   }
 
   /** Identifies this step in messages to the target, with the number of batches sent so far. */
-  private get place() {
+  private get stepHeader() {
     return { from: this.parts.log.known().id, step: this.giving.step, batches: this.batches };
   }
 
@@ -129,7 +129,7 @@ export class StepDriver {
         await this.awaitUnreadJobs(copy);
       }
       this.phase = 'handing-over';
-      this.track(this.target.apply('ready', this.place));
+      this.track(this.target.apply('ready', this.stepHeader));
       await this.awaitAnswers(0);
       await log.apply('give', { step: this.giving.step });
       await this.sendLastChanges(copy, behindMs);
@@ -137,7 +137,7 @@ export class StepDriver {
       // target may not understand the index definitions that we are about to send.
       if (group.level > level) throw new ShardError('TRYAGAIN the level of the source has risen');
       const indexes = jsonText(group.state.indexes.inSlots((slot) => this.isMoving[slot] === 1));
-      this.track(this.target.apply('take', this.place, [indexes, ...this.waitedNames()]));
+      this.track(this.target.apply('take', this.stepHeader, [indexes, ...this.waitedNames()]));
       if ((await this.awaitAnswers(0)) !== Answer.taken) throw this.failureOf(Answer.refused);
       return copy.foundBytes;
     } finally {
@@ -149,7 +149,7 @@ export class StepDriver {
     const { slots, epoch } = this.giving;
     for (;;) {
       const answer = await this.target.apply('expect', {
-        ...this.place,
+        ...this.stepHeader,
         slots,
         epoch,
         mayEvict: this.mayEvict,
@@ -243,7 +243,7 @@ export class StepDriver {
           'and client-query-buffer-limit',
       );
     }
-    const head: BatchHead = { ...this.place, charge: batch.charge };
+    const head: BatchHead = { ...this.stepHeader, charge: batch.charge };
     this.batches++;
     this.sentBytes += batch.charge;
     this.track(this.target.write(['STORE', jsonText(head), batch.take()]));

@@ -126,16 +126,19 @@ export class SharingExchange {
   async passRole(
     to: string,
     answers: readonly Standing[],
-    places: ReadonlyMap<string, Destination> = new Map(),
+    destinations: ReadonlyMap<string, Destination> = new Map(),
   ): Promise<void> {
     const { store, peers, log } = this.parts;
     const active = activeOrderer(store.sharing, answers);
     if (active === null) await store.write((own) => [appointed(own, to, store.unixMs)]);
     else {
-      await peers.using(places.get(active) ?? shardOf(log.known(), active)!, async (other) => {
-        await other.ask('appoint', to, shardLimits.shardWriteMs);
-        await this.sync(other);
-      });
+      await peers.using(
+        destinations.get(active) ?? shardOf(log.known(), active)!,
+        async (other) => {
+          await other.ask('appoint', to, shardLimits.shardWriteMs);
+          await this.sync(other);
+        },
+      );
     }
   }
 

@@ -45,7 +45,7 @@ export interface OrderResult {
 }
 
 /** The addresses at which the other shards answered the census, by shard ID. */
-type Places = ReadonlyMap<string, Destination>;
+type Destinations = ReadonlyMap<string, Destination>;
 
 export class SharingOrders {
   constructor(private readonly parts: OrderParts) {}
@@ -141,11 +141,13 @@ export class SharingOrders {
    * Throws if a shard in the repair is too old to share users. Returns true if no shard is current,
    * so that the users will come from a backup.
    */
-  async checkRepair({ all }: Census, places: Places): Promise<boolean> {
+  async checkRepair({ all }: Census, destinations: Destinations): Promise<boolean> {
     const { store, peers } = this.parts;
     if (!all.some(sharesUsers)) return false;
-    const asked = [...places.values()].map((place) =>
-      peers.using(place, (other) => other.ask('sharing', null).catch(explainOlder(place.name))),
+    const asked = [...destinations.values()].map((destination) =>
+      peers.using(destination, (other) =>
+        other.ask('sharing', null).catch(explainOlder(destination.name)),
+      ),
     );
     const others = (await Promise.all(asked)).map(({ standing }) => standing);
     return ![store.standing, ...others].some(isCurrent);
@@ -155,7 +157,7 @@ export class SharingOrders {
    * Adopts the newest surviving state and starts a new epoch, because a lost log may have ordered
    * further changes in the old one, and their messages may still arrive.
    */
-  async repair(census: Census, places: Places): Promise<void> {
+  async repair(census: Census, destinations: Destinations): Promise<void> {
     const { store, exchange, peers } = this.parts;
     const { all, lost } = census;
     // A shard does this if it was restored. If some shards were lost and none was restored, the
@@ -163,11 +165,13 @@ export class SharingOrders {
     const hasOnlyLosses = lost.length > 0 && all.every(({ isRestored }) => !isRestored);
     if (!all.some(sharesUsers) || !(store.standing.news.isRestored || hasOnlyLosses)) return;
     const answers = [];
-    for (const place of places.values()) {
-      answers.push(await peers.using(place, (other) => exchange.sync(other, { isRepair: true })));
+    for (const destination of destinations.values()) {
+      answers.push(
+        await peers.using(destination, (other) => exchange.sync(other, { isRepair: true })),
+      );
     }
     if (store.sharing.epoch === 0) await store.found();
-    await exchange.passRole(ordererAfter(census, store.sharing), answers, places);
+    await exchange.passRole(ordererAfter(census, store.sharing), answers, destinations);
   }
 
   /**
@@ -180,7 +184,7 @@ export class SharingOrders {
     const hasTls = facts.present().nodes[0]!.tls !== null;
     // We don't know whether the address is a TLS port. If this shard uses TLS, try that first.
     const nodes = (hasTls ? [address, null] : [null]).map((tls) => ({ ...address, tls }));
-    const place = { id: null, name: 'that was named', nodes };
-    await peers.using(place, (other) => exchange.sync(other, { isRepair: true }));
+    const destination = { id: null, name: 'that was named', nodes };
+    await peers.using(destination, (other) => exchange.sync(other, { isRepair: true }));
   }
 }

@@ -52,9 +52,9 @@ const events = [
 
 export function exploreHomes({ start, orders, only, isUpgraded, mistake }: Bounds): Explored {
   const rules = { ...lines, ...mistake };
-  const called: Rules['called'] = (prefixState, caller, line) =>
-    lines.called(prefixState, caller, prefixState.own === 'a' ? undefined : line);
-  const first = new World(isUpgraded ? { ...rules, called } : rules, emptyState());
+  const called: Rules['withReader'] = (prefixState, caller, line) =>
+    lines.withReader(prefixState, caller, prefixState.own === 'a' ? undefined : line);
+  const first = new World(isUpgraded ? { ...rules, withReader: called } : rules, emptyState());
   for (const label of start) if (!first.run(label)) throw new Error(`'${label}' is refused`);
   const allowed = commands.filter((label) => only?.test(label) ?? true);
   return explore<State>({

@@ -90,7 +90,9 @@ class NestedWorld {
     // The command refuses overlapping links of one cluster, and a link back by another prefix.
     const { links, readers } = all.get(prefixes.find((each) => each !== prefix)!)!;
     if (links.length > 0 || readers.includes(other)) return true;
-    const origins = rules.isHomeAround(all, prefix) ? this.originsOf(prefix, own, other) : [];
+    const origins = rules.isHomeOfOverlapping(all, prefix)
+      ? this.originsOf(prefix, own, other)
+      : [];
     return rules.addRefusal(all, own, prefix, origins) !== null;
   }
 

@@ -162,7 +162,7 @@ export class World {
   /** The command also looks for keys, but a write may come after that, so that is left out. */
   private add(own: string, source: string, replaces: boolean, isUnheard: boolean): boolean {
     const theirs = isUnheard ? undefined : this.homeOf(source);
-    const next = this.rules.added(this.at(own).prefixState, source, theirs, replaces);
+    const next = this.rules.withLinkAdded(this.at(own).prefixState, source, theirs, replaces);
     if (typeof next === 'string') return false;
     this.store(next);
     if (replaces && this.rules.isPending(next.home) && this.state.keeper === own) {
@@ -175,11 +175,11 @@ export class World {
     const { prefixState } = this.at(own);
     const hasLink = prefixState.links.includes(other);
     if (!hasLink && !prefixState.readers.includes(other)) return false;
-    const next = this.rules.removed(prefixState, other, other);
+    const next = this.rules.withLinkRemoved(prefixState, other, other);
     if (typeof next === 'string') return false;
     this.store(next);
     if (!hasLink || isUnheard) return true;
-    this.store(this.rules.removed(this.at(other).prefixState, null, own) as PrefixState);
+    this.store(this.rules.withLinkRemoved(this.at(other).prefixState, null, own) as PrefixState);
     return true;
   }
 
@@ -191,7 +191,7 @@ export class World {
     if (home?.home !== own || links.length === 0 || !readers.includes(to)) return false;
     // Clients write until the move is logged.
     if (writes && !this.write(own)) return false;
-    this.store(this.rules.given(prefixState, to));
+    this.store(this.rules.withHomeMoved(prefixState, to));
     return true;
   }
 
@@ -199,7 +199,7 @@ export class World {
     const { state } = this;
     if (this.homeOf(own) === null) return false;
     const branch = state.forces.length + 1;
-    this.store(this.rules.forced(this.at(own).prefixState, 100 * branch, this.newLine));
+    this.store(this.rules.withHomeForced(this.at(own).prefixState, 100 * branch, this.newLine));
     this.change(own, { branch });
     state.forces = [...state.forces, this.homeOf(own)!.line ?? ''];
     if (state.keeper && this.isOvertaken(state.keeper)) state.keeper = '';
@@ -217,13 +217,13 @@ export class World {
     }
     if (state.late?.to === own && state.late.from === source) state.late = null;
     const caller = this.callerOf(own, source);
-    this.store(rules.called(this.at(source).prefixState, caller, this.newLine));
+    this.store(rules.withReader(this.at(source).prefixState, caller, this.newLine));
     const there = this.at(source);
     if (stage === 'call' || !there.prefixState.readers.includes(own)) return true;
     const home = rules.offerTo(there.prefixState, caller);
     const isServed = caller.wantsKeys && home.via.length > 0;
     if (!rules.continues(before.prefixState, source)) this.outdate(own, source);
-    this.store(rules.answered(this.at(own).prefixState, source, home, isServed));
+    this.store(rules.afterAnswer(this.at(own).prefixState, source, home, isServed));
     const { prefixState, current } = this.at(own);
     if (stage === 'open' || !isServed || rules.sourceLinkOf(prefixState) !== source) return true;
     const returns = caller.home?.isLast && caller.home.epoch === home.epoch;
@@ -256,7 +256,7 @@ export class World {
     const { prefixState, current } = this.at(to);
     if (isCurrent) this.change(to, { current: [...without(current, from), from].sort() });
     if (!isComplete || prefixState.home === null) return;
-    this.store(this.rules.copied(prefixState, home));
+    this.store(this.rules.afterCopy(prefixState, home));
     this.change(to, { branch });
     if (!this.isWritable(to)) return;
     this.change(to, { returning: prefixState.readers });

@@ -143,7 +143,7 @@ async function overHttp(port: number, user: string, sent: readonly Command[]) {
   return results.map(({ error = '' }) => error);
 }
 
-interface Place {
+interface Target {
   readonly name: string;
   readonly port: number;
   readonly httpPort: number;
@@ -179,7 +179,7 @@ function arities([reply]: readonly Reply[], found = new Map<string, number>()) {
 describe('the refusals of redis-server', () => {
   let redis: RedisProcess;
   let stop: () => Promise<void> = async () => {};
-  let places: readonly Place[];
+  let targets: readonly Target[];
   let commands: readonly Command[];
   const pipes: RespPipe[] = [];
   const open = async (port: number, user?: string) => {
@@ -196,12 +196,12 @@ describe('the refusals of redis-server', () => {
     stop = () => nodes.cluster.destroy();
     const { cluster } = nodes;
     const [leader, [follower]] = [await cluster.leader(), await cluster.followers()];
-    places = [leader, follower!].map((id, at) => ({
+    targets = [leader, follower!].map((id, at) => ({
       name: at === 0 ? 'the leader' : 'a follower',
       port: cluster.port(id),
       httpPort: Number(new URL(nodes.urlOf(id)).port),
     }));
-    const [theirs, ours] = [await open(redis.port), await open(places[0]!.port)];
+    const [theirs, ours] = [await open(redis.port), await open(targets[0]!.port)];
     commands = await commonCommands(theirs, ours);
     for (const [name, rules] of Object.entries(users)) {
       const made: Command = ['ACL', 'SETUSER', name, 'reset', 'on', '>pw', ...rules.split(' ')];
@@ -238,18 +238,18 @@ describe('the refusals of redis-server', () => {
     const sent = run.filter((words) => !notOverHttp.test(words.join(' ')));
     const found = new Map<string, readonly string[]>();
     const expected = await dryRun(redis.port);
-    for (const { name, port } of places) {
+    for (const { name, port } of targets) {
       found.set(`${name}, DRYRUN`, differences(commands, await dryRun(port), expected));
     }
     for (const [way, send] of Object.entries(ways)) {
       const errors = await send(await open(redis.port, user), run);
-      for (const { name, port } of places) {
+      for (const { name, port } of targets) {
         const own = await send(await open(port, user), run);
         found.set(`${name}, ${way}`, differences(run, own, errors));
       }
     }
     const errors = await ways.alone!(await open(redis.port, user), sent);
-    for (const { name, httpPort } of places) {
+    for (const { name, httpPort } of targets) {
       const own = await overHttp(httpPort, user, sent);
       found.set(`${name}, over HTTP`, differences(sent, own, errors));
     }

@@ -11,7 +11,7 @@ import { readSealedFile, writeSealedFile } from '../../storage/sealed-file.js';
  * Creates the directory on first use. Throws if it has since disappeared or ended up on the system
  * disk. `root` is any directory on the system disk.
  */
-export async function openBackupPlace(
+export async function openBackupDirectory(
   dir: string,
   dataDir: string,
   root = path.parse(dir).root,

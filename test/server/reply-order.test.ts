@@ -75,7 +75,7 @@ function written(steps: readonly Step[]): string {
   return `${lines.join('')}${encode('ECHO', 'end')}`;
 }
 
-function checkPlaces(steps: readonly Step[], replies: readonly Parsed[]): void {
+function checkOrder(steps: readonly Step[], replies: readonly Parsed[]): void {
   let next = 0;
   for (const [at, commands] of steps.entries()) {
     if (commands.length === 1) {
@@ -121,8 +121,8 @@ describe('replies', () => {
     await fc.assert(
       fc.asyncProperty(script, script, async (own, others) => {
         const [replies, theirs] = await Promise.all([talk(own), talk(others)]);
-        checkPlaces(own, replies);
-        checkPlaces(others, theirs);
+        checkOrder(own, replies);
+        checkOrder(others, theirs);
       }),
       { seed: 14, numRuns: byTier({ quick: 10, usual: 50, full: 5000 }) },
     );
