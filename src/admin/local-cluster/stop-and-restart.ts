@@ -48,7 +48,6 @@ export async function restartNode(cluster: LocalCluster, location: NodeLocation)
 
 export async function stopCluster(cluster: LocalCluster, wipe: boolean): Promise<void> {
   if (cluster.running().length === 0) cluster.say('No node is running.');
-  // This tells a foreground `cluster start` that the nodes are exiting on purpose.
   cluster.markState('stopped');
   await cluster.stopAll();
   if (wipe) cluster.wipe();

@@ -48,7 +48,6 @@ export async function compareKeys(given: Source, options: ImportOptions): Promis
     for (const shard of server.isCluster ? [] : cluster.shards) {
       loseDatabases(await databasesOutside(shard, scope, options), 'in the cluster, and has keys');
     }
-    // This throws if a shard was added or a slot migration started during the comparison.
     await destination.checkUnchanged();
   } finally {
     for (const each of [writer, cluster, ...readers]) each.close();

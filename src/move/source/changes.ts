@@ -130,7 +130,7 @@ export class Changes {
     // MOVE and COPY can also change another database, which their key positions don't reveal.
     if (name === 'move') this.note(Number(args.text(2)), args.text(1));
     if (name === 'copy') this.noteCopy(args);
-    // This is null if any key may have changed. A dot in the name indicates a module's command.
+    // A dot in the name indicates a module's command.
     const keys = this.keys.changedBy(args, name);
     if (keys === null) this.suspect(database);
     else if (keys.length === 0 && name.includes('.')) this.moduleCommands.add(name);

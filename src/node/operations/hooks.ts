@@ -42,7 +42,6 @@ export class Hooks implements GroupHooks {
   holdWrites(gate: WriteGate): WriteHold {
     this.gates = [...this.gates, gate];
     return {
-      // Called when the gate holds fewer writes than before, so waiting ones should try again.
       loosened: () => this.signal.changed(),
       release: () => {
         this.gates = this.gates.filter((each) => each !== gate);

@@ -35,7 +35,7 @@ export class CurrentUsers {
 
   /** Called when this node becomes the leader. */
   leads(core: Core): void {
-    // This is null if some of the entries are only on disk. We then assume that they change users.
+    // If some of the entries are only on disk, we assume that they change users.
     const unapplied = core.unappliedEntries();
     const changes = unapplied?.some(({ kind, data }) => kind === 'command' && isSettings(data));
     this.floor = core.lastLogIndex;
