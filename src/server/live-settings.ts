@@ -48,7 +48,6 @@ export class LiveSettings {
    * The memory that all clients' buffers may use together (maxmemory-clients); 0 means no limit.
    */
   clientsBytesMax!: number;
-  /** The part of `clientsBytesMax` that commands in flight may take, in bytes. */
   inputBytesMax!: number;
   /**
    * A factor of up to 1 that scales down the memory limits of FT.SEARCH and FT.AGGREGATE on a node

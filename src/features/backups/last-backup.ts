@@ -9,9 +9,7 @@ const lastBackupSetting = 'last-backup';
 export interface LastBackup {
   /** Unix time in ms at which the state was taken. */
   readonly takenAtMs: number;
-  /** The log index whose state the backup contains. */
   readonly index: number;
-  /** Size of the state in the backup. */
   readonly bytes: number;
 }
 

@@ -575,7 +575,7 @@ export class ChangeFeed implements KeyListener {
     this.runSoon();
   }
 
-  /** A node had wrong data, so all readers must start over. */
+  /** Readers may have received wrong values, so they must all start over. */
   distrusted(): void {
     this.replaced();
   }

@@ -28,7 +28,7 @@ export function nearCommand({ feedReaders }: NearCommandParts): LocalSpec {
       ruledAs: 'xread',
       anytime: true,
       allowsProvisional: () => true,
-      // `since` is a Redis version. Redis lacks this command, so the value is only nominal.
+      // Redis lacks this command, so the version is only nominal.
       since: '7.2.4',
       summary: 'Reports statistics of the near cache or replica that uses this connection.',
       syntax:

@@ -235,7 +235,7 @@ export class EditLog implements KeyListener {
     this.ring!.restart(this.now);
   }
 
-  /** A node had wrong data, so readers must start over. */
+  /** Readers may have received wrong values, so they must start over. */
   distrusted(): void {
     this.replaced();
   }

@@ -53,7 +53,6 @@ export class Caller implements ClientLink {
   onPush: (push: Reply) => void = () => {};
   onClose: () => void = () => {};
   readonly takesLate = true;
-  /** HTTP clients can't follow redirects. */
   readonly goesToLeader = true;
   readonly endsWithLogin = true;
   private readonly certificateUsers: CertificateUsers;

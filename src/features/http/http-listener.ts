@@ -43,7 +43,6 @@ const httpLeaveMsMax = 1000;
 export interface HttpListenerOptions {
   readonly network?: Network;
   readonly routes: readonly Route[];
-  /** Returns null unless requests are forwarded to other shards. */
   readonly otherShards: () => OtherShards | null;
   readonly host: string;
   /** The port to listen on. 0 means any free port, which HttpListener.port then returns. */

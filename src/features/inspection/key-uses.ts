@@ -72,7 +72,6 @@ export class KeyUses implements CommandSampler {
     this.steppedAtMs = clock.monotonicMs();
   }
 
-  /** Returns whether to pass this command to add(). Call it once for each command. */
   isSampled(): boolean {
     return --this.untilNext <= 0;
   }

@@ -219,8 +219,8 @@ export class ChangeRecorder implements KeyListener {
   }
 
   /**
-   * That is too many changes to record, so the key log starts over, and readers copy all keys
-   * again.
+   * A whole database has too many changes to record, so the key log starts over, and readers copy
+   * all keys again.
    */
   databases(): void {
     const { keyLog, group } = this.parts;

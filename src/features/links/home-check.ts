@@ -59,7 +59,6 @@ export class HomeCheck implements WriteGate {
     hold.release();
   }
 
-  /** Returns true if this write must wait. */
   holds(spec: SpecBase, args: Args): boolean {
     return !this.areHomesKnown || mayWriteCopied(this.group.state.homes, spec, args);
   }

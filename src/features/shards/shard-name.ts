@@ -116,7 +116,7 @@ export class ShardName implements ShardRouter {
     return refuse(refusalText(refusal, group, spec, args));
   }
 
-  /** This router knows no other shards, so it never sees a MOVED error for them. */
+  /** This router knows no other shards, so it has no address to substitute. */
   movedWithTls(error: string): string {
     return error;
   }

@@ -95,7 +95,6 @@ export class KeyWaits implements KeyListener {
     if (stream !== undefined) this.checkSoon([stream]);
   }
 
-  /** Databases were swapped. */
   databases(): void {
     this.checkSoon(this.streams.values());
   }

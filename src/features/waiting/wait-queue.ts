@@ -80,7 +80,6 @@ interface QueuedWait {
   /** Most waits just time out, so the command is only turned into Args when it is needed. */
   readonly words: readonly string[];
   readonly attempt: readonly [string, string];
-  /** Monotonic time of this node at which the client began to wait. */
   readonly sinceMs: number;
   /** The client is only served if its permissions were checked against the current users. */
   usersMark: number;
@@ -605,7 +604,7 @@ export class WaitQueue implements HandOutListener, WriteTrigger {
     this.databases();
   }
 
-  /** Called after changes have been applied. Serves clients if any may have become servable. */
+  /** Serves clients if any may have become servable. */
   settled(): void {
     if (this.changedNames.size + this.ready.size + this.due.size > 0) this.serveSoon();
   }

@@ -663,8 +663,8 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
   // Stops
 
   /**
-   * Resolves once all of this process's elements are settled in the log, or after `msMax`. If the
-   * node stopped sooner, they would be put back even though their clients have them.
+   * If the node stopped before this process's elements are settled in the log, they would be put
+   * back even though their clients have them.
    */
   settleAll(msMax: number): Promise<void> {
     return this.waitWhile(() => this.settlement.isOpen, msMax);

@@ -28,7 +28,6 @@ const newerMark = '!';
 /** The commands and categories that the oldest member of a cluster may not know. */
 const newerNames: ReadonlySet<string> = new Set([
   ...['json', 'bloom', ...lackingCategories].map((category) => `@${category}`),
-  // `oldestPeer` is the oldest release that can be in a cluster with this one.
   ...keyspaceSpecs.filter(({ level = 0 }) => level > oldestPeer.level).map(fullName),
   ...lackingCommands.keys(),
 ]);

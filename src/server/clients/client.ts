@@ -455,10 +455,9 @@ export class Client implements Origin, Subscriber, Recipient {
   }
 
   /**
-   * Returns whether to forward a command to the leader instead of replying with MOVED. By default,
-   * only connections that have sent READONLY receive MOVED, because only cluster-mode clients send
-   * it. With `follower-writes redirect`, other connections receive MOVED too. Commands are always
-   * forwarded with `cluster-enabled no` (`isStandalone`).
+   * By default, only connections that have sent READONLY receive MOVED, because only cluster-mode
+   * clients send it. With `follower-writes redirect`, other connections receive MOVED too. Commands
+   * are always forwarded with `cluster-enabled no`.
    */
   forwardsToLeader(): boolean {
     const { group, live, maintenance } = this.parts;
@@ -486,9 +485,8 @@ export class Client implements Origin, Subscriber, Recipient {
   }
 
   /**
-   * Called when operations have failed because the leader was lost. tgcache's own clients, which
-   * send TGCACHE FORWARD, will resend those commands. Later commands in their pipeline must not run
-   * first, so the connection accepts no more.
+   * tgcache's own clients, which send TGCACHE FORWARD, will resend the failed commands. Later
+   * commands in their pipeline must not run first, so the connection accepts no more.
    */
   leaderLost(): void {
     if (this.hasLeft) this.delayed.leaderLost();
@@ -711,7 +709,6 @@ export class Client implements Origin, Subscriber, Recipient {
     return this.stall === 'busy' || this.isWaitingForNode ? null : this;
   }
 
-  /** True while its queued push messages exceed the amount that every client is allowed. */
   get hasBacklog(): boolean {
     return this.replies.pushBytes > budgetLimits.unreadBytesMin;
   }

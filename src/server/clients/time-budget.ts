@@ -71,7 +71,6 @@ export class TimeBudget {
     else this.clock.after(Math.min(this.spentMs * pauseShare, pauseMsMax), () => this.wake());
   }
 
-  /** Calls `run` when the current rest ends. It replaces an earlier callback. */
   whenRested(run: () => void): void {
     this.afterRest = run;
   }

@@ -20,7 +20,6 @@ export class MachineUsage {
   private hasDiskFailed = false;
 
   constructor(
-    /** Measures the space on the data's disk. Resolves to null if it is unknown. */
     private readonly readDisk: () => Promise<DiskSpace | null>,
     private readonly onWarning: (fields: Record<string, unknown>, text: string) => void,
   ) {}

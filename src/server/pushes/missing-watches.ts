@@ -85,8 +85,8 @@ export class MissingWatches implements KeyListener {
   }
 
   /**
-   * Called after a snapshot has replaced the keyspace, and after SWAPDB. Both can create keys
-   * without an event for each, so this looks up every watched key.
+   * A snapshot and SWAPDB can both create keys without an event for each, so this looks up every
+   * watched key.
    */
   replaced(): void {
     this.hasSwapped = false;

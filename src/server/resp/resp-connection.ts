@@ -339,10 +339,6 @@ export class RespConnection implements ClientLink {
     return sent;
   };
 
-  /**
-   * Writes the next piece of the streamed replies. Returns false if there is none, or if the client
-   * must first receive the previous one.
-   */
   writePiece(): boolean {
     const { client } = this;
     if (client.closed || this.isDisconnected || this.isFull) return false;

@@ -96,7 +96,6 @@ export class RespListener implements ClientListener {
   /** Does nothing: Redis clients are never disconnected to make room for new ones. */
   makeRoom(): void {}
 
-  /** Resolves when clients can connect. Rejects with the error of listen(). */
   async open(): Promise<void> {
     const { host, port, tls, ioProcesses } = this.options;
     await ioProcesses?.start();

@@ -32,7 +32,6 @@ export interface PastChange {
   readonly timeMs: number;
   /** The name in Redis' keyspace notifications, or flushall, flushdb or swapdb. */
   readonly event: string;
-  /** Whether the key did not exist before. */
   readonly isNew: boolean;
   /** The full name of the command; null if something expired or was evicted. */
   readonly command: string | null;

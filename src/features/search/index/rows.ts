@@ -19,7 +19,6 @@ export interface Values {
 
 export class Rows {
   count = 0;
-  /** Number of words in all rows. */
   words = 0;
   /** Accounts for the memory of the four columns that every index has. */
   readonly tableMeter: Meter;

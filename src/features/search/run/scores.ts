@@ -29,7 +29,6 @@ export class Scores {
 
   constructor(
     private readonly index: SearchIndex,
-    /** The query's terms that affect the score, with their weights. */
     private readonly scored: ReadonlyMap<string, number>,
   ) {
     this.usualWords = index.rows.words / index.rows.count || 1;

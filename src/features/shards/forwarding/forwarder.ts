@@ -93,7 +93,6 @@ export class Forwarder implements OtherShards {
     return (shardOf(state, runOf(state.owners, slot)[3]) ?? ownShard(state)).name;
   }
 
-  /** Returns the name of the shard that a MOVED error points to, or null if it isn't known. */
   targetOf(moved: string): string | null {
     const isNamed = (at: { host: string; port: number } | null) =>
       at !== null && moved.endsWith(` ${at.host}:${at.port}`);
@@ -105,7 +104,6 @@ export class Forwarder implements OtherShards {
     return this.state.shards.filter(({ isRemoved }) => !isRemoved);
   }
 
-  /** Sends a request to a shard, and yields the response in pieces. Throws NoAnswer on failure. */
   async *send(name: string, request: ForwardedRequest): AsyncGenerator<Buffer> {
     const shard = this.members().find((each) => each.name === name);
     if (shard === undefined)

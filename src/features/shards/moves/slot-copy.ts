@@ -55,7 +55,7 @@ export class SlotCopy implements KeyListener, CopyTools {
     this.trees = new TreeChanges(keyspace.nodes);
     this.endRecord = keyspace.recordLimit;
     listeners.add(this);
-    // `trees` has to see changes to trees, so that it can find the items that differ from the copy.
+    // Changes to trees must be seen as they happen, to find the items that differ from the copy.
     const endWatch = keyspace.watchTrees(this.trees);
     this.close = () => {
       listeners.remove(this);

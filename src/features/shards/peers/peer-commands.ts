@@ -28,7 +28,7 @@ interface PeerCommandParts
 
 const described = {
   group: 'cluster',
-  // `since` is a Redis version. Redis lacks these commands, so the value is only nominal.
+  // Redis lacks these commands, so the version is only nominal.
   since: '7.2.4',
   acl: ['admin', 'slow', 'dangerous'],
   flags: ['admin', 'noscript', 'no_multi', 'skip_monitor', 'skip_slowlog'],

@@ -76,7 +76,6 @@ export class WaitingPushes implements StreamedReply {
     this.memory.hold(push);
   }
 
-  /** Writes the next piece of the messages. Returns true if none are left. */
   next(reply: ReplyBuffer): boolean {
     const { pushes } = this;
     let left = pieceBytesOf(reply, agreedLimits.streamedPieceBytes);
