@@ -516,6 +516,9 @@ export const userPrefix = 'user:';
 /** The shared setting that lists the users who are locked out, as JSON. Only shards have it. */
 export const blockedUsersSetting = 'blocked-users';
 
+/** Makes changeSettings() a compare-and-swap, as its `fromKnown` argument. */
+export const ifUnchanged = true;
+
 /** Receives the names of the settings that changed, or null if the whole state was replaced. */
 export type SettingsWatcher = (changed: ReadonlySet<string> | null) => void;
 

@@ -34,6 +34,5 @@ export async function openBackupDirectory(
         `delete ${file} if the change is intended`,
     );
   }
-  // `true` syncs the file to disk.
   if (!isKnown || known[1] !== isOnRoot) await writeSealedFile(file, [dir, isOnRoot], true);
 }

@@ -1,8 +1,10 @@
 /**
  * Builds the reply to an XREAD of a feed. Entries and their fields are encoded as they are added.
  */
-import { ReplyBuffer } from '../../resp/reply-buffer.js';
+
+import type { ReplyBuffer } from '../../resp/reply-buffer.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
+import { streamingBuffer } from '../../server/streaming-buffer.js';
 import type { StreamedView } from '../../statemachine/api/keys.js';
 import { isTree, replyRange, sendStreamed, typeOfCode } from '../../statemachine/api/values.js';
 
@@ -12,9 +14,7 @@ export class FeedEntries {
   private buffer: ReplyBuffer | null = null;
 
   private get encoded(): ReplyBuffer {
-    // With `true`, the buffer accepts streamed replies, so large values are only copied when they
-    // are sent to the client.
-    this.buffer ??= new ReplyBuffer(() => {}, true);
+    this.buffer ??= streamingBuffer();
     return this.buffer;
   }
 
@@ -73,7 +73,7 @@ export function moveReplies(from: ReplyBuffer, reply: ReplySink): void {
     const late = from.nextLate;
     if (late === null) return;
     from.endLate();
-    // `true` marks the reply as large, so that it is sent in pieces where possible.
-    sendStreamed(late, true, reply);
+    const isLong = true;
+    sendStreamed(late, isLong, reply);
   }
 }

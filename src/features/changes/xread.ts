@@ -96,8 +96,8 @@ function askedIn(args: Args, database: number): Asked | string {
   const delaysFills = args.is(1, 'DELAYFILLS');
   const packsFills = delaysFills && args.is(2, 'PACKED');
   const firstAt = 1 + Number(delaysFills) + Number(packsFills);
-  // `false` selects XREAD's options rather than XREADGROUP's.
-  const options = readOptionsIn(args, false, newestLevel(), firstAt);
+  const isGroup = false;
+  const options = readOptionsIn(args, isGroup, newestLevel(), firstAt);
   if (typeof options === 'string') return options;
   const { keysAt, streams, most: countMax, blockMs } = options;
   if (streams > 1) return onlyOneFeed;

@@ -2,14 +2,15 @@
  * TGCACHE EDITS, with which `tgcache-node export serve` reads the changes of all databases in the
  * order of the log. README.md describes the reply.
  */
+
 import type { Group, GroupReport } from '../../group/group.js';
 import { logNumber } from '../../group/log-number.js';
 import { limits } from '../../limits.js';
 import type { Args } from '../../resp/args.js';
-import { ReplyBuffer } from '../../resp/reply-buffer.js';
 import type { Client } from '../../server/clients/client.js';
 import type { CommandTable } from '../../server/command-table.js';
 import { type LocalSpec, local } from '../../server/local-spec.js';
+import { streamingBuffer } from '../../server/streaming-buffer.js';
 import { ABSENT, DATABASES_MAX, type StreamedView } from '../../statemachine/api/keys.js';
 import { isTree, replyRange, typeOfValue } from '../../statemachine/api/values.js';
 import { type Position, positionIn, positionText } from '../changes/change.js';
@@ -105,7 +106,7 @@ async function read(
 
 /** The changes in one reply. Long values are not copied until they are sent. */
 class EditBatch {
-  readonly encoded = new ReplyBuffer(() => {}, true);
+  readonly encoded = streamingBuffer();
   count = 0;
   /** The number of changes from the ring that this batch has processed. */
   private checked = 0;

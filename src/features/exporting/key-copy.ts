@@ -4,8 +4,10 @@
  * copied again in the next round. Once few enough remain, they are all read in a single step, and
  * the copy reflects that moment. This takes one byte of memory per key.
  */
+
 import type { Group } from '../../group/group.js';
 import { ReplyBuffer } from '../../resp/reply-buffer.js';
+import { streamingBuffer } from '../../server/streaming-buffer.js';
 import type { KeyListener } from '../../statemachine/api/keys.js';
 import { typeOfValue } from '../../statemachine/api/values.js';
 import type { KeySpool } from './key-spool.js';
@@ -26,7 +28,7 @@ export class KeyCopy implements KeyListener {
   /** True if the current command has flushed keys, which it may still roll back. */
   private hasFlushed = false;
   /** DUMP replies that haven't been spooled yet. Large ones are generated on demand. */
-  private readonly dumps = new ReplyBuffer(() => {}, true);
+  private readonly dumps = streamingBuffer();
 
   constructor(
     private readonly group: Pick<Group, 'keyspace'>,

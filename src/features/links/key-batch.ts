@@ -4,9 +4,10 @@
  * (statemachine/parts/links/copied-keys.ts), except that the commands for changed members are
  * nested arrays. Large values aren't copied until they are sent.
  */
+
 import { limits } from '../../limits.js';
-import { ReplyBuffer } from '../../resp/reply-buffer.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
+import { streamingBuffer } from '../../server/streaming-buffer.js';
 import { ABSENT, isImposed, Protection, type StreamedView } from '../../statemachine/api/keys.js';
 import { Form, formText, Mark } from '../../statemachine/api/links.js';
 import { isTree, replyRange, typeOfValue } from '../../statemachine/api/values.js';
@@ -15,8 +16,8 @@ import { linkLimits } from './limits.js';
 
 export class KeyBatch {
   count = 0;
-  /** The keys in RESP. `true` allows late replies, and the empty callback ignores error replies. */
-  private readonly encoded = new ReplyBuffer(() => {}, true);
+  /** The keys in RESP. */
+  private readonly encoded = streamingBuffer();
   /**
    * Prevents duplicates. It maps each key in the batch to the members that were added, or to null
    * if the whole value was. A key is identified by its record, or by its name if it doesn't exist.

@@ -3,10 +3,12 @@
  * `LINK COMPARE`. It doesn't depend on how the keys are stored, so two clusters with the same keys
  * get the same digest. The scan isn't a snapshot, so concurrent writes can make digests differ.
  */
+
 import { createHash, type Hash } from 'node:crypto';
 import { agreedLimits } from '../../agreed-limits.js';
 import { limits } from '../../limits.js';
 import { ReplyBuffer } from '../../resp/reply-buffer.js';
+import { streamingBuffer } from '../../server/streaming-buffer.js';
 import type { StreamedView } from '../../statemachine/api/keys.js';
 import { isTree, type Members, typeOfValue } from '../../statemachine/api/values.js';
 import { nextIteration, type PrefixScanParts, visitPrefixes } from './prefix-scan.js';
@@ -81,17 +83,14 @@ async function addString(
   }
 }
 
-/**
- * Hashes a DUMP payload. `true` makes the buffer accept a late reply, whose next() writes one piece
- * and returns true after the last.
- */
+/** Hashes a DUMP payload, one piece at a time. */
 async function addDump(
   { clock }: PrefixScanParts,
   keyspace: StreamedView,
   record: number,
   hash: Hash,
 ): Promise<void> {
-  const reply = new ReplyBuffer(() => {}, true);
+  const reply = streamingBuffer();
   typeOfValue(keyspace, record).dump(keyspace, record, reply);
   const piece = new ReplyBuffer();
   try {

@@ -44,7 +44,8 @@ export function blockingXread(parts: XreadParts): CommandVariant {
     applies: (args, isQueued) =>
       !isQueued && waits(args) && !keyPositions(spec, args).some((key) => isFeed(args, key)),
     run(client, args, reply) {
-      const options = readOptionsIn(args, false);
+      const isGroup = false;
+      const options = readOptionsIn(args, isGroup);
       if (typeof options === 'string') return reply.error(options);
       return waitForEntries(parts, client, args.clone(), options);
     },

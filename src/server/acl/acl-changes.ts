@@ -5,6 +5,7 @@
  */
 
 import type { SettingOutcome, SettingPairs, SharedSettings } from '../../group/group.js';
+import { ifUnchanged } from '../../group/group.js';
 import { limits } from '../../limits.js';
 
 const triesMax = 20;
@@ -61,7 +62,7 @@ export class AclChanges {
       if ('error' in pairs) return pairs;
       if (route === null && pairs.length === 0) return null;
       const outcome = await (route?.store(pairs) ??
-        this.sharedSettings.changeSettings(pairs, true));
+        this.sharedSettings.changeSettings(pairs, ifUnchanged));
       if (outcome !== 'outdated') return outcome;
     }
     return 'outdated';

@@ -352,8 +352,8 @@ export class RespConnection implements ClientLink {
     const { client } = this;
     const { output } = client;
     this.recycle();
-    // A piece doesn't count error replies, and can't contain further streamed replies.
-    this.piece ??= new ReplyPiece(undefined, false, this.replyMemory);
+    const takesLate = false;
+    this.piece ??= new ReplyPiece(undefined, takesLate, this.replyMemory);
     const { piece } = this;
     piece.protocol = client.protocol;
     piece.allowedBytes = output.allowedBytes;

@@ -12,6 +12,7 @@ import type { StreamedReply } from '../../../resp/reply-sink.js';
 import { ReadableKeys } from '../../../server/acl/readable-keys.js';
 import { remainingTtlMs } from '../../../server/remaining-ttl.js';
 import type { Server } from '../../../server/server.js';
+import { streamingBuffer } from '../../../server/streaming-buffer.js';
 import type { StreamedView } from '../../../statemachine/api/keys.js';
 import { type HeldValue, isTree, typeOfValue } from '../../../statemachine/api/values.js';
 import { type Exchange, sendNoContent } from '../../http/exchange.js';
@@ -118,8 +119,7 @@ class Lines {
   }
 
   private addCollection(row: NamedRow, keyspace: StreamedView, record: number): boolean {
-    // The arguments disable error statistics, and allow replies that are generated piece by piece.
-    const reply = new ReplyBuffer(() => {}, true);
+    const reply = streamingBuffer();
     typeOfValue(keyspace, record).dump(keyspace, record, reply);
     if (reply.nextLate !== null) return this.addLong(row, piecesOfDump(reply.nextLate));
     const bulk = reply.take()!;

@@ -33,7 +33,8 @@ async function giveNodes({ response, server }: Exchange): Promise<void> {
   const leads = newest(standings.filter(({ role }) => role === 'leader'));
   const newestSaid = newest(standings);
   const known = new Map(server.group.nodes().map((node) => [node.id, node]));
-  const rows = server.membership.list(true);
+  const acceptsStale = true;
+  const rows = server.membership.list(acceptsStale);
   const now = server.clock.wallMs();
   const shape: ClusterNodes = {
     node: server.nodeId,

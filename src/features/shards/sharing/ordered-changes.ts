@@ -2,7 +2,9 @@
  * Applies a client's change to users, tokens or settings on every shard. The ordering shard logs it
  * first, and the client's node then syncs all other shards before it replies.
  */
+
 import type { SettingPairs } from '../../../group/group.js';
+import { ifUnchanged } from '../../../group/group.js';
 import type { AclOutcome, ChangeRoute } from '../../../server/acl/acl-changes.js';
 import type { Server } from '../../../server/server.js';
 import { policyFlags, policySetting } from '../../../statemachine/api/admission.js';
@@ -67,7 +69,7 @@ export class OrderedChanges implements ChangeRoute {
       if (pairs.length === 0) return null;
       // Including the stamp makes the write fail if sharing is turned on before it is logged.
       const guard = shared.length > 0 ? store.pairsOf([sharingSetting]) : [];
-      return sharedSettings.changeSettings([...pairs, ...guard], true);
+      return sharedSettings.changeSettings([...pairs, ...guard], ifUnchanged);
     }
     try {
       const stamp = await this.submit({ basis: stampOf(store.sharing), pairs: shared });

@@ -4,7 +4,12 @@
  * write that was computed from a stale state is never logged.
  */
 
-import { blockedUsersSetting, type SettingPairs, userPrefix } from '../../../group/group.js';
+import {
+  blockedUsersSetting,
+  ifUnchanged,
+  type SettingPairs,
+  userPrefix,
+} from '../../../group/group.js';
 import { changeRefusal } from '../../../group/refusals.js';
 import { Level } from '../../../levels.js';
 import { Args } from '../../../resp/args.js';
@@ -169,7 +174,7 @@ export class SharedStore {
       const users = blockedUsers(sharing);
       const blocked = [blockedUsersSetting, users.length > 0 ? jsonText(users) : ''] as const;
       const pairs = [...settings, blocked, [sharingSetting, text] as const];
-      const outcome = await sharedSettings.changeSettings(pairs, true);
+      const outcome = await sharedSettings.changeSettings(pairs, ifUnchanged);
       if (outcome === null) return sharing;
       if (outcome !== 'outdated') throw new ShardError(changeRefusal(outcome, group, new Args()));
       await log.catchUp();
@@ -181,7 +186,7 @@ export class SharedStore {
   async forget(): Promise<void> {
     const { sharedSettings, group } = this.parts;
     if (sharedSettings.clusterSetting(sharingSetting) === null) return;
-    const outcome = await sharedSettings.changeSettings([[sharingSetting, '']], true);
+    const outcome = await sharedSettings.changeSettings([[sharingSetting, '']], ifUnchanged);
     if (outcome !== null) throw new ShardError(changeRefusal(outcome, group, new Args()));
   }
 
