@@ -39,12 +39,10 @@ export class Roles implements Transitions {
     state.clearRequests();
   }
 
-  /** Starts a pre-vote. */
   campaign(): void {
     this.standAs('pre-candidate', new Candidate(this.state, this, 'pre-vote'));
   }
 
-  /** Starts an election without a pre-vote, for a leadership transfer. */
   campaignNow(): void {
     if (this.state.mayCampaign) this.startElection('transfer');
   }

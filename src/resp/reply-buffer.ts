@@ -38,7 +38,6 @@ const noBytes = Buffer.alloc(0);
 
 export class ReplyBuffer implements ReplySink {
   protocol: 2 | 3 = 2;
-  /** Returns how many bytes this buffer should currently hold at most. */
   allowedBytes: () => number = unlimited;
   /** Returns the most bytes that a single reply may encode without streaming. */
   replyBytesMax: () => number = unlimited;
@@ -110,17 +109,14 @@ export class ReplyBuffer implements ReplySink {
     return bytes;
   }
 
-  /** True if the client has no memory for more replies, so even small values should be streamed. */
   get isFull(): boolean {
     return this.streamableCount > 0 && this.byteLength > this.allowedBytes();
   }
 
-  /** How many more replies may be streamed just to save memory. */
   get streamableCount(): number {
     return this.takesLate ? streamedWhenFullMax - this.streamedCount : 0;
   }
 
-  /** Returns true if a value of this size should be streamed with late() instead of copied now. */
   defers(bytes: number): boolean {
     if (!this.takesLate) return false;
     // Stream a value that is large, or that would make the buffered output larger than the pieces

@@ -168,8 +168,6 @@ const debugObject: ReadSpec = {
     ),
     { flags: ['admin', 'noscript'], acl: ['admin', 'slow', 'dangerous'] },
   ),
-  // Redis doesn't register DEBUG's subcommands under their own names. So wherever a command's name
-  // is reported, this one appears as `debug` rather than `debug|object`.
   unnamed: true,
 };
 

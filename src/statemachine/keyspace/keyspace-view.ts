@@ -245,7 +245,6 @@ export interface UseCounting {
   /** Records the use of a key by a write that has left it unchanged. */
   touchUnchanged(record: number): void;
   readonly changes: number;
-  /** Returns true if the record has the same key and version as when `changes` was `validAt`. */
   isUnchanged(record: number, validAt: number): boolean;
   /** Returns the use count that a renamed key keeps. The rename itself counts as a use. */
   usesToCarry(record: number): number;

@@ -321,6 +321,11 @@ export class Machine {
     this.budget.allocate(size);
   }
 
+  /** Like making(), for a part of a result. It counts the work, but charges no memory. */
+  makingPart(bytes: number): void {
+    this.making(bytes, 0);
+  }
+
   /** Call while the parts of a string are collected, before V8 refuses to join them. */
   checkLength(length: number): void {
     if (length > stringBytesMax && this.isBounded) throw new LuaError(notEnoughMemory);

@@ -36,7 +36,6 @@ function isBookkeeping(args: Args, index: number): boolean {
 export class LocalReadContext implements ReadContext {
   readonly isApplied = false;
   database = 0;
-  /** The best estimate of the current time, which may be later than the log's time in `nowMs`. */
   clockMs = 0;
   random: () => number = () => 0;
   /** Receives the record (the key's number in the keyspace) of each key that a read has used. */
@@ -110,9 +109,6 @@ export class LogApplyContext implements ApplyContext {
     readonly parts: KnownParts,
   ) {}
 
-  /**
-   * Returns false if the bytes exceed `maxmemory`, or memory is full and nothing may be evicted.
-   */
   hasRoomFor(bytes: number): boolean {
     const { maxmemory } = this.keyspace;
     const fits = maxmemory === 0 || bytes + CHARGE_OVERHEAD_BYTES <= maxmemory;
@@ -170,7 +166,6 @@ export class LogApplyContext implements ApplyContext {
     return record;
   }
 
-  /** Sets the key in argument `key`, and returns its record. The `type` 0 is a string. */
   put(args: Args, key: number, value: Uint8Array, dueMs: number, type = 0): number {
     this.value.set(value, 0, value.length);
     return this.putValue(args, key, dueMs, type);

@@ -266,15 +266,11 @@ export class Scripts implements KnownScripts {
     return level;
   }
 
-  /**
-   * Returns true if the script in argument `at` cannot take long (quick-scripts.ts). This is known
-   * only after the script has run on this node.
-   */
+  /** This is only known after the script has run on this node (quick-scripts.ts). */
   isQuick(args: Args, at: number): boolean {
     return (this.sentBefore(args, at) ?? this.bySource.get(args.text(at)))?.isQuick ?? false;
   }
 
-  /** Like isQuick(), for a script that is identified by its SHA-1. */
   isQuickSha(args: Args, at: number): boolean {
     return this.compiled.get(this.shaAt(args, at))?.isQuick ?? false;
   }

@@ -182,7 +182,6 @@ export class HeldReply implements ReplySink, StreamedReply {
     for (let at = 0; at < length; at++) segment.bytes[start + at] = text.charCodeAt(at);
   }
 
-  /** True if even short values should be streamed from now on, instead of copied. */
   get isFull(): boolean {
     return this.options.of === 'read' && this.bytes > copiedBytesMax;
   }

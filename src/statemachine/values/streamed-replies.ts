@@ -81,7 +81,6 @@ export abstract class ReplyOfValue implements StreamedReply {
     return overheadBytes + this.value.heldBytes;
   }
 
-  /** Sets the watcher to notify if a write to the key forces a copy of the held value. */
   watchCopy(watcher: CopyWatcher | null): void {
     this.value.watcher = watcher;
   }

@@ -96,7 +96,6 @@ function hscan(context: ReadContext, args: Args, reply: ReplySink): void {
   const open = () => {
     const hash = openHash(context, args, reply);
     if (!hash) return hash;
-    // Redis returns all fields of a compact encoding in one call, whatever COUNT is.
     const isCompact = hash.encoding !== Encoding.hashtable;
     return { items: hash, tree: hash.tree, strings: new HashStrings(hash, 'both'), isCompact };
   };

@@ -145,7 +145,6 @@ function chooseEncoding(hash: HashItems, fieldBytes: number, valueBytes: number)
 export class HashStrings implements ItemStrings {
   start = 0;
   end = 0;
-  /** The number of strings that each item adds to the reply. */
   readonly count: number;
   readonly isExpired: ExpiredTest | null;
   /** The number of bytes in each item before the field. */
@@ -161,7 +160,6 @@ export class HashStrings implements ItemStrings {
     this.count = wanted === 'both' ? 2 : 1;
   }
 
-  /** Points `this.start` and `this.end` at the nth wanted string of the given item. */
   locate(nth: number, bytes: Uint8Array, start: number, end: number): void {
     // A field with a deadline starts with the marker TIMED, and has the deadline before its value.
     const isTimed = bytes[start + this.skipped] === TIMED;

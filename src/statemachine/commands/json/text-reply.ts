@@ -167,7 +167,6 @@ class TextReply implements StreamedReply {
     private readonly allowance: Allowance | null,
   ) {}
 
-  /** True if the reply can still hit a limit, and become an error. */
   get mayFail(): boolean {
     return this.allowance !== null;
   }

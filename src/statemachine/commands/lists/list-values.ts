@@ -31,9 +31,7 @@ export function openList(
   return openTree(context, args, reply, listCode, context.keyspace.collection(ListItems));
 }
 
-/** The TreeKind for commands that may need more memory. */
 export const growing: TreeKind = { code: listCode, event: 'l', grows: true };
-/** The TreeKind for commands that don't need more memory. */
 export const shrinking: TreeKind = { ...growing, grows: false };
 
 /**

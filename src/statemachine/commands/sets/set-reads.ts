@@ -74,7 +74,6 @@ function srandmember(context: ReadContext, args: Args, reply: ReplySink): void {
 function sscan(context: ReadContext, args: Args, reply: ReplySink): void {
   replyScan(context, args, reply, () => {
     const set = openSet(context, args, reply);
-    // Redis returns all members of a compact encoding in one call, whatever COUNT is.
     const isCompact = set?.encoding !== SetEncoding.hashtable;
     return set && { items: set, tree: set.tree, strings: members(set), isCompact };
   });

@@ -14,7 +14,6 @@ import { areLarge, stepsOfSearches } from './set-algebra.js';
 export const setCode = 9;
 
 export const growing: TreeKind = { code: setCode, event: 's', grows: true };
-/** The TreeKind for commands that don't need more memory. */
 export const shrinking: TreeKind = { ...growing, grows: false };
 
 /** The defaults of Redis for set-max-intset-entries, set-max-listpack-entries and -value. */

@@ -127,7 +127,6 @@ function zscan(context: ReadContext, args: Args, reply: ReplySink): void {
   const open = () => {
     const set = openSortedSet(context, args, reply);
     if (!set) return set;
-    // Redis returns all members of a compact encoding in one call, whatever COUNT is.
     const isCompact = set.encoding === Encoding.listpack;
     const numberText = isCompact ? textOfDouble : longText;
     const strings = new MemberStrings('flat');

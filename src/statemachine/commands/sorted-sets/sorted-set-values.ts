@@ -15,9 +15,7 @@ export const Encoding = { listpack: 0, skiplist: 1 } as const;
 const listpackMembersMax = 128;
 const listpackStringMax = 64;
 
-/** The TreeKind for commands that may need more memory. */
 export const growing: TreeKind = { code: sortedSetCode, event: 'z', grows: true };
-/** The TreeKind for commands that don't need more memory. */
 export const shrinking: TreeKind = { ...growing, grows: false };
 
 /**

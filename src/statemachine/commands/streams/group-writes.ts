@@ -152,7 +152,6 @@ function xack(context: ApplyContext, args: Args, reply: ReplySink): void {
   const acknowledgeAll = (stream: StreamItems, group: Group) => {
     const found = idsFrom(args, 3)!.filter((id) => acknowledge(stream, group, id)).length;
     reply.integer(found);
-    // An empty list means that the group has changed, but that there is no event to report.
     return found > 0 ? [] : null;
   };
   changeGroup(context, args, reply, acknowledgeAll, () => reply.integer(0));

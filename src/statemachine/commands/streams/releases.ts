@@ -67,7 +67,6 @@ function xnack(context: ApplyContext, args: Args, reply: ReplySink): void {
       return true;
     });
     reply.integer(released.length);
-    // An empty list means that the group has changed, but that there is no event to report.
     return released.length === 0 ? null : [];
   });
 }

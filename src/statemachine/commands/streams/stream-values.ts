@@ -9,9 +9,7 @@ import { changeTree, openTree, type TreeKind } from '../../values/tree-access.js
 /** The code of the type, as stored in the keyspace. */
 export const streamCode = 12;
 
-/** The TreeKind for commands that may need more memory. */
 export const growing: TreeKind = { code: streamCode, event: 't', grows: true };
-/** The TreeKind for commands that don't need more memory. */
 export const shrinking: TreeKind = { ...growing, grows: false };
 
 /**

@@ -35,7 +35,6 @@ export interface TrimOptions {
   readonly maxLength: number | undefined;
   /** True with `~`: only whole blocks are removed. */
   readonly isCoarse: boolean;
-  /** Maximum number of entries to remove. */
   readonly most: number;
 }
 

@@ -93,9 +93,6 @@ export class SnapshotView implements GranuleKeeper {
     return this.views.giveBack();
   }
 
-  /**
-   * Returns true if this view still has to read the granule, so it must get a copy before a change.
-   */
   needs(region: PagedRegion, page: number, granule: number): boolean {
     if (this.regions[region.kind] !== region) return false;
     // The page metadata is needed until the end.

@@ -270,7 +270,6 @@ export class KeyspaceState {
     else lazyFree.add(root, this.level >= Level.pacedReclaiming ? charge : null);
   }
 
-  /** Returns the buffer and offset at which the key's value begins. */
   valueAt(record: number): { readonly bytes: Uint8Array; readonly start: number } {
     const { records, blocks } = this;
     const words = records.page(record);

@@ -159,8 +159,8 @@ function substitute(given: Arguments): Results {
       if (part === null) {
         throw machine.fault(`invalid replacement value (a ${typeName(value)})`);
       }
-      // Count the work of creating this part, but no memory, which is charged separately below.
-      machine.making(part.length, 0);
+      // The part's memory is charged separately below.
+      machine.makingPart(part.length);
       if (at > done) parts.push(text.slice(done, at));
       parts.push(part);
       done = end;

@@ -100,8 +100,8 @@ function pack(given: Arguments): Results {
     } else if (kind === 'f' || kind === 'd') {
       text += floatBytes(given.number(at), size as 4 | 8, littleEndian);
     } else text += integerBytes(given.number(at), size, littleEndian);
-    // Charge no memory for this intermediate string. The final one is charged below.
-    given.machine.making(text.length, 0);
+    // The final string's memory is charged below.
+    given.machine.makingPart(text.length);
   }
   given.machine.budget.allocate(
     sizeOfString(text.length) + given.string(1).length * luaSizes.string,

@@ -78,7 +78,6 @@ export class HandedOut implements DatabaseWatcher {
     return handed;
   }
 
-  /** Called when all keys of a database are deleted; null stands for all databases. */
   flushed(database: number | null): void {
     this.replace((handed) => {
       const isFlushed = database === null || handed.database === database;

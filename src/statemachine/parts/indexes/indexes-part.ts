@@ -100,7 +100,6 @@ export const indexSetSpec: WriteSpec = {
     'index-set',
     -4,
     {
-      // The first argument counts as a key that is only read.
       keys: withKeyUses(oneKey, 'RO'),
       group: 'server',
       flags: ['fast', 'noscript', 'no_multi'],

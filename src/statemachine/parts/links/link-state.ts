@@ -31,7 +31,6 @@ export class LinkState {
     return this.settings.get(name) ?? '';
   }
 
-  /** An empty value removes the setting. */
   set(name: string, value: string): void {
     this.settings.set(name, value);
     if (name.startsWith(positionPrefix) && value !== '') return;

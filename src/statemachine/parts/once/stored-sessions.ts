@@ -53,7 +53,6 @@ class SessionsView implements PartView, SessionWatcher {
     if (this.kept.get(session) === null) this.kept.set(session, copyOf(session));
   }
 
-  /** Returns null after the last chunk. */
   next(): Uint8Array | null {
     let text = '';
     while (text.length < agreedLimits.snapshotChunkBytes / 2) {

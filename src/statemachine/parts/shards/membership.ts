@@ -114,7 +114,6 @@ function withContested(state: ShardState, news: ShardNews, facts: RuleFacts): Sh
  * and never makes it delete the keys of a slot that it owns.
  */
 export function learn(state: ShardState, { news }: Told, facts: RuleFacts): Ruling {
-  // True if the cluster's level predates the repair rules, so older members don't know them.
   const isLevel7 = facts.level < Level.shardRepairs;
   const sender = shardOf(state, news.id);
   const ahead = sender === null ? 0 : ownShard(news).repairs - sender.repairs;
