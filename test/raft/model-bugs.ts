@@ -44,8 +44,8 @@ export const bugs = {
   "any process takes another's grant": around(Leases, 'granted', (leases, granted, grant) =>
     granted({ ...grant, holder: leases.holder }),
   ),
-  'a promise ends early': around(LeasePromises, 'tick', ({ given }, tick) => {
-    for (const promise of given.values()) promise.untilMs -= 200;
+  'a promise ends early': around(LeasePromises, 'tick', ({ granted }, tick) => {
+    for (const promise of granted.values()) promise.untilMs -= 200;
     return tick();
   }),
   'a new leader answers a follower too soon': around(
