@@ -96,8 +96,7 @@ function askedIn(args: Args, database: number): Asked | string {
   const delaysFills = args.is(1, 'DELAYFILLS');
   const packsFills = delaysFills && args.is(2, 'PACKED');
   const firstAt = 1 + Number(delaysFills) + Number(packsFills);
-  const isGroup = false;
-  const options = readOptionsIn(args, isGroup, newestLevel(), firstAt);
+  const options = readOptionsIn(args, 'xread', newestLevel(), firstAt);
   if (typeof options === 'string') return options;
   const { keysAt, streams, most: countMax, blockMs } = options;
   if (streams > 1) return onlyOneFeed;

@@ -44,8 +44,7 @@ export function blockingXread(parts: XreadParts): CommandVariant {
     applies: (args, isQueued) =>
       !isQueued && waits(args) && !keyPositions(spec, args).some((key) => isFeed(args, key)),
     run(client, args, reply) {
-      const isGroup = false;
-      const options = readOptionsIn(args, isGroup);
+      const options = readOptionsIn(args, 'xread');
       if (typeof options === 'string') return reply.error(options);
       return waitForEntries(parts, client, args.clone(), options);
     },

@@ -48,13 +48,13 @@ interface Wanted {
 type Delivered = (stream: StreamItems, reply: ReplySink) => void;
 
 function checkRead(args: Args, level: number): string | null {
-  const options = readOptionsIn(args, true, level);
+  const options = readOptionsIn(args, 'xreadgroup', level);
   return typeof options === 'string' ? options : null;
 }
 
 /** Never blocks, even with BLOCK. Waiting is done by the server, and only outside transactions. */
 function xreadgroup(context: ApplyContext, args: Args, reply: ReplySink): void {
-  const options = readOptionsIn(args, true) as ReadOptions;
+  const options = readOptionsIn(args, 'xreadgroup') as ReadOptions;
   const { keysAt, streams, groupAt } = options;
   const all: Wanted[] = [];
   for (let key = keysAt; key < keysAt + streams; key++) {
@@ -239,13 +239,13 @@ function repeat(
  */
 const reads: WaitingRead = {
   timeoutMs(args) {
-    const options = readOptionsIn(args, true);
+    const options = readOptionsIn(args, 'xreadgroup');
     return typeof options === 'string' ? null : options.blockMs;
   },
   groupIn(args) {
-    return args.text((readOptionsIn(args, true) as ReadOptions).groupAt);
+    return args.text((readOptionsIn(args, 'xreadgroup') as ReadOptions).groupAt);
   },
-  claimMsIn: (args) => (readOptionsIn(args, true) as ReadOptions).claimMs,
+  claimMsIn: (args) => (readOptionsIn(args, 'xreadgroup') as ReadOptions).claimMs,
   /** Counts up to `most` entries that are new or idle. Returns null if there is no such group. */
   unread(keyspace, record, name, most, idleSinceMs) {
     const stream = keyspace.collection(StreamItems);
@@ -264,7 +264,7 @@ const reads: WaitingRead = {
    * consumer, or resets its `idle` time in XINFO CONSUMERS.
    */
   actsAtOnce(keyspace, args, database, seenMs) {
-    const { keysAt, streams, groupAt } = readOptionsIn(args, true) as ReadOptions;
+    const { keysAt, streams, groupAt } = readOptionsIn(args, 'xreadgroup') as ReadOptions;
     const stream = keyspace.collection(StreamItems);
     for (let key = keysAt; key < keysAt + streams; key++) {
       const record = keyspace.find(args.bytes, args.start(key), args.end(key), database);
@@ -311,11 +311,11 @@ const xreadgroupSpec: WriteSpec = {
         'GROUP group consumer [COUNT count] [BLOCK milliseconds] [CLAIM min-idle-time] [NOACK] ' +
         'STREAMS key [key ...] id [id ...]',
       levelOf: levelIf((args) => {
-        const options = readOptionsIn(args, true);
+        const options = readOptionsIn(args, 'xreadgroup');
         return typeof options !== 'string' && options.claimMs !== null;
       }),
       isQuick: (args) => {
-        const options = readOptionsIn(args, true);
+        const options = readOptionsIn(args, 'xreadgroup');
         if (typeof options === 'string') return true;
         return options.claimMs === null && options.most * options.streams <= fewArguments;
       },

@@ -41,10 +41,11 @@ const onlyForGroups = (option: string) =>
 /** Returns an error text if the arguments are wrong. The options begin at `firstAt`. */
 export function readOptionsIn(
   args: Args,
-  isGroup: boolean,
+  command: 'xread' | 'xreadgroup',
   level = newestLevel(),
   firstAt = 1,
 ): ReadOptions | string {
+  const isGroup = command === 'xreadgroup';
   let most = Number.POSITIVE_INFINITY;
   let blockMs: number | null = null;
   let groupAt = 0;

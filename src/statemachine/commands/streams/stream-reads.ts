@@ -66,7 +66,7 @@ const keysOfRead: KeySpec = { first: 1, last: -1, step: 1, behind: 'STREAMS' };
 
 /** Never blocks, even with BLOCK. Waiting is done by the server, and only outside transactions. */
 function xread(context: ReadContext, args: Args, reply: ReplySink): void {
-  const options = readOptionsIn(args, false, levelOfRead(context));
+  const options = readOptionsIn(args, 'xread', levelOfRead(context));
   if (typeof options === 'string') return reply.error(options);
   const { keysAt, streams } = options;
   for (let key = keysAt; key < keysAt + streams; key++) {
