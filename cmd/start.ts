@@ -136,7 +136,7 @@ async function serve(config: NodeConfig, logger: Logger, configFile: string | nu
   // Log the settings only now, so that they don't bury a start-up error.
   const settings = config.settings.describe();
   if (Object.keys(settings).length > 0) logger.info({ settings }, 'non-default settings');
-  const shared = config.settings.describe(true);
+  const shared = config.settings.describe('shared');
   if (Object.keys(shared).length > 0)
     logger.info({ settings: shared }, 'shared settings, which apply only to a new cluster');
   const fault = await Promise.race([node.failed, stop.promise]);

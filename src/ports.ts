@@ -119,7 +119,10 @@ export interface SnapshotStore {
    * Returns the chunks as they were written, each verified. Rejects with CORRUPT on damage. If
    * `reusesMemory` is true, a chunk is only valid until the next one is requested.
    */
-  read(meta: SnapshotMeta, reusesMemory?: boolean): AsyncIterable<Uint8Array>;
+  read(
+    meta: SnapshotMeta,
+    options?: { readonly reusesMemory?: boolean },
+  ): AsyncIterable<Uint8Array>;
   /**
    * Moves the newest snapshot to where stage() would write it at this feature level, such as from
    * LevelDB to a plain file. Stores with only one location omit this method. It rejects as stage()

@@ -22,7 +22,7 @@ const replies = Buffer.from(ok.repeat(2 ** 16));
 
 function listen(serve: (socket: net.Socket) => Receive): void {
   const accept = (accepted: net.Socket) => {
-    const socket = intoBuffer(accepted, input, (bytes) => receive(bytes), false);
+    const socket = intoBuffer(accepted, input, (bytes) => receive(bytes), { allowHalfOpen: false });
     const receive = serve(socket.on('error', () => socket.destroy()));
   };
   net.createServer({ pauseOnConnect: true, noDelay: true }, accept).listen(Number(port), host);

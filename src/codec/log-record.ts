@@ -67,16 +67,22 @@ function copied(payload: Uint8Array): Buffer {
   return record;
 }
 
-/**
- * The entry's `data` is a view of `bytes`. Pass false for `verify` only if another checksum, such
- * as a frame's, has already covered the bytes.
- */
-export function decodeEntry(bytes: Uint8Array, verify: boolean): Entry {
+/** Verifies a record's checksum and decodes it. The entry's `data` is a view of `bytes`. */
+export function decodeEntry(bytes: Uint8Array): Entry {
+  return decode(bytes, 'verify');
+}
+
+/** Like decodeEntry(), for bytes that another checksum, such as a frame's, has already covered. */
+export function decodeVerifiedEntry(bytes: Uint8Array): Entry {
+  return decode(bytes, 'trust');
+}
+
+function decode(bytes: Uint8Array, mode: 'verify' | 'trust'): Entry {
   if (bytes.length < recordHeaderBytes) throw damaged('is too short');
   if (bytes[0] !== version) {
     throw new TgError('UNKNOWN_FORMAT', `a log record of version ${bytes[0]}`);
   }
-  if (verify && checksumOf(bytes) !== checksum(bytes)) {
+  if (mode === 'verify' && checksumOf(bytes) !== checksum(bytes)) {
     throw damaged('fails its checksum');
   }
   const kind = kinds[bytes[1]!];

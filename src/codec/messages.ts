@@ -13,7 +13,7 @@ import type { Message } from '../raft/messages.js';
 import type { Entry, NodeId } from '../raft/types.js';
 import { ByteReader, ByteWriter, damaged } from './byte-cursor.js';
 import { type Fields, Layout } from './layout.js';
-import { decodeEntry, encodeEntry } from './log-record.js';
+import { decodeVerifiedEntry, encodeEntry } from './log-record.js';
 
 type Kind = Message['kind'];
 type Envelope = 'kind' | 'group' | 'from' | 'to' | 'term';
@@ -294,7 +294,7 @@ function takeEntry(reader: ByteReader, index: number): Entry {
  */
 function decodeRecord(record: Uint8Array): Entry {
   try {
-    return decodeEntry(record, false);
+    return decodeVerifiedEntry(record);
   } catch (error) {
     throw new TgError('PROTOCOL', 'an unreadable entry in a message of a peer', { cause: error });
   }

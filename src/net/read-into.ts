@@ -47,7 +47,7 @@ export function intoBuffer(
   accepted: Socket & Accepted,
   buffer: ReadBuffer,
   receive: Receive,
-  allowHalfOpen: boolean,
+  { allowHalfOpen }: { readonly allowHalfOpen: boolean },
 ): Socket {
   const handle = accepted._handle;
   if (isEncrypted(accepted) || handle === undefined || handle === null)

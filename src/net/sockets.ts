@@ -205,7 +205,7 @@ export class Listener {
       buffer === null
         ? accepted
         : ((isEncrypted(accepted) ? null : ioProcesses?.take(accepted, onBytes)) ??
-          intoBuffer(accepted, buffer, onBytes, allowHalfOpen));
+          intoBuffer(accepted, buffer, onBytes, { allowHalfOpen }));
     // Node.js stores the address on first use. It would not be available after the other side has
     // disconnected.
     void socket.remoteAddress;

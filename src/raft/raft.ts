@@ -457,12 +457,16 @@ export class RaftCore {
   }
 
   /**
-   * Turn this on while the node waits for a snapshot to replace its incorrect state. No further
-   * entry is then handed out to be applied, and a snapshot is also accepted at or below the commit
-   * index. The log, the term and the vote stay as they are.
+   * Starts waiting for a snapshot to replace the node's incorrect state. During the wait, no
+   * further entry is handed out to be applied, and a snapshot is also accepted at or below the
+   * commit index. The log, the term and the vote stay as they are.
    */
-  awaitRepair(isOn: boolean): void {
-    this.state.awaitsRepair = isOn;
+  awaitRepair(): void {
+    this.state.awaitsRepair = true;
+  }
+
+  stopAwaitingRepair(): void {
+    this.state.awaitsRepair = false;
   }
 
   /** Reports that the state machine has the state of the snapshot. The log continues after it. */

@@ -96,10 +96,10 @@ export class Settings {
   /**
    * Returns the non-default settings with secrets hidden: either this node's or the shared ones.
    */
-  describe(areShared = false): Readonly<Record<string, string>> {
+  describe(scope: 'node' | 'shared' = 'node'): Readonly<Record<string, string>> {
     const changed = [...this.values].filter(
       ([name, value]) =>
-        value !== byName.get(name)!.default && this.isClusterWide(name) === areShared,
+        value !== byName.get(name)!.default && this.isClusterWide(name) === (scope === 'shared'),
     );
     const hide = (name: string, value: string) => (isSecret(name) ? '(hidden)' : value);
     return Object.fromEntries(changed.map(([name, value]) => [name, hide(name, value)]));

@@ -220,7 +220,7 @@ export class DataDirectory {
 
   saveTrust({ copiedIndex, copiedFrom, wrongIndex }: Trust): Promise<void> {
     const fields = [this.identity.incarnation, copiedIndex, wrongIndex, copiedFrom];
-    return writeSealedFile(path.join(this.dir, 'trust'), fields, this.fsync);
+    return writeSealedFile(path.join(this.dir, 'trust'), fields, { sync: this.fsync });
   }
 
   /** Resolves to infinity if the file system doesn't report its free space. */

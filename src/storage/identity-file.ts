@@ -80,7 +80,7 @@ export class IdentityFile {
     const { layout } = this;
     const { nodeId, clusterId, incarnation, term, votedFor } = identity;
     const fields = [nodeId, clusterId, incarnation, term, votedFor, layout];
-    await writeSealedFile(this.file, fields, this.fsync);
+    await writeSealedFile(this.file, fields, { sync: this.fsync });
     this.current = { identity, layout };
     this.isLayoutSaved = true;
   }

@@ -135,7 +135,7 @@ export class LogOutline {
    * this file after a power failure.
    */
   private save(outlines: readonly Outline[]): Promise<void> {
-    return writeSealedFile(this.file, [this.before, ...outlines], true);
+    return writeSealedFile(this.file, [this.before, ...outlines], { sync: true });
   }
 }
 

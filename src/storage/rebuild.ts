@@ -67,7 +67,7 @@ export async function beginRebuild(
   });
   // A restore deletes the old state first and can reuse its space. A recovery deletes it last.
   await refuseFullDisk(dir, stateBytes + spareBytes - (by === 'restore' ? await ownBytes(dir) : 0));
-  await writeSealedFile(markerPath(dir), [by, members], true);
+  await writeSealedFile(markerPath(dir), [by, members], { sync: true });
 }
 
 /** Rejects if the disk has no space for a second copy of the node's data. */

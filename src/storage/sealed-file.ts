@@ -12,15 +12,15 @@ import { syncDirectory, writeWholeFile } from './files.js';
 export async function writeSealedFile(
   file: string,
   fields: readonly unknown[],
-  fsync: boolean,
+  { sync }: { readonly sync: boolean },
 ): Promise<void> {
   const temporary = `${file}.new`;
   try {
     // A crash may have left this file behind, possibly with a different owner.
     await rm(temporary, { force: true });
-    await writeWholeFile(temporary, seal(fields), { sync: fsync });
+    await writeWholeFile(temporary, seal(fields), { sync });
     await rename(temporary, file);
-    if (fsync) await syncDirectory(path.dirname(file));
+    if (sync) await syncDirectory(path.dirname(file));
   } catch (error) {
     throw writeFailed(file, error);
   }

@@ -91,7 +91,7 @@ export async function removeSnapshotFile(file: string): Promise<void> {
 export async function* readSnapshotFile(
   file: string,
   table: Uint8Array,
-  reusesMemory: boolean,
+  { reusesMemory }: { readonly reusesMemory: boolean },
 ): AsyncGenerator<Uint8Array | null> {
   const words = new DataView(table.buffer, table.byteOffset, table.byteLength);
   const buffers = [nothing, nothing];

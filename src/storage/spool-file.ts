@@ -23,7 +23,9 @@ export class SpoolFile implements SnapshotSpool {
   }
 
   async *read(): AsyncGenerator<Uint8Array> {
-    for await (const chunk of readSnapshotFile(this.file, encodeTable(this.table), true)) {
+    for await (const chunk of readSnapshotFile(this.file, encodeTable(this.table), {
+      reusesMemory: true,
+    })) {
       if (chunk === null) throw new Error(`${this.file} is damaged: check the disk`);
       yield chunk;
     }

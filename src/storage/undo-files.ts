@@ -8,7 +8,7 @@
 import { createReadStream } from 'node:fs';
 import { mkdir, readdir, rm } from 'node:fs/promises';
 import path from 'node:path';
-import { decodeEntry, encodeEntry } from '../codec/log-record.js';
+import { decodeVerifiedEntry, encodeEntry } from '../codec/log-record.js';
 import { seal, unseal } from '../codec/sealed.js';
 import { MiB } from '../limits.js';
 import type { UndoSpan, UndoStore } from '../ports.js';
@@ -107,7 +107,7 @@ export async function openUndo(store: UndoStore, span: UndoSpan) {
     async *entries(): AsyncGenerator<readonly Entry[]> {
       for (let part = await reader.part(); part.length > 0; part = await reader.part()) {
         // The part's checksum covers the same bytes as the entry's.
-        yield [decodeEntry(part, false)];
+        yield [decodeVerifiedEntry(part)];
       }
     },
     async *backup(): AsyncGenerator<Uint8Array> {

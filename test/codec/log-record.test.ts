@@ -34,7 +34,7 @@ describe('log record', () => {
   it('keeps every field of every kind', () => {
     for (const entry of [command, config, { ...command, kind: 'noop' as const }]) {
       const { record: _, ...fresh } = entry;
-      expect(bare(decodeEntry(encodeEntry(fresh), true))).toEqual(bare(fresh));
+      expect(bare(decodeEntry(encodeEntry(fresh)))).toEqual(bare(fresh));
     }
   });
 
@@ -48,7 +48,7 @@ describe('log record', () => {
     const stored = `0201bf47b97400000000000008400000000000007042${payload}`;
     expect(Buffer.from(encodeEntry({ ...command })).toString('hex')).toBe(stored);
     const other = Buffer.from(stored.replace('02', '01'), 'hex');
-    expect(() => decodeEntry(other, true)).toThrow('a log record of version 1');
+    expect(() => decodeEntry(other)).toThrow('a log record of version 1');
   });
 
   it('requirement 5: refuses one changed byte anywhere', () => {
@@ -56,14 +56,14 @@ describe('log record', () => {
     for (let at = 0; at < bytes.length; at++) {
       const changed = Buffer.from(bytes);
       changed[at]! ^= 0x41;
-      expect(() => decodeEntry(changed, true), `byte ${at}`).toThrow();
+      expect(() => decodeEntry(changed), `byte ${at}`).toThrow();
     }
   });
 
   it('refuses every shorter length', () => {
     const bytes = encodeEntry({ ...command });
     for (let length = 0; length < bytes.length; length++) {
-      expect(() => decodeEntry(bytes.subarray(0, length), true)).toThrow();
+      expect(() => decodeEntry(bytes.subarray(0, length))).toThrow();
     }
   });
 });

@@ -206,12 +206,12 @@ describe('a node that awaits a repair', () => {
         const log = restoredLog({ configuration: three, terms: [1, 1, 1, 1], commit, term: 3 });
         const { core } = new Bench('n1', log);
         const applied = core.lastApplied;
-        core.awaitRepair(true);
+        core.awaitRepair();
         expect(core.takeEffects().committed).toEqual([]);
         const { action, keepsLog } = core.snapshotReceived('n2', 3, meta(index, 1));
         expect([action === 'restore', keepsLog]).toEqual([index > applied, index > applied]);
         if (action === 'restore') core.snapshotRestored(meta(index, 1));
-        core.awaitRepair(false);
+        core.stopAwaitingRepair();
         const kept = [core.stableIndex, core.commitIndex, core.term];
         expect(kept).toEqual([5, Math.max(commit, index), 3]);
         expect(core.takeEffects().committed).toHaveLength(
@@ -223,7 +223,7 @@ describe('a node that awaits a repair', () => {
 
   test('ignores one that its state has passed', () => {
     const { core } = follower([1, 1], 3);
-    core.awaitRepair(true);
+    core.awaitRepair();
     expect(core.snapshotReceived('n2', 3, meta(3, 1)).action).toBe('ignore');
   });
 });

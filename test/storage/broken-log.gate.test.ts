@@ -212,7 +212,9 @@ describe('a hand-made log', () => {
 
   it('is refused if its identity file has an invalid term', async () => {
     await build(false);
-    await writeSealedFile(path.join(dir, 'identity'), ['n1', null, 'a', 'two', null], false);
+    await writeSealedFile(path.join(dir, 'identity'), ['n1', null, 'a', 'two', null], {
+      sync: false,
+    });
     await expect(start()).rejects.toMatchObject({
       code: 'CORRUPT',
       message: `${path.join(dir, 'identity')} is damaged`,
@@ -221,7 +223,7 @@ describe('a hand-made log', () => {
 
   it.each([-1, 'long'])('is refused if its lease file has the duration %s', async (ms) => {
     const file = path.join(dir, 'lease');
-    await writeSealedFile(file, [ms], false);
+    await writeSealedFile(file, [ms], { sync: false });
     const directory = await DataDirectory.open(dir, options);
     const promised = directory.leasePromiseMs().finally(() => directory.close());
     await expect(promised).rejects.toMatchObject({

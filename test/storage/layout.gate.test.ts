@@ -116,7 +116,7 @@ describe('the layout of a data directory', () => {
   it('is files after a release that knows no layouts has written the identity', async () => {
     const dir = await written();
     const identity = path.join(dir, 'identity');
-    await writeSealedFile(identity, (await readSealedFile(identity))!.slice(0, 5), false);
+    await writeSealedFile(identity, (await readSealedFile(identity))!.slice(0, 5), { sync: false });
     expect(await start(dir)).toBe('files');
     await expectLayout(dir, 'files');
   });
@@ -139,7 +139,9 @@ describe('the layout of a data directory', () => {
   it('of a later release is not guessed', async () => {
     const dir = await written();
     const identity = path.join(dir, 'identity');
-    await writeSealedFile(identity, [...(await readSealedFile(identity))!.slice(0, 5), 'x'], false);
+    await writeSealedFile(identity, [...(await readSealedFile(identity))!.slice(0, 5), 'x'], {
+      sync: false,
+    });
     await expect(open(dir)).rejects.toMatchObject({ code: 'UNKNOWN_FORMAT' });
   });
 

@@ -34,5 +34,6 @@ export async function openBackupDirectory(
         `delete ${file} if the change is intended`,
     );
   }
-  if (!isKnown || known[1] !== isOnRoot) await writeSealedFile(file, [dir, isOnRoot], true);
+  if (!isKnown || known[1] !== isOnRoot)
+    await writeSealedFile(file, [dir, isOnRoot], { sync: true });
 }

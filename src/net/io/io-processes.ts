@@ -68,7 +68,9 @@ class IoProcess {
       if (channel.writableLength > netLimits.ioWaitingBytesMax) channel.pause();
     };
     const pipe = child.stdio[4] as Socket;
-    const channel = intoBuffer(pipe, new ReadBuffer(netLimits.ioFramesBytes), receive, false);
+    const channel = intoBuffer(pipe, new ReadBuffer(netLimits.ioFramesBytes), receive, {
+      allowHalfOpen: false,
+    });
     channel.on('drain', () => channel.resume());
     channel.on('error', () => channel.destroy());
     channel.on('close', () => child.kill('SIGKILL'));

@@ -106,7 +106,7 @@ export async function restoreMachine(
 ): Promise<StateMachine> {
   if (meta === null) return new StateMachine();
   const restorer = new StateMachineRestorer('load');
-  for await (const chunk of snapshots.read(meta, true)) {
+  for await (const chunk of snapshots.read(meta, { reusesMemory: true })) {
     restorer.chunk(chunk);
     onChunk(chunk.length);
   }

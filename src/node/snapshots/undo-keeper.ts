@@ -255,7 +255,7 @@ export class UndoKeeper {
       meta &&
       encodeBackup(
         { ...about, index, term: meta.lastIncludedTerm, bytes },
-        snapshotStore.read(meta, true),
+        snapshotStore.read(meta, { reusesMemory: true }),
       );
     const span = { from: { index, unixMs }, ...loss };
     const entries = readLog(logStore, index + 1, through.index);

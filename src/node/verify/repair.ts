@@ -53,7 +53,7 @@ export class Repair {
   private async ask(): Promise<void> {
     const { consensus, peerRpc, clock, electionTimeoutMs } = this.options;
     const { id: node, commitIndex } = consensus.core!;
-    consensus.driver!.act((core) => core.awaitRepair(true));
+    consensus.driver!.act((core) => core.awaitRepair());
     this.attempt ??= {
       after: commitIndex,
       untilMs: clock.monotonicMs() + nodeLimits.checkStepMsMax,
@@ -69,7 +69,7 @@ export class Repair {
 
   private end(): void {
     if (this.attempt !== null)
-      this.options.consensus.driver!.act((core) => core.awaitRepair(false));
+      this.options.consensus.driver!.act((core) => core.stopAwaitingRepair());
     this.attempt = null;
   }
 

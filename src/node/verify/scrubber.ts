@@ -103,7 +103,9 @@ export class Scrubber {
     const isOutdated = () => snapshotter.isSaving || core.status().snapshotIndex !== snapshotIndex;
     try {
       const meta = await snapshotStore.latest();
-      for await (const { length } of meta === null ? [] : snapshotStore.read(meta, true)) {
+      for await (const { length } of meta === null
+        ? []
+        : snapshotStore.read(meta, { reusesMemory: true })) {
         if (isOutdated()) return false;
         await this.rest(length);
       }

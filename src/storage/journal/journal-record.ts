@@ -250,7 +250,7 @@ export function recordEntries(file: Buffer, at: number, salt: Uint8Array): Entry
 
 function wholeEntry(bytes: Uint8Array, checksum: number): Entry | null {
   try {
-    const entry = decodeEntry(bytes, true);
+    const entry = decodeEntry(bytes);
     return checksumOf(bytes) === checksum ? entry : null;
   } catch (error) {
     if (!(error instanceof TgError)) throw error;

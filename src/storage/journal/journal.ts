@@ -8,7 +8,7 @@
  * several times and block the node.
  */
 import { closeSync, constants, fdatasync, openSync, writev } from 'node:fs';
-import { decodeEntry, encodeEntry } from '../../codec/log-record.js';
+import { decodeVerifiedEntry, encodeEntry } from '../../codec/log-record.js';
 import { assert, assertFollows, readFailed, TgError, writeFailed } from '../../errors.js';
 import { limits } from '../../limits.js';
 import type { Entry, LogIndex } from '../../raft/types.js';
@@ -506,7 +506,7 @@ function within(span: EntrySpan, after: LogIndex, through: LogIndex): EntrySpan[
  */
 function withoutBuffer(entry: Entry, buffer: Buffer): Entry {
   const bytes = encodeEntry(entry);
-  return bytes.length > buffer.length / 2 ? entry : decodeEntry(new Uint8Array(bytes), false);
+  return bytes.length > buffer.length / 2 ? entry : decodeVerifiedEntry(new Uint8Array(bytes));
 }
 
 /**

@@ -203,8 +203,7 @@ export class LevelDbLogStore {
       const pairs = await database.pairs(next(), end, scannedAtOnceBytes);
       if (pairs.length === 0) return;
       for (const [key, value] of pairs) {
-        // `true` verifies the entry's checksum.
-        const entry = decodeEntry(value, true);
+        const entry = decodeEntry(value);
         const index = indexOfEntryKey(key);
         if (index > scan.lastIndex + 1) return;
         scan.take(index, entry);
@@ -293,7 +292,7 @@ export class LevelDbLogStore {
     for (const [key, value] of pairs) {
       bytes += value.length;
       if (entries.length > 0 && bytes > maxBytes) break;
-      const entry = decodeEntry(value, true);
+      const entry = decodeEntry(value);
       if (entry.index !== from + entries.length || indexOfEntryKey(key) !== entry.index) {
         throw new TgError('CORRUPT', `${database.path}: entry ${from + entries.length} is missing`);
       }

@@ -156,8 +156,7 @@ export class LevelDbSnapshotStore implements SnapshotStore {
     return this.find(meta).bytes;
   }
 
-  /** If `reusesMemory` is true, a chunk is only valid until the next one is requested. */
-  async *read(meta: SnapshotMeta, reusesMemory = false): AsyncGenerator<Uint8Array> {
+  async *read(meta: SnapshotMeta, { reusesMemory = false } = {}): AsyncGenerator<Uint8Array> {
     const found = this.find(meta);
     this.readers.set(found.id, (this.readers.get(found.id) ?? 0) + 1);
     try {
@@ -179,7 +178,8 @@ export class LevelDbSnapshotStore implements SnapshotStore {
     if (stored === null || (stored.table !== null) === this.usesFiles(level)) return;
     const writer = await this.stage(stored.meta, stored.bytes, level);
     try {
-      for await (const chunk of this.read(stored.meta, true)) await writer.write(chunk);
+      for await (const chunk of this.read(stored.meta, { reusesMemory: true }))
+        await writer.write(chunk);
     } catch (error) {
       await writer.abort();
       throw error;
@@ -231,7 +231,7 @@ export class LevelDbSnapshotStore implements SnapshotStore {
     const chunks =
       table === null
         ? readLevelDbChunks(database, group, stored, reusesMemory)
-        : readSnapshotFile(this.fileOf(id), table, reusesMemory);
+        : readSnapshotFile(this.fileOf(id), table, { reusesMemory });
     for await (const chunk of chunks) {
       if (chunk === null) throw damaged(database.path, stored, `chunk ${sequence} is damaged`);
       sequence++;

@@ -7,5 +7,5 @@ export function copiedEntry(entry: Entry): Entry {
   const endLoan = lendBytes(entry.record ?? entry.data);
   if (endLoan === undefined) return entry;
   endLoan();
-  return decodeEntry(new Uint8Array(encodeEntry(entry)), true);
+  return decodeEntry(new Uint8Array(encodeEntry(entry)));
 }

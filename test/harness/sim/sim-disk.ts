@@ -235,7 +235,7 @@ export class SimLogStore implements LogStore {
     const record = Uint8Array.from(encodeEntry(entries[this.disk.random(entries.length)]!));
     const at = this.disk.random(record.length);
     record[at] = record[at]! ^ (1 << this.disk.random(8));
-    decodeEntry(record, true);
+    decodeEntry(record);
     throw new Error('a flipped bit was not noticed');
   }
 }

@@ -84,7 +84,7 @@ class History {
     for (let more = 0; more < 12; more++) await this.append();
     this.commit = commit;
     await this.replace();
-    await writeSealedFile(path.join(this.dir, 'lease'), [leaseMs], false);
+    await writeSealedFile(path.join(this.dir, 'lease'), [leaseMs], { sync: false });
     await this.directory.close();
   }
 

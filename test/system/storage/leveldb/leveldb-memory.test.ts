@@ -66,7 +66,7 @@ it('holds only a small part of a snapshot and of a log that are read', async () 
   await writer.commit();
   const ofSnapshot: number[] = [];
   const chunks: Uint8Array[] = [];
-  for await (const chunk of snapshots.read(metaAt(1, 1), true)) {
+  for await (const chunk of snapshots.read(metaAt(1, 1), { reusesMemory: true })) {
     expect([chunk.length, chunk[0]]).toEqual([MiB, chunks.push(chunk)]);
     ofSnapshot.push(mappedBytes(path.join(dir, 'snapshots')));
   }
