@@ -234,7 +234,7 @@ export interface MessageMemory extends CommandMemory {
    * Records that the entries in `messages` are views of `bytes`, the memory from which they were
    * decoded, so that it is only reused once the log no longer needs them.
    */
-  placeMessages(bytes: Uint8Array, messages: readonly Message[]): void;
+  handMessagesToLog(bytes: Uint8Array, messages: readonly Message[]): void;
 }
 
 /** What a node sends first on every peer connection. */
@@ -349,7 +349,7 @@ export interface TransportHandler {
 }
 
 /** A peer and its addresses. `otherAddresses` are tried in turn with the known one. */
-export interface PeerPlace extends Pick<Member, 'id' | 'peerAddress'> {
+export interface PeerAddresses extends Pick<Member, 'id' | 'peerAddress'> {
   readonly otherAddresses?: readonly string[];
 }
 
@@ -357,7 +357,7 @@ export interface Transport {
   start(handler: TransportHandler): Promise<void>;
   stop(): Promise<void>;
   /** Sets the peers to keep connections with. This node itself is skipped. */
-  setPeers(members: readonly PeerPlace[]): void;
+  setPeers(members: readonly PeerAddresses[]): void;
   /**
    * Never waits or throws, and may drop messages. Messages of one event loop iteration leave in one
    * write per peer. Entries that are needed after that iteration must be protected from reuse with

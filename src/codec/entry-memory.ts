@@ -131,7 +131,7 @@ export class EntryMemory implements MessageMemory {
   }
 
   /** Like handToLog(), for the received bytes from which `messages` were decoded. */
-  placeMessages(bytes: Uint8Array, messages: readonly Message[]): void {
+  handMessagesToLog(bytes: Uint8Array, messages: readonly Message[]): void {
     let lastIndex = 0;
     for (const message of messages) {
       if (message.kind !== 'append-request') continue;

@@ -266,7 +266,7 @@ export class LogRunner {
 
   private makeApplier(replayThrough: LogIndex, loadedThrough: LogIndex): Applier {
     const { parts, logClock, clockStarter } = this.options;
-    const { state, consensus, hooks, queue, reads, sent, proposer, sharedSettings, logWatch } =
+    const { state, consensus, hooks, queue, reads, sent, proposer, sharedSettings, entryRecorder } =
       parts;
     return new Applier({
       state,
@@ -277,7 +277,7 @@ export class LogRunner {
       sent,
       proposer,
       sharedSettings,
-      logWatch,
+      entryRecorder,
       logClock,
       clockStarter,
       clock: this.options.clock,

@@ -4,6 +4,7 @@
  * them to the log.
  */
 
+import type { SendToPeer } from '../codec/application.js';
 import { EntryMemory } from '../codec/entry-memory.js';
 import type { Clock } from '../ports.js';
 import type { NodeId } from '../raft/types.js';
@@ -12,7 +13,7 @@ import { BatchWriter } from '../statemachine/api/entries.js';
 import { AppliedState } from './consensus/applied-state.js';
 import { ChangeSignal } from './consensus/change-signal.js';
 import { Consensus } from './consensus/consensus.js';
-import { LogWatch } from './consensus/log-watch.js';
+import { EntryRecorder } from './consensus/entry-recorder.js';
 import { Health } from './health/health.js';
 import { SpaceWatch } from './health/space-watch.js';
 import type { ClusterView } from './members/cluster-view.js';
@@ -53,8 +54,7 @@ export interface NodePartsOptions {
   /** Which nodes exist, where they are, and whether they are connected. */
   readonly view: ClusterView;
   readonly level: ClusterLevel;
-  /** Returns false if the message was certainly not sent. */
-  readonly sendApplication: (to: NodeId, ...payload: readonly Uint8Array[]) => boolean;
+  readonly sendApplication: SendToPeer;
   /** Measures the free space on the data directory's disk. */
   readonly readFreeBytes: () => Promise<number>;
   /** Returns the number of connected peers without TLS. */
@@ -90,7 +90,7 @@ export class NodeParts {
   readonly hooks: Hooks;
   readonly consensus: Consensus;
   /** Records facts about entries for operators, such as how long they took to commit. */
-  readonly logWatch: LogWatch;
+  readonly entryRecorder: EntryRecorder;
   readonly readTime: ReadTime;
   readonly leaseReads: LeaseReads;
   readonly freshness: Freshness;
@@ -127,7 +127,7 @@ export class NodeParts {
     this.state = state;
     this.hooks = hooks;
     this.consensus = consensus;
-    this.logWatch = new LogWatch({ clock, consensus, state });
+    this.entryRecorder = new EntryRecorder({ clock, consensus, state });
     this.readTime = new ReadTime({ state, consensus, clock, logClock });
     this.freshness = new Freshness({
       clock,
@@ -325,7 +325,7 @@ export class NodeParts {
 
   private makeReport(): StateReport {
     const { self, clusterId, clock, level, plainTextPeers, clockAheadMs } = this.options;
-    const { freshness, holds, lost, lastLeader, state, consensus, logWatch } = this;
+    const { freshness, holds, lost, lastLeader, state, consensus, entryRecorder } = this;
     return new StateReport({
       self,
       clusterId,
@@ -340,7 +340,7 @@ export class NodeParts {
       lastLeader,
       state,
       consensus,
-      logWatch,
+      entryRecorder,
       view: this.options.view,
       memory: this.memory,
       damage: () => this.scrubber?.damage ?? null,

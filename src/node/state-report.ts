@@ -28,7 +28,7 @@ import { DATABASES_MAX, type Keyspace } from '../statemachine/api/keys.js';
 import type { Scripts } from '../statemachine/api/scripts.js';
 import type { AppliedState } from './consensus/applied-state.js';
 import type { Consensus } from './consensus/consensus.js';
-import type { LogWatch } from './consensus/log-watch.js';
+import type { EntryRecorder } from './consensus/entry-recorder.js';
 import { memberStatusOf } from './member-status.js';
 import type { ClusterView } from './members/cluster-view.js';
 import type { Holds } from './members/hold.js';
@@ -53,7 +53,7 @@ export interface StateReportOptions {
   readonly consensus: Consensus;
   readonly level: ClusterLevel;
   readonly view: Pick<ClusterView, 'emptiedMajority' | 'ownHttpAddress' | 'peerHttpAddresses'>;
-  readonly logWatch: LogWatch;
+  readonly entryRecorder: EntryRecorder;
   readonly memory: MemoryReport;
   readonly leases: () => LeaseReport;
   /** Returns the last file damage that this process has found, or null. */
@@ -150,8 +150,8 @@ export class StateReport implements GroupReport {
   }
 
   get log(): LogReport | null {
-    const { consensus, logWatch } = this.options;
-    return consensus.core === null ? null : logWatch;
+    const { consensus, entryRecorder } = this.options;
+    return consensus.core === null ? null : entryRecorder;
   }
 
   keyspaceInfo(): KeyspaceInfo {

@@ -482,8 +482,8 @@ export class Leader {
     const committed = this.readyToServe ? log.committed : log.lastIndex;
     const confirmed = this.replicator.confirmedRound;
     // A leader's own answer is the sending of the round, so the majority always comes after it.
-    // Every acknowledged round is therefore confirmed too.
-    return { committed, round: this.reads.round, confirmed, acknowledged: confirmed };
+    // Every round that a majority has answered is therefore confirmed too.
+    return { committed, round: this.reads.round, confirmed, majorityAnswered: confirmed };
   }
 
   private confirmReads(): void {

@@ -204,13 +204,13 @@ export class RaftCore {
     // The leader may have been replaced without knowing it. So unless it and this node form a
     // majority, a round is only confirmed once a majority has answered a later one.
     const { from, committed, answered } = leaderStatus;
-    const acknowledged = Math.min(answered, confirmedAnswers.majorityRound);
+    const majorityAnswered = Math.min(answered, confirmedAnswers.majorityRound);
     // If the two form a majority, the leader's receipt of our answer should be enough. But our
     // member list may be out of date, so we also wait for the leader to report a majority for that
     // round.
     const isMajority = areMajority(configurations.latest, id, from);
-    const confirmed = isMajority ? acknowledged : Math.min(answered, confirmedAnswers.newest);
-    return { term, committed, round: answeredRound, confirmed, acknowledged };
+    const confirmed = isMajority ? majorityAnswered : Math.min(answered, confirmedAnswers.newest);
+    return { term, committed, round: answeredRound, confirmed, majorityAnswered };
   }
 
   /** Returns the term of an entry, or null if it is not known in memory. */

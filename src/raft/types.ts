@@ -122,7 +122,7 @@ export interface Contact {
    * this is known one round earlier than `confirmed`, but it proves less: the majority may have
    * answered before this node did, by as long as a heartbeat takes to arrive.
    */
-  readonly acknowledged: number;
+  readonly majorityAnswered: number;
 }
 
 export interface PeerStatus {

@@ -13,7 +13,7 @@ import { readHostPort } from '../net/host-port.js';
 import { ReadBuffer, type Receive } from '../net/read-into.js';
 import { dial, Listener } from '../net/sockets.js';
 import { RefusalLog } from '../net/tls/refusal-log.js';
-import type { Clock, PeerHello, PeerPlace, Transport, TransportHandler } from '../ports.js';
+import type { Clock, PeerAddresses, PeerHello, Transport, TransportHandler } from '../ports.js';
 import type { Message } from '../raft/messages.js';
 import type { GroupId, NodeId, SnapshotMeta } from '../raft/types.js';
 import { frameType } from './frame.js';
@@ -174,7 +174,7 @@ export class TcpTransport implements Transport {
   }
 
   /** A member whose address is not HOST:PORT is not dialed, but may still connect to this node. */
-  setPeers(members: readonly PeerPlace[]): void {
+  setPeers(members: readonly PeerAddresses[]): void {
     if (this.#stopped) return;
     const wanted = new Map(
       members.map(({ id, peerAddress, otherAddresses = [] }) => [
@@ -462,7 +462,7 @@ export class TcpTransport implements Transport {
       const messages = decodeMessages(payload, from, this.#settings.nodeId);
       // The decoded entries point into `payload`. Tell the pool about them, so that it doesn't
       // reuse that memory while they are still needed.
-      this.#live().entryMemory?.placeMessages(payload, messages);
+      this.#live().entryMemory?.handMessagesToLog(payload, messages);
       this.#live().onMessages(from, messages);
     } else if (type === frameType.application) this.#takeApplication(connection, payload);
     else if (type === frameType.pong) this.#peers.get(from)?.renewed(connection);

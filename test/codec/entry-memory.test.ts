@@ -49,7 +49,7 @@ it('moves entries that are no commands out of their page', () => {
   const memory = new EntryMemory();
   const record = memory.take(100)!.fill(7);
   const entry = { kind: 'noop', index: 1, record, data: record.subarray(100) };
-  memory.placeMessages(record, [{ kind: 'append-request', entries: [entry] } as never]);
+  memory.handMessagesToLog(record, [{ kind: 'append-request', entries: [entry] } as never]);
   memory.take(100);
   memory.release(1);
   expect(memory.take(100)!.buffer).toBe(record.buffer);
@@ -63,9 +63,9 @@ it('keeps entries together, however many other messages come between them', () =
     const unfinished = memory.take(10)!;
     const entry = memory.take(10)!.fill(index);
     memory.handToLog(entry, index);
-    memory.placeMessages(unfinished, []);
+    memory.handMessagesToLog(unfinished, []);
     for (let count = 0; count < 20; count++)
-      memory.placeMessages(memory.take(20)!.fill(0), [{ kind: 'heartbeat-request' } as never]);
+      memory.handMessagesToLog(memory.take(20)!.fill(0), [{ kind: 'heartbeat-request' } as never]);
     return entry;
   });
   expect(new Set(entries.map(({ buffer }) => buffer)).size).toBe(1);

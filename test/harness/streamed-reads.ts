@@ -3,5 +3,5 @@ import type { KeyspaceState } from '../../src/statemachine/keyspace/state/keyspa
 
 /** Returns true if a streamed reply still reads the state as it was at an earlier time. */
 export function hasStreamedReads(keyspace: Keyspace): boolean {
-  return (keyspace as unknown as { state: KeyspaceState }).state.late.active;
+  return (keyspace as unknown as { state: KeyspaceState }).state.streamedReads.active;
 }

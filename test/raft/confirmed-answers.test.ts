@@ -4,15 +4,15 @@ import { Bench, configurationOf, leaderBench, restoredLog, three } from './suppo
 
 const five = configurationOf(['n1', 'n2', 'n3', 'n4', 'n5']);
 
-/** Returns a function that delivers a heartbeat, and returns `[acknowledged, confirmed]`. */
+/** Returns a function that delivers a heartbeat, and returns `[majorityAnswered, confirmed]`. */
 function follower(configuration = five) {
   const bench = new Bench('n1', restoredLog({ configuration, commit: 1 }));
   return (round: number, answered: number, majorityAnswered?: number) => {
     const beat = { from: 'n2', term: 1, leaderCommit: 0, committed: 1, round, answered };
     const majority = majorityAnswered === undefined ? {} : { majorityAnswered };
     bench.step({ kind: 'heartbeat-request', ...beat, ...majority });
-    const { acknowledged, confirmed } = bench.core.contact!;
-    return [acknowledged, confirmed];
+    const contact = bench.core.contact!;
+    return [contact.majorityAnswered, contact.confirmed];
   };
 }
 

@@ -404,7 +404,7 @@ test('heartbeats say which answers they take account of: late ones are told from
     committed: 2,
     round: 7,
     confirmed: 4,
-    acknowledged: 4,
+    majorityAnswered: 4,
   });
   heartbeat(follower, 1, 8, 2, 'n2', 9, 7);
   expect(follower.core.contact).toEqual({
@@ -412,7 +412,7 @@ test('heartbeats say which answers they take account of: late ones are told from
     committed: 9,
     round: 8,
     confirmed: 7,
-    acknowledged: 7,
+    majorityAnswered: 7,
   });
   heartbeat(follower, 2, 1, 2, 'n3', 9, 0);
   expect(follower.core.contact).toEqual({
@@ -420,7 +420,7 @@ test('heartbeats say which answers they take account of: late ones are told from
     committed: 9,
     round: 1,
     confirmed: 0,
-    acknowledged: 0,
+    majorityAnswered: 0,
   });
 });
 

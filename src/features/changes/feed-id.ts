@@ -20,7 +20,7 @@ import type { Position } from './change.js';
 export interface FeedPosition {
   readonly index: number;
   /** Number of changes of the entry that were sent; `behindAll` or more means all of them. */
-  readonly place: number;
+  readonly ordinal: number;
   /** The next record to scan, plus 1. It is 0 or `allGiven` once the scan is complete. */
   readonly due: number;
 }
@@ -41,26 +41,26 @@ const allGiven = 920_000_000;
 const lowDigits = 10;
 
 /** The ID 0, with which a new reader asks for all existing keys. */
-export const fromBegin: FeedPosition = { index: 0, place: 0, due: 1 };
+export const fromBegin: FeedPosition = { index: 0, ordinal: 0, due: 1 };
 
-export function feedId({ index, place: ordinal, due }: FeedPosition, log: number): string {
+export function feedId({ index, ordinal, due }: FeedPosition, log: number): string {
   // The number that identifies the log takes the last three digits.
   const low = String(ordinal * logs + log);
   return `${index}-${due === 0 ? low : due + low.padStart(lowDigits, '0')}`;
 }
 
 /** Returns null if the text is not an ID, and `too-old` if it belongs to another log. */
-export function placeOfId(text: string, log: number): FeedPosition | 'too-old' | null {
+export function parseFeedId(text: string, log: number): FeedPosition | 'too-old' | null {
   const [, index, second] = /^(\d{1,15})(?:-(\d{1,19}))?$/.exec(text) ?? [];
   if (index === undefined) return null;
   const isBare = Number(second ?? 0) === 0;
   if (Number(index) === 0 && isBare) return fromBegin;
   // This is the log position that TGCACHE GET returns. It stands for the end of the entry.
-  if (second === undefined) return { index: Number(index), place: behindAll, due: 0 };
+  if (second === undefined) return { index: Number(index), ordinal: behindAll, due: 0 };
   const low = Number(second.slice(-lowDigits));
   if (!isBare && low % logs !== log) return 'too-old';
   const due = Number(second.slice(0, -lowDigits));
-  return { index: Number(index), place: Math.floor(low / logs), due };
+  return { index: Number(index), ordinal: Math.floor(low / logs), due };
 }
 
 /** Returns whether existing keys remain to be sent. */
@@ -68,13 +68,13 @@ export function isLoading({ due }: FeedPosition): boolean {
   return due !== 0 && due !== allGiven;
 }
 
-export function positionOf({ index, place: ordinal }: FeedPosition): Position {
+export function positionOf({ index, ordinal }: FeedPosition): Position {
   return { index, ordinal: ordinal >= behindAll ? Number.POSITIVE_INFINITY : ordinal };
 }
 
 /** Returns the position for a mark after the whole entry. It is always greater than `last`. */
 export function markBehind(last: FeedPosition, index: number): FeedPosition {
-  if (index > last.index) return { index, place: behindAll, due: 0 };
-  const ordinal = last.place < behindAll ? behindAll : Math.min(last.place + 1, ordinalMax);
-  return { index, place: ordinal, due: last.due === 0 ? 0 : allGiven };
+  if (index > last.index) return { index, ordinal: behindAll, due: 0 };
+  const next = last.ordinal < behindAll ? behindAll : Math.min(last.ordinal + 1, ordinalMax);
+  return { index, ordinal: next, due: last.due === 0 ? 0 : allGiven };
 }

@@ -271,7 +271,7 @@ export class FeedRead implements Reader {
     const fields = 2 + (isWhole ? 0 : 1) + (hasValue ? 1 : 0) + (ttlMs === null ? 0 : 1);
     const { index, ordinal } = this.note(cursor);
     const before = entries.byteLength;
-    this.begin({ index, place: ordinal, due: this.due }, fields);
+    this.begin({ index, ordinal, due: this.due }, fields);
     entries.field('event', cursor.event);
     const valueStart = keyStart + keyBytes;
     if (!isWhole) entries.bytes('key', bytes, keyStart, valueStart);
@@ -296,7 +296,7 @@ export class FeedRead implements Reader {
     const { packed, entries } = this;
     if (packed === null) return;
     this.packed = null;
-    this.begin({ index: packed.last.index, place: packed.last.ordinal, due: 0 }, 3);
+    this.begin({ index: packed.last.index, ordinal: packed.last.ordinal, due: 0 }, 3);
     entries.field('event', 'packed');
     entries.field('index', String(packed.first.index));
     entries.bytes('changes', packed.bytes, 0, packed.length);
@@ -362,9 +362,9 @@ export class FeedRead implements Reader {
     const { group } = this.parts;
     const { due } = this;
     const cursor = this.cursor!;
-    if (!cursor.isAtChange) return { index: group.appliedIndex, place: behindAll, due };
+    if (!cursor.isAtChange) return { index: group.appliedIndex, ordinal: behindAll, due };
     const { index, ordinal } = cursor.position;
-    return { index, place: ordinal - 1, due };
+    return { index, ordinal: ordinal - 1, due };
   }
 
   // End of the read

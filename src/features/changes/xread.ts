@@ -24,7 +24,7 @@ import { keyPositions } from '../../statemachine/api/specs.js';
 import { feedOf, isFeed, readOptionsIn } from '../../statemachine/api/typed-reads.js';
 import type { ChangeFeed, NoReader } from './change-feed.js';
 import type { Ending } from './change-reader.js';
-import { fromBegin, isLoading, placeOfId } from './feed-id.js';
+import { fromBegin, isLoading, parseFeedId } from './feed-id.js';
 import type { FeedRead, FeedWanted } from './feed-read.js';
 import type { FeedReaders } from './feed-readers.js';
 
@@ -98,8 +98,8 @@ function askedIn(args: Args, database: number): Asked | string {
   const firstAt = 1 + Number(delaysFills) + Number(packsFills);
   const options = readOptionsIn(args, 'xread', newestLevel(), firstAt);
   if (typeof options === 'string') return options;
-  const { keysAt, streams, most: countMax, blockMs } = options;
-  if (streams > 1) return onlyOneFeed;
+  const { keysAt, keyCount, most: countMax, blockMs } = options;
+  if (keyCount > 1) return onlyOneFeed;
   const [stream, id] = [args.text(keysAt), args.text(keysAt + 1)];
   const [begin, hasValues] = feedOf(stream) ?? ['', true];
   if (delaysFills && hasValues) return onlyChangedKeys;
@@ -118,7 +118,7 @@ async function readFeed(parts: XreadParts, client: Client, asked: Asked): Promis
   const { feed, clock } = parts;
   const { wanted, id, blockMs } = asked;
   const untilMs = clock.monotonicMs() + waitMsOf(blockMs);
-  const from = id === '$' ? null : placeOfId(id, feed.log);
+  const from = id === '$' ? null : parseFeedId(id, feed.log);
   if (from === 'too-old') return client.reply.error(tooOld);
   if (from === null && id !== '$') return client.reply.error(noId);
   // A client that neither waits nor reads the existing keys only reads once, and does not count as

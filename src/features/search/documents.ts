@@ -11,12 +11,12 @@ import {
   HashItems,
   HashStrings,
   hashCode,
+  type JsonLocation,
   jsonCode,
+  locationOf,
   numberAt,
   Page,
   Path,
-  type Place,
-  placeOf,
   Reader,
   Refusal,
   Selection,
@@ -325,7 +325,7 @@ class JsonReader extends BoundedReader implements KeyReader {
   }
 
   /** Visits the values that a path selects, flattening arrays by one level. */
-  private eachValue(at: Locator, visit: (location: Place) => void): void {
+  private eachValue(at: Locator, visit: (location: JsonLocation) => void): void {
     this.eachSelected(at, (location) => {
       if (location.kind === 'array') this.reader.forEach(location, visit);
       else if (location.kind !== 'null') visit(location);
@@ -333,7 +333,7 @@ class JsonReader extends BoundedReader implements KeyReader {
   }
 
   /** Returns the number of values that the path selects. */
-  private eachSelected({ path }: Locator, visit: (location: Place) => void): number {
+  private eachSelected({ path }: Locator, visit: (location: JsonLocation) => void): number {
     const { reader } = this;
     try {
       const locations = new Selection(reader, reader.root()).select(path.segments);
@@ -352,11 +352,11 @@ class JsonReader extends BoundedReader implements KeyReader {
  * an object's members can be large too, if one of them has a long name.
  */
 function isStringPage({ bytes, start, end }: Page): boolean {
-  const location = placeOf(bytes, start);
+  const location = locationOf(bytes, start);
   return location.kind === 'string' && location.end === end;
 }
 
-function* copyValue(reader: Reader, location: Place, charge: Charge): Steps<CopiedField> {
+function* copyValue(reader: Reader, location: JsonLocation, charge: Charge): Steps<CopiedField> {
   const { kind } = location;
   if (kind === 'null') return { text: null, isNumber: false };
   if (kind === 'string') {
@@ -367,7 +367,7 @@ function* copyValue(reader: Reader, location: Place, charge: Charge): Steps<Copi
   return { text, isNumber: kindsByType.numbers.includes(kind) };
 }
 
-function* copyJson(reader: Reader, location: Place, charge: Charge): Steps<Pieces> {
+function* copyJson(reader: Reader, location: JsonLocation, charge: Charge): Steps<Pieces> {
   const pieces: Piece[] = [];
   const out = new ByteBuffer();
   const steps = new TextWriter(reader, out, compact, PIECE_BYTES).write(location);

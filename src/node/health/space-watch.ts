@@ -34,7 +34,7 @@ export interface SpaceUse {
   readonly dataBytes: number;
   /** The size of all entries that this process has added to its log. */
   readonly loggedBytes: number;
-  /** The size of the entries that the log store has yet to move to their final place. */
+  /** The size of the entries that the log store has yet to move to their final location. */
   readonly unmovedBytes: number;
   /** What the snapshot in progress has yet to write, or null if there is none. */
   readonly unsavedBytes: number | null;

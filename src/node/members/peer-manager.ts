@@ -7,7 +7,7 @@ import { newestApplicationKind } from '../../codec/application.js';
 import { Level, type Release } from '../../levels.js';
 import type { Logger } from '../../log.js';
 import { formatHostPort } from '../../net/host-port.js';
-import type { Clock, MemoryLimit, PeerHello, PeerPlace } from '../../ports.js';
+import type { Clock, MemoryLimit, PeerAddresses, PeerHello } from '../../ports.js';
 import type { RaftCore } from '../../raft/raft.js';
 import type { Configuration, LogIndex, Member, NodeId } from '../../raft/types.js';
 import type { NodeConfig } from '../../settings/node-config.js';
@@ -37,7 +37,7 @@ export interface PeerManagerOptions {
   readonly clock: Clock;
   readonly logger: Pick<Logger, 'info' | 'warn'>;
   /** Called with the nodes to keep connections with, whenever they may have changed. */
-  readonly onPeers: (peers: readonly PeerPlace[]) => void;
+  readonly onPeers: (peers: readonly PeerAddresses[]) => void;
 }
 
 export class PeerManager {
@@ -178,7 +178,7 @@ export class PeerManager {
    * Returns the nodes to stay connected to, which may include this node. Until there is a
    * configuration, they are the nodes that the operator specified.
    */
-  peers(): PeerPlace[] {
+  peers(): PeerAddresses[] {
     const { core, config } = this.options;
     const members = core()?.configuration.members ?? [];
     const known = new Map<NodeId, string>();

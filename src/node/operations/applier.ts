@@ -15,8 +15,8 @@ import { isCheck, stampOfPayload } from '../../statemachine/api/entries.js';
 import type { AppliedState } from '../consensus/applied-state.js';
 import type { Consensus } from '../consensus/consensus.js';
 import { entryFailure } from '../consensus/entry-failure.js';
+import type { EntryRecorder } from '../consensus/entry-recorder.js';
 import type { KeyLosses } from '../consensus/key-losses.js';
-import type { LogWatch } from '../consensus/log-watch.js';
 import type { EntryApplier } from '../consensus/raft-driver.js';
 import type { SlowEntries } from '../consensus/slow-entries.js';
 import { nodeLimits } from '../limits.js';
@@ -47,7 +47,7 @@ export interface ApplierOptions {
   readonly sharedSettings: Pick<ReplicatedSettings, 'check' | 'settingsKnown'>;
   readonly logClock: LogClock;
   readonly clockStarter: Pick<ClockStarter, 'isLeaderOlder'>;
-  readonly logWatch: Pick<LogWatch, 'committed' | 'applied'>;
+  readonly entryRecorder: Pick<EntryRecorder, 'committed' | 'applied'>;
   readonly slowEntries: SlowEntries;
   readonly keyLosses: KeyLosses;
   readonly arrivals: Pick<Arrivals, 'take'>;
@@ -89,8 +89,8 @@ export class Applier implements EntryApplier {
 
   /** A commit lets another batch be in flight. It is proposed before these entries are applied. */
   committed(entries: readonly Entry[]): void {
-    const { logWatch, queue, proposer } = this.options;
-    logWatch.committed(entries);
+    const { entryRecorder, queue, proposer } = this.options;
+    entryRecorder.committed(entries);
     queue.committedThrough(entries[entries.length - 1]!.index);
     if (queue.hasForming) proposer.scheduleIterationEnd();
   }
@@ -192,11 +192,11 @@ export class Applier implements EntryApplier {
 
   /** Passes the entry's stamp to the log clock. Only a fresh one shows the current time. */
   private observeTime(entry: Entry): void {
-    const { state, consensus, logClock, logWatch, arrivals } = this.options;
+    const { state, consensus, logClock, entryRecorder, arrivals } = this.options;
     const isReplay = entry.index <= this.options.replayThrough;
     const { nowMs } = state.machine;
     const cameMs = arrivals.take(entry.index);
-    logWatch.applied(entry, cameMs, isReplay);
+    entryRecorder.applied(entry, cameMs, isReplay);
     if (entry.kind !== 'command') return;
     if (!this.hasFreshStamp(entry)) logClock.replayed(nowMs, cameMs);
     else if (consensus.isLeader) logClock.catchUpTo(nowMs, cameMs);

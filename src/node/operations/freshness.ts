@@ -91,7 +91,7 @@ export class Freshness {
     }
     const lastApplied = options.lastApplied();
     full.advance(contact.confirmed, contact.committed, lastApplied);
-    quick.advance(contact.acknowledged, contact.committed, lastApplied);
+    quick.advance(contact.majorityAnswered, contact.committed, lastApplied);
     const nowMs = options.clock.elapsedMs();
     full.mark(contact.round, nowMs);
     quick.mark(contact.round, nowMs);

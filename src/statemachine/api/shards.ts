@@ -63,7 +63,7 @@ export {
   isNewerStamp,
   isSameEpoch,
   markOf,
-  merged,
+  mergeSharing,
   missedBlocks,
   noSharing,
   ordered,

@@ -11,8 +11,8 @@ export { compact, TextWriter } from '../commands/json/json-text.js';
 export { numberAt } from '../commands/json/packed.js';
 export {
   Document,
-  type JsonLocation as Place,
-  locationOf as placeOf,
+  type JsonLocation,
+  locationOf,
   Page,
 } from '../commands/json/pages.js';
 export { Path } from '../commands/json/path-syntax.js';

@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest';
 import { newClusterId } from '../../../src/admin/restore/new-cluster.js';
-import { feedId, placeOfId } from '../../../src/features/changes/feed-id.js';
+import { feedId, parseFeedId } from '../../../src/features/changes/feed-id.js';
 import { logNumber } from '../../../src/group/log-number.js';
 import { newLogStartIndex } from '../../../src/node/snapshots/first-state.js';
 import { CommandMachine } from '../../statemachine/command-machine.js';
@@ -12,8 +12,8 @@ it('a log begins after all logs that were begun before, whatever the clock says'
   const first = newLogStartIndex(4711, nowMs);
   expect(newLogStartIndex(4711, nowMs + 1)).toBeGreaterThan(first);
   expect(newLogStartIndex(first + 10, 0)).toBeGreaterThan(first + 10);
-  const place = { index: first, place: 1, due: 0 };
-  expect(placeOfId(feedId(place, 7), 7)).toEqual(place);
+  const position = { index: first, ordinal: 1, due: 0 };
+  expect(parseFeedId(feedId(position, 7), 7)).toEqual(position);
 });
 
 it('the positions of a new cluster differ from those of the old one', () => {

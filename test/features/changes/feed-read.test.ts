@@ -3,7 +3,11 @@
  * existed. This holds for any writes, at whichever nodes it continues and from whichever entry.
  */
 import { expect, it, vi } from 'vitest';
-import { type FeedPosition, fromBegin, placeOfId } from '../../../src/features/changes/feed-id.js';
+import {
+  type FeedPosition,
+  fromBegin,
+  parseFeedId,
+} from '../../../src/features/changes/feed-id.js';
 import { FeedRead } from '../../../src/features/changes/feed-read.js';
 import { newestLevel } from '../../../src/levels.js';
 import { type Reply, ReplyReader } from '../../../src/resp/reply.js';
@@ -166,7 +170,7 @@ async function readOnce(
     hasValues: true,
     countMax,
   };
-  const read = await world.feed.read(wanted, anybody, placeOfId(id, 0) as FeedPosition);
+  const read = await world.feed.read(wanted, anybody, parseFeedId(id, 0) as FeedPosition);
   if (typeof read === 'string') return [];
   if (draw.below(2) === 0) read.endSoon();
   world.feed.resume(read);
@@ -303,7 +307,7 @@ it('a change costs only the reads that it concerns', async () => {
   }
   // A read that continues need not search the changes to other keys since, however many there are.
   for (let at = 0; at < 100; at++) world.log.run('SET', 'others', 'x');
-  const after = { index: world.log.machine.appliedIndex - 90, place: 1, due: 0 };
+  const after = { index: world.log.machine.appliedIndex - 90, ordinal: 1, due: 0 };
   const next = await readOf('app2:', after);
   next.endSoon();
   world.feed.resume(next);

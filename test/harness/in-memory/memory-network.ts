@@ -194,7 +194,7 @@ export class MemoryNetwork {
     const sent = Buffer.concat(encodeMessages(messages));
     const bytes = entryMemory?.take(sent.length)?.fill(sent) ?? sent;
     const decoded = decodeMessages(bytes, from, to);
-    entryMemory?.placeMessages(bytes, decoded);
+    entryMemory?.handMessagesToLog(bytes, decoded);
     return decoded;
   }
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { PeerManager } from '../../../src/node/members/peer-manager.js';
-import type { PeerHello, PeerPlace } from '../../../src/ports.js';
+import type { PeerAddresses, PeerHello } from '../../../src/ports.js';
 import type { RaftCore } from '../../../src/raft/raft.js';
 import { nodeConfig } from '../../../src/settings/node-config.js';
 import { Bench, configurationOf, memberOf, restoredLog, three } from '../../raft/support.js';
@@ -12,7 +12,7 @@ const alive = new Set<string>();
 function peerManager(options: Record<string, string>, core: RaftCore | null = null) {
   const given = Object.entries({ id: 'n1', 'data-dir': 'd', ...options });
   const seen: string[][] = [];
-  const peerLists: (readonly PeerPlace[])[] = [];
+  const peerLists: (readonly PeerAddresses[])[] = [];
   const warnings: string[] = [];
   const made = new PeerManager({
     memory: () => ({ limitBytes: 2 ** 30, isSet: false, ioProcesses: 0 }),

@@ -13,7 +13,13 @@ function follower() {
   });
   return (change: Partial<typeof state>, told: Partial<Contact> | null = {}) => {
     Object.assign(state, change);
-    const before = contact ?? { term: 1, committed: 0, round: 0, confirmed: 0, acknowledged: 0 };
+    const before = contact ?? {
+      term: 1,
+      committed: 0,
+      round: 0,
+      confirmed: 0,
+      majorityAnswered: 0,
+    };
     contact = told === null ? null : { ...before, ...told };
     freshness.tick();
     return freshness.freshAtMs;
@@ -92,7 +98,7 @@ describe('freshness of a follower', () => {
 
 it('judges limits below ten heartbeats without waiting for the majority again', () => {
   let nowMs = 1000;
-  const contact = { term: 1, committed: 5, round: 1, confirmed: 0, acknowledged: 0 };
+  const contact = { term: 1, committed: 5, round: 1, confirmed: 0, majorityAnswered: 0 };
   const freshness = new Freshness({
     clock: { elapsedMs: () => nowMs },
     contact: () => contact,
@@ -102,7 +108,7 @@ it('judges limits below ten heartbeats without waiting for the majority again', 
   const within = () => [199, 200, 999, 1000].map((ms) => freshness.isWithin(ms));
   freshness.tick();
   nowMs = 1200;
-  Object.assign(contact, { round: 3, acknowledged: 2 });
+  Object.assign(contact, { round: 3, majorityAnswered: 2 });
   freshness.tick();
   expect(within()).toEqual([false, true, true, false]);
 

@@ -28,7 +28,7 @@ import {
   changedSince,
   hasChange,
   isNewerStamp,
-  merged,
+  mergeSharing,
   noSharing,
   type Sharing,
   type Stamp,
@@ -103,7 +103,7 @@ export class SharedStore {
    */
   messageFor(other: Standing | null, isRepair: boolean): SharingMessage {
     const { standing } = this;
-    if (other === null || !isNewerStamp(merged(other, standing, isRepair), other.sharing)) {
+    if (other === null || !isNewerStamp(mergeSharing(other, standing, isRepair), other.sharing)) {
       return { standing, isRepair, update: null };
     }
     const { epoch, founder, version } = other.sharing;
@@ -122,11 +122,11 @@ export class SharedStore {
   async take({ standing: told, isRepair, update }: SharingMessage): Promise<void> {
     await this.parts.log.learn(told.news);
     if (this.sharing.epoch === 0) {
-      if (merged(this.standing, told, isRepair).epoch === 0) return;
+      if (mergeSharing(this.standing, told, isRepair).epoch === 0) return;
       await this.start();
     }
     await this.write((own) => {
-      const sharing = merged(own, told, isRepair);
+      const sharing = mergeSharing(own, told, isRepair);
       if (!isNewerStamp(sharing, own.sharing)) return [sharing];
       if (update?.since === null) return [sharing, changesBetween(this.settings, update.settings)];
       const fits = update !== null && hasChange(own.sharing, update.since);

@@ -55,9 +55,9 @@ function checkRead(args: Args, level: number): string | null {
 /** Never blocks, even with BLOCK. Waiting is done by the server, and only outside transactions. */
 function xreadgroup(context: ApplyContext, args: Args, reply: ReplySink): void {
   const options = readOptionsIn(args, 'xreadgroup') as ReadOptions;
-  const { keysAt, streams, groupAt } = options;
+  const { keysAt, keyCount, groupAt } = options;
   const all: Wanted[] = [];
-  for (let key = keysAt; key < keysAt + streams; key++) {
+  for (let key = keysAt; key < keysAt + keyCount; key++) {
     const wanted = wantedOf(context, args, key, options, reply);
     if (wanted === null) return;
     all.push(wanted);
@@ -94,7 +94,7 @@ function wantedOf(
   context: ApplyContext,
   args: Args,
   key: number,
-  { groupAt, streams }: ReadOptions,
+  { groupAt, keyCount }: ReadOptions,
   reply: ReplySink,
 ): Wanted | null {
   const record = ofType(streamCode, context, context.find(args, key), reply);
@@ -102,7 +102,7 @@ function wantedOf(
   const stream = context.keyspace.collection(StreamItems);
   if (record !== ABSENT) context.keyspace.openTree(record, stream);
   const hasGroup = record !== ABSENT && stream.groups.find(args.view(groupAt)) !== null;
-  const at = key + streams;
+  const at = key + keyCount;
   const after = args.is(at, '>') ? ID_MAX : idAt(args, at);
   if (!hasGroup) reply.error(`${noGroup(args, key, groupAt)} in XREADGROUP with GROUP option`);
   else if (args.is(at, '$') || args.is(at, '+')) reply.error(meaningless(args.text(at)));
@@ -264,15 +264,15 @@ const reads: WaitingRead = {
    * consumer, or resets its `idle` time in XINFO CONSUMERS.
    */
   actsAtOnce(keyspace, args, database, seenMs) {
-    const { keysAt, streams, groupAt } = readOptionsIn(args, 'xreadgroup') as ReadOptions;
+    const { keysAt, keyCount, groupAt } = readOptionsIn(args, 'xreadgroup') as ReadOptions;
     const stream = keyspace.collection(StreamItems);
-    for (let key = keysAt; key < keysAt + streams; key++) {
+    for (let key = keysAt; key < keysAt + keyCount; key++) {
       const record = keyspace.find(args.bytes, args.start(key), args.end(key), database);
       if (record === ABSENT || keyspace.typeOf(record) !== streamCode) return true;
       keyspace.openTree(record, stream);
       const group = stream.groups.find(args.view(groupAt));
       // An ID other than `>` returns pending entries, and a missing group returns an error.
-      if (!args.is(key + streams, '>') || group === null) return true;
+      if (!args.is(key + keyCount, '>') || group === null) return true;
       const consumer = stream.groups.findConsumer(group, args.view(groupAt + 1));
       if (consumer === null || consumer.seenMs < seenMs) return true;
     }
@@ -317,7 +317,7 @@ const xreadgroupSpec: WriteSpec = {
       isQuick: (args) => {
         const options = readOptionsIn(args, 'xreadgroup');
         if (typeof options === 'string') return true;
-        return options.claimMs === null && options.most * options.streams <= fewArguments;
+        return options.claimMs === null && options.most * options.keyCount <= fewArguments;
       },
     },
     checkRead,

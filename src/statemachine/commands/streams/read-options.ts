@@ -32,7 +32,7 @@ export interface ReadOptions {
   readonly claimMs: number | null;
   /** The index of the first key, and the number of keys. One ID per key follows them. */
   readonly keysAt: number;
-  readonly streams: number;
+  readonly keyCount: number;
 }
 
 const onlyForGroups = (option: string) =>
@@ -64,7 +64,7 @@ export function readOptionsIn(
     } else if (more > 0 && args.is(at, 'STREAMS')) {
       if (more % 2 !== 0) return unbalanced(isGroup);
       if (isGroup && groupAt === 0) return 'ERR Missing GROUP option for XREADGROUP';
-      return { most, blockMs, groupAt, noAck, claimMs, keysAt: at + 1, streams: more / 2 };
+      return { most, blockMs, groupAt, noAck, claimMs, keysAt: at + 1, keyCount: more / 2 };
     } else if (more > 1 && args.is(at, 'GROUP')) {
       if (!isGroup) return onlyForGroups('GROUP');
       groupAt = at + 1;

@@ -68,8 +68,8 @@ const keysOfRead: KeySpec = { first: 1, last: -1, step: 1, behind: 'STREAMS' };
 function xread(context: ReadContext, args: Args, reply: ReplySink): void {
   const options = readOptionsIn(args, 'xread', levelOfRead(context));
   if (typeof options === 'string') return reply.error(options);
-  const { keysAt, streams } = options;
-  for (let key = keysAt; key < keysAt + streams; key++) {
+  const { keysAt, keyCount } = options;
+  for (let key = keysAt; key < keysAt + keyCount; key++) {
     // A feed isn't a key, so the state machine can't read it.
     if (isFeed(args, key)) return reply.error(noFeeds);
   }
@@ -95,14 +95,14 @@ export function startOfRead(
   keyspace: StreamedView,
   recordOf: RecordOf,
   args: Args,
-  { keysAt, streams }: ReadOptions,
+  { keysAt, keyCount }: ReadOptions,
 ): StreamId[] | string {
   const stream = keyspace.collection(StreamItems);
   const ids: StreamId[] = [];
-  for (let key = keysAt; key < keysAt + streams; key++) {
+  for (let key = keysAt; key < keysAt + keyCount; key++) {
     const record = recordOf(key);
     if (record !== ABSENT && keyspace.typeOf(record) !== streamCode) return wrongType;
-    const at = key + streams;
+    const at = key + keyCount;
     const isNew = args.is(at, '$');
     if (isNew || args.is(at, '+')) {
       if (record === ABSENT) ids.push(0n);

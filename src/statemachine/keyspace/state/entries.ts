@@ -67,7 +67,7 @@ export class Entries {
     if (this.state.level >= Level.creationIsOneUse) this.state.creation.countKey();
     const record = records.allocate();
     // Streamed replies that are listing the keys must skip this new one.
-    if (this.state.late.active) this.state.late.keyAdded(record);
+    if (this.state.streamedReads.active) this.state.streamedReads.keyAdded(record);
     const address = blocks.allocate(keyLength + valueLength);
     const large = blocks.isLarge(keyLength + valueLength);
     const words = records.forWrite(record);
@@ -129,7 +129,7 @@ export class Entries {
    */
   resize(record: number, length: number, kept: number): boolean {
     const { records, blocks, state } = this;
-    const isLent = state.late.active && state.late.valueChanges(record);
+    const isLent = state.streamedReads.active && state.streamedReads.valueChanges(record);
     const words = records.page(record);
     const at = records.at(record);
     const keyLength = keyLengthOf(words[at + Field.key]!);
@@ -157,7 +157,7 @@ export class Entries {
     const needed = records.keyLength(record) + length;
     if (!staysIn(capacity, needed)) return blocks.withSpareCapacity(needed);
     // Replies and snapshots that still read the value keep its memory, unless it's in a pool.
-    const isRead = state.views.active || state.late.holds(record);
+    const isRead = state.views.active || state.streamedReads.holds(record);
     return isRead && records.isLarge(record) && blocks.own.mayLend(address) ? capacity : 0;
   }
 
@@ -296,9 +296,9 @@ export class Entries {
 
   private free(record: number, charge: number): void {
     const { state, records, blocks } = this;
-    if (state.late.active) {
-      state.late.valueChanges(record);
-      state.late.beforeKeyLeaves(record);
+    if (state.streamedReads.active) {
+      state.streamedReads.valueChanges(record);
+      state.streamedReads.beforeKeyLeaves(record);
     }
     const { nums, ints } = state.header;
     state.detach(record);
@@ -328,9 +328,9 @@ export class Entries {
   /** Moves an entry to another database, which must not hold the key. Only its version changes. */
   rehome(record: number, hash: number, internal: number): void {
     const { records, state } = this;
-    const { databases, index, late, timers } = state;
+    const { databases, index, streamedReads, timers } = state;
     // Streamed replies that are listing the keys must visit this one before it leaves.
-    if (late.active) late.beforeKeyLeaves(record);
+    if (streamedReads.active) streamedReads.beforeKeyLeaves(record);
     this.history.removed(records.get(record, Field.hash));
     const before = records.database(record);
     const ttl = records.hasDue(record) ? 1 : 0;

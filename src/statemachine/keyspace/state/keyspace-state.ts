@@ -1,8 +1,8 @@
 /**
  * Holds all of a keyspace's state: the header, the regions, and the structures that operate on
  * them. The structures have no state of their own, so the header and regions are the whole
- * snapshot, and flushing just creates a new KeyspaceState. The exception is `late`, which tracks
- * the streamed replies that are still reading, and is local to the node.
+ * snapshot, and flushing just creates a new KeyspaceState. The exception is `streamedReads`, which
+ * tracks the streamed replies that are still reading, and is local to the node.
  */
 
 import { agreedLimits } from '../../../agreed-limits.js';
@@ -136,7 +136,7 @@ export class KeyspaceState {
    */
   readonly expiring: HashItems;
   readonly timers = new MemberTimers(this);
-  readonly late = new StreamedReads(this);
+  readonly streamedReads = new StreamedReads(this);
   private undo: UndoLog | null = null;
   /** The view epoch when this state was created. Views up to that epoch read earlier states. */
   readonly epoch: number;
@@ -205,7 +205,7 @@ export class KeyspaceState {
 
   /** True if a view, a streamed reply or the undo log may read this state after it is replaced. */
   get isStillRead(): boolean {
-    return this.late.active || this.views.mayRead(this.epoch);
+    return this.streamedReads.active || this.views.mayRead(this.epoch);
   }
 
   /** Returns the object that opens values of this class, one at a time. */

@@ -127,7 +127,11 @@ export function appointed({ news, sharing }: Standing, orderer: string, unixMs: 
  * A removed shard's state is ignored. So is a restored shard's, except in a repair, because an
  * operator may have restored it only to try out a backup.
  */
-export function merged({ news, sharing }: Standing, told: Standing, isRepair: boolean): Sharing {
+export function mergeSharing(
+  { news, sharing }: Standing,
+  told: Standing,
+  isRepair: boolean,
+): Sharing {
   if (!isMember(told.news) && !(isRepair && told.news.isRestored)) return sharing;
   const ourEntry = shardOf(told.news, news.id);
   // We have finished joining once a current shard lists us as a member, because it then waits for

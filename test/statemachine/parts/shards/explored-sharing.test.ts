@@ -73,7 +73,7 @@ it.each<readonly [what: string, fault: RegExp, bounds: SharingBounds, mistake: M
       'a new shard counts as current before a current one knows it',
       missing,
       { ...two, adds: 1 },
-      { merged: (...all) => ({ ...real.merged(...all), isJoining: false }) },
+      { mergeSharing: (...all) => ({ ...real.mergeSharing(...all), isJoining: false }) },
     ],
     [
       'a new shard may take the role at once',
@@ -87,9 +87,9 @@ it.each<readonly [what: string, fault: RegExp, bounds: SharingBounds, mistake: M
       { ...two, leaves: 1, appoints: 1 },
       {
         mayAppoint: () => true,
-        merged: (own, { news, sharing }, isRepair) => {
+        mergeSharing: (own, { news, sharing }, isRepair) => {
           const member = withShard(news as ShardState, news.id, { isRemoved: false });
-          return real.merged(own, { news: member, sharing }, isRepair);
+          return real.mergeSharing(own, { news: member, sharing }, isRepair);
         },
       },
     ],
@@ -103,7 +103,7 @@ it.each<readonly [what: string, fault: RegExp, bounds: SharingBounds, mistake: M
       'a removed shard is current as soon as it is back',
       missing,
       { ...two, leaves: 1, restores: 1 },
-      { merged: (...all) => ({ ...real.merged(...all), isJoining: false }) },
+      { mergeSharing: (...all) => ({ ...real.mergeSharing(...all), isJoining: false }) },
     ],
     [
       'a removal counts although the first answer lacks it',
@@ -150,10 +150,10 @@ it.each<readonly [what: string, fault: RegExp, bounds: SharingBounds, mistake: M
       /^the block has ended/,
       { ...two, blocks: 1 },
       {
-        merged: (own, told, isRepair) =>
+        mergeSharing: (own, told, isRepair) =>
           real.isNewerStamp(told.sharing, own.sharing)
             ? told.sharing
-            : real.merged(own, told, isRepair),
+            : real.mergeSharing(own, told, isRepair),
       },
     ],
   ]),

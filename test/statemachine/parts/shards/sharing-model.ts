@@ -160,7 +160,7 @@ class SharingModel {
   }
 
   private told(log: Log, sender: Log, isRepair = false): Log {
-    const sharing = this.rules.merged(standingOf(log), standingOf(sender), isRepair);
+    const sharing = this.rules.mergeSharing(standingOf(log), standingOf(sender), isRepair);
     const changes = realRules.isNewerStamp(sharing, log.sharing) ? sender.changes : log.changes;
     const next = { ...log, sharing, changes };
     if (sender.isRestored && !isRepair) return next;

@@ -18,7 +18,7 @@ import type { AppliedState } from './applied-state.js';
 import type { Consensus } from './consensus.js';
 
 /** Time for which commit times are recorded after the last request for the log. */
-const logWatchMs = 5000;
+const recordingMs = 5000;
 
 /** A ring buffer of facts about the newest entries, indexed by log index modulo its capacity. */
 class NotesRing {
@@ -92,7 +92,7 @@ interface RemovalCounts {
   readonly evicted: number;
 }
 
-export interface LogWatchOptions {
+export interface EntryRecorderOptions {
   readonly clock: Pick<Clock, 'after' | 'elapsedMs' | 'wallMs'>;
   readonly consensus: Pick<Consensus, 'driver'>;
   readonly state: Pick<AppliedState, 'machine'>;
@@ -102,7 +102,7 @@ export interface LogWatchOptions {
 const unappliedMax = 1000;
 
 /** Must be used as a LogReport only once the node has a log. */
-export class LogWatch implements LogReport {
+export class EntryRecorder implements LogReport {
   private notes: NotesRing | null = null;
   private endWatch = () => {};
   /** Milestones of the applied log, newest first. */
@@ -115,7 +115,7 @@ export class LogWatch implements LogReport {
   /** The corrections of the wall clock, newest first. */
   private shifts: readonly WallShift[] = [];
 
-  constructor(private readonly options: LogWatchOptions) {}
+  constructor(private readonly options: EntryRecorderOptions) {}
 
   /** Records committed entries before they are applied. */
   committed(entries: readonly Entry[]): void {
@@ -244,7 +244,7 @@ export class LogWatch implements LogReport {
   watch(): void {
     this.notes ??= new NotesRing(this.options.state.machine.keyspace.stats);
     this.endWatch();
-    this.endWatch = this.options.clock.after(logWatchMs, () => {
+    this.endWatch = this.options.clock.after(recordingMs, () => {
       this.notes = null;
     });
   }

@@ -1,6 +1,6 @@
 /** What a node records about its log, and when. */
 import { expect, it } from 'vitest';
-import { LogWatch } from '../../../src/node/consensus/log-watch.js';
+import { EntryRecorder } from '../../../src/node/consensus/entry-recorder.js';
 import type { RaftDriver } from '../../../src/node/consensus/raft-driver.js';
 import type { Entry } from '../../../src/raft/types.js';
 import { StateMachine } from '../../../src/statemachine/state-machine.js';
@@ -22,7 +22,7 @@ function world() {
   const core = { term: 2, leader: 'n1', status: () => status };
   const driver = { core, snapshotMeta: () => ({ configuration: three }) };
   const consensus = { driver: driver as unknown as RaftDriver };
-  return { clock, machine, watch: new LogWatch({ clock, consensus, state: { machine } }) };
+  return { clock, machine, watch: new EntryRecorder({ clock, consensus, state: { machine } }) };
 }
 
 it('times entries only while somebody looks', () => {
