@@ -189,7 +189,10 @@ export class Durability {
   }
 
   private takeHardState(): HardState | null {
-    if (!this.hardStateChanged && !this.commitWanted) return null;
+    // A restart loads every entry after the hint into memory, so the hint must keep up with the
+    // window. Under heavy load, the periodic one would lag by hundreds of MiB.
+    const isHintOld = this.log.beforeIndex > this.commitWritten;
+    if (!this.hardStateChanged && !this.commitWanted && !isHintOld) return null;
     this.hardStateChanged = false;
     this.commitWanted = false;
     this.commitWritten = Math.min(this.log.committed, this.log.lastIndex);

@@ -1,6 +1,6 @@
 /** Several log writes on their way to the disk at once. */
 import { describe, expect, test } from 'vitest';
-import { append, Bench, configurationOf, restoredLog } from './support.js';
+import { append, Bench, command, configurationOf, restoredLog } from './support.js';
 
 const configuration = configurationOf(['n1', 'n2', 'n3']);
 
@@ -31,6 +31,21 @@ describe('log writes', () => {
     expect(bench.inFlight).toHaveLength(2);
     bench.sync();
     expect(bench.take('append-response')).toMatchObject([{ index: 4 }, { index: 5 }]);
+  });
+
+  test('the stored commit index keeps up with the window, without ticks or writes of its own', () => {
+    const entriesInWindow = 10;
+    const logWindowBytesMax = entriesInWindow * 10_000;
+    const log = restoredLog({ configuration, terms: [2], commit: 1 });
+    const bench = new Bench('n1', log, { logWindowBytesMax });
+    let storedCommit = 0;
+    for (let last = 2; last < 100; last++) {
+      append(bench, 2, [2, last], [command(2, last + 1, 'x'.repeat(10_000))], last).sync();
+      storedCommit = bench.writes.at(-1)!.hardState?.commit ?? storedCommit;
+      expect(last - storedCommit).toBeLessThanOrEqual(entriesInWindow + 1);
+    }
+    expect(bench.writes).toHaveLength(98);
+    expect(bench.writes.filter(({ hardState }) => hardState !== null).length).toBeLessThan(15);
   });
 
   test('requirement 3: a truncation waits for the writes before it, and is alone', () => {
