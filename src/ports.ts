@@ -306,6 +306,8 @@ export interface MemoryLimit {
   readonly hardBytes?: number;
   /** The limit of V8's heap. Nodes below level 9 lack it. */
   readonly heapBytes?: number;
+  /** True with `memory-reserve small`. Nodes below level 14 lack it, and ignore it in others. */
+  readonly hasSmallReserve?: boolean;
 }
 
 export interface TransportHandler {

@@ -117,7 +117,8 @@ function memoryOf({ memory }: HelloExtensions): string {
   const { limitBytes, isSet, ioProcesses, hardBytes, heapBytes } = memory;
   const hard = hardBytes === undefined ? '' : `;hard=${hardBytes}`;
   const heap = heapBytes === undefined ? '' : `;heap=${heapBytes}`;
-  return `;memory=${limitBytes};memoryset=${Number(isSet)};io=${ioProcesses}${hard}${heap}`;
+  const optional = `${hard}${heap}${memory.hasSmallReserve ? ';smallreserve=1' : ''}`;
+  return `;memory=${limitBytes};memoryset=${Number(isSet)};io=${ioProcesses}${optional}`;
 }
 
 interface DecodedExtensions extends HelloExtensions {
@@ -140,6 +141,7 @@ function decodeExtensions(text: string | null): DecodedExtensions {
     ioProcesses: numberOf('io', 0),
     ...(valueByName.has('hard') ? { hardBytes: numberOf('hard', 1) } : {}),
     ...(valueByName.has('heap') ? { heapBytes: numberOf('heap', 1) } : {}),
+    ...(numberOf('smallreserve', 0) > 0 ? { hasSmallReserve: true } : {}),
   };
   return {
     location: location === '' ? null : location!,

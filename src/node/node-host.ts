@@ -357,14 +357,14 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       recovered.log.snapshot !== null || recovered.log.configurations.length > 0;
     server.onPortOpened(() => transport.refreshHello());
     await transport.start(this.makePeerEvents(this.logOpener));
-    config.settings.onChange('memory-limit', () =>
-      // Wait an iteration, because CONFIG SET reverts the value if another of its values is
-      // invalid.
-      this.clock.nextIteration(() => {
-        transport.refreshHello();
-        this.realLimit.checkSetting();
-      }),
-    );
+    // Wait an iteration, because CONFIG SET reverts the value if another of its values is invalid.
+    const onSettled = (name: string, run: () => void) =>
+      config.settings.onChange(name, () => this.clock.nextIteration(run));
+    onSettled('memory-limit', () => {
+      transport.refreshHello();
+      this.realLimit.checkSetting();
+    });
+    onSettled('memory-reserve', () => transport.refreshHello());
     if (hasMembership || directory.identity.clusterId !== null) this.run(recovered, stores);
     else {
       this.parts.state.loading = false;

@@ -28,4 +28,6 @@ export interface Heap {
   letBuffersGrow(mayGrow: boolean): void;
   /** Makes glibc keep large freed buffers for reuse, instead of returning them to the system. */
   keepReleasedMemory(): void;
+  /** Makes glibc keep only a few MiB of them. After this, keepReleasedMemory() has no effect. */
+  limitReleasedMemory(): void;
 }

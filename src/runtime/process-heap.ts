@@ -3,10 +3,10 @@ import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
 import { measureMemory, runInNewContext } from 'node:vm';
 import { KiB, limits, MiB } from '../limits.js';
 import type { Logger } from '../log.js';
+import { loadAllocator } from './allocator.js';
 import { freeBuffers } from './free-buffers.js';
 import type { Heap } from './heap.js';
 import { residentBytes } from './memory-sizes.js';
-import { allocatorTrimmer } from './trim-allocator.js';
 import { createBufferGrowthSwitch, exposeGc, letYoungSpaceGrow } from './v8-flags.js';
 
 /** Changes process-wide settings, so only a node that has the process to itself may call this. */
@@ -42,7 +42,7 @@ export function processHeap(logger: Pick<Logger, 'warn'>): Heap {
         : gc(),
     collectInSteps,
     free: (buffer) => freeBuffers([new Uint8Array(buffer)]),
-    trimAllocator: allocatorTrimmer(logger),
+    ...loadAllocator(logger),
     letYoungSpaceGrow,
     letBuffersGrow: createBufferGrowthSwitch(),
     keepReleasedMemory,

@@ -374,6 +374,14 @@ const memoryRows: readonly Row[] = [
       "machine's memory.",
   },
   {
+    name: 'memory-reserve',
+    default: 'normal',
+    schema: oneOf('normal', 'small'),
+    doc:
+      'How much of memory-limit is kept free; small leaves more space for data, but less for one ' +
+      'script or value.',
+  },
+  {
     name: 'maxmemory',
     default: '0',
     schema: bytesOrAuto,

@@ -4,10 +4,10 @@ import { randomInt } from 'node:crypto';
 import { readFileSync, rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Command, Option } from 'commander';
-import { MiB } from '../../../src/limits.js';
+import { KiB, MiB } from '../../../src/limits.js';
 import { type BenchNode, type Cluster, infoField, startCluster } from '../../lib/peers/cluster.js';
 import { ask, until } from '../../lib/peers/peer.js';
-import { Clients } from '../clients/clients.js';
+import { type Client, Clients } from '../clients/clients.js';
 import { peakOf } from '../clients/servers.js';
 import { type Kind, type KindName, kinds, write } from './writers.js';
 
@@ -20,6 +20,9 @@ export interface Setup {
 
 const catchUpMs = 900_000;
 const slowGetMs = 10;
+const largeKeys = 4;
+/** `memory_value_max` grows by one byte for this many free bytes. */
+const valueCopies = 6;
 const scrubMs = 3_600_000;
 /** The default of `verify-interval`. */
 const defaultIntervalSeconds = 6 * 3600;
@@ -113,6 +116,39 @@ export function measureRefusal(setup: Setup) {
     for (const { runner } of nodes) runner.start();
     const keys = await Promise.all(nodes.map(countKeys));
     return { refusal, used, acknowledged, keys, peaks, restartPeaks: nodes.map(peak) };
+  });
+}
+
+/**
+ * Writes and reads the largest values that a full cache accepts, while other clients overwrite it.
+ * Then it kills all nodes, so that they have to load those values.
+ */
+export function measureLargestValues(setup: Setup) {
+  return withCluster(setup, 'auto', async (cluster, clients, kind) => {
+    const { nodes, ports } = cluster;
+    const { overwrite } = await fill(cluster, clients, kind);
+    // The limit includes the key, and falls as the last of the capacity is used up.
+    const valueMax = await info(ports[0]!, 'memory', 'memory_value_max');
+    const inValues = async (name: string) => (await info(ports[0]!, 'memory', name)) / valueCopies;
+    const unused = (await inValues('memory_capacity')) - (await inValues('memory_capacity_used'));
+    const bytes = Math.floor(valueMax - Math.max(0, unused)) - KiB;
+    const value = Buffer.alloc(bytes, 'v');
+    let written = 0;
+    const writeAndRead = async (client: Client) => {
+      const key = `large:${written++ % largeKeys}`;
+      await client.demand('SET', key, value);
+      await client.demand('GET', key);
+    };
+    const writers = nodes.map(({ port }) => new Clients(port).connect());
+    const done = overwrite().then(() => save(ports[0]!));
+    await Promise.all(writers.map((each) => repeatUntil(done, 0, () => writeAndRead(each))));
+    for (const each of writers) each.close();
+    await Promise.all(nodes.map(countKeys));
+    const peaks = nodes.map(peak);
+    await Promise.all(nodes.map(({ runner }) => runner.kill()));
+    for (const { runner } of nodes) runner.start();
+    await Promise.all(nodes.map(countKeys));
+    return { bytes, written, peaks, restartPeaks: nodes.map(peak) };
   });
 }
 
@@ -224,6 +260,13 @@ const cases = {
     return (
       `${refusal === null ? 'NO' : 'got'} OOM at ${share(used, setup)}; ${acknowledged} keys ` +
       `acknowledged, ${keys.join(', ')} found; peaks ${judged(peaks, setup)}; ` +
+      `after kill -9 ${judged(restartPeaks, setup)}`
+    );
+  },
+  async largest(setup: Setup) {
+    const { bytes, written, peaks, restartPeaks } = await measureLargestValues(setup);
+    return (
+      `${written} values of ${(bytes / MiB).toFixed(1)} MiB; peaks ${judged(peaks, setup)}; ` +
       `after kill -9 ${judged(restartPeaks, setup)}`
     );
   },

@@ -16,7 +16,8 @@ spares: 0
 # With more than one, clients need cluster mode. The shards are called a, b, c and so on.
 shards: 1
 
-# Resources of each node. 2Gi of memory hold 1290 MiB of keys.
+# Resources of each node. 2Gi of memory hold 1290 MiB of keys. Up to that size, the setting
+# `memory-reserve: small` lets them hold more (see "Small nodes" in docs/operate/sizing.md).
 cpu: 2
 memory: 2Gi
 disk: 10Gi

@@ -11,7 +11,7 @@ import {
   memoryHeadroomSetting,
   plannedMemorySetting,
 } from '../../statemachine/api/admission.js';
-import { autoMaxmemory, capacityBytes, commandBytes, headroomBytes } from './plan.js';
+import { autoMaxmemory, capacityBytes, commandBytes, lendableBytes } from './plan.js';
 
 /**
  * `maxmemory` counts as automatic while this setting has the same value. So even an older release,
@@ -86,7 +86,7 @@ export function dueSettings(voters: Voters, shared: Shared, level: number): Sett
     isAuto(shared) && areAllKnown && known.every((each) => autoMaxmemory(each) > maxmemory);
   return [
     least(memoryCapacitySetting, (each) => capacityBytes(each, maxmemory, isAuto(shared))),
-    least(memoryHeadroomSetting, headroomBytes),
+    least(memoryHeadroomSetting, lendableBytes),
     // This setting doesn't refuse anything by itself, so it includes limits that aren't binding.
     // It holds the memory that one command may use under `command-memory-limit auto`.
     ...(level < Level.commandBudgets

@@ -23,6 +23,7 @@ import { allocatorBytes, usefulBytes } from './plan.js';
 
 export interface GarbageOwner {
   shares(): MemoryShares;
+  hasSmallReserve(): boolean;
   isLoading(): boolean;
   /** Returns the live memory of keys and indexes. */
   heldBytes(): number;
@@ -55,6 +56,13 @@ const youngSpacePart = 1 / 5;
  * heap's own size, which is about 25 MiB.
  */
 const youngSpaceBytesMax = 32 * MiB;
+/**
+ * With a small reserve, a node that is short of memory trims the allocator each time its resident
+ * size has grown by the maximum, or by the minimum once it reaches into the garbage share. Each
+ * trim costs page faults later.
+ */
+const untrimmedBytesMin = 4 * MiB;
+const untrimmedBytesMax = 16 * MiB;
 
 export class Garbage {
   /** Collects when memory use has grown too far above its lowest recent level. */
@@ -69,6 +77,8 @@ export class Garbage {
   private readonly load: HeavyLoad;
   private readonly youngBuffers = new BufferLimit();
   private readonly oldBuffers = new BufferLimit();
+  private readonly freePages = new BufferLimit();
+  private isAllocatorLimited = false;
   /** The least resident size since the process was last shrunk. */
   private leastResidentBytes = 0;
   private checksAfterCommand = 0;
@@ -204,6 +214,7 @@ export class Garbage {
     // Page faults during loading come from filling the keyspace, so they don't indicate heavy load.
     // The garbage share must also have room for the freed memory that glibc would then keep.
     if (!isLoading && shares.garbage >= allocatorBytes) this.load.check(heap.pageFaults());
+    if (shares.garbage < allocatorBytes && owner.hasSmallReserve()) this.limitAllocator();
     this.growth.check(isIdle, owner.heldBytes(), shares.garbage * oldPart);
     this.shrinking.check(isIdle && !this.isMarking);
     this.gaps.check();
@@ -243,12 +254,26 @@ export class Garbage {
     // them.
     const isHeavy = this.load.isFound || this.owner.isLoading();
     if (isShort || !(isHeavy || this.isMarking)) this.checkBuffers(garbage);
+    if (isShort && this.owner.hasSmallReserve()) this.checkFreePages();
     if (isShort) {
       this.endQuickChecks ??= this.clock.every(quickCheckMs, () => this.checkYoung());
     } else {
       this.endQuickChecks?.();
       this.endQuickChecks = null;
     }
+  }
+
+  private limitAllocator(): void {
+    if (!this.isAllocatorLimited) this.heap.limitReleasedMemory();
+    this.isAllocatorLimited = true;
+  }
+
+  /** A small reserve has no space for the free pages that glibc keeps between live buffers. */
+  private checkFreePages(): void {
+    const bytes = this.heap.residentBytes();
+    const isInShare = bytes > usefulBytes(this.owner.shares());
+    const growthBytesMax = isInShare ? untrimmedBytesMin : untrimmedBytesMax;
+    if (this.freePages.hasGrown(bytes, growthBytesMax)) this.heap.trimAllocator();
   }
 
   private checkBuffers(garbage: number): void {

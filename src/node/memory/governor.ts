@@ -13,7 +13,7 @@ import { SurplusMemory } from './surplus-memory.js';
 export interface GovernorOptions {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly memory: Pick<NodeMemory, 'shares' | 'warning'>;
+  readonly memory: Pick<NodeMemory, 'shares' | 'warning' | 'hasSmallReserve'>;
   readonly state: Pick<
     AppliedState,
     'machine' | 'loading' | 'loadingProgress' | 'onKeysReleased' | 'onReplaced'
@@ -48,6 +48,7 @@ export class Governor {
       heap &&
       new Garbage(clock, heap, {
         shares: () => this.shares,
+        hasSmallReserve: () => memory.hasSmallReserve,
         isLoading: () => state.loading,
         // `restoredBytes` is the part of a snapshot that has been loaded but isn't in use yet.
         heldBytes: () =>

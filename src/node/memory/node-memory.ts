@@ -57,6 +57,9 @@ export interface NodeMemoryOptions {
 /** The clients' budget if `maxmemory-clients` is a percentage but `maxmemory` isn't set. */
 const clientsBytesWithoutMaxmemory = 1024 * MiB;
 
+/** We recommend `memory-reserve small` up to this limit. */
+const smallNodeBytesMax = 2048 * MiB;
+
 const mebibytes = (bytes: number) => `${Math.floor(bytes / MiB)} MiB`;
 
 export class NodeMemory implements MemoryReport {
@@ -75,7 +78,12 @@ export class NodeMemory implements MemoryReport {
       ioProcesses,
       hardBytes: set || detected.hardBytes,
       heapBytes: detected.heapBytes,
+      ...(this.hasSmallReserve ? { hasSmallReserve: true } : {}),
     };
+  }
+
+  get hasSmallReserve(): boolean {
+    return this.options.settings.get('memory-reserve') === 'small';
   }
 
   get limit(): MemoryLimit {
@@ -219,7 +227,7 @@ export class NodeMemory implements MemoryReport {
       return (
         `maxmemory (${mebibytes(maxmemory)}) does not fit in ${name}, which has space for ` +
         `${mebibytes(autoMaxmemory(limit))}: ${this.effect('the cache stays smaller')}. ` +
-        'Give the node more memory, or run CONFIG SET maxmemory auto'
+        `Give the node more memory, or run CONFIG SET maxmemory auto${this.reserveAdvice}`
       );
     }
     if (this.isDataTooLarge) {
@@ -231,6 +239,14 @@ export class NodeMemory implements MemoryReport {
     const { clients } = this.shares;
     if (!isBinding(limit, this.shared) || this.clientsBytesMax <= clients) return null;
     return `maxmemory-clients does not fit in ${name}: lower it to ${mebibytes(clients)}`;
+  }
+
+  /** A further sentence for the warning, if the node is small enough for that reserve to matter. */
+  private get reserveAdvice(): string {
+    const { limit } = this;
+    if (this.hasSmallReserve || limit.limitBytes > smallNodeBytesMax) return '';
+    const bytes = autoMaxmemory({ ...limit, hasSmallReserve: true });
+    return `. With memory-reserve small, it would have space for ${mebibytes(bytes)}`;
   }
 
   private get capacityBytes(): number {

@@ -7,7 +7,7 @@ import type { MemoryShares } from '../../group/node-reports.js';
 import { limits, MiB } from '../../limits.js';
 import type { MemoryLimit } from '../../ports.js';
 
-type Size = Pick<MemoryLimit, 'limitBytes' | 'ioProcesses'>;
+type Size = Pick<MemoryLimit, 'limitBytes' | 'ioProcesses' | 'hasSmallReserve'>;
 
 export interface Demands {
   /** 0 means unlimited. */
@@ -71,10 +71,12 @@ export function isAmple(size: Size, maxmemory: number): boolean {
 /**
  * Returns the largest share that the data can have. A large node keeps an eighth of its memory plus
  * 340 MiB for the other shares. That would leave a small node little or nothing, so below about 590
- * MiB, the data gets 45% of whatever exceeds 200 MiB instead.
+ * MiB, the data gets 45% of whatever exceeds 200 MiB instead. A small reserve is an eighth plus 160
+ * MiB at every size.
  */
 function dataBytesMax(size: Size): number {
   const bytes = ownBytes(size);
+  if (size.hasSmallReserve) return Math.floor((bytes * 7) / 8 - 160 * MiB);
   return Math.floor(Math.max((bytes * 7) / 8 - 340 * MiB, (bytes - 200 * MiB) * 0.45));
 }
 
@@ -99,9 +101,17 @@ export function capacityBytes(size: Size, maxmemory: number, isAuto: boolean): n
   return Math.max(dataBytesMax(size), Math.ceil(promised));
 }
 
-/** Returns the memory outside the program and data shares, which one large write may borrow. */
-export function headroomBytes(size: Size): number {
+/** Returns the memory outside the program and data shares. */
+function headroomBytes(size: Size): number {
   return ownBytes(size) - programBytes - dataBytesMax(size);
+}
+
+/**
+ * Returns the part of the headroom that one large write may borrow. With a small reserve, that is
+ * half of it, because a busy node needs the other half for itself.
+ */
+export function lendableBytes(size: Size): number {
+  return Math.floor(headroomBytes(size) / (size.hasSmallReserve ? 2 : 1));
 }
 
 /**

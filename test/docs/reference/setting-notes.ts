@@ -3,6 +3,7 @@
  * generated if a note names a setting that does not exist.
  */
 export const settingNotes: Readonly<Record<string, string>> = {
+  'memory-reserve': 'See [Sizing](../operate/sizing.md#small-nodes).',
   'maxmemory-policy': 'See [Eviction](../operate/eviction.md).',
   'keep-prefixes': 'See [Eviction](../operate/eviction.md).',
   'evictable-queues': 'See [Queues](../develop/queues.md#let-late-replies-be-evicted).',

@@ -19,8 +19,12 @@ export interface Run {
   readonly cases: number;
   /** The `tgcache-node.js` of another build. */
   readonly program?: string | undefined;
+  /** Further settings of the node, as NAME=VALUE. */
+  readonly set?: readonly string[];
   readonly print?: (line: string) => void;
 }
+
+type NodeChoices = Pick<Run, 'program' | 'set'>;
 
 export interface Outcome {
   readonly faults: string[];
@@ -54,10 +58,10 @@ function send(port: number, commands: readonly Command[]): Promise<string | null
   });
 }
 
-export function startSmallNode(program: string | undefined): Promise<NodeCluster> {
+export function startSmallNode({ program, set = [] }: NodeChoices): Promise<NodeCluster> {
   return NodeCluster.start({
     nodes: 1,
-    set: [`memory-limit=${limitMiB}mb`, 'maxmemory=auto', 'keep-prefixes=big:'],
+    set: [`memory-limit=${limitMiB}mb`, 'maxmemory=auto', 'keep-prefixes=big:', ...set],
     // In a container, Node.js gives the heap about half of the limit.
     env: () => ({ NODE_OPTIONS: `--max-old-space-size=${limitMiB / 2}` }),
     // The next command fails, and so reports it.
@@ -79,8 +83,8 @@ class FullNode {
 
   constructor(readonly cluster: NodeCluster) {}
 
-  static async start(program: string | undefined): Promise<FullNode> {
-    const cluster = await startSmallNode(program);
+  static async start(choices: NodeChoices): Promise<FullNode> {
+    const cluster = await startSmallNode(choices);
     const node = new FullNode(cluster);
     const error = await node.send([...largeValues()]);
     if (error === null) return node;
@@ -137,9 +141,10 @@ class FullNode {
   }
 }
 
-export async function runCases({ firstSeed, cases, program, print }: Run): Promise<Outcome> {
+export async function runCases(run: Run): Promise<Outcome> {
+  const { firstSeed, cases, print } = run;
   const outcome: Outcome = { faults: [], refused: 0, restarts: 0, peakMiB: 0 };
-  let node = await FullNode.start(program);
+  let node = await FullNode.start(run);
   const fail = (text: string) => {
     outcome.faults.push(text);
     print?.(`FAULT ${text}`);
@@ -156,7 +161,7 @@ export async function runCases({ firstSeed, cases, program, print }: Run): Promi
     } catch (error) {
       fail(`${title}: ${/FATAL.*|RangeError.{0,200}/.exec(node.cluster.log('n1'))?.[0] ?? error}`);
       await node.cluster.destroy();
-      node = await FullNode.start(program);
+      node = await FullNode.start(run);
     }
   };
   try {

@@ -11,7 +11,7 @@ interface OrdinaryRun extends Pick<Run, 'program' | 'print'> {
 /** Returns the faults. */
 export async function runOrdinary({ program, print, only }: OrdinaryRun): Promise<string[]> {
   const faults: string[] = [];
-  const cluster = await startSmallNode(program);
+  const cluster = await startSmallNode({ program });
   const client = new Redis({ host: '127.0.0.1', port: cluster.port('n1'), retryStrategy: null });
   try {
     for (const { title, count, prepare, run, isRefused } of ordinaryCases) {

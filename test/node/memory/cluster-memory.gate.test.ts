@@ -131,6 +131,45 @@ describe('without maxmemory', () => {
   });
 });
 
+describe('with memory-reserve small', () => {
+  const tight = { 'memory-limit': '512mb', maxmemory: 'auto' };
+  const limitsOf = async (node: ScenarioNode) => {
+    const fields = ['maxmemory', 'memory_capacity', 'memory_command_max'];
+    return Promise.all(
+      fields.map(async (name) => Math.floor(Number(await info(node, name)) / MiB)),
+    );
+  };
+
+  it('grows only once all voters have it, but lowers the limits with the first', async () => {
+    const cluster = await startCluster({ set: tight });
+    const seen = [await limitsOf(cluster.leader)];
+    for (const node of cluster.nodes) {
+      await node.command('CONFIG', 'SET', 'memory-reserve', 'small');
+      await pass(1000);
+      seen.push(await limitsOf(cluster.leader));
+    }
+    expect(seen).toEqual([
+      [124, 140, 55],
+      [124, 140, 16],
+      [124, 140, 16],
+      [256, 288, 16],
+    ]);
+    expect(Number(await info(cluster.leader, 'memory_value_max'))).toBe((288 + 42) * (MiB / 6));
+    for (const node of cluster.nodes) expect(await info(node, 'memory_warning')).toBe('');
+  });
+
+  it('shrinks to what a voter without it can hold, and that voter suggests it', async () => {
+    const cluster = await startCluster({ set: { ...tight, 'memory-reserve': 'small' } });
+    const node = cluster.node('n3');
+    await node.command('CONFIG', 'SET', 'memory-reserve', 'normal');
+    await pass(1000);
+    expect(await limitsOf(cluster.leader)).toEqual([256, 140, 16]);
+    expect(await info(node, 'memory_warning')).toMatch(
+      /space for 124 MiB: the cache stays smaller.* memory-reserve small, .* space for 256 MiB$/,
+    );
+  });
+});
+
 it('refuses a higher maxmemory that would evict keys, until the limit is higher', {
   tags: 'release',
 }, async () => {

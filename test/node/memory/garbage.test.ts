@@ -14,7 +14,7 @@ function start(limit: number, given: Partial<typeof usual> = {}) {
     timers.set(ms, run);
     return () => void timers.delete(ms);
   };
-  const size = { limitBytes: limit * MiB, ioProcesses: 0 };
+  const size = { limitBytes: limit * MiB, ioProcesses: 0, hasSmallReserve: now.hasSmallReserve };
   let faults = 0;
   const garbage = new Garbage(
     { every, nextIteration: (run) => run() },
@@ -34,17 +34,19 @@ function start(limit: number, given: Partial<typeof usual> = {}) {
       letYoungSpaceGrow: (mayGrow) => mayGrow || done.push('fixed'),
       letBuffersGrow: (mayGrow) => mayGrow && done.push('buffers may grow'),
       keepReleasedMemory: () => {},
+      limitReleasedMemory: () => done.push('limited'),
       free: () => {},
     },
     {
       shares: () => planMemory(size, { maxmemory: 0, clientsBytes: 32 * MiB }),
+      hasSmallReserve: () => now.hasSmallReserve,
       isLoading: () => now.isLoading,
       heldBytes: () => now.held * MiB,
       flushedBytes: () => now.flushed * MiB,
       uncollectedBytes: () => now.copies * MiB,
     },
   );
-  const grow = (what: 'buffers' | 'copies' | 'held', steps: number) => {
+  const grow = (what: 'buffers' | 'copies' | 'held' | 'resident', steps: number) => {
     for (let step = 0; step < steps; step++, now[what]++) timers.get(100)!();
     return done;
   };
@@ -61,6 +63,7 @@ const usual = {
   utilization: 1,
   isHeavy: true,
   isLoading: false,
+  hasSmallReserve: false,
 };
 
 it.each([
@@ -164,4 +167,17 @@ it('has the allocator return the gaps of freed buffers, once they add up', () =>
   expect(grow('held', 3)).toEqual([]);
   garbage.free(new ArrayBuffer(20 * MiB));
   expect(grow('held', 3)).toEqual(['trimmed']);
+});
+
+it.each([
+  ['far from the limit', 512, 300, ['limited']],
+  ['near the limit', 512, 450, ['limited', 'trimmed']],
+  ['within the garbage share', 512, 480, ['limited', 'trimmed', 'trimmed', 'trimmed']],
+  ["with space for glibc's free pages", 2048, 300, []],
+])('with a small reserve, returns free pages as needed %s', (_, limit, resident, expected) => {
+  expect(start(limit, { hasSmallReserve: true, resident }).grow('resident', 20)).toEqual(expected);
+});
+
+it('leaves the allocator alone with the normal reserve, even near the limit', () => {
+  expect(start(512, { resident: 480 }).grow('resident', 20)).toEqual([]);
 });

@@ -6,8 +6,9 @@ import { MiB } from '../../../src/limits.js';
 import {
   autoMaxmemory,
   capacityBytes,
+  commandBytes,
   cowBytesMax,
-  headroomBytes,
+  lendableBytes,
   limitBytesMin,
   planMemory,
 } from '../../../src/node/memory/plan.js';
@@ -18,7 +19,11 @@ const bytes = fc.oneof(
 );
 
 it('gives each part a share, and no more than the limit, whatever the settings are', () => {
-  const size = fc.record({ limitBytes: bytes, ioProcesses: fc.nat(16) });
+  const size = fc.record({
+    limitBytes: bytes,
+    ioProcesses: fc.nat(16),
+    hasSmallReserve: fc.boolean(),
+  });
   const demands = fc.record({ maxmemory: fc.oneof(fc.constant(0), bytes), clientsBytes: bytes });
   const property = fc.property(size, demands, (size, demands) => {
     const shares = planMemory(size, demands);
@@ -28,7 +33,7 @@ it('gives each part a share, and no more than the limit, whatever the settings a
       2 * MiB,
     );
   });
-  fc.assert(property, { numRuns: 2000, seed: 1 });
+  fc.assert(property, { numRuns: 4000, seed: 1 });
 });
 
 it('gives the keys 60 % of 2 GiB, and 70 % from 4 GiB on', () => {
@@ -57,7 +62,31 @@ it('lends unused data memory to a snapshot, except what a few commands could fil
 it('has the sizes of the manual', () => {
   const page = readFileSync('docs/operate/sizing.md', 'utf8');
   for (const limit of [512, 1024, 2048, 3072, 4096, 6144, 8192, 16_384]) {
-    const sizes = [limit * MiB, autoMaxmemory(sized(limit)), headroomBytes(sized(limit)) / 6];
+    const sizes = [limit * MiB, autoMaxmemory(sized(limit)), lendableBytes(sized(limit)) / 6];
     expect(page).toContain(sizes.map((each) => `${Math.floor(each / MiB)} MiB`).join(' | '));
   }
+});
+
+it('has the sizes of the manual with a small reserve', () => {
+  const page = readFileSync('docs/operate/sizing.md', 'utf8');
+  const inMiB = (bytes: number) => `${Math.floor(bytes / MiB)} MiB`;
+  for (const limit of [256, 512, 1024, 2048]) {
+    const small = { ...sized(limit), hasSmallReserve: true };
+    const sizes = [
+      limit * MiB,
+      autoMaxmemory(small),
+      lendableBytes(small) / 6,
+      commandBytes(small),
+    ];
+    expect(page).toContain(sizes.map(inMiB).join(' | '));
+  }
+});
+
+it('never holds less data with a small reserve', () => {
+  const size = fc.record({ limitBytes: bytes, ioProcesses: fc.nat(16) });
+  const property = fc.property(size, bytes, fc.boolean(), (size, maxmemory, isAuto) => {
+    const small = capacityBytes({ ...size, hasSmallReserve: true }, maxmemory, isAuto);
+    expect(small).toBeGreaterThanOrEqual(capacityBytes(size, maxmemory, isAuto));
+  });
+  fc.assert(property, { numRuns: 1000, seed: 1 });
 });

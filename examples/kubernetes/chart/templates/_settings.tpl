@@ -26,16 +26,19 @@
 {{ get (last .) "memory-limit" | include "tgcache.number" | int64 | default $memory | min $memory }}
 {{- end }}
 
-{{/* Returns what `maxmemory auto` gives the keys of these bytes (src/node/memory/plan.ts). */}}
+{{/* Returns what `maxmemory auto` gives the keys (src/node/memory/plan.ts). Takes the same. */}}
 {{- define "tgcache.held" -}}
-{{ divf (maxf (subf (mulf . 0.875) 356515840) (mulf (subf . 209715200) 0.45) | floor) 1.125 | int64 }}
+{{- $bytes := include "tgcache.usable" . | int64 -}}
+{{- $data := maxf (subf (mulf $bytes 0.875) 356515840) (mulf (subf $bytes 209715200) 0.45) -}}
+{{- if eq (get (last .) "memory-reserve" | trim | lower) "small" }}{{ $data = subf (mulf $bytes 0.875) 167772160 }}{{ end -}}
+{{ divf (floor $data) 1.125 | int64 }}
 {{- end }}
 
 {{/* The bytes of keys that a node holds with these values. */}}
 {{- define "tgcache.keyBytes" -}}
 {{- $settings := include "tgcache.settings" . | fromJson }}
 {{- $memory := include "tgcache.memory" . | include "tgcache.bytes" | int64 }}
-{{- $held := include "tgcache.usable" (list $memory $settings) | int64 | include "tgcache.held" }}
+{{- $held := include "tgcache.held" (list $memory $settings) }}
 {{- include "tgcache.number" $settings.maxmemory | int64 | default $held | min $held }}
 {{- end }}
 
@@ -89,8 +92,8 @@ the value. It is set before the pods get more memory, so `auto` stands for what 
 {{- define "tgcache.limit" -}}
 {{- $root := index . 0 }}{{ $old := index . 1 }}
 {{- if eq (last . | lower) "auto" }}
-  {{- $new := include "tgcache.usable" (list (include "tgcache.memory" $root) (include "tgcache.settings" $root | fromJson)) }}
-  {{- include "tgcache.usable" (list $old.memory $old.settings) | min $new | include "tgcache.held" }}
+  {{- $new := include "tgcache.held" (list (include "tgcache.memory" $root) (include "tgcache.settings" $root | fromJson)) }}
+  {{- include "tgcache.held" (list $old.memory $old.settings) | min $new }}
 {{- else }}
   {{- include "tgcache.number" (last .) }}
 {{- end }}

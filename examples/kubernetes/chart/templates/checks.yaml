@@ -80,6 +80,9 @@
   {{- if and (lt $usable (include "tgcache.usable" (list .memory .settings) | int64)) (not $values.allowLessMemory) }}
     {{- fail "settings.memory-limit: a lower limit evicts the keys that no longer fit. To accept that, set allowLessMemory" }}
   {{- end }}
+  {{- if and (lt (include "tgcache.held" (list $memory $settings) | int64) (include "tgcache.held" (list .memory .settings) | int64)) (not $values.allowLessMemory) }}
+    {{- fail "settings.memory-reserve: the normal reserve evicts the keys that no longer fit. To accept that, set allowLessMemory" }}
+  {{- end }}
   {{- $installed := . }}
   {{- range $key, $change := include "tgcache.changes" (list $ .settings) | fromJson }}
     {{- $old := first $change }}{{ $new := last $change }}

@@ -83,6 +83,13 @@ it.each([0.5, 1.5, 16])(
   },
 );
 
+it('needs a larger disk with a small memory reserve', async () => {
+  const held = autoMaxmemory({ limitBytes: 2 ** 29, ioProcesses: 0, hasSmallReserve: true });
+  const values = '--set memory=512Mi,settings.memory-reserve=small';
+  await render(`${values},disk=${held}`);
+  await expect(render(`${values},disk=${held - 1}`)).rejects.toThrow('allowSmallDisk');
+});
+
 it('warns in its notes about a disk that a full node would fill up', async () => {
   const neededBytes = 2 * autoMaxmemory({ limitBytes: 2 ** 30, ioProcesses: 0 }) + 128 * 2 ** 20;
   const notesFor = (disk: number) =>

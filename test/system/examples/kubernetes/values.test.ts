@@ -134,6 +134,13 @@ describe('an installation', () => {
     expect(await change('disk=20Gi')).toContain('REVISION: 4');
   });
 
+  it('takes a small memory reserve, and guards the way back', async () => {
+    const lessData = 'disk=20Gi,allowLessMemory=true';
+    await change('disk=20Gi,settings.memory-reserve=small');
+    await expect(change('disk=20Gi')).rejects.toThrow('the normal reserve evicts');
+    await change(lessData);
+  });
+
   it('does not replace a secret that is missing', async () => {
     await box.run('kubectl delete secret tgcache');
     await expect(change('disk=20Gi')).rejects.toThrow('The secret tgcache is missing');

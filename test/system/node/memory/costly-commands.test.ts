@@ -5,10 +5,15 @@ import { byTier } from '../../../harness/tiers/by-tier.js';
 
 const cases = byTier({ usual: 80, full: 1000 });
 
-it('a full node survives costly cases, and starts again', { timeout: cases * 10_000 }, async () => {
-  const { faults, refused, restarts } = await runCases({ firstSeed: 1, cases });
-  expect(faults).toEqual([]);
-  expect(restarts).toBeGreaterThan(0);
-  expect(refused).toBeGreaterThan(cases / 10);
-  expect(refused).toBeLessThan(cases * 0.7);
-});
+it.each(['normal', 'small'])(
+  'a full node with a %s reserve survives costly cases, and starts again',
+  { timeout: cases * 10_000 },
+  async (reserve) => {
+    const set = [`memory-reserve=${reserve}`];
+    const { faults, refused, restarts } = await runCases({ firstSeed: 1, cases, set });
+    expect(faults).toEqual([]);
+    expect(restarts).toBeGreaterThan(0);
+    expect(refused).toBeGreaterThan(cases / 10);
+    expect(refused).toBeLessThan(cases * 0.7);
+  },
+);

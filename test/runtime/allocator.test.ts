@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { expect, it, vi } from 'vitest';
-import { allocatorTrimmer, usesGlibc } from '../../src/runtime/trim-allocator.js';
+import { loadAllocator, usesGlibc } from '../../src/runtime/allocator.js';
 import { compiledUrl } from '../harness/processes/shared/compiled.js';
 
 it('the memory of freed buffers is returned, although others lie between them', () => {
@@ -20,10 +20,10 @@ it('the memory of freed buffers is returned, although others lie between them', 
 
 it('a node that needs the library and lacks it warns once', () => {
   const warn = vi.fn();
-  const trim = allocatorTrimmer({ warn }, () => {
+  const allocator = loadAllocator({ warn }, () => {
     throw new Error('not installed');
   });
-  trim();
-  trim();
+  allocator.trimAllocator();
+  allocator.limitReleasedMemory();
   expect(warn).toHaveBeenCalledTimes(usesGlibc() ? 1 : 0);
 });
