@@ -32,12 +32,12 @@ function keepUrls(directory) {
     transform: {
       filter: { code: 'import.meta.url' },
       handler: (code, id) => {
-        const place = path
+        const relativePath = path
           .relative(directory, id)
           .split(path.sep)
           .map(encodeURIComponent)
           .join('/');
-        const url = `new URL(${JSON.stringify(place)}, import.meta.url).href`;
+        const url = `new URL(${JSON.stringify(relativePath)}, import.meta.url).href`;
         return { code: code.replaceAll('import.meta.url', () => url), map: null };
       },
     },

@@ -24,7 +24,7 @@ function readIfShown(file: string): string | null {
  * Returns the directories from a mount point down to a cgroup. A container may have its own cgroup
  * mounted there, in which case only the first of these directories exists.
  */
-function foldersTo(mount: string, group: string): string[] {
+function directoriesTo(mount: string, group: string): string[] {
   const names = group.split('/').filter((name) => name !== '');
   return [mount, ...names.map((_, at) => [mount, ...names.slice(0, at + 1)].join('/'))];
 }
@@ -36,11 +36,11 @@ export function cgroupLimit(read: Read = readIfShown): number | null {
   const ofVersion2 = /^0::(.*)$/m.exec(groups)?.[1] ?? '';
   const texts =
     ofVersion1 === undefined
-      ? foldersTo(root, ofVersion2).flatMap((directory) => [
+      ? directoriesTo(root, ofVersion2).flatMap((directory) => [
           read(`${directory}/memory.max`),
           read(`${directory}/memory.high`),
         ])
-      : foldersTo(`${root}/memory`, ofVersion1).flatMap((directory) => [
+      : directoriesTo(`${root}/memory`, ofVersion1).flatMap((directory) => [
           read(`${directory}/memory.limit_in_bytes`),
           /^hierarchical_memory_limit (\d+)$/m.exec(read(`${directory}/memory.stat`) ?? '')?.[1],
         ]);

@@ -56,9 +56,9 @@ function findHost(own: OwnAddresses, host: string): string {
   if (!isAnyHost(host)) return host;
   // Host names are skipped, because they may be known only to the other nodes.
   // The hosts from this node's other options are the first choice.
-  const said = [own.named, own.peer, own.client].map((address) => address?.host ?? '');
+  const ownHosts = [own.named, own.peer, own.client].map((address) => address?.host ?? '');
   const isUseful = (each: string) => net.isIP(each) > 0 && !isAnyHost(each) && !isLoopback(each);
-  return said.find(isUseful) ?? reachedAt(own, host)[0] ?? '127.0.0.1';
+  return ownHosts.find(isUseful) ?? reachedAt(own, host)[0] ?? '127.0.0.1';
 }
 
 /**

@@ -50,7 +50,7 @@ class Source {
     // written.
     const options = { lineCounter: this.lines, schema: 'failsafe', prettyErrors: false } as const;
     this.document = yaml().parseDocument(this.text, options);
-    this.refuseFaults();
+    this.refuseSyntaxErrors();
   }
 
   get text(): string {
@@ -68,7 +68,7 @@ class Source {
   }
 
   /** Returns `FILE:LINE` for a position in the text. */
-  place(offset: number): string {
+  locationOf(offset: number): string {
     return `${this.file}:${this.lineOf(offset)}`;
   }
 
@@ -80,21 +80,27 @@ class Source {
    * Throws an error that explains the first syntax error, if any. The YAML parser's own messages
    * rarely explain the cause, and may quote a password.
    */
-  private refuseFaults(): void {
+  private refuseSyntaxErrors(): void {
     const [fault] = [...this.document.errors].sort((a, b) => a.pos[0] - b.pos[0]);
     if (fault === undefined) return;
     const [at] = fault.pos;
     if (fault.code === 'MULTIPLE_DOCS') {
-      throw badConfig(this.place(at), "a second document begins here ('---'): join them into one");
+      throw badConfig(
+        this.locationOf(at),
+        "a second document begins here ('---'): join them into one",
+      );
     }
     const malformedLine = this.malformedLine();
     if (malformedLine !== null) throw malformedLine;
     const pair = this.valueAround(at);
     if (pair === undefined) {
       const isClear = fault.code === 'DUPLICATE_KEY' || fault.code === 'TAB_AS_INDENT';
-      throw badConfig(this.place(at), isClear ? fault.message : "this line is not 'NAME: VALUE'");
+      throw badConfig(
+        this.locationOf(at),
+        isClear ? fault.message : "this line is not 'NAME: VALUE'",
+      );
     }
-    const from = this.place(startOf(pair));
+    const from = this.locationOf(startOf(pair));
     const name = nameOf(pair);
     checkName(name, from);
     const isOpen = fault.message.startsWith('Missing closing');
@@ -188,7 +194,7 @@ function nameOf({ key }: Pair): string {
 }
 
 function readPair(pair: Pair, source: Source): Given {
-  const from = source.place(startOf(pair));
+  const from = source.locationOf(startOf(pair));
   const name = nameOf(pair);
   const value = pair.value ?? nothing();
   checkName(name, from);
@@ -217,13 +223,13 @@ function isNull({ type, source = '' }: Scalar): boolean {
 function ambiguityOf(name: string, value: Scalar, text: string): string | null {
   const { source = '', type, anchor, tag = 'tag:yaml.org,2002:str', range } = value;
   // True for free-form values, in which any character may be intended.
-  const isFree = isSecret(name) || name === 'data-dir';
+  const isFreeForm = isSecret(name) || name === 'data-dir';
   const isMarked = anchor !== undefined || !tag.endsWith(':str');
-  if (isMarked && (isFree || source === '')) return foreignMark;
+  if (isMarked && (isFreeForm || source === '')) return foreignMark;
   if (isSecret(name) && source === '' && !type?.startsWith('QUOTE')) {
     return 'is empty: quote it ("") if you don\'t want a password';
   }
-  if (isNull(value) && source !== '' && (isFree || !mayBeEmpty(name))) {
+  if (isNull(value) && source !== '' && (isFreeForm || !mayBeEmpty(name))) {
     return `has the value ${source}, which YAML reads as null: quote it`;
   }
   const [start, end] = range ?? [0, 0];
@@ -232,7 +238,7 @@ function ambiguityOf(name: string, value: Scalar, text: string): string | null {
   }
   const linesMax = type === yaml().Scalar.BLOCK_FOLDED ? 2 : 1;
   const isFolded = text.slice(start, end).trimEnd().split('\n').length > linesMax;
-  if (isFree && isFolded && type !== yaml().Scalar.BLOCK_LITERAL) {
+  if (isFreeForm && isFolded && type !== yaml().Scalar.BLOCK_LITERAL) {
     return 'spans several lines, which YAML joins: quote it on one line';
   }
   return null;

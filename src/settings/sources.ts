@@ -21,7 +21,7 @@ export function readEnvironment(environment: NodeJS.ProcessEnv): Given[] {
   const given: Given[] = [];
   for (const [variable, value] of Object.entries(environment)) {
     if (!variable.startsWith('TGCACHE_') || value === undefined) continue;
-    if (isOfPlatform(variable, value)) continue;
+    if (isPlatformVariable(variable, value)) continue;
     const name = variable.slice('TGCACHE_'.length).toLowerCase().replaceAll('_', '-');
     const from = `environment variable ${variable}`;
     checkName(name, from);
@@ -34,7 +34,7 @@ export function readEnvironment(environment: NodeJS.ProcessEnv): Given[] {
  * Recognizes variables that Kubernetes creates for each Service. For a Service named tgcache or
  * tgcache-peers they begin with TGCACHE_ too. Docker does the same for linked containers.
  */
-function isOfPlatform(variable: string, value: string): boolean {
+function isPlatformVariable(variable: string, value: string): boolean {
   if (/_PORT$/.test(variable) && /^(tcp|udp|sctp):\/\//.test(value)) return true;
   const ends = 'SERVICE_HOST|SERVICE_PORT(_.+)?|PORT_\\d+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?';
   return new RegExp(`_(${ends})$`).test(variable);

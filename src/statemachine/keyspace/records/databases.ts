@@ -16,8 +16,8 @@ import {
 export const DATABASES_MAX = 16;
 /** The size of one database's entry in the map. */
 const MAP_ENTRY_BITS = 4;
-const PLACE_MASK = 15;
-const PLACES_PER_WORD = 8;
+const MAP_ENTRY_MASK = 15;
+const MAP_ENTRIES_PER_WORD = 8;
 
 /** Generations wrap here, so that a seed has 32 bits. */
 const GENERATIONS = 2 ** 28;
@@ -50,7 +50,8 @@ export class Databases {
   internal(database: number): number {
     const word = this.ints[DATABASE_MAP + (database >>> 3)]!;
     return (
-      ((word >>> ((database & (PLACES_PER_WORD - 1)) * MAP_ENTRY_BITS)) & PLACE_MASK) ^ database
+      ((word >>> ((database & (MAP_ENTRIES_PER_WORD - 1)) * MAP_ENTRY_BITS)) & MAP_ENTRY_MASK) ^
+      database
     );
   }
 
@@ -82,8 +83,8 @@ export class Databases {
 
   private setInternal(database: number, internal: number): void {
     const at = DATABASE_MAP + (database >>> 3);
-    const shift = (database & (PLACES_PER_WORD - 1)) * MAP_ENTRY_BITS;
-    const others = this.ints[at]! & ~(PLACE_MASK << shift);
+    const shift = (database & (MAP_ENTRIES_PER_WORD - 1)) * MAP_ENTRY_BITS;
+    const others = this.ints[at]! & ~(MAP_ENTRY_MASK << shift);
     this.ints[at] = others | ((internal ^ database) << shift);
   }
 
