@@ -32,12 +32,25 @@ async function startNode(name: string, files: number) {
   child.stdout.on('data', (chunk) => {
     node.log += chunk;
   });
+  await waitFor('readiness', async () => (await isReady(node.http)) || null);
   await waitFor('a leader', async () => {
     const asker = open(node.port);
     const reply = await ask(asker, 'SET k v').finally(() => asker.destroy());
     return reply === '+OK\r\n' ? true : null;
   });
   return node;
+}
+
+/** Waits for the node to close the connection, so that it no longer counts toward the limit. */
+async function isReady(port: number): Promise<boolean> {
+  const socket = open(port);
+  const closed = new Promise((resolve) => socket.once('close', resolve));
+  const answer = await ask(
+    socket,
+    'GET /readyz HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n',
+  );
+  await closed;
+  return answer.startsWith('HTTP/1.1 200 ');
 }
 
 function open(port: number): Socket {
@@ -105,7 +118,7 @@ it.each(['Redis clients first', 'HTTP clients first'])(
     }
     expect(readdirSync(`/proc/${node.child.pid}/fd`).length).toBeLessThan(180);
     expect(await get(node.http, '/livez')).toBe('200 ok\n');
-    await waitFor('readiness', async () => /^200 /.test(await get(node.http, '/readyz')) || null);
+    expect(await get(node.http, '/readyz')).toMatch(/^200 /);
     expect(node.child.exitCode).toBeNull();
   },
 );
