@@ -19,14 +19,12 @@ const wereTerminals = [0, 1, 2].map((fd) => tty.isatty(fd));
 for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {});
 const isNode = process.argv[2] === 'start';
 ignoreUserSignals((text) => {
-  // The ignored signals are SIGUSR1 and SIGUSR2, which log rotation often sends. A node reports
-  // them in its own log.
+  // A node reports the signals in its own log.
   if (!isNode) process.stderr.write(`tgcache-node: ${text}\n`);
 });
 // Keep V8's young generation from growing while the code loads. A node sizes it later by itself.
 if (isNode) letYoungSpaceGrow(false);
-// A bundle of the compiled files loads faster than hundreds of separate ones. `bundled` is its URL,
-// or null if it can't be used.
+// A bundle of the compiled files loads faster than hundreds of separate ones.
 const bundled = ownBundle.program;
 // Node.js prints an uncaught error by itself, so map its stack trace to the separate files first.
 process.on('uncaughtExceptionMonitor', (error) => {

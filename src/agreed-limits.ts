@@ -7,23 +7,8 @@
  * applies its old log again. Add a limit that applies from a new level on (levels.ts), and keep the
  * old one for lower levels. agreed-limits.test.ts pins each value by its level.
  *
- * The comments below use these terms:
- * - A session belongs to a client of TGCACHE ONCE. It stores replies ("answers"), so that a retried
- *   write only takes effect once.
- * - A step is a unit of counted work, which unlike time is the same on every node.
- * - A record is a key's fixed-size place in the keyspace's tables. Its data is in blocks, which are
- *   allocated from pages of 1 MiB.
- * - A key's charge is the size that it counts against `maxmemory`.
- * - Probation is the eviction queue in which new keys start. A ghost is the fingerprint of a key
- *   that was evicted from it.
- * - A shard is one of several clusters that divide the hash slots among themselves.
- * - A touch records in the log that a key was read, for the eviction policy.
- * - A payload is a serialized value, as DUMP returns and RESTORE accepts.
- * - An entry is a log entry. Background work, such as expiry, is spread over many entries.
- * - A streamed reply is sent in pieces, with other commands running in between.
- * - Compaction moves the remaining blocks together after deletions, so that pages can be released.
- * - A value with members, such as a hash, is a tree of items. Once deleted, it waits in a list
- *   until later entries have freed it.
+ * GLOSSARY.md defines the terms. An "entry" here is a log entry: background work, such as expiry or
+ * freeing deleted values, is spread over many entries.
  */
 import { assert } from './errors.js';
 import { KiB, MiB } from './limits.js';

@@ -8,12 +8,7 @@
  * next number here. Its new commands, arguments and changed behavior refer to their entry
  * (statemachine/specs/command-spec.ts).
  *
- * Each comment below says what is true from that level on. They use these terms:
- * - A logged command is one that goes through the Raft log, so that every node runs it.
- * - A deadline is the time at which a key expires, and a key's version changes with each write.
- * - A protected key is never evicted. Eviction counts each key's uses to choose among the others.
- * - A step is a unit of counted work, which unlike time is the same on every node.
- * - A shard is one of several clusters that divide the hash slots among themselves.
+ * Each comment below says what is true from that level on. GLOSSARY.md defines their terms.
  */
 
 /** The entries are in the order of their levels. A released number never changes. */
@@ -314,7 +309,7 @@ const table = {
   tinySortWeights: 14,
 };
 
-/** The level of the cluster from which each feature or behaviour is on. */
+/** The level of the cluster from which each feature or behavior is on. */
 export const Level: Readonly<typeof table> = table;
 
 export const firstLevel = 1;

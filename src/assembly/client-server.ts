@@ -35,7 +35,6 @@ export interface AssembledServer extends ClientServer {
 export interface ServerEnvironment extends Omit<Machine, 'tlsFor'> {
   readonly clock: Clock;
   readonly random: Random;
-  /** Measures the space on the disk that holds the node's data. */
   readonly readDisk: ServerOptions['readDisk'];
   /** Returns null while neither a port nor a feature uses TLS. */
   readonly tls: () => TlsPorts | null;
@@ -61,10 +60,7 @@ export function createClientServer(
   environment: ServerEnvironment,
   features: readonly Feature[] = allFeatures,
 ): AssembledServer {
-  // `group` is the node's Raft group, and `report` describes the node's state for operators.
-  // `broadcast` sends Pub/Sub messages to all nodes, and `peerRpc` sends requests to one.
   const { group, sharedSettings, report, broadcast, peerRpc, membership } = services;
-  // `changeFiles` are the files in which links to other clusters record the names of changed keys.
   const { clock, random, network, changeFiles, readDisk, tls, loadCredentials } = environment;
   const { id: nodeId, settings } = config;
   const { logger } = hooks;
@@ -82,13 +78,10 @@ export function createClientServer(
     configFile: hooks.configFile,
     rewriteConfig: () => rewriteConfig(hooks.configFile, settings),
     broadcast,
-    // This counts the Pub/Sub subscribers on the other nodes.
     clusterListeners: broadcast.exchange.listeners,
     peerRpc,
-    // facts() describes the certificates in use, such as their names and expiry times.
     certificates: () => tls()?.credentials.facts(clock.wallMs()) ?? [],
     ioCpuUsage: () => environment.ioProcesses?.cpuUsage ?? null,
-    // A fault is an unexpected error, which indicates a bug.
     onFault: (what, error) =>
       logger.error(
         { what, error: (error instanceof Error && error.stack) || String(error) },
@@ -107,12 +100,10 @@ export function createClientServer(
   const listeners = respListeners(config, served, logger, environment);
   return {
     parts: served,
-    // The memory for data that is derived from the keys, such as search indexes.
     derivedBytes: () => served.extensions.usedBytes,
     use,
     start: (onFailed) =>
       served.start(listeners, ({ message }) => onFailed(badConfig('client-listen', message))),
-    // With `listen-when-ready`, the client ports are deferred until the node is ready.
     isPortClosed: () => served.deferredListeners.progress !== null,
     onPortOpened(run) {
       served.deferredListeners.onOpened = run;
@@ -123,11 +114,9 @@ export function createClientServer(
       await served.stop(drainMs);
       environment.ioProcesses?.stop();
     },
-    // Features open their files here, because the data directory isn't locked yet in start().
     async openFiles() {
       for (const extension of served.extensions.all) await extension.openFiles?.();
     },
-    // Delivers a Pub/Sub message that was published on another node.
     deliver: (from, message) => served.peerMessages.receive(from, message),
     handleRpc: (method, params) =>
       served.clusterRpc.handle(method, params).catch((error: unknown) => {

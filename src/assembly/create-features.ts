@@ -3,10 +3,6 @@ import { assert } from '../errors.js';
 import type { Feature, FeatureHost } from '../features/feature.js';
 import type { Extension } from '../server/extension.js';
 
-/**
- * A feature is a part of the server from src/features. Creating it yields an extension, which plugs
- * into the server. `use` returns a feature's extension.
- */
 export interface CreatedFeatures {
   readonly extensions: readonly Extension[];
   readonly use: FeatureHost['use'];

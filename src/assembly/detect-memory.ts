@@ -15,8 +15,6 @@ export function detectMemory(): DetectedMemory {
   const partOf = (bytes: number) =>
     Math.floor(Math.min(bytes, totalmem()) / localNodes(process.env));
   return {
-    // `hardBytes` is the lowest limit of the process's cgroup and its parents. `innermostBytes`
-    // only considers the process's own cgroup, which is what older releases detect.
     hardBytes: partOf(cgroupLimit() ?? ofContainer),
     innermostBytes: partOf(ofContainer),
     heapBytes: oldSpaceBytes(),

@@ -21,7 +21,6 @@ import { makeTlsPorts, peerTransport } from './peer-transport.js';
 
 const random: Random = { below: (bound) => randomInt(bound), bytes: (count) => randomBytes(count) };
 
-/** Null if the node itself serves the connections of its clients. */
 async function makeIoProcesses(
   { settings }: NodeConfig,
   logger: Logger,
@@ -29,9 +28,8 @@ async function makeIoProcesses(
   const count = settings.number('io-processes');
   if (count === 0) return null;
   const { IoProcesses } = await import('../net/io/io-processes.js');
-  // These child processes read from and write to the clients' sockets for the node.
   const ioProcesses = new IoProcesses({ count, logger });
-  // The listeners wait for them. Meanwhile the node loads its data.
+  // Only the listeners wait for the processes to start, so the node can load its data meanwhile.
   void ioProcesses.start();
   return ioProcesses;
 }
@@ -45,8 +43,8 @@ export async function realAdapters(
   const { logger } = hooks;
   const ioProcesses = await makeIoProcesses(config, logger);
   let tls = await makeTlsPorts(config, logger, clock);
-  // `tls` is null if none of this node's ports uses TLS. A link to another cluster may still
-  // connect with TLS, so this loads the certificates on demand.
+  // A link to another cluster may need TLS even if no port does, so this loads the certificates on
+  // demand.
   const loadCredentials = async () => {
     const { TlsPorts } = await import('./tls-ports.js');
     tls ??= new TlsPorts({ config, logger, clock });
@@ -66,22 +64,17 @@ export async function realAdapters(
       ioProcesses,
       loadCredentials,
       tls: () => tls,
-      // Links to other clusters record the names of changed keys in these files.
       changeFiles: new ChangeDirectory(dataDir),
-      // Measures the free and total space on the disk that holds the data directory.
       readDisk: () => diskSpace(dataDir),
     });
   return {
     clock,
     random,
-    // The newest log format version that this node supports.
     level: newestLevel(),
-    // The oldest release that can be in one cluster with this build.
     oldestPeer,
     directory,
     transport,
     server,
-    // Loads the backup that the `restore-from` setting specifies.
     loadBackup: async (onProgress) => {
       const { loadBackup } = await import('./restore-from.js');
       return loadBackup(config.settings, onProgress);

@@ -26,15 +26,11 @@ export async function replayHost(directory: DataDirectory): Promise<ScriptHost> 
   const logger = await makeLogger('nothing', config.id);
   const hooks = { logger, configFile: null, onShutdownCommand: () => {} };
   const { server } = new NodeHost(config, hooks, await realAdapters(config, hooks, directory));
-  // A script host is what scripts need from their node. `noHost` has the defaults for a state
-  // without a running node, and only the permission checks are replaced.
   const { acl, table } = server.parts;
+  const ignoreRefusal = () => {};
   return {
     ...noHost,
-    // Returns the permissions of the user who sent a script, from the rules `stored` in the log.
-    // `level` is the cluster's log format version. The last argument is called for each denied
-    // command, which a replay doesn't need to report.
     rightsOf: (stored, _isApplied, level) =>
-      rightsOf(senderIn(stored), level, acl.commands, table, () => {}),
+      rightsOf(senderIn(stored), level, acl.commands, table, ignoreRefusal),
   };
 }

@@ -19,7 +19,6 @@ export async function loadBackup(
 ): Promise<ReadBackup> {
   try {
     return await read(
-      // If the path is a directory with an unsharded cluster's backup, use the file in it.
       backupAt(settings.get('restore-from')),
       settings.get('shard-name'),
       onProgress,
@@ -38,15 +37,13 @@ async function read(from: string, shardName: string, onProgress: OnProgress) {
   if (!existsSync(from)) {
     throw new CommandError(`${path.resolve(from)} does not exist, or this user can't access it`);
   }
-  // A `shard backup` directory has one backup per shard, and `part` is the one for this node. There
-  // is no --shard flag here, so errors tell the operator to choose one with `shard-name`.
-  const part = isDirectory(from) ? await partFor(from, undefined, shardName, 'shard-name') : null;
+  // A starting node has no --shard flag, so errors must only mention the setting.
+  const shardFlag = undefined;
+  const part = isDirectory(from) ? await partFor(from, shardFlag, shardName, 'shard-name') : null;
   const file = part === null ? from : path.join(from, part.entry.file);
   const stream = createReadStream(file, { highWaterMark: 1024 * 1024 });
   const backup = await readBackup(file, stream, onProgress).finally(() => stream.destroy());
-  // Verify that the file is the backup that the directory's manifest lists for this shard.
   if (part !== null) checkEntry(part.entry, backup.head.index, backup.digest);
-  // If the backup comes from a shard, `state` has that shard's ID and the list of all shards.
   const { state } = backup.machine.shards;
   const name = state?.shards.find(({ id }) => id === state.id)?.name ?? shardName;
   if (shardName === '' || name === shardName) return backup;

@@ -12,14 +12,11 @@ import { checkStack } from './stack.js';
 export type AssembledNode = NodeHost<AssembledServer>;
 
 export async function startNode(config: NodeConfig, hooks: NodeHooks): Promise<AssembledNode> {
-  // This throws if the call stack is so small that a Lua script could overflow it on this node.
   checkStack();
   const { id, dataDir, settings } = config;
   const durability = settings.get('durability') === 'os' ? 'os' : 'fsync';
-  // The layout is the on-disk format that the `storage` setting selects, if it is set.
   const layout = wantedLayout(settings);
   const directory = await DataDirectory.identify(dataDir, { nodeId: id, durability, layout });
-  // Make the directory's actual storage layout the default of the `storage` setting.
   settings.adopt('storage', directory.layout);
   if (!directory.isPrivate) {
     const text =
@@ -27,7 +24,6 @@ export async function startNode(config: NodeConfig, hooks: NodeHooks): Promise<A
       'user that runs the node, and its mode to 700';
     hooks.logger.warn({ dataDir }, text);
   }
-  // `libraryError` is the reason why the native checksum library couldn't be loaded.
   if (libraryError !== null) {
     const text =
       'failed to load @node-rs/crc32, so checksums will be slower: install tgcache on this ' +

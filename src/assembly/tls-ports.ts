@@ -8,6 +8,7 @@ import { RefusalLog } from '../net/tls/refusal-log.js';
 import type { TlsPort } from '../net/tls/server-tls.js';
 import { type ClientCertificates, ServerTls } from '../net/tls/server-tls.js';
 import type { Clock } from '../ports.js';
+import type { Connections } from '../server/clients/connections.js';
 import type { NodeConfig } from '../settings/node-config.js';
 import { PeerTls } from '../transport/peer-tls.js';
 
@@ -21,6 +22,7 @@ const clientAuthOid = '1.3.6.1.5.5.7.3.2';
 
 export class TlsPorts {
   readonly credentials: Credentials;
+  /** Stops watching the certificate files for changes. */
   readonly stop: () => void;
 
   /** Throws TgError BAD_CONFIG if the files cannot be used. */
@@ -28,9 +30,7 @@ export class TlsPorts {
     const { config, logger, clock } = options;
     const { settings } = config;
     this.credentials = new Credentials({ settings, logger });
-    // watch() reloads the files whenever they change, and returns a function that stops that.
     this.stop = this.credentials.watch(clock);
-    // When CONFIG SET changes one of these settings, reload the files, and fail if they're invalid.
     settings.addCheck(credentialSettings, () => this.credentials.checkNow());
     this.checkCertificates();
     this.credentials.onChange(() => this.checkCertificates());
@@ -96,13 +96,9 @@ export class TlsPorts {
     });
   }
 
-  /**
-   * Sets up TLS for a client port. `connections.surplus` is the number of open connections minus
-   * `maxclients`, so it is usually negative. `clientsSetting` names the setting that determines
-   * whether clients need a certificate, and `refusalText` formats the error for a refused client.
-   */
+  /** Sets up TLS for a client port. */
   forPort(
-    connections: { readonly surplus: number },
+    connections: Pick<Connections, 'surplus'>,
     { name, clientsSetting, refusalText }: TlsPort,
   ): ServerTls {
     const { config, logger } = this.options;
@@ -112,8 +108,7 @@ export class TlsPorts {
       refusalText,
       refusals: new RefusalLog(logger, name),
       // A client above `maxclients` must complete the handshake to receive the error that says so,
-      // so a few are let through. `httpSpareConnections` is how many connections the HTTP port
-      // accepts above `maxclients`, and we use the same number here.
+      // so we let as many through as the HTTP port does.
       handshakesMax: () => limits.httpSpareConnections - connections.surplus,
     });
   }

@@ -101,8 +101,8 @@ export function encodeClockResponse({ askedMs, unixMs, logMs }: ClockResponse): 
 export function decodeClockResponse(reader: ByteReader): ClockResponse {
   const askedMs = reader.integer();
   const unixMs = reader.integer();
-  // The lowest valid value is -1, which stands for null.
-  const logMs = reader.integer(-1);
+  const encodedNull = -1;
+  const logMs = reader.integer(encodedNull);
   return { askedMs, unixMs, logMs: logMs < 0 ? null : logMs };
 }
 

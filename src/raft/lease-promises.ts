@@ -73,20 +73,20 @@ export class LeasePromises {
 
   /** Returns true if leases have ended for which a commit may have waited. */
   tick(): boolean {
-    const { ends, granted: given, unheard } = this;
+    const { ends, granted, unheard } = this;
     const { config, log } = this.state;
     const atMs = config.nowMs();
     if (ends.at(-1)?.index !== log.lastIndex) ends.push({ atMs, index: log.lastIndex });
     while (ends.length > 1 && ends[1]!.atMs <= atMs - lagShare * config.leaseMs) ends.shift();
-    const before = given.size + unheard.size;
+    const before = granted.size + unheard.size;
     if (atMs >= this.inheritedUntilMs) unheard.clear();
-    for (const [holder, { progress, untilMs }] of given) {
+    for (const [holder, { progress, untilMs }] of granted) {
       if (atMs < untilMs) continue;
-      given.delete(holder);
+      granted.delete(holder);
       if (!this.lags(progress, atMs)) continue;
       this.refusedUntilMs.set(progress.id, atMs + penaltyLeases * config.leaseMs);
     }
-    return given.size + unheard.size < before;
+    return granted.size + unheard.size < before;
   }
 
   private lags({ state, matchIndex }: Progress, nowMs: number): boolean {

@@ -84,6 +84,7 @@ export interface ServerOptions {
   readonly rewriteConfig: () => string | null;
   readonly broadcast: MessageBroadcast;
   readonly peerRpc: PeerRpc;
+  /** Counts the Pub/Sub subscribers on the other nodes. */
   readonly clusterListeners: ClusterSubscribers;
   readonly certificates: () => readonly CertificateFacts[];
   /** Returns the CPU time of the I/O processes, or null if the node has none. */

@@ -401,7 +401,7 @@ function parseLocation(given: Given | undefined): string | null {
   if (given === undefined || given.value === '') return null;
   const degrees = '(-?\\d+(?:\\.\\d+)?)';
   const match = new RegExp(`^${degrees},\\s*${degrees}$`).exec(given.value.trim());
-  // Without a match, 91 and 181 fail the range check below.
+  // The fallbacks are out of range, so text that doesn't match fails the check below.
   const latitude = Number(match?.[1] ?? 91);
   const longitude = Number(match?.[2] ?? 181);
   if (Math.abs(latitude) <= 90 && Math.abs(longitude) <= 180) return `${latitude},${longitude}`;

@@ -140,27 +140,22 @@ export class RedisSettings implements SettingsAccess {
     return refusal;
   }
 
-  /** The values from flags, the environment and the configuration file. */
   get configured(): ReadonlyMap<string, string> {
     return this.own.configured;
   }
 
-  /** Returns the text that was last given for a setting, before it was normalized. */
   requested(name: string): string | null {
     return this.own.requested(name);
   }
 
-  /** Returns an error text if the current values are incompatible, and otherwise null. */
   conflict(): string | null {
     return this.own.conflict();
   }
 
-  /** Returns whether the value is a path, in which case setting it again reloads the file. */
   isFile(name: string): boolean {
     return this.own.isFile(name);
   }
 
-  /** Logs a warning for the operator, if the settings table has one for this valid value. */
   remark(name: string, value: string): void {
     if (!metSettings.has(currentName(name))) this.own.remark(name, value);
   }

@@ -5,7 +5,7 @@
 export interface SettingsAccess {
   /** Returns the value in the format of CONFIG GET, or null if there is no such setting. */
   redisValue(name: string): string | null;
-  /** The values from flags, the environment and the configuration file. */
+  /** The values from flags, the environment and the file. CONFIG SET doesn't change them. */
   readonly configured: ReadonlyMap<string, string>;
   /** Returns the text that this node was last given for a setting, before it was normalized. */
   requested(name: string): string | null;

@@ -222,7 +222,6 @@ function isNull({ type, source = '' }: Scalar): boolean {
  */
 function ambiguityOf(name: string, value: Scalar, text: string): string | null {
   const { source = '', type, anchor, tag = 'tag:yaml.org,2002:str', range } = value;
-  // True for free-form values, in which any character may be intended.
   const isFreeForm = isSecret(name) || name === 'data-dir';
   const isMarked = anchor !== undefined || !tag.endsWith(':str');
   if (isMarked && (isFreeForm || source === '')) return foreignMark;

@@ -3,6 +3,7 @@
  * CONFIG GET's format, with sizes in bytes. Every stored value has been validated by its schema.
  */
 import { TgError } from '../errors.js';
+import type { SettingsAccess } from './settings-access.js';
 import { type Relation, relations, type Setting, settingsTable } from './settings-table.js';
 
 /** A value and its source, for error messages. */
@@ -36,11 +37,10 @@ function shown(name: string, value: string): string {
   return isSecret(name) ? '' : `, not '${value}'`;
 }
 
-export class Settings {
+export class Settings implements SettingsAccess {
   private readonly values = new Map<string, string>();
   /** The text that each setting was last given, before it was normalized. */
   private readonly requests = new Map<string, string>();
-  /** The values from flags, the environment and the file. CONFIG SET doesn't change them. */
   readonly configured: ReadonlyMap<string, string>;
   private readonly setWhileRunning = new Set<string>();
   private readonly ceilings = new Map<string, number>();
@@ -86,9 +86,7 @@ export class Settings {
     return [...this.values.keys()];
   }
 
-  /** Returns the value in the format of CONFIG GET, or null if there is no such setting. */
   redisValue(name: string): string | null {
-    // All secrets are kept out of logs, and those marked `from-clients` out of CONFIG GET too.
     const isHidden = byName.get(name)?.secret === 'from-clients';
     return isHidden ? '' : (this.values.get(name) ?? null);
   }
@@ -105,16 +103,13 @@ export class Settings {
     return Object.fromEntries(changed.map(([name, value]) => [name, hide(name, value)]));
   }
 
-  /** Returns whether the setting is in the log and the same on all nodes. */
   isClusterWide(name: string): boolean {
     return byName.get(name)?.clusterWide ?? false;
   }
 
-  /** Implements CONFIG SET. Returns an error text, or null if the value is in effect. */
   set(name: string, value: string): string | null {
     const setting = byName.get(name);
     if (setting === undefined) return 'no such setting';
-    // A live setting can be changed while the node is running.
     if (!setting.live) return "can't set immutable config";
     const parsed = this.parse(setting, value);
     if ('error' in parsed) return `argument ${parsed.error}`;
@@ -142,7 +137,6 @@ export class Settings {
     return true;
   }
 
-  /** Returns the text that this node was last given for a setting, before it was normalized. */
   requested(name: string): string | null {
     return this.requests.get(name) ?? null;
   }
@@ -174,10 +168,7 @@ export class Settings {
     this.note = run;
   }
 
-  /**
-   * Emits a warning if the settings table has one for this value, which is valid but may not do
-   * what the operator expects. `from` is a prefix that identifies the value's source.
-   */
+  /** `from` is a prefix for the warning, which identifies the value's source. */
   remark(name: string, value: string, from = ''): void {
     const text = byName.get(name)?.remark?.(value) ?? null;
     if (text !== null) this.note({ level: 'warn', text: `${from}${name} ${text}` });
@@ -196,14 +187,10 @@ export class Settings {
     const result = setting.schema.safeParse(text);
     if (!result.success) return { error: result.error.issues[0]?.message ?? 'is not valid' };
     const previous = this.values.get(setting.name) ?? setting.default;
-    // A setting with `merge` combines the new value with the previous one instead of replacing it.
     return { ok: true, value: setting.merge?.(previous, result.data) ?? result.data };
   }
 
-  /**
-   * Checks that the current values are compatible, and runs the checks of the settings that were
-   * set since the last call. Returns an error text, or null if the values can be used.
-   */
+  /** Also runs the checks of the settings that were set since the last call. */
   conflict(): string | null {
     const names = [...this.unchecked];
     this.unchecked.clear();
@@ -224,7 +211,6 @@ export class Settings {
     this.checks.push({ names, run });
   }
 
-  /** Returns whether the value is a path, in which case setting it again reloads the file. */
   isFile(name: string): boolean {
     return byName.get(name)?.isFile ?? false;
   }

@@ -1,9 +1,6 @@
 /** The settings that all shards should have in common. */
 
-/**
- * A shard is one of several clusters that divide the hash slots. Limits such as `maxmemory` aren't
- * listed, because shards may differ in size.
- */
+/** Limits such as `maxmemory` aren't listed, because shards may differ in size. */
 export const commonSettings: readonly string[] = [
   'databases',
   'default-ttl',

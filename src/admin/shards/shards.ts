@@ -212,6 +212,7 @@ export function shardNamed({ shards }: ShardsReport, name: string): ShardRow {
   throw new CommandError(`there is no shard called '${name}': use one of ${names}`, 2);
 }
 
+/** Returns the row of the shard that sent the report. */
 export function askedShard({ self, shards }: ShardsReport): ShardRow {
   return shards.find(({ id }) => id === self)!;
 }

@@ -92,7 +92,7 @@ export class Router {
    */
   private async spreadLater(command: Command, run: Run): Promise<unknown> {
     const { directory } = this;
-    const { defaultPipeline: home } = this.pipelines;
+    const { defaultPipeline } = this.pipelines;
     this.lookups++;
     try {
       const reply = await run(command, null);
@@ -103,7 +103,7 @@ export class Router {
       }
       if (!directory.isSharded) return reply;
       return await this.spread(command, (each, to) =>
-        to === home && each === command ? Promise.resolve(reply) : run(each, to),
+        to === defaultPipeline && each === command ? Promise.resolve(reply) : run(each, to),
       );
     } finally {
       this.lookups--;
@@ -156,10 +156,10 @@ export class Router {
   /** Creates the lanes, which keep each slot's operations in order while the slot migrates. */
   private beginLanes(): SlotLanes {
     const lanes = new SlotLanes(this.pipelineFor);
-    const { defaultPipeline: home } = this.pipelines;
-    for (const operation of home.operations) {
+    const { defaultPipeline } = this.pipelines;
+    for (const operation of defaultPipeline.operations) {
       const key = firstKeyIn(operation.commands);
-      if (key !== null) lanes.track(operation, slotOf(key), home);
+      if (key !== null) lanes.track(operation, slotOf(key), defaultPipeline);
     }
     let checks = 0;
     this.checker = setInterval(() => this.check(++checks), checkEveryMs).unref();

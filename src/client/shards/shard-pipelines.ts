@@ -19,7 +19,7 @@ export class ShardPipelines {
   readonly directory = new ShardDirectory(() => this.askForShards());
   /** All pipelines. A removed shard's pipeline stays here until its operations have finished. */
   readonly all = new Set<CommandPipeline>();
-  /** The default pipeline, which is the only one if the cluster has no shards. */
+  /** This is the only pipeline if the cluster has no shards. */
   defaultPipeline: CommandPipeline;
   /** The route for subscriptions. Published messages reach every shard, so any shard will do. */
   subscriber: Route | null = null;
@@ -90,10 +90,10 @@ export class ShardPipelines {
 
   /** Creates and retires pipelines to match the latest list of shards. */
   private follow(): void {
-    const { byShard, directory, defaultPipeline: home } = this;
+    const { byShard, directory, defaultPipeline } = this;
     if (this.isClosed) return;
     this.parts.identity.addShards(directory.shards.map(({ id }) => id));
-    if (byShard.size === 0) byShard.set(home.route.map.shard, home);
+    if (byShard.size === 0) byShard.set(defaultPipeline.route.map.shard, defaultPipeline);
     for (const shard of directory.shards) {
       const known = byShard.get(shard.id);
       const pipeline = known ?? this.create();
@@ -101,8 +101,8 @@ export class ShardPipelines {
       if (pipeline.route.connection === null) pipeline.route.map.bind(shard);
       if (known === undefined) void pipeline.route.connect();
     }
-    if (!directory.isSharded) home.route.map.shard = null;
-    else if (!directory.find(home.route.map.shard))
+    if (!directory.isSharded) defaultPipeline.route.map.shard = null;
+    else if (!directory.find(defaultPipeline.route.map.shard))
       this.defaultPipeline = this.of(directory.ownerOf(0));
     for (const [id, pipeline] of byShard) {
       if (directory.find(id) !== undefined) continue;
@@ -123,9 +123,9 @@ export class ShardPipelines {
   }
 
   private moveSubscriber(): void {
-    const { subscriber, defaultPipeline: home } = this;
-    if (subscriber === null || subscriber.map === home.route.map) return;
-    subscriber.map = home.route.map;
+    const { subscriber, defaultPipeline } = this;
+    if (subscriber === null || subscriber.map === defaultPipeline.route.map) return;
+    subscriber.map = defaultPipeline.route.map;
     subscriber.connection?.close(new Error('the shard was removed'));
   }
 
@@ -133,11 +133,11 @@ export class ShardPipelines {
    * Lists the shards. It asks those with slots first, because a removed shard's list goes stale.
    */
   private async askForShards(): Promise<readonly KnownShard[] | null> {
-    const { directory, defaultPipeline: home } = this;
+    const { directory, defaultPipeline } = this;
     if (this.isClosed) return directory.shards;
     if (!directory.isSharded) {
-      const shards = shardsIn(await home.ask(...listShards));
-      if (shards?.length && !directory.isSharded) home.route.map.bind(shards[0]!);
+      const shards = shardsIn(await defaultPipeline.ask(...listShards));
+      if (shards?.length && !directory.isSharded) defaultPipeline.route.map.bind(shards[0]!);
       return shards;
     }
     const owners = directory.shards.filter(({ slots }) => slots.length > 0);

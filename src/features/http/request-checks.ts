@@ -69,8 +69,12 @@ export async function checkRight(
   // This refusal isn't recorded in ACL LOG, because the web console often requests routes whether
   // or not its user has permission for them.
   const { user } = caller.client;
-  // The empty argument stands in for a key, so only a denial of the command itself counts.
-  const denial = user.check(server.table.named(name)!, commandOf(...name.split('|'), ''));
+  // The real key isn't known here, so only a denial of the command itself counts.
+  const placeholderKey = '';
+  const denial = user.check(
+    server.table.named(name)!,
+    commandOf(...name.split('|'), placeholderKey),
+  );
   if (denial?.reason === 'command') throw new HttpError(403, denialText(denial, user.name, name));
   const command = harmless.get(name);
   if (command !== undefined) await ask(caller, ...command);

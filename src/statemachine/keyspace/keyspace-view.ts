@@ -73,6 +73,7 @@ export interface KeyspaceView {
   readonly recordLimit: number;
   /** Returns true if the record holds a key that has not expired. */
   isLive(record: number): boolean;
+  /** Like isLive(), but the key must also be in this database. */
   isLiveIn(record: number, database: number): boolean;
   databaseOf(record: number): number;
   /** Receives what happens to keys; null if there is no listener. */

@@ -364,6 +364,7 @@ export class Machine {
     return new LuaError(`${this.locationText(site)}${text}`);
   }
 
+  /** Creates a stack overflow error, which the caller throws. */
   overflow(detail = ''): StackOverflow {
     return new StackOverflow(`${this.locationText()}stack overflow${detail}`);
   }
@@ -506,6 +507,7 @@ export class Machine {
     throw this.fault('Attempt to modify a readonly table', site);
   }
 
+  /** Writes to a table without calling its metamethods. */
   putRaw(table: Table, key: Value, value: Value, site = this.site): void {
     if (table.isFixed) this.release(table, site);
     if (key === undefined) throw this.fault('table index is nil', site);

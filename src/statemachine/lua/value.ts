@@ -1,6 +1,6 @@
 /**
  * Represents Lua values in JavaScript. Nil is undefined, and a string has one char per byte. An
- * array is not a Lua value. It holds the results of a function that returns none or several.
+ * array is not a Lua value.
  */
 
 export type Value = undefined | boolean | number | string | LuaFunction | LuaObject;
@@ -10,6 +10,7 @@ export interface LuaObject {
   readonly typeName: string;
 }
 
+/** What a function returns: one value, or an array of none or several. */
 export type Results = Value | readonly Value[];
 
 export interface LuaFunction {

@@ -29,8 +29,9 @@ async function sendMetricHistory({
   // Ask for one row more than we need, because if another node hasn't started the newest row yet,
   // the response ends one row earlier.
   const { byNode, silent } = await collect(server, 'last-hour', count + 1, parseMetricRows, node);
-  // take(0) returns no rows, but still gives the number of this node's newest one.
-  const merged = mergeMetrics(byNode, parts.metricHistory.take(0).newest, count);
+  const rowCount = 0;
+  const { newest } = parts.metricHistory.take(rowCount);
+  const merged = mergeMetrics(byNode, newest, count);
   const history: MetricHistoryResponse = { ...merged, silent };
   sendJson(response, 200, history);
 }

@@ -44,6 +44,7 @@ export class Work {
     );
   }
 
+  /** Charges the steps for processing this many bytes. */
   addBytes(length: number): void {
     this.add(1 + Math.floor(length / BYTES_PER_STEP));
   }

@@ -117,6 +117,7 @@ type Owner = Pick<Consumer, 'number' | 'pending'>;
 
 export interface Delivery {
   readonly id: StreamId;
+  /** The log time of the last delivery. */
   readonly deliveredMs: number;
   /** How often the entry was delivered. */
   readonly deliveries: bigint;

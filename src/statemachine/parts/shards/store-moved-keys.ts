@@ -117,8 +117,10 @@ class BatchReader {
       return this.put(type, this.deadline());
     }
     const { tree } = this.itemsOf(type);
-    // Start with an empty leaf (level 0, charge 0), whose form and size come from the batch.
-    tree.open(this.keyspace.nodes.create(0, this.number(), this.number()), 0);
+    // Start with an empty leaf, whose form and size come from the batch.
+    const level = 0;
+    const charge = 0;
+    tree.open(this.keyspace.nodes.create(level, this.number(), this.number()), charge);
     this.insertItems(tree, 0);
     this.putTree(type, tree.root);
   }
