@@ -47,8 +47,8 @@ function create({ server }: FeatureHost): Waiting {
   const unreadLists = new UnreadLists(server, waitingClients.queue);
   const blockingKeys = () =>
     [
-      ['total_blocking_keys', new Set([...waitingClients.keyNames(), ...keyWaits.names]).size],
-      ['total_blocking_keys_on_nokey', waitingClients.keyNames({ onlyReads: true }).size],
+      ['total_blocking_keys', new Set([...waitingClients.keyNames('all'), ...keyWaits.names]).size],
+      ['total_blocking_keys_on_nokey', waitingClients.keyNames('reads').size],
     ] as const;
   return {
     waitedKeys,

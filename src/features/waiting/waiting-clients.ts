@@ -199,10 +199,11 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
   }
 
   /**
-   * The keys for which clients of this node wait, each with its database. With `onlyReads`, only
+   * The keys for which clients of this node wait, each with its database. With 'reads', only
    * those whose removal ends the wait with an error.
    */
-  keyNames({ onlyReads = false } = {}): Set<string> {
+  keyNames(which: 'all' | 'reads'): Set<string> {
+    const onlyReads = which === 'reads';
     const names = new Set<string>();
     for (const { spec, args, database, isAnswered } of this.waits.values()) {
       if (isAnswered || (onlyReads && spec.waiting!.reads === undefined)) continue;

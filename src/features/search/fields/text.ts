@@ -81,7 +81,7 @@ export class TextScope {
     const isLeftOut = this.stopWords.has(word) && !found[2]!.startsWith('$');
     // With VERBATIM, a word doesn't match other words with the same stem.
     if (affix === null && !isLeftOut)
-      return this.word(word, { isExact: scanner.options.isVerbatim });
+      return this.word(word, scanner.options.isVerbatim ? 'exact' : 'stemmed');
     scanner.countTerms(fields.length);
     return affix;
   }
@@ -96,13 +96,13 @@ export class TextScope {
     const text = phrase ?? loose!;
     if (text === '') {
       checkEmptyValues(fields);
-      return this.word('', { isExact: true });
+      return this.word('', 'exact');
     }
     const words = new Words(text, new Set()).next(text.length);
     const named = new Set(words.filter((word) => stopWords.has(word)));
     if (named.size > 0 || words.length === 0) scanner.countTerms(named.size);
-    const isExact = phrase !== undefined || scanner.options.isVerbatim;
-    const parts = words.flatMap((word) => (named.has(word) ? [] : this.word(word, { isExact })));
+    const match = phrase !== undefined || scanner.options.isVerbatim ? 'exact' : 'stemmed';
+    const parts = words.flatMap((word) => (named.has(word) ? [] : this.word(word, match)));
     if (parts.length === 0) return nothing;
     if (words.length === 1) return parts[0]!;
     // Any other stop words in a key's text are ignored between the words of the phrase.
@@ -112,7 +112,7 @@ export class TextScope {
     return new AllOf([...parts, ...phrases.map((each) => new Phrase(locators, each, skipped))]);
   }
 
-  word(word: string, { isExact }: { readonly isExact: boolean }): Condition {
+  word(word: string, match: 'exact' | 'stemmed'): Condition {
     const { scanner, fields } = this;
     scanner.countTerms(fields.length);
     if (word === '') return new Terms(fields.map(({ mark }) => mark));
@@ -121,7 +121,7 @@ export class TextScope {
     const texts: string[] = [];
     for (const field of fields) {
       const own = [field.mark + word];
-      if (!isExact && !field.has('NOSTEM')) {
+      if (match === 'stemmed' && !field.has('NOSTEM')) {
         own.push(field.secondMark + stem);
         // A word that is its own stem is only indexed under `mark`, so search there too.
         if (stem !== word) own.push(field.mark + stem);

@@ -118,7 +118,7 @@ class QueryParser {
     if (scanner.take(/@/y)) return this.inFields(scope);
     const number = scanner.take(patterns.negativeNumber);
     // Search for a negative number as a word.
-    if (number !== null) return scope.word(number[0], { isExact: true });
+    if (number !== null) return scope.word(number[0], 'exact');
     const sign = scanner.take(/[-~]/y);
     if (sign !== null) return this.signed(scope, sign[0] === '~');
     if (scanner.take(/\(/y)) {
