@@ -33,7 +33,7 @@ describe('log writes', () => {
     expect(bench.take('append-response')).toMatchObject([{ index: 4 }, { index: 5 }]);
   });
 
-  test('the stored commit index keeps up with the window, without ticks or writes of its own', () => {
+  test('the stored commit index keeps up with the window, without writes of its own', () => {
     const entriesInWindow = 10;
     const logWindowBytesMax = entriesInWindow * 10_000;
     const log = restoredLog({ configuration, terms: [2], commit: 1 });
