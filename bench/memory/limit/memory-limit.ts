@@ -126,7 +126,7 @@ export function measureRefusal(setup: Setup) {
 export function measureLargestValues(setup: Setup) {
   return withCluster(setup, 'auto', async (cluster, clients, kind) => {
     const { nodes, ports } = cluster;
-    const { overwrite } = await fill(cluster, clients, kind);
+    const { count } = await fill(cluster, clients, kind);
     // The limit includes the key, and falls as the last of the capacity is used up.
     const valueMax = await info(ports[0]!, 'memory', 'memory_value_max');
     const inValues = async (name: string) => (await info(ports[0]!, 'memory', name)) / valueCopies;
@@ -140,7 +140,8 @@ export function measureLargestValues(setup: Setup) {
       await client.demand('GET', key);
     };
     const writers = nodes.map(({ port }) => new Clients(port).connect());
-    const done = overwrite().then(() => save(ports[0]!));
+    const overwritten = write(clients, kind, count / 4, () => randomInt(2 * count));
+    const done = overwritten.then(() => save(ports[0]!));
     await Promise.all(writers.map((each) => repeatUntil(done, 0, () => writeAndRead(each))));
     for (const each of writers) each.close();
     await Promise.all(nodes.map(countKeys));
