@@ -131,7 +131,6 @@ export class NodeParts {
     this.readTime = new ReadTime({ state, consensus, clock, logClock });
     this.freshness = new Freshness({
       clock,
-      // What this node has heard about the cluster's commit index, or null without a leader.
       contact: () => consensus.core?.contact ?? null,
       lastApplied: () => consensus.core?.lastApplied ?? 0,
       heartbeatMs: options.settings.number('heartbeat-interval-ms'),
@@ -145,7 +144,6 @@ export class NodeParts {
       onRelease: () => this.signal.changed(),
     });
     this.executor = new ReadExecutor({ state, hooks, clock, logClock, randomU32 });
-    // `answer` runs a waiting read, and `prefetch` loads the next reads' keys into the CPU cache.
     const { answer, prefetch } = this.executor;
     const later = (run: () => void) => clock.nextIteration(run);
     this.queue = new OperationQueue(new BatchWriter(), answer, prefetch, later);
@@ -191,7 +189,6 @@ export class NodeParts {
       freshness: this.freshness,
       electionTimeoutMs: settings.number('election-timeout-ms'),
       status: () => this.group.status,
-      // `currentMs` is how long the snapshot in progress has taken, or -1 if there is none.
       isWritingSnapshot: () => (this.snapshotter?.info().currentMs ?? -1) >= 0,
       onChange,
     });

@@ -74,7 +74,7 @@ async function damage({ remove = [], put = [] }: Damage, name = 'log'): Promise<
       ...remove.map((key) => ({ type: 'del', key }) as const),
       ...put.map(([key, value]) => ({ type: 'put', key, value }) as const),
     ],
-    true,
+    { sync: true },
   );
   await database.close();
 }
@@ -200,7 +200,7 @@ describe('a hand-made log', () => {
       const store = directory.logStore(1);
       await store.load(1e6);
       const database: LevelDb = await opening.mock.results[0]!.value;
-      await database.batch([{ type: 'del', key: key(7) }], true);
+      await database.batch([{ type: 'del', key: key(7) }], { sync: true });
       await expect(store.read(5, 1e6)).rejects.toMatchObject({
         code: 'CORRUPT',
         message: `${database.path}: entry 7 is missing`,

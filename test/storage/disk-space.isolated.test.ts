@@ -108,13 +108,13 @@ describe('snapshots', () => {
     for (const id of [2, 3, 4, 5]) {
       const keys = Array.from({ length: 15 }, (_, at) => chunkKey(1, id, at));
       for (const key of keys) {
-        await database.batch([{ type: 'put', key, value: Buffer.alloc(MiB, id) }], false);
+        await database.batch([{ type: 'put', key, value: Buffer.alloc(MiB, id) }], { sync: false });
       }
       // Deleted, all but the last: as after a kill in the midst of it.
       const gone = id === 5 ? [] : keys;
       await database.batch(
         gone.map((key) => ({ type: 'del', key }) as const),
-        false,
+        { sync: false },
       );
     }
     await database.close();

@@ -51,7 +51,7 @@ async function inLevelDb<T>(dir: string, use: (database: LevelDb) => Promise<T>)
 const named = (dir: string) =>
   inLevelDb(dir, async (database) => Buffer.from((await database.get(key))!));
 const name = (dir: string, value: Uint8Array) =>
-  inLevelDb(dir, (database) => database.batch([{ type: 'put', key, value }], true));
+  inLevelDb(dir, (database) => database.batch([{ type: 'put', key, value }], { sync: true }));
 
 /** As a build that keeps no outline: entries from 3 on are replaced by ones of term 2. */
 async function olderBuild(dir: string, salt: string, last: number): Promise<void> {
@@ -111,7 +111,7 @@ describe('the outline of the log', () => {
     };
     await name(copy, left);
     await expect(afterAllVerbs(copy, () => start(copy))).rejects.toMatchObject(lost);
-    await inLevelDb(copy, (database) => database.batch([{ type: 'del', key }], true));
+    await inLevelDb(copy, (database) => database.batch([{ type: 'del', key }], { sync: true }));
     await expect(afterAllVerbs(copy, () => start(copy))).rejects.toMatchObject(lost);
     await olderBuild(dir, 'SALTSALT', 6);
     expect(await start(dir)).toBe('1@1 2@1 3@2 4@2 5@2 6@2');
@@ -139,10 +139,10 @@ describe('the outline of the log', () => {
       vi.spyOn(LevelDb.prototype, 'batch').mockImplementation(async function (
         this: LevelDb,
         operations: BatchOperation[],
-        sync: boolean,
+        { sync }: { sync: boolean },
       ) {
         cut();
-        await batch.call(this, operations, sync);
+        await batch.call(this, operations, { sync });
         cut();
       });
       await change();

@@ -6,30 +6,18 @@ import type { SettingPairs } from '../../group/group.js';
 import { Level } from '../../levels.js';
 import { memoryLimitSetting, workLimitSetting } from '../../statemachine/api/admission.js';
 import type { Consensus } from '../consensus/consensus.js';
+import type { ReplicatedGroup } from '../operations/replicated-group.js';
 import type { ClusterLevel } from '../shared-settings/cluster-level.js';
 import type { ReplicatedSettings } from '../shared-settings/replicated-settings.js';
 import { detectsSetting, dueSettings, hardLimitsSetting, withHardLimit } from './cluster-memory.js';
 import type { NodeMemory } from './node-memory.js';
 
 export interface CapacityRecorderOptions {
-  /**
-   * `voters` has each voter's memory limit, or null if it hasn't reported one. `shared` reads a
-   * logged setting, `settingsFor` returns the settings to log for a value of `maxmemory`, and
-   * `isAuto` is true with `maxmemory auto`.
-   */
   readonly memory: NodeMemory;
   readonly consensus: Pick<Consensus, 'isLeader' | 'raiseLevel'>;
-  /**
-   * `logged` is the cluster's level, `reachable` the highest that may be logged without an
-   * operator, and `lowestKnown` the lowest that any member has reported.
-   */
   readonly level: Pick<ClusterLevel, 'reachable' | 'lowestKnown' | 'logged'>;
   readonly sharedSettings: Pick<ReplicatedSettings, 'isIdle' | 'propose'>;
-  /**
-   * `isHeld` is true while writes must wait, such as during a leadership transfer.
-   * `hasAppliedSettings` is true once this leader has applied its predecessors' settings.
-   */
-  readonly group: { readonly hasAppliedSettings: boolean; readonly isHeld: boolean };
+  readonly group: Pick<ReplicatedGroup, 'hasAppliedSettings' | 'isHeld'>;
 }
 
 export class CapacityRecorder {
@@ -51,7 +39,6 @@ export class CapacityRecorder {
     // after the older member's upgrade.
     else for (const name of [workLimitSetting, memoryLimitSetting]) all.delete(name);
     if (level.lowestKnown < Level.memoryCapacity) return [...all];
-    // Make detected limits binding.
     all.set(detectsSetting, 'yes');
     const voters = memory.voters.map((each) => (each && isCurrent ? withHardLimit(each) : each));
     return [...all, ...dueSettings(voters, (name) => all.get(name) ?? null, level.lowestKnown)];

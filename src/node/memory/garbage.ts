@@ -116,7 +116,6 @@ export class Garbage {
     );
     this.flushed = new FlushedKeys(() => void this.growth.collectShrunk(), heap.trimAllocator);
     this.gaps = new GapLimit(heap.trimAllocator);
-    // Under heavy load, glibc is told to keep freed buffers for reuse, which avoids page faults.
     this.load = new HeavyLoad(heap.keepReleasedMemory);
     this.endChecks = clock.every(checkMs, () => this.check());
   }
@@ -158,7 +157,6 @@ export class Garbage {
   private checkResident(shares: MemoryShares, comingBytes = 0): void {
     const bytes = this.heap.residentBytes();
     this.leastResidentBytes = Math.min(this.leastResidentBytes, bytes);
-    // usefulBytes() is the planned resident size without garbage and searches.
     const bytesMax = Math.max(
       usefulBytes(shares) + shares.unused,
       this.leastResidentBytes + shares.garbage * oldBuffersPart,

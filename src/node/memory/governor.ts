@@ -18,7 +18,6 @@ export interface GovernorOptions {
     AppliedState,
     'machine' | 'loading' | 'loadingProgress' | 'onKeysReleased' | 'onReplaced'
   >;
-  /** `limitSpare` caps the free pages that are kept for new entries. */
   readonly entryMemory: Pick<EntryMemory, 'limitSpare'>;
   /** Returns the size of the search indexes. */
   readonly derivedBytes: () => number;
@@ -50,20 +49,14 @@ export class Governor {
         shares: () => this.shares,
         hasSmallReserve: () => memory.hasSmallReserve,
         isLoading: () => state.loading,
-        // `restoredBytes` is the part of a snapshot that has been loaded but isn't in use yet.
         heldBytes: () =>
           keyspace().stats.allocatedBytes + state.loadingProgress.restoredBytes + derivedBytes(),
-        // The memory of keys that were flushed, but that a snapshot in progress still reads.
         flushedBytes: () => keyspace().stats.flushedBytes,
-        // V8 counts these bytes among its buffers, but a collection wouldn't free them.
-        // `untouchedBytes` is buffer capacity without physical memory. `cowBytesInUse` is the size
-        // of the views' copies, which are in resizable buffers, and V8 only counts those since
-        // Node.js 24.
+        // A view keeps its copies in resizable buffers.
         uncollectedBytes: () =>
           keyspace().stats.untouchedBytes +
           (heap.countsResizableBuffers ? keyspace().stats.cowBytesInUse : 0),
       });
-    // `garbage.free` frees a large buffer without waiting for a garbage collection.
     this.surplus = new SurplusMemory(clock, keyspace, allocatedBytesMax, this.garbage?.free);
     state.onKeysReleased = (bytes) => this.garbage?.keysReleased(bytes);
     const watchCommands = () => {
@@ -82,7 +75,6 @@ export class Governor {
       this.shares = memory.shares;
       this.options.entryMemory.limitSpare(spareBuffersBytesMax(this.shares), this.garbage?.free);
       this.derivedBytes = derivedBytes();
-      // `settingsInitialised` is false until the first leader has logged the cluster's settings.
       if (!state.loading && state.machine.settingsInitialised) this.warn(memory.warning, nowMs);
     }
     this.surplus.check();

@@ -44,7 +44,6 @@ export class RealLimit {
   announceLoad(snapshotBytes: number, logBytes: number): void {
     if (snapshotBytes + logBytes === 0) return;
     const { limitBytes } = this;
-    // This is the minimum for the program, its I/O processes, its working memory and the data.
     const neededBytes = leastBytes(this.settings.number('io-processes'), snapshotBytes);
     const isTight = neededBytes + logBytes > limitBytes * advisedShare;
     const ownPart = snapshotBytes < MiB ? 'nearly all' : mebibytes(neededBytes - snapshotBytes);

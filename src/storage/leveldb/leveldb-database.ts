@@ -204,7 +204,10 @@ export class LevelDb {
    * it changes, the write buffer is flushed first, so that two parts never share a table. Such a
    * table would overlap all the tables between the parts, and force LevelDB to rewrite them.
    */
-  batch(operations: BatchOperation[], sync: boolean, part = ''): Promise<void> {
+  batch(
+    operations: BatchOperation[],
+    { sync, part = '' }: { sync: boolean; part?: string },
+  ): Promise<void> {
     return this.write(async () => {
       if ((this.bufferedPart ?? part) !== part) await this.db.compactRange(noKey, noKey);
       this.bufferedPart = part;
@@ -243,7 +246,7 @@ export class LevelDb {
    */
   async flush(unusedKey: Bytes, part: string): Promise<void> {
     await this.write(() => this.db.compactRange(noKey, noKey));
-    await this.batch([{ type: 'del', key: unusedKey }], true, part);
+    await this.batch([{ type: 'del', key: unusedKey }], { sync: true, part });
   }
 
   get(key: Bytes): Promise<Bytes | null> {
@@ -445,7 +448,7 @@ async function driveOf(directory: string): Promise<FileHandle | null> {
 }
 
 /**
- * The only place that creates a LevelDB instance. The `lock` mode just probes the lock, and always
+ * The only function that creates a LevelDB instance. The `lock` mode just probes the lock, and always
  * fails to open: LevelDB takes the lock first, and then refuses both an existing and a missing
  * database before it reads anything.
  */

@@ -396,7 +396,7 @@ export class LevelDbLogStore {
    */
   private store(operations: BatchOperation[], sync: boolean, part: Part): Promise<void> {
     const { database, layout } = this.options;
-    return database.batch(operations, sync, layout === 'leveldb' ? part : '');
+    return database.batch(operations, { sync, part: layout === 'leveldb' ? part : '' });
   }
 
   private async writeOne(write: LogWrite, more: readonly BatchOperation[]): Promise<void> {

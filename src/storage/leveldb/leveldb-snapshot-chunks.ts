@@ -56,13 +56,14 @@ export class LevelDbChunkWriter implements ChunkWriter {
   }
 
   private writeCollected(): Promise<void> {
-    // `false` skips the sync, and the last argument names this part of the key space.
-    return this.database.batch(this.collected.splice(0), false, `chunks of ${this.id}`);
+    return this.database.batch(this.collected.splice(0), {
+      sync: false,
+      part: `chunks of ${this.id}`,
+    });
   }
 
   async end(): Promise<ChunksWritten> {
     if (this.collected.length > 0) await this.writeCollected();
-    // `table` lists the lengths and checksums of chunks in a file, so there is none here.
     return { chunks: this.chunks, table: null };
   }
 
@@ -84,13 +85,13 @@ export async function removeLevelDbChunks(
     const length = Math.min(removedAtOnce, chunks - from);
     const keys = Array.from({ length }, (_, nth) => chunkKey(group, id, from + nth));
     const operations = keys.map((key) => ({ type: 'del', key }) as const);
-    await database.batch(operations, false, `removed chunks of ${id}`);
+    await database.batch(operations, { sync: false, part: `removed chunks of ${id}` });
     await database.reclaim(keys[0]!, keys.at(-1)!);
   }
 }
 
 /**
- * Yields null in the place of a chunk that is missing or damaged. If `reusesMemory` is true, a
+ * Yields null for a chunk that is missing or damaged. If `reusesMemory` is true, a
  * chunk is only valid until the next one.
  */
 export async function* readLevelDbChunks(

@@ -256,7 +256,10 @@ export class LevelDbSnapshotStore implements SnapshotStore {
     const fields = [index, term, encodeConfiguration(meta.configuration), id, chunks, bytes];
     const value = table === null ? seal(fields) : seal([...fields, table], filesVersion);
     const key = manifestKey(this.group, index, term);
-    await this.database.batch([{ type: 'put', key, value }], this.fsync, 'manifests');
+    await this.database.batch([{ type: 'put', key, value }], {
+      sync: this.fsync,
+      part: 'manifests',
+    });
     const at = this.stored.findIndex((other) => sameSnapshot(other.meta, meta));
     if (at >= 0) this.replaced.push(this.stored.splice(at, 1)[0]!);
     this.stored.push(stored);
@@ -275,7 +278,7 @@ export class LevelDbSnapshotStore implements SnapshotStore {
       this.stored.splice(at, 1);
       const { lastIncludedIndex, lastIncludedTerm } = old.meta;
       const key = manifestKey(this.group, lastIncludedIndex, lastIncludedTerm);
-      await this.database.batch([{ type: 'del', key }], this.fsync, 'manifests');
+      await this.database.batch([{ type: 'del', key }], { sync: this.fsync, part: 'manifests' });
       await this.removeChunks(old);
     }
   }

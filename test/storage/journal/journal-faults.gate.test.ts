@@ -163,10 +163,10 @@ describe('a vote', () => {
     const removed = vi.spyOn(LevelDb.prototype, 'batch').mockImplementation(async function (
       this: LevelDb,
       operations: BatchOperation[],
-      sync: boolean,
+      { sync }: { sync: boolean },
     ) {
       if (operations[0]?.type === 'del') await gate;
-      return batch.call(this, operations, sync);
+      return batch.call(this, operations, { sync });
     });
     await withLog(newDir(), async (store) => {
       await store.write(append(range(1, 9, 1)));
@@ -281,7 +281,7 @@ describe('the journal', () => {
     await inLevelDb(dir, async (database) => {
       sealed = Buffer.from((await database.get(key))!);
       const [, , salt] = unseal(sealed, 'generations', 3);
-      await database.batch([{ type: 'put', key, value: seal([salt]) }], true);
+      await database.batch([{ type: 'put', key, value: seal([salt]) }], { sync: true });
     });
     expect(() => unseal(sealed, 'the salt')).toThrow('the salt has version 3, known is 2');
     expect(await indexesIn(dir)).toEqual([1, 2, 3]);

@@ -50,7 +50,7 @@ async function loseBeforeFlush(lost: readonly number[]): Promise<void> {
   const database = await LevelDb.open(path.join(dir, 'log'));
   await database.batch(
     lost.map((index) => ({ type: 'del', key: entryKey(1, index) })),
-    true,
+    { sync: true },
   );
   await database.close();
 }

@@ -28,7 +28,7 @@ describe('LevelDb', () => {
     const datasync = vi.spyOn(fs, 'fdatasync');
     syncBuiltinESMExports();
     const write = (sync: boolean) =>
-      database.batch([{ type: 'put', key: Buffer.from('key'), value: Buffer.from('1') }], sync);
+      database.batch([{ type: 'put', key: Buffer.from('key'), value: Buffer.from('1') }], { sync });
     await write(false);
     expect(datasync).toHaveBeenCalledTimes(0);
     await write(true);
@@ -44,7 +44,7 @@ describe('an I/O error in LevelDB', () => {
   const error = Object.assign(new Error('IO error: 000005.ldb: Input/output error'), {
     code: 'LEVEL_IO_ERROR',
   });
-  const put = (database: LevelDb) => database.batch([{ type: 'put', key, value }], true);
+  const put = (database: LevelDb) => database.batch([{ type: 'put', key, value }], { sync: true });
   const failure = (verb: string) => ({
     code: 'STORAGE_FAILED',
     message: `${dir} cannot be ${verb}: ${error.message}`,
@@ -76,7 +76,7 @@ describe('a database that is opened again', () => {
   const key = Buffer.from('key');
   const manifest = () => readdirSync(dir).find((name) => name.startsWith('MANIFEST'));
   const put = (database: LevelDb, value: string) =>
-    database.batch([{ type: 'put', key, value: Buffer.from(value) }], false);
+    database.batch([{ type: 'put', key, value: Buffer.from(value) }], { sync: false });
   const get = async (database: LevelDb) => Buffer.from((await database.get(key))!).toString();
 
   /** Returns a database from which something was read. */
@@ -140,7 +140,7 @@ it('frees the space of data that was deleted during a read', async () => {
   const keys = Array.from({ length: 16 }, (_, at) => Buffer.from(`${1000 + at}`));
   const [first, last, end] = [keys[0]!, keys.at(-1)!, Buffer.from('2')];
   const puts = keys.map((key) => ({ type: 'put', key, value: Buffer.alloc(16 * KiB) }) as const);
-  await database.batch(puts, false);
+  await database.batch(puts, { sync: false });
   await database.flush(end, '');
   // The iterator keeps its snapshot until we release it, as it would in a busy event loop.
   let release = () => {};
@@ -160,7 +160,7 @@ it('frees the space of data that was deleted during a read', async () => {
   const reading = database.pairs(first, end);
   await database.batch(
     keys.map((key) => ({ type: 'del', key })),
-    false,
+    { sync: false },
   );
   const reclaiming = database.reclaim(first, last);
   // Other operations don't have to wait.
@@ -176,7 +176,7 @@ it('frees the space of data that was deleted during a read', async () => {
 it('closes without failing a merge that is waiting for a read', async () => {
   const database = await LevelDb.open(dir, true);
   const [first, last] = [Buffer.from('1'), Buffer.from('2')];
-  await database.batch([{ type: 'put', key: first, value: first }], false);
+  await database.batch([{ type: 'put', key: first, value: first }], { sync: false });
   const all = [database.pairs(first, last), database.reclaim(first, last), database.close()];
   expect(await Promise.all(all)).toHaveLength(3);
 });
@@ -186,7 +186,7 @@ it('writes larger tables while the database is large, and loses nothing at a cha
   const database = await LevelDb.open(dir, true);
   const keys = Array.from({ length: 200 }, (_, at) => Buffer.from(`${1000 + at}`));
   const put = (key: Buffer) =>
-    database.batch([{ type: 'put', key, value: Buffer.alloc(16 * KiB, key) }], false);
+    database.batch([{ type: 'put', key, value: Buffer.alloc(16 * KiB, key) }], { sync: false });
   for (const key of keys) await put(key);
   const sizes = readdirSync(dir)
     .filter((name) => name.endsWith('.ldb'))

@@ -17,7 +17,7 @@ beforeAll(async () => {
     for (let at = 0; at < 40; at++) {
       const key = Buffer.from(`key ${at * (round + 1)}`);
       const value = Buffer.alloc(at * 100, round);
-      await database.batch([{ type: 'put', key, value }], false);
+      await database.batch([{ type: 'put', key, value }], { sync: false });
     }
     await database.close();
   }

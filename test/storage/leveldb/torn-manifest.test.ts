@@ -26,7 +26,9 @@ beforeEach(() => {
 afterEach(() => rmSync(root, { recursive: true, force: true }));
 
 const put = (database: LevelDb, key: string, value: string) =>
-  database.batch([{ type: 'put', key: Buffer.from(key), value: Buffer.from(value) }], true);
+  database.batch([{ type: 'put', key: Buffer.from(key), value: Buffer.from(value) }], {
+    sync: true,
+  });
 /** Merging a range without keys only turns LevelDB's log into a table. */
 const writeTable = (database: LevelDb) => database.reclaim(lowest, lowest);
 

@@ -20,7 +20,8 @@ it('keeps nothing of the batches it wrote', async () => {
   onTestFinished(() => rmSync(dir, { recursive: true }));
   const database = await LevelDb.open(dir, true);
   const value = Buffer.alloc(MiB, 7);
-  const write = () => database.batch([{ type: 'put', key: Buffer.from('key'), value }], false);
+  const write = () =>
+    database.batch([{ type: 'put', key: Buffer.from('key'), value }], { sync: false });
   for (let warmUp = 0; warmUp < 20; warmUp++) await write();
   const before = ownMemory();
   for (let written = 0; written < 100; written++) await write();
@@ -34,7 +35,7 @@ it('keeps nothing of the large values it read', async () => {
   onTestFinished(() => rmSync(dir, { recursive: true }));
   const database = await LevelDb.open(dir, true);
   const key = Buffer.from('key');
-  await database.batch([{ type: 'put', key, value: Buffer.alloc(MiB, 7) }], false);
+  await database.batch([{ type: 'put', key, value: Buffer.alloc(MiB, 7) }], { sync: false });
   const before = ownMemory();
   const read: unknown[] = [];
   while (read.length < 40) read.push(await database.pairs(key, Buffer.from('z'), 1));
