@@ -403,7 +403,13 @@ export class LevelDbLogStore {
     const { group, durableIndex, fsync } = this.options;
     const operations = [...more];
     const sync = more.length > 0 || (fsync && write.sync);
-    if (write.hardState !== null) await this.saveVote(write.hardState, sync);
+    if (write.hardState !== null) {
+      // The vote is stored before the truncation. After a crash in between, a higher commit index
+      // would cover the entries that were about to be replaced.
+      const keptThrough = (write.truncateFrom ?? Number.POSITIVE_INFINITY) - 1;
+      const commit = Math.min(write.hardState.commit, keptThrough);
+      await this.saveVote({ ...write.hardState, commit }, sync);
+    }
     let last = this.lastIndex;
     if (write.truncateFrom !== null) {
       for (const one of removals(group, write.truncateFrom, last + 1)) operations.push(one);
