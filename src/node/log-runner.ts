@@ -79,6 +79,7 @@ export interface LogRunnerOptions
    * Returns true if clients may read stale data here, so the old keys stay while a snapshot loads.
    */
   readonly servesLocalReads: () => boolean;
+  readonly readsLocallyAsLeader: () => boolean;
   readonly onConfiguration: (configuration: Configuration, index: LogIndex) => void;
   readonly onRole: (change: RoleChange) => void;
   readonly onError: (what: string, error: unknown) => void;

@@ -569,6 +569,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       snapshotThresholdBytes: () => settings.number('snapshot-threshold-bytes'),
       servesLocalReads: () =>
         settings.get('read-consistency') === 'local' || settings.get('replica-reads') === 'local',
+      readsLocallyAsLeader: () => settings.get('read-consistency') === 'local',
       firstSettings: () => clusterSettings(config),
       onConfiguration: (configuration, index) => {
         if (this.peerManager.committed(configuration, index)) this.configured();

@@ -11,8 +11,8 @@ import type { Health } from './health.js';
 export interface BusyFollowersOptions {
   readonly health: Pick<Health, 'of' | 'isConnected'>;
   readonly electionTicks: number;
-  /** A leader serves stale reads until it steps down, so with those it waits no longer. */
-  readonly servesLocalReads: () => boolean;
+  /** Such a leader serves stale reads until it steps down, so it doesn't wait any longer. */
+  readonly readsLocallyAsLeader: () => boolean;
 }
 
 /** The extra wait, in election timeouts. After it and the usual one, the connection is closed. */
@@ -36,7 +36,7 @@ export class BusyFollowers {
     const connected = voters.filter((id) => health.isConnected(id));
     const behind = connected.filter((id) => isCatchingUp(health.of(id)));
     const isNeeded = 2 * (1 + connected.length - behind.length) <= voters.length;
-    if (!isNeeded || this.options.servesLocalReads()) return;
+    if (!isNeeded || this.options.readsLocallyAsLeader()) return;
     for (const id of behind) {
       const silentTicks = this.ticks - (this.heardAtTick.get(id) ?? Number.NEGATIVE_INFINITY);
       if (silentTicks < extraTimeouts * electionTicks) core.peerAlive(id);

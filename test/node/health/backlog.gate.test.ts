@@ -152,22 +152,25 @@ describe('a follower with a backlog', () => {
     for (let at = 0; at < 10; at++) expect(await timeUntilWrite(n1)).toBeLessThan(500);
   });
 
-  it('may take over an election timeout per entry while the majority depends on it', async () => {
-    const { cluster, n1, n2, n3 } = await three();
-    n2.sim.applyMs = 2500;
-    await writeEntries(n1, 100);
-    await until(() => n2.parts.health.hasBacklog);
-    n1.crash();
-    await timeUntilWrite(n3);
-    const term = termOf(n3);
-    for (let at = 1; at <= 5; at++) expect(await n3.command('INCR', 'count')).toBe(at);
-    expect(termOf(n3)).toBe(term);
+  it.each([{}, { 'replica-reads': 'local' }])(
+    'may take over an election timeout per entry while the majority depends on it, with %j',
+    async (set) => {
+      const { cluster, n1, n2, n3 } = await three(set);
+      n2.sim.applyMs = 2500;
+      await writeEntries(n1, 100);
+      await until(() => n2.parts.health.hasBacklog);
+      n1.crash();
+      await timeUntilWrite(n3);
+      const term = termOf(n3);
+      for (let at = 1; at <= 5; at++) expect(await n3.command('INCR', 'count')).toBe(at);
+      expect(termOf(n3)).toBe(term);
 
-    const fromMs = now();
-    cluster.isolate(n3);
-    await until(() => !n3.group.isLeader);
-    expect(now() - fromMs).toBeLessThan(3100);
-  });
+      const fromMs = now();
+      cluster.isolate(n3);
+      await until(() => !n3.group.isLeader);
+      expect(now() - fromMs).toBeLessThan(3100);
+    },
+  );
 
   it("requirement 15: doesn't keep a leader that is cut off from a ready majority", async () => {
     const { cluster, n1 } = await withSlowFollower();
