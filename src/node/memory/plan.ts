@@ -36,6 +36,8 @@ export const searchesBytesMax = 128 * MiB;
 const spareBuffersBytesLimit = 64 * MiB;
 /** The least that gaps, snapshots and garbage get together, if the limit has that much. */
 const workingBytesMin = 48 * MiB;
+/** A busy node needs this much of a small reserve for itself, even during a large write. */
+const unlentBytes = 42 * MiB;
 /** A few short commands, such as COPY, can add this much data while a snapshot is written. */
 const suddenDataBytes = 128 * MiB;
 
@@ -107,11 +109,12 @@ function headroomBytes(size: Size): number {
 }
 
 /**
- * Returns the part of the headroom that one large write may borrow. With a small reserve, that is
- * half of it, because a busy node needs the other half for itself.
+ * Returns the part of the headroom that one large write may borrow. A quarter of it is also the
+ * keyspace's overdraft, which must exceed the gaps that start a compaction.
  */
 export function lendableBytes(size: Size): number {
-  return Math.floor(headroomBytes(size) / (size.hasSmallReserve ? 2 : 1));
+  const bytes = headroomBytes(size);
+  return size.hasSmallReserve ? Math.ceil(bytes - Math.min(bytes / 2, unlentBytes)) : bytes;
 }
 
 /**

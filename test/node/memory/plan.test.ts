@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { agreedLimits } from '../../../src/agreed-limits.js';
 import { MiB } from '../../../src/limits.js';
 import {
   autoMaxmemory,
@@ -89,4 +90,12 @@ it('never holds less data with a small reserve', () => {
     expect(small).toBeGreaterThanOrEqual(capacityBytes(size, maxmemory, isAuto));
   });
   fc.assert(property, { numRuns: 1000, seed: 1 });
+});
+
+it("keeps a small reserve's overdraft above the gaps that start a compaction", () => {
+  for (let limit = 256; limit < 1e5; limit *= 1.1) {
+    const small = { ...sized(Math.floor(limit)), hasSmallReserve: true };
+    const gapBytes = Math.max(agreedLimits.compactionBytesMin, capacityBytes(small, 0, false) / 32);
+    expect(lendableBytes(small) / 4).toBeGreaterThan(gapBytes);
+  }
 });
