@@ -7,6 +7,8 @@ import { TgError } from '../errors.js';
 import { KiB } from '../limits.js';
 import { stackBytes } from '../statemachine/api/scripts.js';
 
+const argumentBytes = 8;
+
 /** The stack for the script itself, plus a margin for its callers and the commands that it runs. */
 const neededBytes = stackBytes + 200_000;
 const limitsFile = '/proc/self/limits';
@@ -31,8 +33,7 @@ function systemBytes(): number {
 
 function hasStack(): boolean {
   try {
-    // Each argument takes eight bytes of the stack.
-    return Reflect.apply(() => true, null, new Array(neededBytes / 8));
+    return Reflect.apply(() => true, null, new Array(neededBytes / argumentBytes));
   } catch (error) {
     if (error instanceof RangeError) return false;
     throw error;

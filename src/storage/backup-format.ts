@@ -43,8 +43,8 @@ export async function* encodeBackup(
     hash.update(chunk);
     yield encodePart(chunk);
   }
-  // An empty part marks the end of the chunks.
-  yield Buffer.concat([encodePart(new Uint8Array(0)), encodePart(seal([hash.digest('hex')]))]);
+  const endOfChunks = encodePart(new Uint8Array(0));
+  yield Buffer.concat([endOfChunks, encodePart(seal([hash.digest('hex')]))]);
 }
 
 export function encodePart(bytes: Uint8Array): Buffer {

@@ -32,6 +32,8 @@ import {
 } from './database-argument.js';
 import { typeOfValue } from './value-types.js';
 
+const recordsPerStep = 4;
+
 const group = 'generic' as const;
 const noSuchKey = 'ERR no such key';
 
@@ -218,8 +220,7 @@ function randomKey(context: ReadContext, _args: Args, reply: ReplySink): void {
   for (let step = 0; step < recordLimit; step++) {
     const record = (from + step) % recordLimit;
     if (!keyspace.isLiveIn(record, context.database)) continue;
-    // Skipping four records counts as one step of the budget.
-    keyspace.budget.visited(step / 4);
+    keyspace.budget.visited(step / recordsPerStep);
     const start = keyspace.keyStart(record);
     return reply.bulk(keyspace.keyBuffer(record), start, start + keyspace.keyLength(record));
   }

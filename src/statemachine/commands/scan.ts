@@ -15,6 +15,9 @@ import { invalidCursor, parseCursor, scanBytesMax, scanOptions } from '../values
 import { type KeyTest, replyKeys } from '../values/streamed-replies.js';
 import { typeNamed } from './value-types.js';
 
+const recordsPerKeyMax = 10;
+const stepsPerRecord = 2;
+
 const STAR = 0x2a;
 
 /** Number of skipped records that count as one step of a script's work. */
@@ -38,8 +41,8 @@ function keys(context: ReadContext, args: Args, reply: ReplySink): void {
   const { keyspace, database } = context;
   const pattern = new Uint8Array(args.view(1));
   const all = pattern.length === 1 && pattern[0] === STAR;
-  // KEYS is charged two steps per record, whether or not the record holds a key.
-  keyspace.budget.visited(2 * keyspace.recordLimit);
+  // Empty records are charged too.
+  keyspace.budget.visited(stepsPerRecord * keyspace.recordLimit);
   const glob = new LimitedGlob(pattern, keyspace.budget);
   const wants: KeyTest = (...key) => all || glob.matches(...key);
   replyKeys(keyspace, database, wants, reply, undefined, () => glob.finish('streamed'));
@@ -55,12 +58,10 @@ function scan(context: ReadContext, args: Args, reply: ReplySink): void {
   const glob = options.pattern && new LimitedGlob(options.pattern, keyspace.budget);
   const found: number[] = [];
   const canSkip = context.level >= Level.scanSkipsOtherDatabases;
-  // One call may skip this many records that are empty or in other databases, whatever COUNT is.
   const skipsMax = canSkip ? agreedLimits.scanSkippedRecords : 0;
   let skipped = 0;
   let record = canSkip && keyspace.sizeOf(database) === 0 ? keyspace.recordLimit : cursor;
-  // A call visits up to ten records per requested key, so a sparse keyspace takes fewer calls.
-  let budget = options.count * 10;
+  let budget = options.count * recordsPerKeyMax;
   const bytesMax = scanBytesMax(context.level);
   let [seen, seenBytes] = [0, 0];
   for (; record < keyspace.recordLimit && seen < options.count && budget > 0; record++) {

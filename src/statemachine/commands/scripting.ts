@@ -34,6 +34,8 @@ import type {
 } from '../specs/command-spec.js';
 import { noCheck, noKeys, notAnInteger, withFullShape } from '../specs/spec-helpers.js';
 
+const trailerBytes = 10;
+
 /** The index of the `numkeys` argument. */
 const countAt = 2;
 
@@ -89,7 +91,7 @@ function textsBetween(args: Args, from: number, end: number): string[] {
   return texts;
 }
 
-/** Runs a script or function. `writes` is the same context, or null if it may only read. */
+/** Runs a script or function. */
 type Run = (
   context: ReadContext,
   writes: ApplyContext | null,
@@ -306,7 +308,6 @@ function wrongCount(name: string, container: string): string {
 
 function storeLibrary(context: ApplyContext, args: Args, reply: ReplySink): void {
   const { functions, store } = scriptsOf(context);
-  // This compiles the library and runs its top level, without storing it.
   const read = functions.read(args.text(args.count - 1));
   if (typeof read === 'string') return reply.error(read);
   const { name } = read.library;
@@ -357,8 +358,8 @@ function sourcesIn(payload: Uint8Array): readonly string[] | string {
   if (!isDump(payload)) return damaged;
   const sources: string[] = [];
   const reader = openDump(payload);
-  // A dump without libraries is just the 10-byte trailer: the RDB version and the checksum.
-  if (payload.length === 10) return sources;
+  // A dump without libraries has only the RDB version and the checksum.
+  if (payload.length === trailerBytes) return sources;
   for (let kind: number | null = reader.kind; kind !== null; kind = reader.nextByte()) {
     if (kind !== libraryKind) return 'ERR given type is not a function';
     const source = reader.string();

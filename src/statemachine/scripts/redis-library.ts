@@ -33,6 +33,8 @@ import {
 import { CallCosts } from './call-costs.js';
 import { LuaSink, tableWith } from './lua-reply.js';
 
+const workPerHashedByte = 16;
+
 /** The Redis version that scripts see, before and since `Level.redisVersionInScripts`. */
 const earlierVersion = { REDIS_VERSION: '7.2.4', REDIS_VERSION_NUM: 0x00070204 };
 const version = { REDIS_VERSION: '7.4.0', REDIS_VERSION_NUM: 0x00070400 };
@@ -94,8 +96,7 @@ export class RedisLibrary {
         if (given.count !== 1) throw this.failure('wrong number of arguments');
         // Other types count as an empty string.
         const text = textOf(given.values[0]) ?? '';
-        // Hashing a byte is charged as much as copying 16.
-        machine.worked(text.length * 16);
+        machine.worked(text.length * workPerHashedByte);
         const sha = sha1Hex(text);
         machine.budget.allocate(sizeOfString(sha.length));
         return sha;
@@ -211,7 +212,6 @@ export class RedisLibrary {
       const value = sink.take();
       budget.need(sink.memoryBytes);
       budget.noteGarbage(length + sink.memoryBytes);
-      // This ends the script if the command hit a limit, or if undoing it needs too much memory.
       budget.called(undoMemoryOf(running));
       if (costs !== null) {
         if (running.effects.hasWritten) checkChanges(running);

@@ -44,6 +44,8 @@ import {
   storedAt,
 } from './search-options.js';
 
+const argsPerMember = 3;
+
 /** A search with more candidates than this is streamed in steps. */
 const fewMembers = 1000;
 
@@ -80,8 +82,7 @@ function checkAdd(args: Args): string | null {
 
 function geoadd(context: ApplyContext, args: Args, reply: ReplySink): void {
   const score = (at: number) => scoreOf(positionAt(args, at) as Position);
-  // Each member takes three arguments: its longitude, latitude and name.
-  addMembers(context, args, reply, addOptions(args), 3, score);
+  addMembers(context, args, reply, addOptions(args), argsPerMember, score);
 }
 
 /** Returns NaN if there is no such member. */

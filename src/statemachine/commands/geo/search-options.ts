@@ -10,6 +10,8 @@ import { boxAt, positionAt, radiusAt, type Size } from './geo-arguments.js';
 import { type Position, positionOf } from './geo-hash.js';
 import { areaOfPolygon, verticesAt } from './polygon.js';
 
+const firstOptionAt = 5;
+
 /** Describes how the syntax of one search command differs from the others. */
 export interface SearchForm {
   /** The name as Redis shows it in errors. */
@@ -226,15 +228,13 @@ export function searchOptions(
   return reader.read() ?? reader.options;
 }
 
-/** Creates a spec's `levelOf`, which requires a newer level if the arguments use BYPOLYGON. */
 export const levelOfSearch = (form: SearchForm) =>
   levelOfParser((args, level) => searchOptions(args, form, null, level));
 
 /** Returns the position of the key to which GEORADIUS writes its result, or 0 if there is none. */
 export function storedAt(args: Args): number {
   let found = 0;
-  // The options start at argument 5 at the earliest, as in GEORADIUSBYMEMBER.
-  for (let at = 5; at < args.count - 1; at++) {
+  for (let at = firstOptionAt; at < args.count - 1; at++) {
     if (args.is(at, 'STORE') || args.is(at, 'STOREDIST')) found = ++at;
   }
   return found;

@@ -29,6 +29,9 @@ import {
   registerCount,
 } from './hyperloglog.js';
 
+const resultPasses = 8;
+const shownBytesMax = 128;
+
 const shared = {
   group: 'hyperloglog',
   level: Level.hyperLogLogs,
@@ -139,8 +142,7 @@ function pfmerge(context: ApplyContext, args: Args, reply: ReplySink): void {
   if (isDense === null) return;
   const record = context.peek(args, 1);
   const value = valueIn(context, record, reply) ?? emptyHyperLogLog();
-  // Setting the result's registers one by one counts as eight passes.
-  context.keyspace.budget.visited(8 * mergeSteps);
+  context.keyspace.budget.visited(resultPasses * mergeSteps);
   if (isDense) value.makeDense();
   for (const [register, count] of registers.entries()) {
     if (count > 0) value.raise(register, count);
@@ -210,8 +212,7 @@ function pfdebug(context: ApplyContext, args: Args, reply: ReplySink): void {
   if (record === ABSENT) return reply.error('ERR The specified key does not exist');
   const value = valueIn(context, record, reply);
   if (value === undefined || value === null) return;
-  // The error for an unknown subcommand shows at most 128 bytes of its name.
-  const name = args.printed(1, 128);
+  const name = args.printed(1, shownBytesMax);
   const inspect = inspections.get(name.toLowerCase());
   if (inspect === undefined) reply.error(`ERR Unknown PFDEBUG subcommand '${name}'`);
   else inspect(context, args, record, value, reply);

@@ -60,10 +60,9 @@ export class Change {
     if (options.isSimple && fits) call.work.stepsMax = Number.POSITIVE_INFINITY;
     else if (opened !== null) {
       this.originalRoot = tree.root;
-      // Switch to the draft. share() returns the root of a copy-on-write clone.
-      tree.open(tree.share());
+      const draftRoot = tree.share();
+      tree.open(draftRoot);
     }
-    // If links need to know which members change, collect the changed paths for them.
     const listener = keyspace.listener?.members;
     this.paths = listener === undefined ? null : new ChangedPaths(document, listener);
     const drop = (root: number, charge: number) => keyspace.dropNodes(root, charge);

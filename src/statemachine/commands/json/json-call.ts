@@ -19,6 +19,8 @@ import { Reader } from './reader.js';
 import { Selection } from './selection.js';
 import { LimitRefusal, Refusal, Work } from './work.js';
 
+const stepsPerError = 100;
+
 export const jsonCode = 13;
 export const described = { group: 'json', level: Level.json, flags: [] } as const;
 
@@ -75,7 +77,6 @@ export function answering<Context extends ReadContext>(
       answer = command(call);
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
-      // Marking the error as one of our own limits rolls back an enclosing transaction.
       if (error instanceof LimitRefusal) context.keyspace.budget.noteLimit(error.message);
       answer = (sink) => sink.error(error.message);
     }
@@ -116,7 +117,6 @@ export class Call<Context extends ReadContext = ReadContext> {
   /** Returns the JSON of an argument as a packed value. */
   value(index: number): Uint8Array {
     const { args } = this;
-    // Parsing counts towards a calling script's steps, but not towards this command's limit.
     this.work.countBytes(args.length(index));
     this.context.keyspace.budget.noteGarbage(PARSED_COPIES * args.length(index));
     return parseJson(args.bytes, args.start(index), args.end(index));
@@ -169,8 +169,8 @@ export class Opened {
       return this.select(path);
     } catch (error) {
       if (!(error instanceof WrongPath)) throw error;
-      // The command continues, so charge for the error: 100 steps, plus one per character.
-      this.reader.work.add(100 + path.text.length);
+      // The command continues, so charge for the error.
+      this.reader.work.add(stepsPerError + path.text.length);
       return null;
     }
   }

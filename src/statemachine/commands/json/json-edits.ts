@@ -27,6 +27,8 @@ import { innermostFirst } from './targets.js';
 import { textOf } from './text-reply.js';
 import { LimitRefusal, Refusal } from './work.js';
 
+const formatNameBytesMax = 8;
+
 interface Edit<Result> {
   readonly event: string;
   readonly path: Path;
@@ -36,7 +38,7 @@ interface Edit<Result> {
   readonly addedBytes?: number;
   /** True if the edit shifts array elements, so nested values must be edited first. */
   readonly moves?: boolean;
-  /** Returns null if nothing changed. Any Refusal must be thrown before the first change. */
+  /** Runs within Change.forEach(). Returns null if nothing changed. */
   readonly edit: (editor: Editor, location: JsonLocation) => Result | null;
 }
 
@@ -254,8 +256,7 @@ function within(index: number, length: number): number {
 export function pop(call: WriteCall): Answer {
   const { args } = call;
   const hasFormat = args.count > 3 && args.is(2, 'FORMAT');
-  // Reading 8 bytes is enough, because every format's name is shorter.
-  const format: Format = hasFormat ? formatNamed(args.text(3, 8)) : 'STRINGS';
+  const format: Format = hasFormat ? formatNamed(args.text(3, formatNameBytesMax)) : 'STRINGS';
   if (format === 'STRING') throw new Refusal(wrongFormat);
   const path = call.path(hasFormat ? 4 : 2);
   if (path.isLegacy && format !== 'STRINGS') {

@@ -21,6 +21,8 @@ import { Reader, type Step } from './reader.js';
 import { textOf } from './text-reply.js';
 import { Work } from './work.js';
 
+const elementsPerPageMax = 64;
+
 /** A longer path is not recorded. */
 const PATH_BYTES_MAX = 4096;
 /** If the changed values exceed this many pages, the whole document is streamed instead. */
@@ -143,7 +145,7 @@ class ChangeCommands {
       element = element ? this.reader.nextElement(element) : this.reader.element(array, index);
       values.push(this.text(element));
       // Each element also has a fixed overhead, which limits the number of tiny ones.
-      this.pagesLeft -= 1 / 64;
+      this.pagesLeft -= 1 / elementsPerPageMax;
       this.sent.add(`-${path}[${index}]`);
     }
     this.commands.push(['json.arrtrim', latin1Bytes(path), '0', String(from - 1)]);

@@ -8,6 +8,8 @@ import type { Filter, Operator, Segment, Term } from './path-syntax.js';
 import type { Reader } from './reader.js';
 import { Regex } from './regex.js';
 
+const lookupBytesPerStep = 8;
+
 /** The steps charged per selected value, which also bounds a selection's memory. */
 const KEPT_STEPS = 4;
 /** The estimated memory per selected value, including what the command derives from it. */
@@ -137,8 +139,7 @@ export class Selection {
     reader.work.add(KEPT_STEPS);
     if (string.kind !== 'string' || pattern.kind !== 'string') return false;
     const source = reader.string(pattern);
-    // Looking the pattern up in the cache costs one step per 8 bytes.
-    reader.work.add(source.length >>> 3);
+    reader.work.add(Math.floor(source.length / lookupBytesPerStep));
     const name = textOfBytes(source, 0, source.length);
     this.regexes ??= new Map();
     if (!this.regexes.has(name)) this.regexes.set(name, Regex.compile(source, reader.work));

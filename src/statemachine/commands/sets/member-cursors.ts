@@ -13,6 +13,8 @@ import { readHash } from '../../keyspace/trees/small-scan.js';
 import { readScore, SCORE_BYTES } from '../../keyspace/trees/sorted-set-items.js';
 import { type Operand, openOperand } from './operands.js';
 
+const lengthBytesMax = 5;
+
 /** The hash of an exhausted cursor. Real hashes are never negative. */
 export const END = -1;
 
@@ -38,8 +40,7 @@ export function compareMembers(one: Member, other: Member): number {
  */
 export class MemberKey extends Member {
   copy({ hash, bytes, start, end }: Member): void {
-    // The encoded length takes at most 5 bytes.
-    const needed = 1 + HASH_BYTES + 5 + end - start;
+    const needed = 1 + HASH_BYTES + lengthBytesMax + end - start;
     if (needed > this.bytes.length)
       this.bytes = new Uint8Array(Math.max(64, needed + (needed >>> 2)));
     const own = this.bytes;
@@ -66,8 +67,8 @@ export abstract class Cursor extends Member {
 }
 
 /**
- * Applies a weight to a score, or to 1 if `isCounted` is true (AGGREGATE COUNT). Never returns -0,
- * which sorted sets treat as 0.
+ * Applies a weight to a score, or to 1 if `isCounted` is true. Never returns -0, which sorted sets
+ * treat as 0.
  */
 export function weighted(score: number, weight: number, isCounted: boolean): number {
   return (isCounted ? 1 : score) * weight + 0;

@@ -9,6 +9,8 @@ import { PackedStrings } from '../../bytes/packed-strings.js';
 import { hashBytes } from '../../keyspace/records/key-hash.js';
 import { Cursor, compareMembers, END, type MemberKey } from './member-cursors.js';
 
+const comparedBytesPerProbe = 32;
+
 /** Memory of a member in addition to its bytes. */
 export const tableMemberBytes = 64;
 
@@ -49,8 +51,7 @@ export class MemberTable extends Cursor {
       const from = members.start(index);
       if (members.end(index) - from !== length) continue;
       if (equalBytes(members.bytes, from, bytes, start, length)) return index;
-      // A failed comparison counts as one more probe per 32 bytes.
-      this.probes += length >>> 5;
+      this.probes += Math.floor(length / comparedBytesPerProbe);
     }
     this.hash = hash;
     this.bucket = bucket;

@@ -20,6 +20,8 @@ import { MemberTable, tableMemberBytes } from './member-table.js';
 import { stepsPerResult } from './merge-costs.js';
 import { forEachMember, type Operand, type Operands, type Operation } from './operands.js';
 
+const probesPerStep = 4;
+
 /** Combines two scores of a member. Infinity and its opposite add up to 0, as in Redis. */
 export type Aggregate = (one: number, other: number) => number;
 
@@ -157,13 +159,10 @@ export class SetMerge {
     };
     for (; nth < sets.length; nth++) {
       forEachMember(this.keyspace, sets[nth]!, combine);
-      // Four probes of the hash table count as one step.
-      this.steps += table.probes / 4;
+      this.steps += table.probes / probesPerStep;
       table.probes = 0;
       this.countSteps();
     }
-    // Keep the members that were found in this many later sets: all of them for an intersection,
-    // and none for a difference. A union doesn't count hits, so it keeps every member.
     table.sort(operation === 'inter' ? sets.length - 1 : 0);
     table.rank = this.cursors.push(table);
   }

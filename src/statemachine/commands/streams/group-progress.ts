@@ -8,6 +8,8 @@ import type { StreamItems } from '../../keyspace/trees/stream-items.js';
 import type { GroupProgress, StreamProgress } from '../../values/value-type.js';
 import { lagOf } from './group-values.js';
 
+const futureMsMax = 1000;
+
 /** An ID with a time below this, which is in 2001, is assumed not to be a timestamp. */
 const clockMsMin = 1e12;
 
@@ -15,12 +17,10 @@ export function progressOf(keyspace: StreamedView, stream: StreamItems): StreamP
   const { groups, firstId, newestId } = stream;
   const firstMs = Number(firstId >> HALF_BITS);
   return {
-    // A time that is more than a second in the future isn't treated as a timestamp either.
-    oldestMs: firstMs >= clockMsMin && firstMs <= keyspace.unixMs + 1000 ? firstMs : null,
+    oldestMs: firstMs >= clockMsMin && firstMs <= keyspace.unixMs + futureMsMax ? firstMs : null,
     groupCount: groups.count,
     groupsAfter(name, most) {
-      // The list omits groups whose names are longer than 1 KiB. It borrows that limit from the
-      // names of keys that clients block on.
+      // The limit on group names is borrowed from the names of keys that clients block on.
       const after = name === null ? null : latin1Bytes(name);
       return groups
         .after(after, most, agreedLimits.waitedNameBytesMax)

@@ -15,6 +15,8 @@ import {
 import { sendStreamed } from '../../values/streamed-replies.js';
 import { isString } from './string-values.js';
 
+const redisCellBytes = 4;
+
 const notStrings = 'ERR The specified keys must contain string values';
 const lengthAndIndexes = 'ERR If you want both the length and indexes, please just use IDX.';
 const tooMuchMemory =
@@ -166,11 +168,12 @@ function lcs(context: ReadContext, args: Args, reply: ReplySink): void {
   const options = lcsOptions(args);
   if (typeof options === 'string') return reply.error(options);
   const lengths = records.map((record) => (record === ABSENT ? 0 : keyspace.valueLength(record)));
-  // Match Redis's size limit, which comes from its table using four bytes per cell.
-  if ((lengths[0]! + 1) * (lengths[1]! + 1) * 4 > stringBytesMax) return reply.error(tooMuchMemory);
+  // Match Redis's size limit, which comes from the size of its table.
+  if ((lengths[0]! + 1) * (lengths[1]! + 1) * redisCellBytes > stringBytesMax)
+    return reply.error(tooMuchMemory);
   const [height, width] = [lengths[0]! + 1, lengths[1]! + 1];
-  // The memory is one bit per cell, the first string, and `columnBytes` per column. The work is the
-  // number of cells, plus a fixed overhead of 8 cells per row.
+  // The memory includes one bit per cell and the first string. The work is the number of cells,
+  // plus a fixed overhead of 8 cells per row.
   const bytes = Math.ceil((height * width) / 8) + height + columnBytes * width;
   if (!keyspace.budget.admits((height * (width + 8)) / cellsPerStep, bytes, reply)) return;
   keyspace.budget.replied(bytes);

@@ -26,6 +26,8 @@ import { LARGE_META_WORDS, PAGE_META_WORDS, PageMeta, SLAB_PAGE_BYTES } from '..
 import { PAGE_RECORDS, RECORD_BYTES } from '../records/record-pages.js';
 import { Kind, META_PAGE_BYTES, TABLE_PAGE_BYTES } from '../state/keyspace-state.js';
 
+const ghostSetBytes = 16;
+
 /** The letters "TGKS". */
 export const SNAPSHOT_MAGIC = 0x534b4754;
 /**
@@ -116,8 +118,7 @@ export function* snapshotParts(
   for (let page = 0, left = ints[Int.recordLimit]!; left > 0; page++, left -= PAGE_RECORDS) {
     yield* pieces(Kind.records, page, packed[page] || Math.min(left, PAGE_RECORDS) * RECORD_BYTES);
   }
-  // Each set of four ghosts takes 16 bytes.
-  yield* tableParts(Kind.ghosts, ints[Int.ghostSets]! * 16, TABLE_PAGE_BYTES);
+  yield* tableParts(Kind.ghosts, ints[Int.ghostSets]! * ghostSetBytes, TABLE_PAGE_BYTES);
   yield* tableParts(Kind.heap, ints[Int.heapSize]! * 4, TABLE_PAGE_BYTES);
   for (let page = 0; page < slabPages; page++) {
     const end = slabPageEnd(meta, page);

@@ -18,6 +18,8 @@ import { lengthBytes, readLength, writeLength } from './lengths.js';
 import { compare, type Nodes, WIDE } from './nodes.js';
 import { readHash, scanSmall } from './small-scan.js';
 
+const lengthBytesMax = 5;
+
 /** The offset of the hash code in a large hash's items. */
 const HASH_AT = 0;
 
@@ -86,8 +88,7 @@ export class MemberItems extends Collection {
   }
 
   private setField(bytes: Uint8Array, from: number, to: number): void {
-    // The encoded length takes at most 5 bytes.
-    this.reserve(HASH_BYTES + 5 + to - from);
+    this.reserve(HASH_BYTES + lengthBytesMax + to - from);
     const { item } = this;
     const at = writeLength(item, HASH_BYTES, to - from);
     copyBytes(item, at, bytes, from, to);
@@ -222,13 +223,9 @@ export class MemberItems extends Collection {
   }
 
   /**
-   * Implements HSCAN and SSCAN. Calls visit() for about `count` fields, starting at the cursor,
-   * with the tree positioned at each field. visit() returns true to end the page early. Returns the
-   * next cursor, which is a hash code, or 0 at the end.
-   *
-   * A page never ends between fields with the same hash code. So a field that exists throughout the
-   * scan is visited exactly once, whatever is added or removed between calls. A small hash is
-   * visited in a single call unless `isPaged` is true.
+   * Implements HSCAN and SSCAN, with cursors and pages as in scanSmall(). A field that exists
+   * throughout the scan is visited exactly once, whatever is added or removed between calls. A
+   * small hash is visited in a single call unless `isPaged` is true.
    */
   scan(cursor: number, count: number, visit: () => boolean, isPaged: boolean): number {
     if (this.isPlain && isPaged) return scanSmall(this, HASH_AT, cursor, count, visit);
@@ -264,7 +261,6 @@ export class MemberItems extends Collection {
     nodes.dismiss(plain);
   }
 
-  /** Adds an item of a small hash to the sorted tree. */
   protected addSorted(item: Uint8Array): void {
     const start = lengthBytes(item[0]!);
     const end = start + readLength(item, 0);

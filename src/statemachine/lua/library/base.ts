@@ -18,6 +18,9 @@ import {
 import { Arguments } from './arguments.js';
 import type { Functions } from './library.js';
 
+const loadStepsPerByte = 10;
+const workBytesPerValue = 8;
+
 /**
  * Makes up the addresses that tostring() shows for tables and functions. They are numbered in the
  * order in which the script asks for them, so they are the same on every node.
@@ -75,8 +78,7 @@ export function unpack(given: Arguments): Results {
   if (to - from >= unpackedMax) throw given.machine.fault('too many results to unpack');
   const values: Value[] = [];
   for (let at = from; at <= to; at++) values.push(table.get(at));
-  // Each value counts as 8 bytes of work.
-  given.machine.worked(values.length * 8);
+  given.machine.worked(values.length * workBytesPerValue);
   return values;
 }
 
@@ -221,10 +223,7 @@ function rawFunctions(machine: Machine): Functions {
   };
 }
 
-/**
- * Defines next(), and returns pairs() and ipairs(). Compiled `for` loops recognize next(), and
- * iterate over the table without calling it.
- */
+/** Defines next(), and returns pairs() and ipairs(). */
 function walkFunctions(machine: Machine, globals: Table): Functions {
   const next = native((...values) => {
     const table = new Arguments(machine, values).table(1);
@@ -256,10 +255,8 @@ function walkFunctions(machine: Machine, globals: Table): Functions {
 function loadText(machine: Machine, globals: Table, source: string, name: string): Results {
   const named = name.split('\0', 1)[0]!;
   const chunk = chunkName(named, nameBytes.running);
-  // Compiling costs another 10 steps per byte of source.
-  machine.took(loadSteps + 10 * source.length);
+  machine.took(loadSteps + loadStepsPerByte * source.length);
   machine.takeRoom(loadBytes);
-  // Compiled code counts toward the script's memory until the script ends.
   machine.keep(sizeOfSource(source));
   if (source.startsWith('\x1b')) return [undefined, `${chunk}: bad header in precompiled chunk`];
   try {

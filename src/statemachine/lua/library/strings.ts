@@ -11,6 +11,8 @@ import type { Arguments } from './arguments.js';
 import { format } from './format.js';
 import type { Functions } from './library.js';
 
+const workBytesPerValue = 16;
+
 /** Converts a position, which counts from the end if it is negative. */
 function resolvePosition(at: number, length: number): number {
   return at >= 0 ? at : Math.max(0, length + at + 1);
@@ -29,8 +31,7 @@ function byte(given: Arguments): Results {
   const start = Math.max(1, from);
   const end = Math.min(text.length, resolvePosition(given.integer(3, from), text.length));
   const codes: number[] = [];
-  // Each value after the first counts as 16 bytes of work.
-  given.machine.worked(Math.max(0, end - start) * 16);
+  given.machine.worked(Math.max(0, end - start) * workBytesPerValue);
   given.machine.budget.need((end - start) * sizes.filledSlot);
   for (let at = start; at <= end; at++) codes.push(text.charCodeAt(at - 1));
   return codes;
