@@ -409,9 +409,9 @@ export interface Clock {
   every(periodMs: number, run: () => void): () => void;
   /** Calls `run` once after `delayMs`. Returns a function after which `run` is never called. */
   after(delayMs: number, run: () => void): () => void;
-  /** Processor time in ms that this process has used. */
+  /** CPU time in ms that this process has used. */
   cpuMs(): number;
-  /** True if this process has recently had little processor time left. */
+  /** True if this process has recently had little CPU time left. */
   readonly isBusy: boolean;
   /**
    * Calls `run` once, after the input of this event loop iteration was read. The default stage is

@@ -181,10 +181,6 @@ function warnOfRequirepass({ acl, sharedSettings }: Server, logger: NodeHooks['l
   });
 }
 
-/**
- * CONFIG REWRITE: writes settings that were changed at runtime to the configuration file. Returns
- * an error text or null.
- */
 function rewriteConfig(file: string | null, settings: Settings): string | null {
   if (file === null) return 'the node was started without a configuration file';
   try {

@@ -75,7 +75,6 @@ export class EntryMemory implements MessageMemory {
     this.spare.free = free;
   }
 
-  /** Returns uninitialized memory, or null if the caller should allocate its own buffer. */
   take(bytes: number): Buffer | null {
     if (bytes > codecLimits.entryPageBytes) return this.takeUnshared(bytes);
     if (!this.isWorthPage(bytes)) return null;
@@ -130,7 +129,6 @@ export class EntryMemory implements MessageMemory {
     else this.addFull(page);
   }
 
-  /** Like handToLog(), for the received bytes from which `messages` were decoded. */
   handMessagesToLog(bytes: Uint8Array, messages: readonly Message[]): void {
     let lastIndex = 0;
     for (const message of messages) {
@@ -190,8 +188,6 @@ export class EntryMemory implements MessageMemory {
 
   /** Small entries only get pages under load. If they are rare, each could pin a whole page. */
   private isWorthPage(bytes: number): boolean {
-    // Tiny entries never get a page. Other small ones do once they total `unpagedBytesMax` since
-    // the node was last idle.
     if (bytes >= codecLimits.pagedEntryBytesMin) return true;
     if (bytes < codecLimits.smallEntryBytesMin) return false;
     this.smallBytes += bytes;

@@ -42,8 +42,8 @@ const batchRefusal = new Layout<BatchRefusal>({
 
 /** Returns the message as a list of buffers, so that large commands needn't be copied. */
 export function encodeForwardBatch(head: BatchHead, commands: Uint8Array): Uint8Array[] {
-  // From this size on, the leader turns the commands' buffer into the log entry without copying it.
-  // We don't copy them either, and send them as a separate buffer after the header.
+  // The leader will take over these bytes without a copy, so we don't copy them either, and send
+  // them as a separate buffer after the header.
   const isLong = commands.length >= limits.takenBytesMin;
   const writer = new ByteWriter(1 + batchHead.fixedBytes + (isLong ? 0 : commands.length));
   writer.u8(ApplicationKind.forwardBatch);

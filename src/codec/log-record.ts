@@ -53,7 +53,7 @@ function seal(record: Buffer): void {
 
 /**
  * Returns a buffer with space for the header, followed by the entry's data. This avoids a copy if
- * the entry has enough `room`, which is the number of free bytes just before its data.
+ * the entry has enough `room`.
  */
 function recordOf({ data, room = 0 }: Entry): Buffer {
   if (room < recordHeaderBytes) return copied(data);

@@ -45,8 +45,7 @@ const withLease = 128;
 const leaseBytes = 4;
 /**
  * A flag in a heartbeat's kind byte: `majorityAnswered` (f64) follows its other fields. Releases
- * below level 13 don't support it. The field is the newest heartbeat round that a majority has
- * answered.
+ * below level 13 don't support it.
  */
 const withMajority = 64;
 

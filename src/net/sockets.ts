@@ -115,7 +115,6 @@ export class Listener {
     this.server = network.createServer(serverOptions, (raw) => {
       options.onArrival?.();
       if (tls === null) return this.batch === undefined ? accept(raw) : this.batch.add(raw);
-      // An I/O process performs the TLS handshake if one is available, and otherwise we do.
       if (ioProcesses?.secure(raw, tls, onReady) !== true) tls.take(raw, onReady);
     });
   }
@@ -180,7 +179,6 @@ export class Listener {
    */
   private async allClosed(): Promise<void> {
     this.closePort();
-    // Close the connections that haven't completed their TLS handshake.
     this.options.tls?.closeStarting();
     this.options.ioProcesses?.closeStarting();
     const gone = [...this.open].map(

@@ -19,9 +19,6 @@ export const nodeLimits = {
   batchesInFlightMax: 3,
   /** Maximum number of unapplied batches. At this limit too, the next batch keeps growing. */
   batchesUnappliedMax: 6,
-  /**
-   * Maximum size of the entries in one AppendEntries message. A single larger entry is sent alone.
-   */
   appendBytesMax: 2 * MiB,
   /** Maximum number and total size of the unacknowledged AppendEntries messages per follower. */
   inflightAppendsMax: 512,
@@ -38,7 +35,6 @@ export const nodeLimits = {
    * aren't already in flight to it, they are read from the disk.
    */
   logWindowBytesMax: 6 * MiB,
-  /** Maximum number of ReadIndex requests that wait in the Raft core. */
   readTokensMax: 4096,
   /**
    * An entry may be applied long after it was stamped, so a node remembers when each log write

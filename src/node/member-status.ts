@@ -34,7 +34,6 @@ function candidacyOf({ role, election, configuration }: RaftStatus): Candidacy |
   if (election === null || (role !== 'candidate' && role !== 'pre-candidate')) return null;
   return {
     term: election.term,
-    // A trial is a pre-vote, which doesn't increase the term.
     isTrial: election.preVote,
     ms: election.begunTicksAgo * tickMs,
     votes: votesOf(configuration.voters, election),

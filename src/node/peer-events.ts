@@ -38,7 +38,6 @@ export interface PeerEventsOptions {
   readonly runner: () => LogRunner | null;
   /** Gets the events until the node has a log. */
   readonly opener: Pick<LogOpener, 'peerUp' | 'peerDown' | 'step' | 'receive' | 'isFilling'>;
-  /** Returns an error text for a peer whose cluster this version cannot join, or null. */
   readonly refuseNewerCluster: (peer: PeerHello) => string | null;
 }
 
@@ -62,7 +61,6 @@ export class PeerEvents implements TransportHandler {
     };
   }
 
-  /** Returns the reason to refuse the peer, or null to accept it. */
   admit(peer: PeerHello): string | null {
     return this.options.peerManager.refusal(peer) ?? this.options.refuseNewerCluster(peer);
   }
@@ -96,10 +94,7 @@ export class PeerEvents implements TransportHandler {
     (this.runner ?? this.options.opener).peerDown(peer);
   }
 
-  /**
-   * Called while a large message is in transit to or from a peer. That message delays the
-   * heartbeats behind it, so its progress counts as proof that the peer is alive.
-   */
+  /** A large message delays the heartbeats behind it, so its progress counts as contact. */
   onPeerAlive(peer: NodeId): void {
     this.runner?.peerAlive(peer);
   }

@@ -56,15 +56,10 @@ export interface StateReportOptions {
   readonly entryRecorder: EntryRecorder;
   readonly memory: MemoryReport;
   readonly leases: () => LeaseReport;
-  /** Returns the last file damage that this process has found, or null. */
   readonly damage: () => DamageReport | null;
-  /** Returns null until the node has a log. */
   readonly snapshotter: () => Snapshotter | null;
-  /** Returns the number of connected peers without TLS. */
   readonly plainTextPeers: () => number;
-  /** Returns the connected peers that authenticated with `second-cluster-secret`. */
   readonly secondSecretPeers: () => readonly NodeId[];
-  /** Returns how far this node's wall clock is ahead of most other nodes' clocks. */
   readonly clockAheadMs: () => number;
 }
 
@@ -212,17 +207,14 @@ export class StateReport implements GroupReport {
     return loading ? loadingProgress.info() : null;
   }
 
-  /** Returns how much of the leader's snapshot has arrived, or null if none is being sent. */
   receivedBytes(): number | null {
     return this.options.state.receivedBytes;
   }
 
-  /** Returns how much of a snapshot has been loaded into memory so far. */
   restoredBytes(): number {
     return this.options.state.loadingProgress.restoredBytes;
   }
 
-  /** Returns the voters that have lost their data, if the rest can't form a majority. */
   emptiedMajority(): readonly string[] {
     return this.options.view.emptiedMajority();
   }
@@ -235,12 +227,10 @@ export class StateReport implements GroupReport {
     return this.options.snapshotter()?.info() ?? noSnapshots;
   }
 
-  /** Resolves to whether the snapshot was stored. Returns null if one can't be started now. */
   takeSnapshot(): Promise<boolean> | null {
     return this.options.snapshotter()?.takeNow() ?? null;
   }
 
-  /** Deletes the undo copies, and resolves to false if that fails. */
   async dropUndo(): Promise<boolean> {
     return this.options.snapshotter()?.dropUndo() ?? true;
   }
@@ -253,7 +243,6 @@ export class StateReport implements GroupReport {
     return openBackup(snapshotter, { self, clusterId, clock });
   }
 
-  /** Postpones automatic snapshots, so that a backup can begin without waiting for one. */
   reserveBackup(): BackupReservation | null {
     const { self, clock } = this.options;
     const snapshotter = this.options.snapshotter();
@@ -266,10 +255,8 @@ export class StateReport implements GroupReport {
     return digestOf(this.options.state, this.options.clock);
   }
 
-  /** Serializes the state and loads it again, as a restart would. */
   reload(): void {
     const { state } = this.options;
-    // If the keys have been released, a snapshot is already replacing the state.
     if (!state.machine.keyspace.isReleased) state.replace(rebuilt(state.machine));
   }
 }

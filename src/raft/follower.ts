@@ -36,7 +36,6 @@ export class Follower {
     if (timer.expired && this.state.mayCampaign) this.roles.campaign();
   }
 
-  /** Number of ticks until the next one that has work to do. */
   get nextWork(): number {
     return this.reads.isEmpty ? this.state.timer.left : 1;
   }
@@ -136,14 +135,10 @@ export class Follower {
     const { state } = this;
     state.leaderStatus = message;
     state.confirmedAnswers.record(message);
-    // The leader has received a response that this node sent after applying its last slow entry. So
-    // the leader has finished that entry too, and needs no more grace.
     if (message.answered > state.answeredBeforeBusy) state.timer.endGracePeriod();
-    // leaderCommit never exceeds the part of this log that the leader knows to match.
     if (state.restoring === null) {
       state.commitTo(Math.min(message.leaderCommit, state.log.lastIndex));
     }
-    // Round 0 only reports the commit index and needs no answer.
     if (message.round === 0) return;
     if (message.leaseMs !== undefined) {
       // Responding may help to confirm a lease, which this node must still honor after a restart. A

@@ -134,7 +134,6 @@ export class Leader {
     return canSkipTicks ? this.lastHeartbeatTick + config.heartbeatTicks - timer.now : 1;
   }
 
-  /** `room` is the number of bytes before `data` in its buffer that the codec may overwrite. */
   propose(data: Uint8Array, room: number): Proposal {
     if (this.transfer.target !== null) return { ok: false, reason: 'transferring' };
     if (this.uncommittedBytes >= this.state.config.uncommittedBytesMax) {
@@ -158,7 +157,6 @@ export class Leader {
     return this.append('config', noBytes, next);
   }
 
-  /** Returns false if `to` isn't another voter, or a transfer to a different node is running. */
   transferLeadership(to: NodeId): boolean {
     const { state } = this;
     const progress = this.replicator.peers.get(to);
@@ -243,7 +241,6 @@ export class Leader {
     }
   }
 
-  /** Records that a member knows this term, so commits no longer wait for its older lease. */
   private heard(from: NodeId): void {
     if (this.promises.heard(from) && this.state.role === 'leader') this.advanceCommit();
   }
@@ -253,10 +250,6 @@ export class Leader {
     this.advanceCommit();
   }
 
-  /**
-   * Sends missing entries and the commit index to all followers now, because an operation waits for
-   * them.
-   */
   replicateNow(): void {
     if (this.replicator.markAllDue()) this.flushWanted = true;
     this.announceCommit(this.state.log.committed);
@@ -348,7 +341,6 @@ export class Leader {
     progress.becomePausedProbe((snapshotIndex ?? progress.matchIndex) + 1);
   }
 
-  /** The age in ticks of the newest round that a majority has answered, or Infinity. */
   get answeredAgeTicks(): number {
     return this.readyToServe ? this.state.timer.now - this.answeredTick : Number.POSITIVE_INFINITY;
   }

@@ -89,7 +89,6 @@ export class RaftLog {
     return this.windowBytes;
   }
 
-  /** Returns null if the term is not in memory or the index is beyond the end of the log. */
   termAt(index: LogIndex): Term | null {
     const at = index - this.beforeIndex - 1 + this.head;
     if (at >= this.head && at < this.cached.length) return this.cached[at]!.term;
@@ -98,7 +97,6 @@ export class RaftLog {
     return index === 0 ? 0 : null;
   }
 
-  /** Returns null if the entry is not in memory. */
   entryAt(index: LogIndex): Entry | null {
     if (index <= this.beforeIndex || index > this.lastIndex) return null;
     return this.cached[index - this.beforeIndex - 1 + this.head]!;
@@ -136,7 +134,6 @@ export class RaftLog {
     this.stable = Math.min(this.stable, index - 1);
   }
 
-  /** Returns true if the commit index advanced. */
   commitTo(index: LogIndex): boolean {
     if (index <= this.committed) return false;
     invariant(index <= this.lastIndex, 'commit beyond the end of the log');
@@ -208,8 +205,8 @@ export class RaftLog {
   }
 
   /**
-   * Call when a received snapshot is durable. `keepsLog` is true if the log matches the snapshot,
-   * so that its entries stay. `applied` only advances in restored(), once the snapshot is loaded.
+   * Call when a received snapshot is durable. `applied` only advances in restored(), once the
+   * snapshot is loaded.
    */
   restore(meta: SnapshotMeta, keepsLog: boolean): void {
     this.snapshotIndex = meta.lastIncludedIndex;

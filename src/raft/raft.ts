@@ -121,12 +121,10 @@ export class RaftCore {
     return this.state.log.lastIndex;
   }
 
-  /** Index up to which the log is durable at this node. */
   get stableIndex(): LogIndex {
     return this.state.log.stable;
   }
 
-  /** Index of the oldest entry in memory, if there is any. */
   get firstIndexInMemory(): LogIndex {
     return this.state.log.firstIndex;
   }
@@ -161,15 +159,11 @@ export class RaftCore {
     return this.roles.leader?.transfer.target ?? null;
   }
 
-  /**
-   * Newest commit index that this leader has sent to any follower. Followers may have applied
-   * entries up to it and served reads of them. 0 on other nodes.
-   */
+  /** 0 unless this node is the leader. */
   get announcedCommit(): LogIndex {
     return this.roles.leader?.replicator.announcedCommit ?? 0;
   }
 
-  /** True on a leader that has committed an entry of its own term. */
   get readyToServe(): boolean {
     return this.roles.leader?.readyToServe ?? false;
   }
@@ -234,12 +228,10 @@ export class RaftCore {
     return configurations.latestIndex > own.index ? null : own;
   }
 
-  /** The other nodes that may hold a lease of this leader. */
   get leaseHolders(): readonly NodeId[] {
     return this.roles.leader?.promises.holders ?? none;
   }
 
-  /** How long this node's commits as leader have waited for each lease holder, in ms. */
   get leaseWaitsMs(): ReadonlyMap<NodeId, number> {
     return this.state.leases.waitedMs;
   }
@@ -297,8 +289,8 @@ export class RaftCore {
   }
 
   /**
-   * Appends a command if this node leads. After a refusal nothing was appended. `room` is the
-   * number of bytes before `data` in its buffer that the codec may overwrite to avoid a copy.
+   * Appends a command if this node leads. After a refusal nothing was appended. `room` becomes
+   * `Entry.room`.
    */
   propose(data: Uint8Array, room = 0): Proposal {
     return this.roles.leader?.propose(data, room) ?? { ok: false, reason: 'not-leader' };
@@ -313,11 +305,6 @@ export class RaftCore {
     return this.roles.leader?.changeConfiguration(next) ?? { ok: false, reason: 'not-leader' };
   }
 
-  /**
-   * Sets the minimum index for reads that are requested from now on, here or by a follower. The
-   * leader answers them once this index is committed. Infinity refuses them; they may be requested
-   * again.
-   */
   set readFloor(index: LogIndex) {
     this.state.readFloor = index;
   }
@@ -406,7 +393,6 @@ export class RaftCore {
     const { state } = this;
     if (ticks < state.config.heartbeatTicks || state.leader === null) return;
     state.timer.startGracePeriod(ticks);
-    // The grace period ends early once the leader acknowledges our answer to a later round.
     state.answeredBeforeBusy = state.answeredRound;
     this.roles.leader?.sendHeartbeatSoon();
   }
@@ -524,10 +510,7 @@ export class RaftCore {
     this.roles.follower.leaderConnectionLost();
   }
 
-  /**
-   * Starts an election early if no leader is known. Called when this node has just started or a
-   * peer can be reached again.
-   */
+  /** Call this when the node has just started, or when a peer can be reached again. */
   campaignSoon(): void {
     const { role } = this.state;
     if (role === 'follower' || role === 'pre-candidate') this.roles.follower.campaignSoon();

@@ -134,10 +134,6 @@ export class Replicator {
     return found;
   }
 
-  /**
-   * Records that clients of a follower wait for the entry at `index`. The next flush sends the
-   * entry, and its commit index follows at once.
-   */
   awaits(peer: NodeId, index: LogIndex): void {
     const progress = this.peers.get(peer);
     if (progress === undefined) return;
@@ -169,8 +165,6 @@ export class Replicator {
    */
   flush(heartbeats: HeartbeatRound | null, commitMax: LogIndex): void {
     const { log, configurations } = this.state;
-    // If enough followers for a commit are getting their entries anyway, the eager followers can
-    // wait until the next tick.
     const usesEager = !this.eager.areReplaced;
     for (const progress of this.peers.values()) {
       const maySend = this.maySendNow(progress) || (usesEager && this.eager.has(progress.id));

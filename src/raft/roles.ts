@@ -73,7 +73,6 @@ export class Roles implements Transitions {
     else this.follower.tick();
   }
 
-  /** The number of ticks until the next one that has work to do, such as sending a heartbeat. */
   get nextWork(): number {
     return this.leader?.nextWork ?? this.follower.nextWork;
   }
@@ -84,7 +83,6 @@ export class Roles implements Transitions {
     else this.follower.step(message);
   }
 
-  /** Requests a read index. */
   requestRead(token: number): void {
     if (this.leader !== null) this.leader.requestRead(token, null);
     else this.follower.requestRead(token);
@@ -130,7 +128,6 @@ export class Roles implements Transitions {
     });
   }
 
-  /** Called after a write. The node's own vote, or its own copy of the log, may count now. */
   written(): void {
     if (this.candidate !== null) this.candidate.written();
     else this.leader?.written();

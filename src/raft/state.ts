@@ -54,7 +54,7 @@ export class CoreState {
    * confirms a later round, it can't be busy with that entry any more, and the grace period ends.
    */
   answeredBeforeBusy = 0;
-  /** True while this node needs long to apply the entries that are already committed. */
+  /** Set through `RaftCore.hasBacklog`. */
   hasBacklog = false;
   /**
    * The newest pre-vote request that this node ignored while it had a backlog. Such a node may only

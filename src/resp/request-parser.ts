@@ -183,13 +183,8 @@ export class RequestParser implements ArgsOwner {
     this.end += chunk.length;
   }
 
-  /**
-   * Moves the pending bytes to a new buffer of `room` bytes. A command of at least `takenBytesMin`
-   * bytes counts as large: this buffer later becomes its log entry, so that it isn't copied again.
-   */
+  /** Moves the pending bytes to a new buffer of `room` bytes. */
   private move(room: number): void {
-    // Leave space before a large command, so that BatchWriter can turn it into a log entry in
-    // place.
     const front = room < limits.takenBytesMin ? 0 : limits.takenRoomBytes;
     const { buffer, isReusable, memory } = this;
     const pooled = room < limits.pooledCommandBytesMin ? null : memory?.takeUnshared(front + room);

@@ -61,8 +61,8 @@ function countsResizableBuffers(): boolean {
 }
 
 /**
- * Starts an incremental collection. measureMemory() is the only Node.js API that does so. Its
- * "experimental" warning would mean nothing to operators, so it is suppressed.
+ * measureMemory() is the only Node.js API that starts an incremental collection. Its "experimental"
+ * warning would mean nothing to operators, so it is suppressed.
  */
 function collectInSteps(): Promise<unknown> {
   const { emitWarning } = process;
@@ -75,13 +75,11 @@ function collectInSteps(): Promise<unknown> {
 }
 
 /**
- * Makes glibc keep the memory of freed buffers for reuse. By default, it returns each large buffer
- * to the system, and writing to fresh pages takes about 1 ms per MiB, 30 times as long as a copy.
- * Each large value needs several buffers, so a node would spend most of its time on page faults.
- *
- * glibc raises its mmap threshold to the size of the largest buffer that has been freed
- * (M_MMAP_THRESHOLD in mallopt(3)), and then retains up to twice that much. So this allocates one
- * large buffer and drops it. Other allocators aren't affected.
+ * By default, glibc returns each large buffer to the system, and writing to fresh pages takes about
+ * 1 ms per MiB, 30 times as long as a copy. Each large value needs several buffers, so a node would
+ * spend most of its time on page faults. glibc raises its mmap threshold to the size of the largest
+ * buffer that has been freed (M_MMAP_THRESHOLD in mallopt(3)), and then retains up to twice that
+ * much. So this allocates one large buffer and drops it. Other allocators aren't affected.
  */
 function keepReleasedMemory(): void {
   // The threshold's maximum is 32 MiB, including malloc's header. The next collection frees this.

@@ -3,7 +3,6 @@
  * through which any local user can run code in the process, and the second kills it silently.
  */
 
-/** Ignores both signals, and passes a message to `log` for each one that arrives. */
 export function ignoreUserSignals(log: (text: string) => void): void {
   for (const signal of ['SIGUSR1', 'SIGUSR2'] as const) {
     process.on(signal, () => log(`ignoring ${signal}`));

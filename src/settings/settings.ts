@@ -28,7 +28,6 @@ export function badConfig(from: string, what: string): TgError {
   return new TgError('BAD_CONFIG', `${from}: ${what}`);
 }
 
-/** Secret values are kept out of error messages and logs. */
 export function isSecret(name: string): boolean {
   return byName.get(name)?.secret !== undefined;
 }

@@ -126,7 +126,6 @@ export class StateMachine {
     readonly keyspace: Keyspace = new Keyspace(),
     appliedIndex = 0,
     settings: readonly (readonly [string, string])[] = [],
-    /** Supplies the parts' state from a snapshot. Without it, they start empty. */
     partSource?: PartSource,
   ) {
     this.appliedIndex = appliedIndex;
@@ -197,7 +196,6 @@ export class StateMachine {
     this.localContext.onTouch = run;
   }
 
-  /** Called with each key that a local read missed. */
   set onMiss(run: MissListener | null) {
     this.localContext.onMiss = run;
   }
@@ -237,7 +235,6 @@ export class StateMachine {
     return this.settings.unsorted(prefix);
   }
 
-  /** Returns the names of the shared settings that were set since the last call. */
   takeChangedSettings(): ReadonlySet<string> {
     return this.settings.takeChanged();
   }
@@ -255,7 +252,6 @@ export class StateMachine {
   beginEntry(index: number, data: Uint8Array): number {
     assertFollows(index, this.appliedIndex);
     const { reader } = this;
-    // Report a large entry as future garbage, so that the node can check its memory.
     if (data.length >= machineLimits.preparedBytesMin)
       this.keyspace.budget.noteGarbage(2 * data.length);
     reader.open(data);
@@ -393,10 +389,7 @@ export class StateMachine {
     return hash;
   }
 
-  /**
-   * Returns the context for a local read, valid until the next call. `counts` tells whether the
-   * read counts as a use of its keys.
-   */
+  /** Returns the context for a local read, valid until the next call. */
   readContext(clockMs: number, random: () => number, counts = true, database = 0): ReadContext {
     this.localContext.database = database;
     this.localContext.counts = counts;
@@ -451,7 +444,6 @@ export class StateMachine {
 
   private applyOther(kind: number, body: Uint8Array): void {
     switch (kind) {
-      // These only advance the time. For a `check`, the node computes a digest elsewhere.
       case PayloadKind.pulse:
       case PayloadKind.check:
         return;

@@ -94,7 +94,6 @@ async function lock(
     if (isNew && !(await log.isEmpty())) throw lostIdentity(dir);
     const identity = await openIdentity(dir, options);
     snapshots = await LevelDb.open(snapshotDirectory, !hasStores, onChecked);
-    // Delete the trial directories that killed processes have left behind.
     for (const database of [log, snapshots]) await database.removeOtherTrials();
     await changeLayout(dir, identity, options.layout ?? identity.layout);
     return { identity, log, snapshots };
@@ -223,7 +222,6 @@ export class DataDirectory {
     return writeSealedFile(path.join(this.dir, 'trust'), fields, { sync: this.fsync });
   }
 
-  /** Resolves to infinity if the file system doesn't report its free space. */
   freeBytes(): Promise<number> {
     return freeBytes(this.dir);
   }

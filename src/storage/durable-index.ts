@@ -83,8 +83,8 @@ export class DurableIndex {
   }
 
   /**
-   * Records which entry is being applied. An entry that isn't durable on this node yet is skipped,
-   * because the disk may be hanging, and this write would then block the thread.
+   * An entry that isn't durable on this node yet is skipped, because the disk may be hanging, and
+   * this write would then block the thread.
    */
   recordApplying(index: LogIndex): void {
     if (index > this.#index || index === this.#applying) return;

@@ -2,7 +2,6 @@
 
 /** Writes the chunks in their order. */
 export interface ChunkWriter {
-  /** May collect up to `chunksPerWrite` chunks, and write them together. */
   write(chunk: Uint8Array, chunksPerWrite: number): Promise<void>;
   /** Finishes the writing, and resolves with what the snapshot's manifest needs to record. */
   end(): Promise<ChunksWritten>;

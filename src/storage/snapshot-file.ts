@@ -85,8 +85,7 @@ export async function removeSnapshotFile(file: string): Promise<void> {
 
 /**
  * Yields the chunks that `table` lists, with null in place of a damaged one. The next chunk is
- * prefetched while the caller uses the current one. If `reusesMemory` is true, a chunk is only
- * valid until the next one is requested.
+ * prefetched while the caller uses the current one.
  */
 export async function* readSnapshotFile(
   file: string,

@@ -106,7 +106,6 @@ export async function openUndo(store: UndoStore, span: UndoSpan) {
     wallAheadMs,
     async *entries(): AsyncGenerator<readonly Entry[]> {
       for (let part = await reader.part(); part.length > 0; part = await reader.part()) {
-        // The part's checksum covers the same bytes as the entry's.
         yield [decodeVerifiedEntry(part)];
       }
     },

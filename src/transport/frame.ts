@@ -100,7 +100,6 @@ export function frame(type: number, parts: readonly Uint8Array[], bytes: number)
   if (bytes <= joinedBytesMax) return [joinedFrame(type, parts, bytes)];
   const header = Buffer.allocUnsafe(frameHeaderBytes);
   let sum = writeHeaderFields(header, type, bytes);
-  // A large entry's checksum is cached, so that its bytes aren't read again for each peer.
   for (const part of parts) sum = sharedCrc32(part, sum);
   header.writeUInt32BE(sum, sumAt);
   return [header, ...parts];

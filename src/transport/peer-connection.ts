@@ -21,7 +21,6 @@ import { FrameSocket, type FrameSocketEvents } from './frame-socket.js';
 import type { PeerTls } from './peer-tls.js';
 
 export interface PeerConnectionEvents {
-  /** Returns the current hello of this node. */
   hello(): PeerHello;
   /** Increases whenever the result of hello() may have changed. */
   helloSequence(): number;
@@ -36,10 +35,7 @@ export interface PeerConnectionEvents {
    * The peer has shown that it is alive while a large message is in transit in either direction.
    */
   onAlive(connection: PeerConnection): void;
-  /**
-   * Called before a silent connection is closed. It returns true if the peers may be silent because
-   * they are applying a slow log entry, which keeps the connection open for now.
-   */
+  /** Asked before a silent connection is closed (see `TransportHandler`). */
   peersMayBeBusy(): boolean;
   onClose(connection: PeerConnection, reason: string): void;
 }
@@ -157,7 +153,6 @@ export class PeerConnection {
   /** The IP address of the other side, or undefined if it was never connected. */
   get address(): string | undefined {
     const { remoteAddress } = this.#options.socket;
-    // Report an IPv4-mapped IPv6 address as IPv4.
     return remoteAddress && withoutMapping(remoteAddress);
   }
 
@@ -302,7 +297,6 @@ export class PeerConnection {
   #opened(): void {
     this.#open = true;
     this.#cancelTimeout();
-    // The peer is identified now, so allow it to send full-sized frames and messages.
     this.frames.trust();
     const { clock, silenceMs, events } = this.#options;
     // Snapshot streams have their own timeout.

@@ -78,7 +78,6 @@ export class PeerState {
     return [this.#outgoing, this.#incoming].some((one) => one !== null && !one.isEncrypted);
   }
 
-  /** Whether a connection was only accepted because of `second-cluster-secret`. */
   get usesSecondSecret(): boolean {
     return [this.#outgoing, this.#incoming].some((one) => one?.usesSecondSecret);
   }

@@ -141,7 +141,6 @@ export class TcpTransport implements Transport {
     return [...this.#peers.values()].filter((peer) => peer.usesPlainText).length;
   }
 
-  /** The connected peers that were only accepted because of `second-cluster-secret`. */
   get secondSecretPeers(): readonly NodeId[] {
     return [...this.#peers].flatMap(([id, peer]) => (peer.usesSecondSecret ? [id] : [])).sort();
   }
@@ -214,8 +213,6 @@ export class TcpTransport implements Transport {
       try {
         return await this.#introduceOnce(address);
       } catch (error) {
-        // Try again if the peer may not speak TLS. After enough attempts, it is dialed in plain
-        // text.
         if (!usesTls || !tls.suspects(address)) throw error;
       }
     }
@@ -460,8 +457,6 @@ export class TcpTransport implements Transport {
     if (receiver !== undefined) receiver.onFrame(type, payload);
     else if (type === frameType.messages || type === frameType.bulk) {
       const messages = decodeMessages(payload, from, this.#settings.nodeId);
-      // The decoded entries point into `payload`. Tell the pool about them, so that it doesn't
-      // reuse that memory while they are still needed.
       this.#live().entryMemory?.handMessagesToLog(payload, messages);
       this.#live().onMessages(from, messages);
     } else if (type === frameType.application) this.#takeApplication(connection, payload);

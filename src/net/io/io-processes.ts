@@ -64,7 +64,6 @@ class IoProcess {
     });
     const receive = (bytes: Buffer) => {
       reader.read(bytes);
-      // If the process is behind on taking replies, stop reading commands, which would add more.
       if (channel.writableLength > netLimits.ioWaitingBytesMax) channel.pause();
     };
     const pipe = child.stdio[4] as Socket;
@@ -77,7 +76,6 @@ class IoProcess {
     this.frames = new FrameWriter(channel, process.nextTick);
   }
 
-  /** `clientCertificates` is absent for connections without TLS. */
   take(
     accepted: Socket & { readonly _handle?: object | null },
     receive: Receive,
@@ -215,7 +213,6 @@ export class IoProcesses {
     return this.starting.size > 0;
   }
 
-  /** Closes the connections that have not completed the TLS handshake. */
   closeStarting(): void {
     for (const socket of this.starting) socket.destroy();
   }

@@ -46,7 +46,6 @@ export class IoTls {
       onChange: (run) => {
         own.onChange = run;
       },
-      // Track the socket, so that it is closed if its certificate stops being trusted.
       guard: (socket, version) => own.certified.add(socket, version),
     };
   }

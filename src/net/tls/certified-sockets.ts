@@ -62,8 +62,8 @@ export class CertifiedSockets {
 }
 
 /**
- * Checks the peer's own certificate first. In Node.js, reading its whole chain leaks memory, so we
- * only do that if no trusted CA is the direct issuer.
+ * Checks the peer's own certificate first, to avoid peerChain() if a trusted CA is the direct
+ * issuer.
  */
 function isPeerTrusted(socket: TLSSocket, trusted: readonly X509Certificate[]): boolean {
   return [peerCertificate, peerChain].some((read) => {

@@ -100,7 +100,6 @@ export class ServerTls {
     raw.read(0);
   }
 
-  /** Maximum number of connections that have not completed the handshake. */
   get handshakesMax(): number {
     return this.options.handshakesMax?.() ?? netLimits.tlsHandshakesMax;
   }
@@ -109,7 +108,6 @@ export class ServerTls {
     return this.starting.size > 0;
   }
 
-  /** Closes the connections that have not completed the handshake. */
   closeStarting(): void {
     for (const [key, { raw }] of this.starting) {
       this.starting.delete(key);

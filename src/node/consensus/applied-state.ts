@@ -129,10 +129,7 @@ export class AppliedState {
     this.signal.changed();
   }
 
-  /**
-   * Tells the key listener that a consistency check has found wrong data on some node. Clients that
-   * follow key changes, such as near caches, may have received that data, so they must start over.
-   */
+  /** Tells the key listener that a consistency check has found wrong data on some node. */
   distrustReaders(): void {
     this.listener?.distrusted?.();
   }

@@ -215,7 +215,6 @@ export class EntryRecorder implements LogReport {
     return this.core.entryAt(index);
   }
 
-  /** Prevents the entry's memory from being reused, so that the caller can read it later. */
   keep({ data }: Entry): void {
     keepBytes(data);
   }

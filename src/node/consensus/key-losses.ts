@@ -39,7 +39,6 @@ export class KeyLosses {
     this.fittingBefore = isSettings(data) ? this.fittingShare() : null;
   }
 
-  /** `database` is null for FLUSHALL. */
   private readonly beforeFlush = (database: number | null): void => {
     const { index } = this;
     const { state, hooks, logger, onMostLost } = this.options;

@@ -67,11 +67,7 @@ export interface RaftDriverOptions {
   readonly arrivals: Arrivals;
   /** Configuration at the index from which the state machine starts. */
   readonly configuration: Configuration;
-  /**
-   * Returns the lowest index that a new read must wait for. Keys only expire when an entry advances
-   * the log's time, so if a key is overdue, the read has to wait for such an entry. Called right
-   * before each read request.
-   */
+  /** Returns the value for `CoreState.readFloor`. Called right before each read request. */
   readonly readFloor: () => LogIndex;
   /** Called before each input to the core. */
   readonly wake: RunSkippedTicks;
@@ -94,7 +90,7 @@ export interface RaftDriverOptions {
 const stallFactor = 2;
 const stallMsMin = 2;
 
-/** How often a resting node checks whether it may apply entries again. */
+/** How often to check whether an `ApplyRest` is over. */
 const restCheckMs = 1;
 
 export class RaftDriver {
@@ -175,10 +171,6 @@ export class RaftDriver {
     this.options.wake();
   }
 
-  /**
-   * Proposes an entry. `room` is the number of free bytes before `data` in its buffer, where a
-   * header can be written without a copy.
-   */
   propose(data: Uint8Array, room = 0): Proposal {
     // The core would accept the entry, but it could never become durable.
     if (this.failed) return { ok: false, reason: 'not-leader' };
@@ -192,10 +184,6 @@ export class RaftDriver {
     return proposal;
   }
 
-  /**
-   * Starts a timer that sends the entries to all followers if they don't commit within `stallMs`
-   * (RaftCore.replicateNow).
-   */
   private watchCommit(): void {
     if (this.watchesCommit || this.core.role !== 'leader') return;
     this.watchesCommit = true;
@@ -207,7 +195,6 @@ export class RaftDriver {
     });
   }
 
-  /** How long a commit may take before the remaining followers get the entries too. */
   private get stallMs(): number {
     return Math.max(stallMsMin, stallFactor * this.times.usualCommitMs);
   }
@@ -308,7 +295,6 @@ export class RaftDriver {
     try {
       const verdict = this.core.snapshotReceived(from, term, meta);
       if (verdict.action === 'ignore') return false;
-      // The log is kept if it already contains the snapshot's last entry.
       if (!verdict.keepsLog) await this.options.disk.during(this.options.logStore.reset(meta));
       this.dropCommitted();
       return true;

@@ -68,7 +68,7 @@ export class SlowEntries {
   endEntry(): void {
     if (this.begunMs === null) return;
     const tookMs = this.options.clock.monotonicMs() - this.begunMs;
-    // An entry is allowed a time in proportion to its size, and any more counts as slow.
+    // Any time beyond this allowance counts as slow.
     const leftMs = this.spareMs + this.entryBytes / nodeLimits.usualEntryBytesPerMs - tookMs;
     const slowMs = Math.max(0, -leftMs);
     this.totalMs += slowMs + (tookMs - slowMs) * nodeLimits.usualTimeWeight;

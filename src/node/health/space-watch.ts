@@ -20,7 +20,7 @@ import { nodeLimits } from '../limits.js';
 export interface SpaceWatchOptions {
   readonly self: NodeId;
   readonly clock: Pick<Clock, 'monotonicMs'>;
-  /** Resolves to infinity if the file system doesn't report its free space. */
+  /** Resolves to infinity if the free space is unknown. */
   readonly readFreeBytes: () => Promise<number>;
   readonly voters: () => readonly NodeId[];
   readonly send: (to: NodeId, payload: Uint8Array) => void;
@@ -34,9 +34,7 @@ export interface SpaceUse {
   readonly dataBytes: number;
   /** The size of all entries that this process has added to its log. */
   readonly loggedBytes: number;
-  /** The size of the entries that the log store has yet to move to their final location. */
   readonly unmovedBytes: number;
-  /** What the snapshot in progress has yet to write, or null if there is none. */
   readonly unsavedBytes: number | null;
 }
 

@@ -54,7 +54,6 @@ export class Broadcast implements MessageBroadcast {
     this.exchange = new SubscriberExchange(options);
   }
 
-  /** Called when a peer connects, and again whenever it sends a new hello. */
   peerUp({ nodeId, level }: Pick<PeerHello, 'nodeId' | 'level'>): void {
     this.exchange.peerUp(nodeId);
     if (level < Level.messageBacklogReports || this.backlogs.has(nodeId)) return;

@@ -17,7 +17,6 @@ interface Known {
   /** The hello's client addresses, parsed on first use. */
   address?: NodeAddress;
   connected: boolean;
-  /** When the connection was lost, as Unix time in ms, or null while the peer is connected. */
   lostAt: number | null;
 }
 
@@ -56,11 +55,6 @@ export class ClusterView {
     return reachable(core, (peer) => this.isConnected(peer));
   }
 
-  /**
-   * Returns the voters that are running with a new data directory, if there are so many that the
-   * rest can't form a majority. Otherwise, the result is empty. If this node is empty itself, it
-   * uses a peer's configuration.
-   */
   emptiedMajority(): readonly NodeId[] {
     const peers = this.connectedPeers();
     const all = [this.configuration, ...peers.map(({ configuration }) => configuration)];
@@ -76,7 +70,6 @@ export class ClusterView {
     return 2 * emptied.length >= known.voters.length ? emptied : [];
   }
 
-  /** Returns the hellos of the connected peers. */
   connectedPeers(): PeerHello[] {
     return [...this.peers.values()].flatMap(({ hello, connected }) => (connected ? [hello] : []));
   }
@@ -158,7 +151,6 @@ export class ClusterView {
       httpAddress: self ? this.ownHttpAddress : (this.peers.get(id)?.hello.httpAddress ?? null),
       location: self ? this.config.location : (this.peers.get(id)?.hello.location ?? null),
       zone: this.zone(id),
-      // The replication offset that Redis clients see is a log index.
       offset: self ? (core?.lastApplied ?? 0) : (matchIndex ?? core?.commitIndex ?? 0),
     };
   }

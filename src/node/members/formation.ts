@@ -122,7 +122,7 @@ function selfOf({ id, peerAdvertise }: NodeConfig): string {
   return `${id}=${formatHostPort(peerAdvertise)}`;
 }
 
-/** This node. `restores` is true if it was started with `restore-from`. */
+/** This node. */
 type Self = Pick<PeerHello, 'incarnation'> & { readonly id: NodeId; readonly restores?: boolean };
 
 export class Formation {

@@ -66,7 +66,6 @@ const transferMs = 5000;
 export class MemberChanges implements Membership {
   constructor(private readonly options: MemberChangesOptions) {}
 
-  /** With `stale`, returns what this node knows even if it isn't the leader. */
   list(stale: boolean): readonly MemberRow[] | Refusal {
     const refusal = this.refusal();
     if (refusal !== null && !(stale && this.core !== null)) return refusal;
@@ -242,7 +241,6 @@ export class MemberChanges implements Membership {
       ? this.quorumRefusal(core, wanted, `remove ${id}`)
       : null;
     if (fault !== null) return fault;
-    // Forget any request to join from this node, so that it isn't added back automatically.
     this.options.reconciler.decline(id);
     return { wanted, note: `${id} is no longer a member` };
   }

@@ -227,12 +227,10 @@ export class PeerManager {
       httpAddress: config.httpAdvertise === null ? null : formatHostPort(config.httpAdvertise),
       zone: config.zone,
       location: config.location,
-      // Release 0.4.0 bases its read leases on this field, which is how long a node promises not to
-      // vote for another leader. Later releases make no such promise.
+      // Only release 0.4.0 reads this field.
       leaseMs: 0,
       level: this.options.level.own,
       clusterLevel: this.options.level.logged,
-      // The newest kind of non-Raft message that this release understands.
       messageKinds: newestApplicationKind,
       memory: this.options.memory(),
     };

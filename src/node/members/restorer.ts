@@ -46,11 +46,9 @@ export class Restorer {
       if (isStopped()) throw new Error('the node has stopped');
       state.loadingProgress.restoredBytes = readBytes;
     });
-    // Links copy keys from other clusters. They are paused, as this may only be a test copy.
+    // The restored cluster may only be a test copy, so it must not connect to other clusters.
     const links = pauseLinks(machine);
     const meta = this.firstMeta(head, configuration);
-    // The old cluster's clients may have seen changes that the backup lacks. So end their TGCACHE
-    // ONCE sessions, and advance the version numbers that WATCH compares, so that none is reused.
     machine.beginLog(meta.lastIncludedIndex);
     const goesOn = () => !isStopped() && isWanted();
     const isStored = await writeState(snapshotStore, meta, machine, goesOn);
@@ -79,7 +77,6 @@ export class Restorer {
    * own. So this tries the next index until the two numbers differ.
    */
   private firstMeta(head: BackupHead, configuration: Configuration): SnapshotMeta {
-    // The first candidate grows with the time, so it is also beyond the logs of earlier restores.
     for (let index = newLogStartIndex(head.index, this.options.clock.wallMs()); ; index++) {
       const meta = { lastIncludedIndex: index, lastIncludedTerm: head.term + 1, configuration };
       if (logNumber(restoredIdOf(meta)) !== logNumber(head.clusterId)) return meta;

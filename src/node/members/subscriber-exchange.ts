@@ -66,7 +66,6 @@ export class SubscriberExchange {
     this.checkedAtMs = nowMs;
     for (const id of this.peers) {
       if (!this.sent.has(id)) this.sendAll(id);
-      // Ask a peer that hasn't begun to report its subscriptions.
       if (!this.listeners.knows(id)) this.options.send(id, new SubscribersWriter(what.ask).take());
     }
   }

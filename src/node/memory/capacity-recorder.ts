@@ -31,8 +31,6 @@ export class CapacityRecorder {
     const isCurrent = level.lowestKnown >= Level.commandBudgets;
     const maxmemory = memory.settingsFor(new Map(given).get('maxmemory')!, level.lowestKnown);
     const all = new Map([...given, ...maxmemory]);
-    // Make the new cluster use each voter's hard limit, rather than the limit of its innermost
-    // cgroup, which is what older releases detect.
     if (isCurrent) all.set(hardLimitsSetting, 'yes');
     // These two settings limit a single command's work and memory, but have no effect until all
     // members support them. Omit them, or commands that worked before would suddenly be refused

@@ -184,9 +184,7 @@ export class FlushedKeys {
   check(bytes: number): void {
     const growth = bytes - this.lastBytes;
     this.lastBytes = bytes;
-    // After the flush, new keys take memory on top of the old ones. To offset that, trim the
-    // allocator, which returns its free pages to the system. When the snapshot has finished with
-    // the old keys, collect them.
+    // After the flush, new keys take memory on top of the old ones. Trimming offsets that.
     if (growth > shrinkBytesMin) this.trimAllocator();
     else if (-growth > shrinkBytesMin) this.collect();
   }
@@ -255,7 +253,6 @@ export class HeavyLoad {
 
   constructor(private readonly onFound: () => void) {}
 
-  /** `pageFaults` is the total since the start of the process. */
   check(pageFaults: number): void {
     const faults = pageFaults - this.lastFaults;
     this.lastFaults = pageFaults;

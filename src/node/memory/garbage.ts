@@ -65,15 +65,10 @@ const untrimmedBytesMin = 4 * MiB;
 const untrimmedBytesMax = 16 * MiB;
 
 export class Garbage {
-  /** Collects when memory use has grown too far above its lowest recent level. */
   private readonly growth: GrowthLimit;
-  /** Collects when the keyspace has released enough memory to return some to the system. */
   private readonly shrinking: ShrinkLimit;
-  /** Collects flushed keys once the snapshot that was reading them has ended. */
   private readonly flushed: FlushedKeys;
-  /** Has glibc release its free pages once enough large buffers have been freed. */
   private readonly gaps: GapLimit;
-  /** Detects heavy load from the rate of page faults. Its `isFound` then stays true. */
   private readonly load: HeavyLoad;
   private readonly youngBuffers = new BufferLimit();
   private readonly oldBuffers = new BufferLimit();
@@ -130,7 +125,6 @@ export class Garbage {
     if (bytes > shrinkBytesMin) this.clock.nextIteration(this.heap.collect);
   }
 
-  /** Frees a large buffer without a collection. */
   readonly free = (buffer: ArrayBuffer): void => {
     this.gaps.freed(buffer.byteLength);
     this.heap.free(buffer);
@@ -276,8 +270,8 @@ export class Garbage {
 
   private checkBuffers(garbage: number): void {
     const bytes = this.bufferBytes;
-    // The newest `logWindowBytesMax` of log entries stay in memory. Collecting more often than that
-    // would let entries survive two collections, which promotes them to the old generation.
+    // Collecting more often than once per log window would let entries survive two collections,
+    // which promotes them to the old generation.
     if (this.youngBuffers.hasGrown(bytes, nodeLimits.logWindowBytesMax, this.owner.heldBytes())) {
       this.heap.collectYoung();
     }

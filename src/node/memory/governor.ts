@@ -19,7 +19,6 @@ export interface GovernorOptions {
     'machine' | 'loading' | 'loadingProgress' | 'onKeysReleased' | 'onReplaced'
   >;
   readonly entryMemory: Pick<EntryMemory, 'limitSpare'>;
-  /** Returns the size of the search indexes. */
   readonly derivedBytes: () => number;
   /** Null if the node shares its process, as in tests. */
   readonly heap: Heap | null;
@@ -60,7 +59,6 @@ export class Governor {
     this.surplus = new SurplusMemory(clock, keyspace, allocatedBytesMax, this.garbage?.free);
     state.onKeysReleased = (bytes) => this.garbage?.keysReleased(bytes);
     const watchCommands = () => {
-      // Commands call this after every few MiB of possible garbage, as no timer can run meanwhile.
       keyspace().budget.onGarbage = this.garbage?.checkWithinCommand ?? null;
     };
     watchCommands();

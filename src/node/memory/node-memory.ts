@@ -37,11 +37,9 @@ import {
 
 /** The memory that the container or the machine provides for this node, in bytes. */
 export interface DetectedMemory {
-  /** The lowest limit among the node's cgroup and its ancestors. */
   readonly hardBytes: number;
   /** What releases below level 9 detect: the limit or the reservation of the innermost cgroup. */
   readonly innermostBytes: number;
-  /** The limit of V8's heap. */
   readonly heapBytes: number;
 }
 
@@ -90,15 +88,11 @@ export class NodeMemory implements MemoryReport {
     return this.inForce(this.reported);
   }
 
-  /**
-   * Returns the limit that the cluster goes by. That is the hard limit if `hardLimitsSetting` is
-   * set, and otherwise the innermost cgroup's, as in older releases.
-   */
+  /** Returns the limit that the cluster goes by (see `hardLimitsSetting`). */
   private inForce(limit: MemoryLimit): MemoryLimit {
     return this.shared(hardLimitsSetting) === null ? limit : withHardLimit(limit);
   }
 
-  /** Each voter's memory limit, or null for a voter that hasn't reported one. */
   get voters(): Voters {
     const { self, consensus, view } = this.options;
     const { voters = [], outgoing = [] } = consensus.core?.configuration ?? {};
@@ -117,9 +111,8 @@ export class NodeMemory implements MemoryReport {
   }
 
   /**
-   * Returns the shared settings to log for a value of `maxmemory`. Choosing `auto` also switches
-   * the cluster to hard limits, if it has reached the level that introduced them
-   * (`commandBudgets`).
+   * Choosing `auto` also switches the cluster to hard limits, if it has reached the level that
+   * introduced them (`commandBudgets`).
    */
   settingsFor(maxmemory: string, level = this.options.state.machine.level): SettingPairs {
     const known = this.voters.filter((each) => each !== null);
@@ -131,11 +124,7 @@ export class NodeMemory implements MemoryReport {
     return [...settings, [hardLimitsSetting, 'yes']];
   }
 
-  /**
-   * Returns an error text if raising `maxmemory` to this value would shrink the cache. A node whose
-   * limit is *ample*, meaning at least twice `maxmemory` plus 200 MiB, gets a larger capacity
-   * (plan.ts). It loses that if the new value makes its limit no longer ample.
-   */
+  /** Raising `maxmemory` shrinks the cache if a node's limit is then no longer ample (plan.ts). */
   problemWith(maxmemory: string): string | null {
     const wanted = Number(maxmemory);
     if (this.maxmemory === 0 || !(wanted > this.maxmemory)) return null;
@@ -157,20 +146,14 @@ export class NodeMemory implements MemoryReport {
     return planMemory(this.limit, { maxmemory: this.maxmemory, clientsBytes });
   }
 
-  /** The most memory that a snapshot's copy-on-write view may use. */
   get cowBytesMax(): number {
     const { allocatedBytes } = this.options.state.machine.keyspace.stats;
     return cowBytesMax(this.shares, allocatedBytes + Number(this.shared(indexBytesSetting)));
   }
 
-  /**
-   * The limit on the data's counted size: `maxmemory`, or less if the capacity is lower. 0 means
-   * unlimited.
-   */
   get usedBytesMax(): number {
     const { maxmemory } = this;
     if (this.options.state.machine.level < Level.memoryCapacity) return maxmemory;
-    // Convert the logged capacity from real memory to the size that counts toward `maxmemory`.
     const fitting = countedBytes(Number(this.shared(memoryCapacitySetting)));
     return Math.min(maxmemory, fitting) || Math.max(maxmemory, fitting);
   }
@@ -195,12 +178,10 @@ export class NodeMemory implements MemoryReport {
     return isPlanned ? this.shares.clients : this.wantedClientsBytes;
   }
 
-  /** The most that commands in flight may take of the clients' budget. */
   get inputBytesMax(): number {
     return this.areClientsPlanned ? inputBytesMax(this.shares) : Number.POSITIVE_INFINITY;
   }
 
-  /** The factor, up to 1, by which the memory limits on search queries are scaled down. */
   get searchesShare(): number {
     return isBinding(this.limit, this.shared) ? this.shares.searches / searchesBytesMax : 1;
   }

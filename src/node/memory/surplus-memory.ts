@@ -40,7 +40,6 @@ export class SurplusMemory {
     private readonly keyspace: () => Memory,
     /** Returns the size of the keyspace above which unused pages are returned without a wait. */
     private readonly allocatedBytesMax: () => number,
-    /** If given, it receives each arena that the keyspace has released, in order to free it. */
     private readonly free?: (arena: ArrayBuffer) => void,
   ) {
     this.cancel = this.wait(false);
@@ -85,7 +84,6 @@ export class SurplusMemory {
     this.isHurried = false;
     const keyspace = this.keyspace();
     const before = keyspace.stats.allocatedBytes;
-    // Each call returns a little memory, and the result is false once too little is left.
     let hasMore = keyspace.returnMemory(this.free);
     for (let steps = 1; hasMore && steps < hurriedStepsMax; steps++) {
       if (keyspace.stats.allocatedBytes <= this.allowedBytes) break;

@@ -34,7 +34,6 @@ export interface AdmissionOptions {
 export class Admission {
   constructor(private readonly options: AdmissionOptions) {}
 
-  /** Returns the reason to refuse the write, or null to accept it. */
   write(spec: SpecBase, args: Args, database = 0): Refusal | null {
     const { state, level } = this.options;
     const isUpgrading = state.machine.level !== level.own;
@@ -65,14 +64,11 @@ export class Admission {
     // A TGCACHE ONCE write may be a retry of one that succeeded. It then needs no memory, and
     // refusing it would wrongly report that nothing happened. Only applying it can tell.
     if (args.attempt !== null) return null;
-    // Below `Level.nodeCapacities`, members don't check their built-in limits when they apply a
-    // write, so the leader must refuse it before logging it.
     const isFull =
       !keyspace.canMakeRoom() ||
       (keyspace.level < Level.nodeCapacities && keyspace.capacity.earlyRefusal !== null);
     if ((!isFull && keyspace.maxmemory === 0) || !mayGrow(spec, args)) return null;
     if (isFull) return 'out-of-memory';
-    // Each key is charged a fixed overhead in addition to its name and value.
     const size = args.end(args.count - 1) - args.start(0) + CHARGE_OVERHEAD_BYTES;
     const fits = size <= keyspace.maxmemory && this.resultFits(spec, args, database);
     return fits ? null : 'too-large';

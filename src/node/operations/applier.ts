@@ -99,10 +99,7 @@ export class Applier implements EntryApplier {
     this.options.reads.ready(read);
   }
 
-  /**
-   * Locates this node's forwarded batches in the entry, and runs the reads that must precede it.
-   * Returns false if some of those reads are left for a later iteration.
-   */
+  /** Locates this node's forwarded batches in the entry first, because reads may precede them. */
   runReadsBefore(entry: Entry): boolean {
     this.options.sent.search(entry);
     return this.options.queue.runBefore(entry.index, entry.term);
@@ -123,8 +120,7 @@ export class Applier implements EntryApplier {
     if (work === null) return null;
     if (state.loading) state.loadingProgress.addLoaded(bytes);
     this.observeTime(entry);
-    // Large values count for less toward the next snapshot, because they are quick to replay. So
-    // the entry must have been quick to apply, too. That rules out JSON documents and RESTORE
+    // The entry must also have been quick to apply. That rules out JSON documents and RESTORE
     // payloads, which are large but take far longer than a plain copy.
     const hasLongValues =
       bytes >= longValueBytesMin * Math.max(1, work) &&

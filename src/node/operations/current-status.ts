@@ -49,7 +49,6 @@ export class CurrentStatus {
     if (state.isWrong) bits |= bit.wrongData;
     if (state.loading) bits |= bit.loading | bit.starting;
     if (freshness.freshAtMs === Number.NEGATIVE_INFINITY) bits |= bit.starting;
-    // A snapshot from the leader is replacing the keys.
     if (state.machine.keyspace.isReleased) bits |= bit.installing;
     if (bits !== this.bits) {
       this.bits = bits;

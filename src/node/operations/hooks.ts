@@ -21,11 +21,8 @@ export class Hooks implements GroupHooks {
   /** The lists are replaced and not changed, because a callback may remove itself. */
   gates: readonly WriteGate[] = [];
   triggers: readonly WriteTrigger[] = [];
-  /** Measures each executed command. */
   meter: ExecutionMeter | null = null;
-  /** The sender of the command that is being applied, if it is one of this node's origins. */
   applyingOrigin: Origin | null = null;
-  /** Records the keys of the running read, if its client uses CLIENT TRACKING. */
   readTracker: ReadTracker | null = null;
   private readonly electionWatchers: ((lastIndex: LogIndex) => void)[] = [];
 
@@ -34,7 +31,7 @@ export class Hooks implements GroupHooks {
     private readonly signal: Pick<ChangeSignal, 'changed'>,
   ) {}
 
-  /** True if a gate will be released soon, so followers' batches should wait for it. */
+  /** True if any gate is brief. */
   get hasBriefGate(): boolean {
     return this.gates.length > 0 && this.gates.some(({ isBrief }) => isBrief === true);
   }
@@ -72,12 +69,10 @@ export class Hooks implements GroupHooks {
     return this.state.whenApplied(index, run);
   }
 
-  /** Sets the listener for changes to keys, or removes it with null. */
   listen(listener: KeyListener | null): void {
     this.state.listen(listener);
   }
 
-  /** Sets the object that gives scripts access to data outside the state machine. */
   hostScripts(host: ScriptHost): void {
     this.state.hostScripts(host);
   }

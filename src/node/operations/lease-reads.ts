@@ -89,7 +89,6 @@ export class LeaseReads {
     if (lease === null || !this.isValid(this.ageOf(lease, clock.elapsedMs()))) return false;
     if (!this.hasApplied(lease, core)) return false;
     if (core.role === 'leader') return true;
-    // On a follower, no unapplied entry may affect anything but its own keys, such as a user.
     return this.unapplied.check(core, state.machine) && this.unapplied.changeOnlyNamedKeys;
   }
 
@@ -100,7 +99,6 @@ export class LeaseReads {
    */
   private ageOf(lease: Lease | null, nowMs: number): number {
     const aheadMs = this.options.clock.wallMs() - nowMs;
-    // A shift of up to `clockJumpMs` is just rounding.
     if (Math.abs(aheadMs - this.wallAheadMs) > clockJumpMs) {
       this.wallAheadMs = aheadMs;
       this.endedThroughMs = this.askedMs;
@@ -113,19 +111,12 @@ export class LeaseReads {
     return ageMs < trustedShare * agreedLimits.leaseMs;
   }
 
-  /**
-   * Returns true if this node has applied the lease's index. A leader must also have applied the
-   * highest commit index that it has sent to a follower (`announcedCommit`, 0 on other nodes),
-   * because clients may already have read those entries there.
-   */
+  /** Returns true if this node has applied both the lease's index and `announcedCommit`. */
   private hasApplied({ index }: Lease, core: RaftCore): boolean {
     return this.options.state.machine.appliedIndex >= Math.max(index, core.announcedCommit);
   }
 
-  /**
-   * Returns an upper bound on the log's time now, so that no key is read after it has expired.
-   * `logMs` was the log's time when the leader granted the lease.
-   */
+  /** Returns an upper bound on the log's time now, so that no key is read after it has expired. */
   private logMsAt({ logMs }: Lease, ageMs: number): number {
     return logMs + ageMs * fastestLogClock;
   }
@@ -149,7 +140,6 @@ export class LeaseReads {
     const { consensus, clock } = this.options;
     const { core } = consensus;
     const lease = core?.lease ?? null;
-    // How long this node's commits have waited for each lease holder.
     const waits = [...(core?.leaseWaitsMs ?? [])];
     return {
       isHeld: this.isValid(this.ageOf(lease, clock.elapsedMs())),

@@ -181,7 +181,6 @@ export class OperationQueue {
   constructor(
     private readonly writer: BatchWriter,
     execute: Execute,
-    /** Loads the keys of upcoming reads into the CPU cache. */
     private readonly prefetch?: Prefetch,
     /** Runs a callback after other work has been served. */
     private readonly later: (run: () => void) => void = (run) => run(),

@@ -93,7 +93,6 @@ export class Proposer {
     this.reads.readBatch.run();
     this.queue.pushReceived(commands, bytes, this.options.entryMemory);
     const { triggers } = this.options.hooks;
-    // Triggers add commands to the same entry, so they don't fire for a full batch.
     if (this.queue.batchIsFull) this.proposeBatch();
     else if (triggers.length > 0) {
       const take = (opcode: number, args: Args, database: number) => {
@@ -197,7 +196,6 @@ export class Proposer {
     this.reads.clear();
     this.queue.failWrites(
       lostReplies,
-      // A requeued read waits until everything that its client has seen is applied here.
       (origin) => this.reads.mustSee(origin),
       (term) => this.options.lost.note(term, 1),
     );

@@ -38,7 +38,6 @@ export class ReadExecutor {
     const origin = ops.originAt(at);
     const spec = ops.specAt(at);
     origin.pending--;
-    // The client's permissions may have changed while the read waited.
     const denied = spec === null ? null : (origin.denied?.(spec, args) ?? null);
     if (spec === null) origin.reply.raw(args.view(0));
     else if (denied !== null) origin.reply.error(denied);
@@ -60,8 +59,7 @@ export class ReadExecutor {
     const { state, randomU32 } = this.options;
     const { machine } = state;
     const now = this.clockMs;
-    // After CLIENT NO-TOUCH, only TOUCH counts as a use of a key for eviction. The web console's
-    // reads are silent: they don't change the statistics either.
+    // The web console's reads are silent: they don't count as a use, or change the statistics.
     const counts = origin.noTouch !== true || spec.name === 'touch';
     const isSilent = !counts && origin.isOfConsole === true;
     const context = isSilent
@@ -90,11 +88,9 @@ export class ReadExecutor {
     // Tell the keyspace's listener that this command is complete.
     machine.keyspace.settled();
     meter?.end(origin, spec, args, begun);
-    // Remove the command from the statistics again.
     if (isSilent) meter?.undoBegin();
   }
 
-  /** Best estimate of the log's time now, in unix ms. */
   get clockMs(): number {
     return Math.max(this.options.state.machine.nowMs, this.readTime());
   }

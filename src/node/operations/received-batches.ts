@@ -85,7 +85,6 @@ export class ReceivedBatches {
     this.newest.set(from, head);
     const refuse = (error: string | null) => this.refuse(from, head, error);
     const isInTerm = () => consensus.isLeader && consensus.core!.term === head.term;
-    // Large commands start a new batch, because only then can their buffer become the entry.
     if (reader.remaining >= limits.takenBytesMin) proposer.proposeFormingBatch();
     if (!isInTerm()) return refuse(null);
     const refusal = this.options.refusal();
@@ -155,7 +154,6 @@ export class ReceivedBatches {
     return refusalText(cause, this.options.group, { keys: noKeys }, new Args());
   }
 
-  /** A null `error` tells the follower that it may send the batch to the next leader. */
   private refuse(to: NodeId, { sender, message }: BatchHead, error: string | null): void {
     this.options.send(to, encodeBatchRefusal({ sender, message, error }));
   }

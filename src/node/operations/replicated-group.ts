@@ -124,8 +124,7 @@ export class ReplicatedGroup implements Group {
     if (refusal === 'not-leader' && this.forwardsWrite(origin, spec))
       return this.forward(origin, spec, args);
     if (refusal !== null) return refusal;
-    // If the write filled its batch, the triggers don't run: nothing more can join that batch, and
-    // the log entry may have taken over the buffer of `args`.
+    // A write that filled its batch runs no triggers, because nothing more can join that batch.
     if (!this.options.proposer.write(origin, spec, args)) return null;
     const { triggers } = this.hooks;
     for (let at = 0; at < triggers.length; at++)
@@ -154,7 +153,7 @@ export class ReplicatedGroup implements Group {
     return this.level === this.options.level.own;
   }
 
-  /** Logs the level that the command needs. Returns false if this is not possible now. */
+  /** Raises the cluster's level to the one that the command needs, if that is possible now. */
   raiseLevel(spec: KeyspaceSpec, args: Args): boolean {
     return this.options.consensus.raiseLevel(this.levelFor(spec, args));
   }
@@ -228,7 +227,6 @@ export class ReplicatedGroup implements Group {
     // Check the level here, or the leader would refuse the whole batch, including others' commands.
     const held = raisesLevel ? level.writeRefusal(spec, args) : null;
     const lack = held ?? this.admission.memory(spec, args, origin.database);
-    // This follower's state may be stale, so the client waits for it to catch up before a refusal.
     const refusal =
       this.memoryRefusals.confirmRefusal(origin, lack) ?? this.spaceAdmission.write(spec, args);
     if (refusal !== null) return refusal;
@@ -242,7 +240,6 @@ export class ReplicatedGroup implements Group {
     return this.currentStatus.get().batches ?? this.admission.batch();
   }
 
-  /** Queues an encoded reply behind the origin's pending operations. */
   defer(origin: Origin, bytes: Uint8Array): void {
     const { queue, reads, proposer } = this.options;
     reads.readBatch.run();
@@ -251,10 +248,6 @@ export class ReplicatedGroup implements Group {
     proposer.scheduleIterationEnd();
   }
 
-  /**
-   * Resolves to true once everything that was acknowledged before the call is applied here, or to
-   * false if that can't be confirmed.
-   */
   catchUp(): Promise<boolean> {
     const { consensus, state, queue, reads } = this.options;
     if (consensus.driver === null || state.loading || state.isWrong || queue.isFull)
@@ -266,7 +259,6 @@ export class ReplicatedGroup implements Group {
     );
   }
 
-  /** True if a lease proves that every acknowledged change of users or settings is applied here. */
   get hasLeasedSettings(): boolean {
     if (!allowsLease(this.readConsistency(), this.isLeader)) return false;
     const { reads, localReads, logins } = this.currentStatus.get();
@@ -310,12 +302,10 @@ export class ReplicatedGroup implements Group {
     return this.options.consensus.isLeader;
   }
 
-  /** The memory into which large commands are read, so that the log needn't copy them. */
   get commandMemory(): CommandMemory {
     return this.options.commandMemory;
   }
 
-  /** The size of the followers' writes that this leader has received but not applied yet. */
   get forwardedBytes(): number {
     return this.options.queue.receivedBytes;
   }
@@ -344,7 +334,6 @@ export class ReplicatedGroup implements Group {
     this.options.consensus.driver?.act((core) => core.replicateNow());
   }
 
-  /** Sends the followers their missing entries now, and resolves when any peer has responded. */
   replicaAnswer(): Promise<void> {
     this.replicateNow();
     return new Promise((resolve) => {
@@ -375,7 +364,6 @@ export class ReplicatedGroup implements Group {
     return !keyspace.isReleased && !keyspace.canMakeRoom();
   }
 
-  /** Resolves once the keyspace isn't released, so that its keys can be read. */
   untilKeys(): Promise<void> {
     return this.options.state.untilKeys();
   }
@@ -388,10 +376,6 @@ export class ReplicatedGroup implements Group {
     return this.options.users.mark;
   }
 
-  /**
-   * True if the applied state was up to date within half an election timeout. On a leader, it is
-   * only false after a pause that was long enough for another leader to be elected.
-   */
   get isCurrent(): boolean {
     if (this.isLeader) return !this.afterPause.isUnsure;
     return this.isFreshWithin(this.pauseMsMax);

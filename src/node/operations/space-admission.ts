@@ -42,7 +42,6 @@ export class SpaceAdmission {
     return space.isFreeing || space.bytesForData >= copiesPerEntry * limits.batchBytesMax;
   }
 
-  /** Returns the reason to refuse the write, or null to accept it. */
   write(spec: SpecBase, args: Args): Refusal | null {
     if (this.fits(args.byteLength)) return null;
     return this.refusalOf(spec, args, args.byteLength + this.pendingBytes);

@@ -17,9 +17,6 @@ export interface ClusterLevelOptions {
   readonly self: NodeId;
   /** Level of this build. */
   readonly own: number;
-  /**
-   * Returns a node's last reported level, even if it is down, or null if it hasn't reported one.
-   */
   readonly levelOf: (id: NodeId) => number | null;
   /** Returns the setting `auto-raise-level`. */
   readonly risesByItself: () => boolean;

@@ -72,7 +72,6 @@ export class LeadershipRecorder {
    */
   check(core: RaftCore): void {
     if (this.checksLeft === 0 || !isCurrent(core)) return;
-    // Wait until the cluster's first leader has logged its settings.
     if (!this.options.state.machine.settingsInitialised) return;
     this.checksLeft--;
     // Ask once more, because a node that was paused may answer now.

@@ -27,10 +27,8 @@ export interface ReplicatedSettingsOptions {
   readonly consensus: Consensus;
   readonly signal: ChangeSignal;
   readonly users: CurrentUsers;
-  /** See operations/freshness.ts. */
   readonly freshness: { readonly freshAtMs: number };
   readonly holds: Pick<Holds, 'isActive'>;
-  /** Proposes the client writes batched so far, so that they precede the next proposal. */
   readonly proposeFormingBatch: () => void;
   readonly catchUp: CatchUp;
   readonly sendApplication: SendToPeer;
@@ -64,7 +62,6 @@ export class ReplicatedSettings implements SharedSettings {
     signal.watch(this.changes.changed);
   }
 
-  /** With `fromKnown`, the change only applies if the settings still have the values known here. */
   changeSettings(pairs: SettingPairs, fromKnown = false): Promise<SettingOutcome> {
     return this.changes.change(pairs, fromKnown);
   }
@@ -81,10 +78,6 @@ export class ReplicatedSettings implements SharedSettings {
     this.watchers.push(run);
   }
 
-  /**
-   * How current the settings are: `loading` while the node reads its disk, `recovered` once it has
-   * the state from before its restart, and `current` once it has caught up with a leader.
-   */
   get settingsKnown(): SharedSettings['settingsKnown'] {
     const { state, freshness } = this.options;
     if (state.loading) return 'loading';

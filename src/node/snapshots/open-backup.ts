@@ -25,11 +25,7 @@ export async function openBackup(
   return backupOf(await snapshotter.open(), node);
 }
 
-/**
- * Postpones automatic snapshots until `end` is called. `fix` captures the state for the backup, so
- * that later writes aren't included. It resolves to null if another snapshot is in progress.
- * Otherwise, its result's `opened` resolves once the backup can be read.
- */
+/** `fix` captures the state for the backup (Snapshotter.fix). */
 export function reserveBackup(snapshotter: Snapshotter, node: BackedUpNode): BackupReservation {
   snapshotter.reservations++;
   return {
@@ -69,7 +65,6 @@ async function* paced(
 ): AsyncGenerator<Uint8Array, void, void> {
   let fromMs = clock.monotonicMs();
   for await (const piece of pieces) {
-    // Pause for a multiple of the time that the piece took, up to a limit.
     const restMs = (clock.monotonicMs() - fromMs) * nodeLimits.snapshotPauseFactor;
     yield piece;
     await new Promise<void>((resolve) =>

@@ -21,11 +21,8 @@ export interface SnapshotSchedulerOptions {
   readonly logBytes: () => number;
   /** Returns the size of the log at which a snapshot is due. */
   readonly due: () => number;
-  /** Returns the number of members that write their snapshots before this node. */
   readonly membersAhead: () => number;
-  /** Returns the approximate size of a snapshot. */
   readonly stateBytes: () => number;
-  /** Returns true if a new snapshot would be far smaller than the last one. */
   readonly hasShrunk: () => boolean;
   /** `isOverdue` is true if the log was too long before this node had even begun to wait. */
   readonly begin: (isOverdue: boolean) => void;

@@ -124,7 +124,7 @@ export class Snapshotter {
   reservations = 0;
   /** Size of the chunks of the snapshot in progress so far. */
   private writtenBytes = 0;
-  /** True if the log was already too long when this snapshot became due, so it doesn't pause. */
+  /** An overdue snapshot doesn't pause. */
   private isOverdue = false;
   private view: SpooledView | null = null;
   private saved: Promise<void> = Promise.resolve();
@@ -226,8 +226,7 @@ export class Snapshotter {
       failed: this.lastFailed,
       disputedIndexes: this.options.undo.disputedIndexes,
       earliest: this.options.undo.earliest,
-      // While this is true, the server holds back very large commands, whose entries would stay in
-      // the journal until a snapshot covers them.
+      // Very large entries would stay in the journal until a snapshot covers them.
       isOvertaken: this.saving && this.appliedBytes - this.bytesAtSnapshot > this.leadBytesMax,
     };
   }
@@ -237,11 +236,7 @@ export class Snapshotter {
     return this.view?.isBehind ?? false;
   }
 
-  /**
-   * How many bytes may be logged during the snapshot in progress before it `isOvertaken`, which
-   * makes very large commands wait. Each byte written to the snapshot or to an undo copy raises the
-   * limit by a fraction of a byte (`snapshotLeadShare`), so that they only wait briefly.
-   */
+  /** How many bytes may be logged during the snapshot in progress before it `isOvertaken`. */
   private get leadBytesMax(): number {
     const { maxmemory } = this.options.keyspace();
     if (maxmemory === 0) return Number.POSITIVE_INFINITY;
@@ -314,7 +309,6 @@ export class Snapshotter {
     const { slowMs, stateBytes } = this.options;
     const ms = slowMs() - this.slowMsAtSnapshot;
     if (ms < nodeLimits.slowLogMsMin) return 0;
-    // The larger the state, the more time slow entries must take to be worth a snapshot.
     const dueMs = Math.max(nodeLimits.slowLogMsMin, stateBytes() / nodeLimits.slowLogBytesPerMs);
     return this.due * (ms / dueMs);
   }
@@ -386,7 +380,6 @@ export class Snapshotter {
     return isSaved === true;
   }
 
-  /** Deletes the copies that were kept to undo flushes. Resolves to false if that fails. */
   dropUndo(): Promise<boolean> {
     return this.options.undo.drop();
   }
@@ -612,7 +605,6 @@ export class Snapshotter {
     await logStore.compact(through, meta);
     this.bytesAtLogStart = this.bytesAtSnapshot - (hasTail ? nodeLimits.logTailBytes : 0);
     driver.act((core) => core.snapshotSaved(meta, through + 1));
-    // Remove the compacted entries from the files now, rather than when enough have built up.
     if (!hasTail) await logStore.reclaim?.();
   }
 

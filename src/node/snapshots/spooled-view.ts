@@ -40,8 +40,7 @@ export class SpooledView {
 
   constructor(private readonly options: SpooledViewOptions) {
     const { changedBytesMax: most, viewBytes } = options;
-    // How much data may change while the spool is being filled. At least `spoolSpeedMin` bytes are
-    // spooled for each byte that changes.
+    // This is how much data may change while the spool is being filled.
     const meanwhile = Math.min(most / 2, viewBytes / nodeLimits.spoolSpeedMin);
     this.spoolFromBytes = viewBytes > most ? most - meanwhile : Number.POSITIVE_INFINITY;
   }
@@ -81,7 +80,6 @@ export class SpooledView {
     this.spooled.catch(() => {});
   }
 
-  /** Each chunk is valid until the next one. */
   async *chunks(): AsyncGenerator<Uint8Array> {
     for (;;) {
       if (this.spooled !== null) await this.spooled;

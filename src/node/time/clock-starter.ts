@@ -142,7 +142,6 @@ export class ClockStarter {
     const leader = this.options.leader();
     const reading = leader === null ? null : this.readingOf(leader);
     if (reading === null || reading.log === null || !reading.isPrompt) return false;
-    // Handle the leader's time like a fresh stamp, which starts the clock.
     logClock.observed(reading.log + clock.elapsedMs());
     return true;
   }

@@ -52,10 +52,6 @@ export class IterationQueue {
     this.begun = false;
   }
 
-  /**
-   * Calls `input`. If nothing else is queued or running, the work that it queues runs immediately
-   * afterwards, instead of at the end of the iteration.
-   */
   promptly(input: () => void): void {
     if (this.begun) return input();
     this.begun = true;

@@ -87,8 +87,8 @@ export class SystemClock implements Clock {
   }
 
   /**
-   * Calls `input`, and runs the work that it queues immediately unless other work is waiting. That
-   * skips a trip through the event loop, which is about a tenth of a lone read or write's time.
+   * Running the work immediately skips a trip through the event loop, which is about a tenth of a
+   * lone read or write's time.
    */
   promptly(input: () => void): void {
     this.queue.promptly(input);

@@ -90,7 +90,6 @@ export class Ticker {
     if (!this.isOn) return;
     const { passed, planned } = this;
     this.runTicks(Math.max(1, Math.min(passed, planned)));
-    // Ticks in which the process was paused are skipped.
     if (passed > planned + 1) {
       this.doneMs = this.options.clock.monotonicMs();
       this.options.paused(passed - planned);

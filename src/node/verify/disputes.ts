@@ -9,10 +9,7 @@ import type { MemberReport } from './verdict.js';
 /** The maximum number of overwritten nodes that a result lists. */
 const overwrittenMax = 16;
 
-/**
- * Adds the dispute's state to a check's result. `clears` is an operator's request to declare the
- * dispute over, which has no effect while any node is still disputed.
- */
+/** Adds the dispute's state to a check's result. */
 export function trackDispute(
   result: Verification,
   last: Verification | null,

@@ -126,10 +126,7 @@ function findAgreement(
   return null;
 }
 
-/**
- * Takes a node out. If it is out already, this only counts as another difference if the node has
- * received a snapshot since it last differed, which means that its repair has failed.
- */
+/** Takes a node out of service, and updates its count of `differences`. */
 function markDifferent(node: NodeVerdict, found: Digest, { index, atMs }: Check): NodeVerdict {
   const isNew = !node.isOut || found.copiedIndex > node.differedIndex;
   const earlier = node.isOut || atMs - node.differedAtMs < seriesMs ? node.differences : 0;

@@ -228,7 +228,6 @@ export class Verifier {
    */
   private prepare(): boolean {
     const { health, electionTimeoutMs } = this.options;
-    // Postpone snapshots for as long as a check waits for a node that is silent or behind.
     const isReady = this.digest.prepare(graceTimeouts * electionTimeoutMs);
     return isReady || health.ailment === 'hung-disk';
   }
@@ -290,7 +289,6 @@ export class Verifier {
     }
     const wasOut = (id: NodeId) => before?.nodes.some((each) => each.id === id && each.isOut);
     if (isEntry && result?.nodes.some(({ id, isOut }) => isOut && !wasOut(id)))
-      // A node may have served wrong data, so consumers of key changes must start over.
       state.distrustReaders();
   }
 

@@ -54,11 +54,7 @@ export const keyspaceSubcommands: readonly KeyspaceSpec[] = [
   ...typeCommands.filter(({ container }) => container !== undefined),
 ];
 
-/**
- * Returns the variant of a script command, such as EVAL, that is used if the user's permissions are
- * restricted. It takes the user's ACL rules as an extra argument, against which the script's calls
- * are checked. Returns null for any other command.
- */
+/** Returns the variant of a script command from `scriptsAsUser`, or null for any other command. */
 export function scriptAsUser({ container, name }: SpecBase): KeyspaceSpec | null {
   return container === undefined ? (scriptsAsUser.get(name) ?? null) : null;
 }

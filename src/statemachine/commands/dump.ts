@@ -134,7 +134,6 @@ function restore(context: ApplyContext, args: Args, reply: ReplySink): void {
   reply.ok();
 }
 
-/** Returns the payload's value type, or null if it is unknown at the cluster's current level. */
 function knownType({ level }: ReadContext, payload: Uint8Array): ValueType | null {
   const type = typeOfDump(payload, level);
   return type !== null && type.level <= level ? type : null;
@@ -159,15 +158,10 @@ function restoredBytes(context: ReadContext, args: Args, ofTrees: boolean): numb
   return bytes > payload.length * growthMax ? 0 : bytes;
 }
 
-/**
- * Returns an upper bound on the ratio of the stored size to the payload's size. It is 1 for a
- * string, which takes one allocation however long it becomes.
- */
 function unpackedGrowth(context: ReadContext, args: Args): number {
   const payload = args.view(3);
   const type = typeOfDump(payload, context.level);
   if (type === null || !isTree(type.code)) return 1;
-  // Besides being decompressed, a stream's field names may be stored repeatedly.
   const repeated = type.repeatedBytes?.(openDump(payload, undefined, context.level)) ?? 0;
   return growthMax + repeated / args.byteLength;
 }

@@ -21,7 +21,6 @@ const noIdleTime =
   'ERR An LFU maxmemory policy is selected, idle time not tracked. Please note that when ' +
   'switching between policies at runtime LRU and LFU data will take some time to adjust.';
 
-/** Returns the encoding that Redis would use for the value. */
 export function encodingOf(keyspace: StreamedView, record: number): string {
   return typeOfValue(keyspace, record).encodingOf(keyspace, record);
 }

@@ -237,7 +237,6 @@ export class TransactionBuilder {
     this.watches.set(name, { key, version, database });
   }
 
-  /** Returns 0 if the key did not exist or is not watched. */
   watchedVersion(key: Uint8Array, database: number): number {
     return this.watches.get(watchName(key, database))?.version ?? 0;
   }
@@ -268,7 +267,6 @@ export class TransactionBuilder {
   build(): Args {
     const watches = this.watchBytes();
     const total = watches.length + this.partsBytes;
-    // From this size on, the log takes over the buffer, and needs free space at its start.
     const isLong = total >= limits.takenBytesMin;
     const gap = isLong ? varintBytesMax : 0;
     let at = isLong ? limits.takenRoomBytes : 0;

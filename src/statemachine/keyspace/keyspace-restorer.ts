@@ -81,7 +81,6 @@ export class KeyspaceRestorer {
     fillUp(regions[Kind.own]!, header.ints[Int.largeLimit]!);
     this.state.blocks.recount();
     this.countTimers(this.state);
-    // Format versions from before FLUSHDB ASYNC don't store the charges per database.
     if (this.version < Version.withFlushes) countCharges(this.state);
     // Timers that expire hash fields are postponed briefly if there is no free page for removing
     // the fields. A snapshot doesn't record whether that had just happened, so assume that it had.

@@ -150,12 +150,10 @@ export class SpaceReclaimer {
     this.state.blocks.newLongBytes = 0;
   }
 
-  /** True if expired keys are not removed yet, or keys are at the wrong level of the wheel. */
   get expiryOwed(): boolean {
     return this.state.wheel.owed(this.nums[Num.nowMs]!);
   }
 
-  /** True if further entries, even empty ones, would have work to do. */
   get workOwed(): boolean {
     if (this.expiryOwed || this.ints[Int.sweepAt]! >= 0) return true;
     if (this.ints[WALL_SHIFT_AT] !== 0 || !this.state.lazyFree.isEmpty) return true;
@@ -278,7 +276,6 @@ export class SpaceReclaimer {
     const { probation, main, heap, ownKeys } = this.state;
     const inRow = ++this.nums[Num.postponedInRow]!;
     this.policy.postpone(record, inRow);
-    // After this many skips in a row, the policy has certainly offered every key.
     if (inRow <= postponementsMax(probation.count + main.count + heap.count)) return Step.postponed;
     this.nums[Num.postponedInRow] = 0;
     // After a change of policy, other keys may not be in a queue yet.
@@ -287,10 +284,7 @@ export class SpaceReclaimer {
     return Step.postponed;
   }
 
-  /**
-   * Updates the statistics for a key that is about to be evicted. Once clients have blocked on a
-   * queue, a key without its own TTL may hold a job's data, so those keys are counted separately.
-   */
+  /** Updates the statistics for a key that is about to be evicted. */
   private countKindOf(record: number): void {
     const { nums } = this;
     const { records } = this.state;
@@ -300,7 +294,6 @@ export class SpaceReclaimer {
     if (!this.entries.isShared(record)) nums[Num.evictedUnlinked] = nums[Num.evictedUnlinked]! + 1;
   }
 
-  /** Removes at most `most` expired keys and members. */
   private expire(most: number = agreedLimits.expirePerEntryMax): void {
     const { wheel } = this.state;
     const nowMs = this.nums[Num.nowMs]!;
@@ -311,7 +304,6 @@ export class SpaceReclaimer {
       if (record === ABSENT) break;
       left -= this.expireDue(record, left);
     }
-    // If no key is due, move the wheel's position to the present.
     if (!wheel.owed(nowMs)) wheel.catchUp(nowMs);
   }
 

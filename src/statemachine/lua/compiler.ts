@@ -156,7 +156,7 @@ export interface CompilerOptions {
   readonly firstSite: number;
   /** True if coroutine.yield() can pause the functions of this chunk. */
   readonly canPause: boolean;
-  /** True if functions with `...` also get those values as a table in the local variable `arg`. */
+  /** See `Machine.hasArg`. */
   readonly hasArg: boolean;
   /** True if very wide or deep statements are limited and charged for, as at newer levels. */
   readonly isBounded: boolean;
@@ -207,7 +207,6 @@ class Compiler {
     this.scope = new FunctionScope(null, true, 0, (what) => this.fail(what));
   }
 
-  /** @throws SyntaxFault */
   compile(): Compiled {
     this.scope.takeSlot();
     const body = this.block();
@@ -352,7 +351,6 @@ class Compiler {
   /** Wraps a body in a function with its prologue. `first` initializes the first frame slots. */
   private functionAround(parameters: readonly string[], first: readonly string[], body: string) {
     const { scope, options } = this;
-    // A function that calls no other one cannot be paused.
     const pauses = options.canPause && scope.calls;
     const work = scope.work(this.sites.length) + (pauses ? pausingSteps : 0);
     const ownBytes = Math.max(scope.bytes, options.isBounded ? scope.registerBytes : 0);
@@ -404,8 +402,8 @@ class Compiler {
   }
 
   /**
-   * Declares the local variable `arg`, which Lua 5.1 gives to vararg functions for compatibility
-   * with Lua 5.0. It is a table of the extra arguments, or nil if the function itself uses `...`.
+   * Declares the local variable `arg` (see `Machine.hasArg`), which is nil if the function itself
+   * uses `...`.
    */
   private argument(arg: Local | null): string {
     if (arg === null) return '';
@@ -654,7 +652,6 @@ class Compiler {
   private expressionStatement(): string {
     const { line } = this.token;
     const code = this.suffixed();
-    // Only a call may have several values here.
     if (code.isMany) {
       // A call's Site is added after its arguments' sites, so it is the last one.
       this.sites.at(-1)!.isStatement = true;

@@ -47,7 +47,6 @@ export class LibraryMemory {
     table.isFixed = false;
     this.changed.push(table);
     this.changes.push(() => {
-      // This gives the table the saved copy's contents.
       table.become(before);
       table.isFixed = true;
     });

@@ -70,12 +70,10 @@ export class ModuleReader {
     return this.payload.number() === Field.unsigned ? this.payload.number() : -1;
   }
 
-  /** Returns NaN if the payload is damaged. */
   double(): number {
     return this.payload.number() === Field.double ? this.payload.double() : Number.NaN;
   }
 
-  /** Returns null if the payload is damaged. */
   string(): Uint8Array | null {
     return this.payload.number() === Field.string ? this.payload.string() : null;
   }

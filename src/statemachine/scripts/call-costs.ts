@@ -50,17 +50,12 @@ export class CallCosts {
     this.took(steps + Math.floor(bytes / givenBytesPerStep), 0);
   }
 
-  /**
-   * Call with the command's reply. Its sink has counted the reply's `values`, the `bytes` in its
-   * strings, and the `steps` for the command's work and those strings. `givenBytes` is the size of
-   * the arguments.
-   */
+  /** Call with the command's reply. `givenBytes` is the size of the arguments. */
   called({ values, bytes, steps }: LuaSink, givenBytes: number): void {
     const more = codeSteps * (1 + values) + Math.ceil((givenBytes + bytes) / givenBytesPerStep);
     this.took(steps + valueSteps * values, more);
   }
 
-  /** Charges `steps` for a command, and grants the script's Lua code `more` further steps. */
   private took(steps: number, more: number): void {
     this.stepsLeft -= steps;
     this.machine.recordCommandSteps(steps, more);

@@ -309,7 +309,6 @@ export function callCommand(
   const { keyspace } = writes;
   const { usedBytes } = keyspace;
   applyWrite(writes, spec, args, reply);
-  // Charge the script for the bytes that the write added or removed.
   keyspace.budget.visited(stepsOfChange(spec, keyspace.usedBytes - usedBytes));
   return null;
 }

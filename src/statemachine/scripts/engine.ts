@@ -72,7 +72,6 @@ export class Engine {
   private readonly countMemory = () =>
     this.machine.countMemory([this.globals.get('KEYS'), this.globals.get('ARGV')]);
 
-  /** `level` is the level of the cluster, on which the behaviour of scripts depends. */
   constructor(
     find: FindCommand,
     private readonly level: number,
@@ -92,7 +91,6 @@ export class Engine {
     this.nameApi(globals, this.redis.table);
     const running = () => this.running;
     if (level >= Level.osClockInScripts) globals.set('os', osLibrary(machine, running));
-    // As in Redis, pcall() returns an error table's `err` text instead of the table.
     globals.set('pcall', plainErrors(globals.get('pcall')));
     this.guard(globals);
     // The order of the globals must not depend on whether a script has run.
@@ -127,7 +125,6 @@ export class Engine {
     return this.machine.locationCount * locationBytes + this.keptBytes;
   }
 
-  /** @throws SyntaxFault */
   compile(...[source, ...others]: Parameters<Machine['compile']>): LuaFunction {
     this.keptBytes += chunkBytes + source.length * sourceCopies;
     return this.machine.compile(source, ...others);
@@ -147,7 +144,6 @@ export class Engine {
   run(name: string, running: ScriptRun | null, work: () => Value): Value | Failure {
     const { machine, redis, environment, budget } = this;
     machine.begin({ steps: agreedLimits.scriptStepsMax, bytes: agreedLimits.scriptMadeBytesMax });
-    // Reset the library settings that the previous script made, and seed the random numbers.
     environment.begin(running?.context.random() ?? 0);
     redis.begin();
     this.running = running;
@@ -155,9 +151,6 @@ export class Engine {
     const database = running?.context.database ?? 0;
     let replyBytes = 0;
     const { frame } = machine;
-    // A script's reply may exceed the per-command memory limit by borrowing memory that the data
-    // isn't using. Inside a transaction, the script can't, because the transaction borrows for all
-    // its replies.
     const borrows = this.level >= Level.realCosts && budget.isCommandAlone;
     const spareBytes = borrows ? this.borrowedBytes : noBytes;
     // While a function library is being loaded, every table that it creates stays in memory, so

@@ -198,7 +198,6 @@ export class Functions {
     const { engine } = compiled;
     const { functions, memory, cost } = compiled.loaded!;
     const { machine } = engine;
-    // Functions take their keys and arguments as parameters, instead of in KEYS and ARGV.
     engine.setArguments(null);
     machine.library = memory;
     const value = engine.run(name, running, () => {

@@ -30,18 +30,18 @@ export interface ScriptCall {
   readonly keys: readonly string[];
 }
 
+/** In these methods, `isApplied` is true if all nodes run the script, rather than just this one. */
 export interface ScriptHost {
   /**
    * Parses the permissions that a restricted user's script carries in an extra last argument.
-   * `isApplied` is true if all nodes execute the script, and false if only this node does. `level`
-   * is the cluster's level.
+   * `level` is the cluster's level.
    */
   rightsOf(stored: string, isApplied: boolean, level: number): Rights;
   /** True if commands are observed, as by MONITOR, so that called() must be called. */
   readonly isWatched: boolean;
   /**
    * Reports a command that a script sends. `name` is the command's full name, including any
-   * subcommand. `isApplied` is true if all nodes execute the script.
+   * subcommand.
    */
   called(name: string, args: Args, database: number, isApplied: boolean, by: ScriptCall): void;
   /** Reports that one of a script's commands has read keys, for CLIENT TRACKING. */
@@ -56,10 +56,7 @@ export interface ScriptHost {
    * has ended.
    */
   published(message: ScriptMessage): void;
-  /**
-   * redis.log(), with the level from 0 (debug) to 3 (warning). `isApplied` is true if all nodes log
-   * it, false if only this node does.
-   */
+  /** redis.log(), with the level from 0 (debug) to 3 (warning). */
   logged(level: number, text: string, isApplied: boolean): void;
 }
 

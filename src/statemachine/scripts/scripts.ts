@@ -138,15 +138,10 @@ export class Scripts implements KnownScripts {
     this.functions.forget(oldest);
   }
 
-  /**
-   * Call before each log entry. It lets `args` reuse its memory, because nothing still refers to
-   * the arguments of commands that earlier entries' scripts called.
-   */
   beginEntry(): void {
     this.args.reuse();
   }
 
-  /** Begins a transaction that may be undone. It ends with keepChanges() or undoChanges(). */
   beginUndoable(): void {
     this.store.beginUndoable();
     this.outbox = [];
@@ -251,7 +246,6 @@ export class Scripts implements KnownScripts {
     return line !== null && typeof line !== 'string' && saysNoWrites(line.flags);
   }
 
-  /** Returns the highest level needed by any command that the script or its library names. */
   levelOf(command: string, named: string): number {
     if (command === 'fcall') return this.levelOfLibrary(this.functions.find(named)?.library);
     const source = command === 'evalsha' ? this.store.find(named.toLowerCase()) : named;
@@ -275,7 +269,7 @@ export class Scripts implements KnownScripts {
     return this.compiled.get(this.shaAt(args, at))?.isQuick ?? false;
   }
 
-  /** Runs a script for EVAL. `writes` is null if the script may only read. */
+  /** Runs a script for EVAL. */
   run(
     { sha, engine, main, flags }: Script,
     given: Given,

@@ -7,7 +7,6 @@ import { sizeOfSource, sizes } from '../lua/sizes.js';
  * node has compiled it before. `read` is only called if the length alone isn't conclusive.
  */
 export function sourceRefusal(budget: Budget, length: number, read: () => string): string | null {
-  // Compiling takes memory per token and per source byte. At worst, every byte is a token.
   if (length * (sizes.token + sizes.sourceByte) <= budget.bytesLeft) return null;
   return budget.refusal(0, length * sizes.sourceByte) ?? budget.refusal(0, sizeOfSource(read()));
 }

@@ -28,8 +28,7 @@ export function keyPositions({ keys }: Pick<SpecBase, 'keys'>, args: Args): numb
 }
 
 /**
- * Finds the keys after the `behind` keyword, as in `XREAD STREAMS key... id...`, where they are the
- * first half of the remaining arguments. `count` is the command's total number of arguments.
+ * Finds the keys after the `behind` keyword. `count` is the command's total number of arguments.
  */
 function keysAfterWord({ behind, skipped }: KeySpec, args: Args, count: number) {
   for (let index = 1; index < args.count; index++) {

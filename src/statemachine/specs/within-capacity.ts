@@ -125,9 +125,7 @@ export function admitsTogether(
   adds: boolean,
 ): boolean {
   const { capacity, usedBytes } = keyspace;
-  // Nodes that COPY has shared are copied when they change.
   const unshared = Math.min(count * MEMBER_CHANGE_BYTES, 2 * usedBytes);
-  // Each argument might become a tree item, with that item's overhead.
   const needed = growthMax * (bytes + count * chargeOf(0)) + unshared;
   if (needed > (capacity.pagesToGrow - roundingPages) * SLAB_PAGE_BYTES) return false;
   if (!adds) return true;
@@ -211,7 +209,6 @@ function certainlyFits(context: ApplyContext, spec: WriteSpec, args: Args, free:
   if (group === 'json') return agreedLimits.jsonWriteBytesMax <= left;
   if (hasTrees(spec)) {
     if (growthMax * keyspace.usedBytes <= left) return true;
-    // A quick write allocates at most `quickWriteBytesMax` in addition to its arguments.
     if (agreedLimits.quickWriteBytesMax <= left && changesFewMembers(context, spec, args))
       return true;
   } else if (spec.movesValue === undefined && !needsMemory(spec, args)) {

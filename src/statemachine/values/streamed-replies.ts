@@ -55,8 +55,8 @@ export function replyRange(
 ): void {
   const length = to - from;
   const isLong = length >= agreedLimits.streamedValueBytesMin;
-  // If the sink is full, for example because its client is out of memory, also stream a short
-  // value, provided that its copy would take clearly more memory than a pending streamed reply.
+  // A short value is only worth streaming if its copy would take clearly more memory than a pending
+  // streamed reply.
   if (isLong ? reply.defers(length) : length > 2 * overheadBytes && reply.isFull === true) {
     return reply.late(new ValueReply(keyspace.holdValue(record), from, to));
   }
@@ -237,7 +237,6 @@ class KeysReply extends OfKeys {
   ) {
     super(keyspace, database, wants);
     this.budget = keyspace.budget;
-    // This memory check stays valid after other commands have started to use the budget.
     this.fits = keyspace.budget.fitsLater();
   }
 

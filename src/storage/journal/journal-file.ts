@@ -49,6 +49,5 @@ export async function lengthen(
 
 /** Returns whether the disk has enough free space for this many more bytes. */
 export async function hasSpaceFor(file: string, bytes: number): Promise<boolean> {
-  // The growth may only take a small share of the free space.
   return isAmple(await freeBytes(path.dirname(file)), bytes);
 }

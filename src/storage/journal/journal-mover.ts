@@ -82,8 +82,7 @@ export class JournalMover {
   }
 
   /**
-   * The index up to which this class no longer refers to the entries' memory, so it can be reused.
-   * Entries that aren't in `recent` are read back from the journal.
+   * Entries that aren't in `recent` are read back from the journal, so their memory isn't needed.
    */
   get copiedThrough(): LogIndex {
     return Math.min(this.recent.first, this.borrowedFrom) - 1;
@@ -372,7 +371,6 @@ export class JournalMover {
     const mayStay = isWorthwhile && journal.size.borrowedBytes <= borrowable * slack;
     if (mayStay || !this.mayDrain(space)) return;
     this.enter('draining');
-    // Make the extension permanent, as far as the layout lets the ring grow.
     if (!this.load.isHeavy) journal.size.keepGrowth();
   }
 

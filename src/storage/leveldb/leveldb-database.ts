@@ -111,10 +111,7 @@ export class LevelDb {
   #tableBytes: number = storageLimits.tableBytesMin;
   /** True from the first write on, which ends the trial. */
   private isWritten = false;
-  /**
-   * On macOS, a file to sync after each synced batch, which flushes the drive's own cache. See
-   * driveOf().
-   */
+  /** See driveOf(). */
   private drive: FileHandle | null = null;
 
   private constructor(
@@ -125,10 +122,7 @@ export class LevelDb {
     this.wasTorn = trial !== null && trial.repaired !== null;
   }
 
-  /**
-   * Creates the database only if `mayCreate` is true and the directory has no data. `onChecked`
-   * receives the size of each table that is found to be intact.
-   */
+  /** Creates the database only if `mayCreate` is true and the directory has no data. */
   static async open(path: string, mayCreate = false, onChecked?: OnChecked): Promise<LevelDb> {
     if ((await isLocked(path)) || isOpenHere(path)) throw usedByAnother(path);
     openHere.add(resolve(path));
@@ -176,8 +170,8 @@ export class LevelDb {
   }
 
   /**
-   * Deletes leftover trial directories. Only call this while both of the node's databases are open,
-   * which ensures that no other process is using one.
+   * Only call this while both of the node's databases are open, which ensures that no other process
+   * is using a trial directory.
    */
   removeOtherTrials(): Promise<void> {
     return removeOtherTrials(this.path, this.trial?.directory ?? null);
@@ -317,7 +311,6 @@ export class LevelDb {
       () => this.db.compactRange(from, to),
       (error) => this.fail(error),
     );
-    // `LOG` and `MANIFEST` grow with each table, and only reopening the database resets them.
     if (++this.reclaims >= reclaimsPerOpening) await this.reopen();
   }
 

@@ -90,10 +90,7 @@ export async function removeLevelDbChunks(
   }
 }
 
-/**
- * Yields null for a chunk that is missing or damaged. If `reusesMemory` is true, a
- * chunk is only valid until the next one.
- */
+/** Yields null for a chunk that is missing or damaged. */
 export async function* readLevelDbChunks(
   database: LevelDb,
   group: GroupId,

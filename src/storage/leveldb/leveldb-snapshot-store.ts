@@ -93,8 +93,8 @@ export class LevelDbSnapshotStore implements SnapshotStore {
   }
 
   /**
-   * Begins a snapshot, which is invisible until its commit. `aboutBytes` is its expected size, and
-   * `level` is the cluster's, which decides whether it may be stored in a file.
+   * Begins a snapshot, which is invisible until its commit. `level` decides whether it may be
+   * stored in a file.
    */
   async stage(
     meta: SnapshotMeta,
@@ -137,11 +137,7 @@ export class LevelDbSnapshotStore implements SnapshotStore {
     return { write, commit, abort };
   }
 
-  /**
-   * Opens the spool, a temporary file for chunks that are waiting to be stored. The disk needs
-   * space for both it and the snapshot. If the node crashes, the next start deletes the spool like
-   * any file without a manifest.
-   */
+  /** If the node crashes, the next start deletes the spool like any file without a manifest. */
   async openSpool(aboutBytes: number): Promise<SnapshotSpool> {
     await this.accept();
     await this.checkSpace(2 * aboutBytes, aboutBytes);
@@ -169,10 +165,7 @@ export class LevelDbSnapshotStore implements SnapshotStore {
     }
   }
 
-  /**
-   * Moves the newest snapshot into a file or into LevelDB, if it isn't where the layout expects it.
-   * A single write of the manifest switches to the copy, so a crash leaves one or the other.
-   */
+  /** A single write of the manifest switches to the copy, so a crash leaves one or the other. */
   async followLayout(level: number): Promise<void> {
     const stored = this.newest();
     if (stored === null || (stored.table !== null) === this.usesFiles(level)) return;
@@ -187,7 +180,6 @@ export class LevelDbSnapshotStore implements SnapshotStore {
     await writer.commit();
   }
 
-  /** Verifies LevelDB's tables, and awaits `rest` after each one so that the caller can pause. */
   async checkFiles(rest: OnChecked): Promise<void> {
     await checkTables(this.database.path, rest);
   }

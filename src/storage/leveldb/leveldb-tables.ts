@@ -101,7 +101,7 @@ function fileName(number: number, extension: 'ldb' | 'log'): string {
   return `${String(number).padStart(6, '0')}.${extension}`;
 }
 
-/** Returns false if nothing was ever stored in this folder. */
+/** Returns false if nothing was ever stored in this directory. */
 export async function hasData(directory: string): Promise<boolean> {
   for (const name of await namesIn(directory)) {
     if (name.endsWith('.ldb')) return true;

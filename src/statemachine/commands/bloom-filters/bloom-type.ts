@@ -30,7 +30,6 @@ export const bloomType: ValueType = {
   level: Level.bloomFilters,
   commands: [...bloomWrites, ...bloomReads, ...chunkCommands],
   isQueue: false,
-  // Equal filters have equal tree items, so links use the items as members in their digests.
   openMembers: (keyspace, record) => ({
     collection: open(keyspace, record),
     strings: elements,

@@ -80,6 +80,5 @@ export function growthRefusal(
   const more = layers.reduce((sum, layer) => sum + chargeOfLayer(layer), 0);
   if (maxmemory === 0 || more === 0) return null;
   if (filter.tree.charge + more > maxmemory) return keyspace.budget.noteLimit(largerThanMemory);
-  // Refuse if the layers wouldn't fit even after evicting every unprotected key.
   return policy !== 'noeviction' && protectedBytes + more > maxmemory ? fullText(keyspace) : null;
 }

@@ -57,6 +57,5 @@ export function replyPieces(
     },
     close: () => held.close(),
   };
-  // A reply that fits in one piece is sent in one go.
   sendStreamed(streamed, length > agreedLimits.streamedPieceBytes, reply);
 }

@@ -145,7 +145,6 @@ export class BoundedTail {
       if (spec.check(queued, context.level) !== null) continue;
       if (spec.movesValue && nameNeedsSpace(context.level, queued)) return false;
       context.database = databaseOf(code);
-      // The value must fit in the memory that the protected keys leave.
       if (!fitsBesideProtected(context, spec, queued)) return false;
       if (spec.group === 'string') continue;
       const records = recordsOf(context, spec, queued).filter((record) => !moved.has(record));

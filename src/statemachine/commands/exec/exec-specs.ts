@@ -18,7 +18,6 @@ import { noCheck, writeSpec } from '../../specs/spec-helpers.js';
 import { type CommandOf, execOpcode, forEachQueued, watchesHold } from '../transaction.js';
 import { discardedText, TransactionRun } from './transaction-run.js';
 
-/** Creates EXEC for the log. `commandOf` finds the queued commands by opcode. */
 export function makeExecSpec(commandOf: CommandOf): WriteSpec {
   const described = {
     group: 'transactions',

@@ -76,7 +76,6 @@ export class TransactionRun {
       const refusal = this.runOnTrial(tail, reply);
       if (refusal !== null) return reply.error(discardedText(refusal));
     }
-    // The tail's memory has been checked as a whole, so its writes skip their own checks.
     if (writes !== null) writes.isAdmitted = true;
     while (this.next < args.count) this.runNext(reply);
     if (writes !== null) writes.isAdmitted = false;
@@ -125,7 +124,6 @@ export class TransactionRun {
     if ((changes?.undoBytes ?? 0) > scriptUndoBytesMax) {
       return `ERR the transaction changes more than ${scriptUndoBytesMax} bytes: split it`;
     }
-    // Held replies may use unused data memory without counting towards the budget.
     const borrowed = borrowedBytes(keyspace);
     // Tell the budget how much memory the replies and the undo log are already using.
     budget.setHeld(Math.max(0, held.bytes - borrowed), changes?.undoExcessBytes ?? 0);
@@ -168,7 +166,6 @@ export class TransactionRun {
       const { keyspace } = writes;
       const { usedBytes } = keyspace;
       applyWrite(writes, spec, queued, reply);
-      // Charge the transaction for the data that the write has added or removed.
       keyspace.budget.visited(stepsOfChange(spec, keyspace.usedBytes - usedBytes));
     }
     return spec;

@@ -87,7 +87,6 @@ export class GeoSearch {
 
   private *find(): Generator<void, void> {
     const { count, takesAny, area } = this.options;
-    // With ANY, the search stops at the first `count` matches instead of finding the nearest.
     const most = takesAny ? count : Number.POSITIVE_INFINITY;
     const item = new MemberItem();
     const vertices = area!.polygon?.vertices.length ?? 0;

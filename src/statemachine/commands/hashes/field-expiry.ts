@@ -120,7 +120,6 @@ function expireSpec(opcode: number, command: string, unit: ExpireUnit, word: str
       ...described,
       flags: ['denyoom', 'fast'],
       keys: withKeyUses(oneKey, 'RW update'),
-      // Adding or removing a field's deadline moves its value to new memory.
       resultBytes: (context, given) => {
         const args = withOptionsFirst(given, form, context.level);
         return longestValue(context, args, fieldsAt(args, context.level) + 2);

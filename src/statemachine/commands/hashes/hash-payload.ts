@@ -136,9 +136,7 @@ function dumpPacked(keyspace: StreamedView, hash: HashItems, reply: ReplySink): 
   reply.bulk(payload, 0, payload.length);
 }
 
-/**
- * Lists the fields that haven't expired. `skipped` is the number of bytes before an item's field.
- */
+/** Lists the fields that haven't expired. */
 function fieldsOf(hash: HashItems, now: Moment): Field[] {
   const { tree, count, skipped } = hash;
   const { nodes } = tree;

@@ -87,7 +87,6 @@ function hrandfield(context: ReadContext, args: Args, reply: ReplySink): void {
   }
   if (hash === null || hash.liveCount === 0) return reply.nil();
   const strings = new HashStrings(hash, 'fields');
-  // Move to a random field that hasn't expired.
   hash.at(new LivePositions(context, hash, strings.isExpired).random());
   replyItem(context.keyspace, hash.tree, strings, reply);
 }

@@ -20,9 +20,7 @@ export const Encoding = { listpack: 0, hashtable: 1, listpackex: 2 } as const;
 const listpackFieldsMax = 512;
 const listpackStringMax = 64;
 
-/**
- * Opens the hash in argument 1. Returns null if it is missing, or undefined after an error reply.
- */
+/** Calls openTree() for the hash in argument 1. */
 export function openHash(
   context: ReadContext,
   args: Args,
@@ -58,10 +56,7 @@ export const shrinking: TreeKind = { ...growing, grows: false };
 /** Collects the argument indexes of the changed fields, or is null if no listener needs them. */
 export type ChangedFields = number[] | null;
 
-/**
- * Changes the hash in argument 1, which is created if necessary. `change` returns the events to
- * report, or null if nothing has changed.
- */
+/** Calls changeTree() for the hash in argument 1. */
 export function changeHash(
   context: ApplyContext,
   args: Args,
@@ -77,7 +72,6 @@ export function changeHash(
   const changed: number[] = [];
   const afterEvent = (name: string) => {
     const fields = changed.map((at) => args.view(at));
-    // Tell the listener which fields the event affected.
     keyspace.listener?.fieldEvent?.(name, args.view(1), database, fields);
   };
   changeTree(context, args, reply, { ...kind, afterEvent }, hash, () => change(hash, changed));

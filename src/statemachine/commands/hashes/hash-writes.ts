@@ -83,7 +83,6 @@ function heldValue(hash: HashItems, args: Args): Uint8Array | null {
 
 function storeNumber(hash: HashItems, args: Args, text: string): void {
   const bytes = latin1Bytes(text);
-  // The field keeps its deadline.
   updateField(hash, args, 2, bytes, 0, bytes.length);
 }
 

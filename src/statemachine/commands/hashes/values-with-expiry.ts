@@ -244,7 +244,6 @@ export const valuesWithExpiry: readonly WriteSpec[] = [
     {
       ...described,
       keys: withKeyUses(oneKey, 'RW access update'),
-      // Changing a field's deadline copies its value, so HGETEX may allocate that much memory.
       resultBytes: (context, given) => {
         const args = withOptionsFirst(given, getForm, context.level);
         return longestValue(context, args, readFieldsAt(args) + 2);

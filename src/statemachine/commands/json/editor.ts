@@ -206,7 +206,6 @@ export class Editor extends Reader {
       const tag = isObject ? Tag.object : Tag.array;
       entries.length = writeHead(entries.reserve(HEAD_BYTES_MAX), 0, tag, 0, 0);
     } else {
-      // Add parent pages until a single root page covers all the references.
       const top = this.writer.addTop(references, { isObject, height, rank: page.rank });
       if (added === 0 && top.weight === stub.weight && top.height === stub.height) return null;
       const next = stub.next + Math.max(0, added);

@@ -58,7 +58,6 @@ function dump(keyspace: StreamedView, record: number, reply: ReplySink): void {
   replyText({ keyspace, document, shown, layout: compact, frame: dumpFrame }, reply);
 }
 
-/** Returns the packed value. @throws Refusal if the payload is damaged, or exceeds a limit. */
 function packedIn(payload: DumpReader): Uint8Array {
   const fields = new ModuleReader(payload);
   const { version } = fields;
@@ -122,7 +121,6 @@ export const jsonType: ValueType = {
   commands: [...jsonWrites, ...jsonReads],
   isQueue: false,
   hasOwnOrder: true,
-  // Equal documents can have different pages, so links compare their DUMP payloads instead.
   openMembers: null,
   json,
   memberCommands,

@@ -207,7 +207,6 @@ class RegexParser {
     return pattern;
   }
 
-  /** Reads what follows a backslash. */
   private escape(): Ranges {
     const letter = this.character();
     if ('pP<>'.includes(letter)) throw unsupported(`\\${letter}`);

@@ -74,7 +74,6 @@ export class Regex {
   /** The number of pattern parts compiled so far. Each copy of a repeated part counts. */
   private size = 0;
 
-  /** Returns null if the syntax is wrong. @throws Refusal if it is too long or not supported. */
   static compile(source: Uint8Array, work: Work): Regex | null {
     if (source.length > agreedLimits.jsonRegexSizeMax) throw tooLong();
     // Parsing is charged a fixed number of steps, plus some for each byte.

@@ -29,7 +29,6 @@ export class Work {
   keep(bytes: number): void {
     this.keptBytes += bytes;
     const { budget } = this;
-    // Tell the node that this memory will be garbage after the command, so that it can collect it.
     if (bytes > 0) budget?.noteGarbage(bytes);
     if (budget !== null && !budget.fits(this.keptBytes)) throw new Refusal(budget.refuseMemory());
   }

@@ -70,7 +70,6 @@ function stringsIn(payload: DumpReader): readonly Uint8Array[] | null {
   if (string === null) return null;
   if (kind === Kind.strings || node === Node.element) return [string];
   if (node === null) return readZiplist(string);
-  // The cluster's level decides which forms of listpack are accepted.
   return node === Node.listpack ? readListpack(string, payload.level) : null;
 }
 

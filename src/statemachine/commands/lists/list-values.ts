@@ -20,9 +20,7 @@ const listpackFrameBytes = 7;
 /** The overhead per short element in a listpack, and in our tree's charge. */
 const [packedElementBytes, chargedElementBytes] = [2, 4];
 
-/**
- * Opens the list in argument 1. Returns null if it is missing, or undefined after an error reply.
- */
+/** Calls openTree() for the list in argument 1. */
 export function openList(
   context: ReadContext,
   args: Args,
@@ -34,10 +32,7 @@ export function openList(
 export const growing: TreeKind = { code: listCode, event: 'l', grows: true };
 export const shrinking: TreeKind = { ...growing, grows: false };
 
-/**
- * Changes the list in argument `key`, which is created if necessary. `change` returns the event to
- * report, or null if nothing has changed.
- */
+/** Calls changeTree() for a list, with at most one event to report. */
 export function changeList(
   context: ApplyContext,
   args: Args,

@@ -89,7 +89,6 @@ function combine(operation: Operation): ReadSpec['read'] {
     if (sets === null) return;
     const { keyspace } = context;
     if (areLarge(operation, sets)) {
-      // Other commands run between the steps, so read frozen views of the sets.
       const merge = new SetMerge(keyspace, operation, sets, { isHeld: true });
       return sendLong(new MergedMembers(merge), reply);
     }

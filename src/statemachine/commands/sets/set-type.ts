@@ -130,7 +130,6 @@ export const setType: ValueType = {
   isQueue: false,
   openMembers: (keyspace, record) => {
     const set = open(keyspace, record);
-    // A set stores its members like a hash's fields.
     return { collection: set, strings: new HashStrings(set, 'fields'), isOrdered: false };
   },
   json: arrayJson('set', Kind.strings, 'drop-duplicates', readMembers),

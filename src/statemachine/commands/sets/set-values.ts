@@ -23,9 +23,7 @@ const listpackStringMax = 64;
 /** Maximum length of a 64-bit integer with its sign. */
 const integerBytesMax = 20;
 
-/**
- * Opens the set in argument 1. Returns null if it is missing, or undefined after an error reply.
- */
+/** Calls openTree() for the set in argument 1. */
 export function openSet(
   context: ReadContext,
   args: Args,
@@ -57,8 +55,7 @@ export function findSets(
   }
   const { budget } = keyspace;
   if (!admitsOperands(budget, operation, sets, result === 'store', reply)) return null;
-  // Small sets are combined by looking up each member, which is charged here. Large ones are merged
-  // instead.
+  // Small sets are combined by looking up each member, which is charged here.
   if (!budget.countsRealCost || areLarge(operation, sets)) return sets;
   return budget.admits(stepsOfSearches(operation, sets), 0, reply) ? sets : null;
 }

@@ -171,14 +171,12 @@ function createMerged(
   const { budget } = keyspace;
   const steps = stepsPerResult(budget, operation, sources);
   const countMax = budget.stepsLeft / steps;
-  // No other command runs during this merge, so it needs no frozen views.
   const merge = new SetMerge(keyspace, operation, sources, { isHeld: false });
   const refusal =
     merge.visitAll(({ bytes, start, end }) => {
       const isLarge = result.isSorted && result.encoding === SetEncoding.hashtable;
-      // Members arrive in hash order. `bytes` holds a zero byte, followed by the member's hash
-      // code, length and contents, exactly as a large set stores them. So we can skip that byte and
-      // append the rest without a search.
+      // `bytes` holds a zero byte, followed by the member's item exactly as a large set stores it.
+      // Members arrive in hash order, so no search is needed.
       if (isLarge) result.addLast(bytes, 1, end);
       else addMember(result, bytes, start, end);
       return result.count <= countMax;

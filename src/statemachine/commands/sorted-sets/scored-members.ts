@@ -80,7 +80,6 @@ export class ScoredMembers {
       const members = (use: UseMember) => {
         for (let index = 0; index < count; index++) this.use(index, use);
       };
-      // Bulk loading needs the members twice: in hash order, and in score order.
       set.fill(members, sorted);
       set.encoding = Encoding.skiplist;
     } else {

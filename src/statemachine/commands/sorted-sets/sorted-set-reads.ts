@@ -307,7 +307,6 @@ export const sortedSetReads: readonly ReadSpec[] = [
       since: '2.8.0',
       summary: 'Reads a sorted set one page at a time.',
       syntax: 'key cursor [MATCH pattern] [COUNT count] [NOSCORES]',
-      // Require the newer level only for arguments that the older one would reject.
       levelOf: levelOfParser((args, level) => scanOptions(args, 3, scanned(level))),
     },
     zscan,

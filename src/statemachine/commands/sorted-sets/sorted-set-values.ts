@@ -18,10 +18,7 @@ const listpackStringMax = 64;
 export const growing: TreeKind = { code: sortedSetCode, event: 'z', grows: true };
 export const shrinking: TreeKind = { ...growing, grows: false };
 
-/**
- * Opens the sorted set in argument 1. Returns null if it is missing, or undefined after an error
- * reply.
- */
+/** Calls openTree() for the sorted set in argument 1. */
 export function openSortedSet(
   context: ReadContext,
   args: Args,
@@ -30,10 +27,7 @@ export function openSortedSet(
   return openTree(context, args, reply, sortedSetCode, context.keyspace.collection(SortedSetItems));
 }
 
-/**
- * Changes the sorted set in argument `key`, which is created if necessary. `change` returns the
- * event to report, or null if nothing has changed.
- */
+/** Calls changeTree() for a sorted set, with at most one event to report. */
 export function changeSortedSet(
   context: ApplyContext,
   args: Args,

@@ -108,7 +108,6 @@ function combine(name: string, operation: Operation, use: 'reply' | 'count'): Re
     const { sources, options } = opened;
     const isLong = sources.reduce((sum, source) => sum + (source?.count ?? 0), 0) > fewMembers;
     const { aggregate, isCounted } = options;
-    // Other commands run between the steps, so read frozen views of the sets.
     const merge = new SetMerge(context.keyspace, operation, sources, {
       isHeld: true,
       aggregate,

@@ -70,7 +70,6 @@ export function storedAt(args: Args): number {
   return typeof options === 'string' ? 0 : options.storeAt;
 }
 
-/** Returns the position of the first pattern for keys to read, or 0. */
 export function patternAt(args: Args): number {
   const options = sortOptions(args, 'sort');
   return typeof options === 'string' ? 0 : options.patternAt;

@@ -246,7 +246,6 @@ const reads: WaitingRead = {
     return args.text((readOptionsIn(args, 'xreadgroup') as ReadOptions).groupAt);
   },
   claimMsIn: (args) => (readOptionsIn(args, 'xreadgroup') as ReadOptions).claimMs,
-  /** Counts up to `most` entries that are new or idle. Returns null if there is no such group. */
   unread(keyspace, record, name, most, idleSinceMs) {
     const stream = keyspace.collection(StreamItems);
     keyspace.openTree(record, stream);

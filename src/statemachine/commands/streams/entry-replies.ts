@@ -211,7 +211,6 @@ class PickedReply extends EntriesReply {
       }
       if (current === null || block > this.at) {
         held.skip(block - this.at);
-        // This call also moves to the item, which read() requires.
         held.exists();
         held.read();
         current = new StreamBlock(held.bytes, held.start);

@@ -277,7 +277,6 @@ function producerFacts(context: ReadContext, { producers }: StreamItems) {
   if (settings === null) return [];
   // Use `clockMs`, because the log's time stands still while nobody writes.
   const unixMs = Math.floor(context.clockMs + context.keyspace.wallAheadMs);
-  // Count the messages that are still remembered, and their producers.
   const counts = producers.countsFrom(oldestUnexpiredId(settings, unixMs));
   return Object.entries({
     'idmp-duration': settings.seconds,

@@ -357,7 +357,6 @@ function readGroup(
     Math.min(Math.max(0, Math.floor((timeMs ?? 0) - wallAheadMs)), 2 ** 48 - 1);
   const pending: PendingByName = new Map();
   const pendingCount = payload.length();
-  // This limit is the most entries that a JavaScript Map can hold.
   if (pendingCount > agreedLimits.restoredPendingMax) return false;
   for (let left = pendingCount; left !== 0; left--) {
     const id = left < 0 ? null : payload.take(idBytes);

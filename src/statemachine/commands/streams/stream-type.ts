@@ -141,7 +141,6 @@ const memberCommands: MemberCommands = {
   commandsFor(keyspace, record, members, sent) {
     const stream = open(keyspace, record);
     const names = members.map((member) => latin1Text(member));
-    // For a stream, each "member" describes a change (see `Reported`).
     const idsAfter = (mark: string) =>
       names
         .flatMap((name) => (name.startsWith(mark) ? (parseId(name.slice(1)) ?? []) : []))
@@ -241,7 +240,6 @@ export const streamType: ValueType = {
           fields.map((bytes) => new ByteRange(bytes)),
         ),
       );
-      // The oldest format lacks a group's `entries-read`, so that is estimated from its last ID.
       const estimate = (id: StreamId) => addedUpTo(stream, stream.firstId, id);
       return isWhole && readFacts(payload, stream, estimate, keyspace.wallAheadMs);
     }),

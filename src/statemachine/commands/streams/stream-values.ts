@@ -12,10 +12,7 @@ export const streamCode = 12;
 export const growing: TreeKind = { code: streamCode, event: 't', grows: true };
 export const shrinking: TreeKind = { ...growing, grows: false };
 
-/**
- * Opens the stream in argument `key`. Returns null if it is missing, or undefined after an error
- * reply.
- */
+/** Calls openTree() for a stream. */
 export function openStream(
   context: ReadContext,
   args: Args,
@@ -26,10 +23,7 @@ export function openStream(
   return openTree(context, args, reply, streamCode, stream, key);
 }
 
-/**
- * Changes the stream in argument `key`, which is created if necessary. `change` returns the events
- * to report, or null if nothing has changed.
- */
+/** Calls changeTree() for a stream. */
 export function changeStream(
   context: ApplyContext,
   args: Args,

@@ -50,7 +50,6 @@ function messageIn(args: Args, { producerAt, end }: TrimOptions) {
   const isNamed = args.is(producerAt, 'IDMP');
   const views = () =>
     fieldsFrom(args, end + 1).map((each) => args.bytes.subarray(each.start, each.end));
-  // IDMPAUTO names the message by a hash of its fields and values.
   const name = isNamed ? args.view(producerAt + 2) : nameOfFields(views());
   return { producer: args.view(producerAt + 1), name };
 }

@@ -24,10 +24,6 @@ export interface TrimOptions {
   readonly noMakeStream: boolean;
   /** Position of IDMP or IDMPAUTO, or 0. */
   readonly producerAt: number;
-  /**
-   * What happens if consumer groups still refer to a trimmed entry: their references stay
-   * (KEEPREF), are deleted too (DELREF), or keep the entry from being trimmed (ACKED).
-   */
   readonly references: References;
   /** Entries before this ID are removed. */
   readonly minId: StreamId | undefined;

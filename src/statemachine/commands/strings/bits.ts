@@ -177,7 +177,6 @@ function bitPos(context: ReadContext, args: Args, reply: ReplySink): void {
   const length = keyspace.valueLength(record);
   const bits = bitsWithin(range, length);
   if (bits === null) return reply.integer(-1);
-  // The reply if the bit isn't found: the first bit after the value, or -1.
   const behind = bit === 0 && args.count < 5 ? length * 8 : -1;
   const look: Look = (part, first, last, before) => {
     const found = findBit(part, bit, first, last);

@@ -89,7 +89,7 @@ function msetEx(context: ApplyContext, args: Args, reply: ReplySink): void {
     if (options.nx && exists) return reply.integer(0);
     if (options.xx && !exists) {
       // The client wanted to update these keys, so a value that another client is still loading
-      // from its database may be outdated. As with SET XX, refuse the guarded fills for such loads.
+      // from its database may be outdated, as with SET XX.
       for (let key = 2; key < end; key += 2) invalidateAbsent(context, args, key);
       return reply.integer(0);
     }
@@ -143,7 +143,7 @@ export const conditionalCommands: readonly KeyspaceSpec[] = [
       keys: {
         ...withKeyUses(oneKey, 'RW access delete'),
         useOf: (args) => (args.count === 2 ? 'RM delete' : 'RW access delete'),
-        // COMMAND GETKEYSANDFLAGS shows Redis's flags, which don't require read permission.
+        // Unlike our own flags, Redis's don't require read permission.
         shownUseOf: (args) => (args.count === 2 ? 'RM delete' : 'RW delete'),
       },
       since: '8.4.0',

@@ -27,7 +27,6 @@ export function checkPosition(args: Args, at: number): string | null {
   return 'ERR invalid position: pass the first element of the reply to TGCACHE GET';
 }
 
-/** Returns the `@SHARD@EPOCH` part of a key's positions, or '' in an unsharded cluster. */
 function suffixOf({ keyspace }: ReadContext, args: Args, key: number): string {
   return (
     keyspace.slots.shard?.positionSuffix(slotOf(args.bytes, args.start(key), args.end(key))) ?? ''

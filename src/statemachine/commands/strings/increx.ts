@@ -217,7 +217,6 @@ function store(
     removeOrInvalidate(context, args, 1, record);
     return;
   }
-  // An existing key keeps its TTL.
   const held = storeNumber(context, args, record, text);
   context.notify('$', float > 0 ? 'incrbyfloat' : 'incrby', args, 1);
   if (expires) setDeadline(context, args, held, due);

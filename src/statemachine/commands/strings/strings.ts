@@ -62,9 +62,8 @@ export function replyStrings(
     }
     return;
   }
-  // Estimate the reply's memory. If it may exceed the command's limit, replyLimited() buffers the
-  // reply so that it can send an error instead. A streamed value isn't copied, so it only counts as
-  // `streamedValueBytesMin`.
+  // A streamed value isn't copied, so it only counts as `streamedValueBytesMin` toward the estimate
+  // of the reply's memory.
   const records = new Array<number>(args.count - first);
   // To cover what `begin` writes, each argument before the keys counts as one streamed value.
   let bytes = first * agreedLimits.streamedValueBytesMin;

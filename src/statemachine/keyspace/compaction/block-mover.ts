@@ -24,11 +24,9 @@ export class BlockMover {
     const { blocks } = this;
     const page = address >>> PAGE_SHIFT;
     if (!blocks.isEvacuated(page)) return false;
-    // The copy needs either a free block of the same size class, or a new page.
     if (references === 1) return blocks.hasFreeBlockLike(page) || this.pagesLeft > 0;
     // The copy of a node may need copies of its children, which can have any size.
     if (this.pagesLeft < SIZE_CLASSES) return false;
-    // Pages store their size class plus 1.
     const fitting = blocks.pageBlocks[blocks.meta(page, PageMeta.sizeClass) - 1]!;
     return references * blocks.meta(page, PageMeta.used) <= fitting;
   }

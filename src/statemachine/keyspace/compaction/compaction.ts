@@ -35,7 +35,6 @@ export class Compaction {
    */
   advance(passedMs: number, entryBytes: number): number {
     if (this.state.level < Level.compaction) return 0;
-    // Lower the settled amounts if holes or free records have been reused since the last pass.
     this.blocks.followShrinking();
     this.records.followShrinking();
     if (!this.isOwed) return 0;

@@ -22,7 +22,6 @@ export function sparsePages(blocks: BlockStore): SparsePages {
 /** Adds one size class's emptiest pages to `chosen`. */
 function addOf(blocks: BlockStore, sizeClass: number, chosen: SparsePages): void {
   const usedIn = (page: number) => blocks.meta(page, PageMeta.used);
-  // The number of a page's blocks that have ever been used, which includes its holes.
   const reachedIn = (page: number) => blocks.meta(page, PageMeta.reached);
   const open = blocks.pagesWithFreeBlocks(sizeClass);
   if (open.length === 0) return;

@@ -1,7 +1,7 @@
 /**
  * Wraps an eviction policy to keep protected keys out of its queues: job queues, keys written with
- * SET ... NOEVICT, and keys under `keep-prefixes`. Eviction never visits them, however many there
- * are. Each key's record says why it is protected (`Protection`).
+ * SET ... NOEVICT, and keys under `keep-prefixes`. Each key's record says why it is protected
+ * (`Protection`).
  */
 import { agreedLimits } from '../../../agreed-limits.js';
 import { Int, Num } from '../memory/header.js';

@@ -30,11 +30,7 @@ export const Num = {
   /** The number of protected keys (eviction/protecting-policy.ts), and their total charge. */
   protectedKeys: 12,
   protectedBytes: 13,
-  /**
-   * The number of evicted keys that had no TTL of their own, counted since a client first blocked
-   * on a queue. Blocking only protects the queue's own key, so these may have been other keys that
-   * held its jobs' data.
-   */
+  /** Reported as `KeyspaceStats.evictedWithoutTtl`, which explains what it counts. */
   evictedWithoutTtl: 14,
   /**
    * The number of evicted keys that no link copies. This and `evictedWithoutTtl` are only counted

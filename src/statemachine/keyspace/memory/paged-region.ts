@@ -230,17 +230,13 @@ export class PagedRegion {
     return [this.memory, ...this.long.pools.values()];
   }
 
-  /**
-   * Returns one of PageMemory's size statistics, summed over all of this region's memory.
-   * `untouchedBytes` is the part of the arenas that has no physical memory yet.
-   */
+  /** Returns one of PageMemory's size statistics, summed over all of this region's memory. */
   total(size: MemorySize): number {
     let sum = this.memory[size] + (size === 'untouchedBytes' ? 0 : this.long.aloneBytes);
     for (const pool of this.long.pools.values()) sum += pool[size];
     return sum;
   }
 
-  /** True if so much arena memory is unused that returnMemory() should release some. */
   get hasSurplus(): boolean {
     return this.pools.some((pool) => pool.hasSurplus);
   }
@@ -348,12 +344,9 @@ export class PagedRegion {
   }
 
   /**
-   * Does one step toward returning an arena to the system: it moves one page out, or drops the
-   * arena once it is empty. The replicated state doesn't change. Returns false if there is nothing
-   * to do. Don't call it while a command is running.
-   *
-   * `free` releases an arena without a garbage collection, and is only used for arenas of large
-   * values. With values of mixed sizes, arenas for one size are constantly dropped and others
+   * Does one step of Keyspace.returnMemory(): it moves one page out of an arena, or drops the arena
+   * once it is empty. Returns false if there is nothing to do. `free` is only used for arenas of
+   * large values. With values of mixed sizes, arenas for one size are constantly dropped and others
    * allocated, and each would otherwise cost a full collection.
    */
   returnMemory(free?: FreeArena): boolean {

@@ -84,7 +84,6 @@ export class BlockStore {
     }
   }
 
-  /** Number of pages that have memory. */
   get openPages(): number {
     return this.nums[Num.openPages]!;
   }

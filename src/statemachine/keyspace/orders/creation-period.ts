@@ -58,8 +58,8 @@ export class CreationPeriod {
     const { records } = this;
     const mark = isChange ? Num.creationAfter : Num.lastCreationAfter;
     if (!this.hasChangedSince(record, mark)) return false;
-    // Outside probation, only a persistent key counts as new. That is a key without a TTL, which
-    // the `volatile-` policies keep in no queue, even when it has just been created.
+    // Outside probation, only a persistent key counts as new, because it is in no queue even when
+    // it has just been created.
     if (records.queue(record) !== Queue.probation) return records.isPersistent(record);
     // Probation is ordered by creation, so this key is old if the next newer one is.
     const newer = records.get(record, Field.queuePrevious);

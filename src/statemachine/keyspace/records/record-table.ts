@@ -454,7 +454,6 @@ export class RecordTable {
     return (this.get(record, Field.flags) >>> QUEUE_SHIFT) & 3;
   }
 
-  /** Returns why the key is never evicted, or Protection.none. */
   protection(record: number): number {
     const isProtected =
       this.get(record, Field.queuePrevious) === PROTECTED && this.queue(record) === Queue.none;

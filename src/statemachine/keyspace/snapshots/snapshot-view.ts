@@ -85,10 +85,6 @@ export class SnapshotView implements GranuleKeeper {
     for (const pages of this.kept) pages.clear();
   }
 
-  /**
-   * Frees some of the memory that closed views used for their copies. Call it after close(), until
-   * it returns false to say that none is left.
-   */
   giveBack(): boolean {
     return this.views.giveBack();
   }
@@ -140,7 +136,6 @@ export class SnapshotView implements GranuleKeeper {
       [SNAPSHOT_MAGIC, version, nums.length, INT_COUNT],
       new Int32Array(nums.buffer, 0, nums.length * 2),
       header.ints,
-      // This word has one bit for each kind of region in the snapshot.
       version >= Version.withRegions ? [ALL_REGIONS] : [],
       version >= Version.compacted ? this.packed : [],
     ];

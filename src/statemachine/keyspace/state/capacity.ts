@@ -55,12 +55,7 @@ export function isLimited({ nums }: Header): boolean {
   return nums[Num.maxmemory]! > 0 || nums[Num.maxkeys]! > 0;
 }
 
-/**
- * Copies the limits that every write checks, as a small object is several times faster to read. Of
- * the `slabPagesMax` pages, `reservedPages` are kept for internal work, and `removalPages` for
- * writes that remove members. `blockBytesMax` limits the blocks in use, and `chargedBytesMax` the
- * total charge. Writes that were already accepted may exceed `keysMax` by `reservedKeys`.
- */
+/** Copies the limits that every write checks, as a small object is several times faster to read. */
 function limitsOfWrites() {
   const { slabPagesMax, reservedPages, removalPages, blockBytesMax, chargedBytesMax } =
     agreedLimits;

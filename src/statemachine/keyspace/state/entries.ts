@@ -95,7 +95,6 @@ export class Entries {
   changed(record: number): void {
     const { records, header } = this.state;
     let changes = (header.ints[Int.changes]! + 1) | 0;
-    // Skip 0 when the counter wraps, because version 0 means that a key doesn't exist.
     if (changes === 0 && this.state.level >= Level.nonZeroVersions) changes = 1;
     header.ints[Int.changes] = changes;
     records.set(record, Field.version, changes);
@@ -198,9 +197,8 @@ export class Entries {
     const { records, wheel, header, databases } = this.state;
     if (deadline === 0 && !records.hasDue(record)) return;
     const byWall = isByWall(deadline);
-    // After the wall clock is corrected, a background pass subtracts the correction from every
-    // deadline that was given as a date. This deadline is already correct, so if the pass has yet
-    // to reach its record, add that amount now to cancel the subtraction.
+    // This deadline is already correct, so cancel any shift that a wall clock correction still owes
+    // its record.
     const dueMs = Math.ceil(deadline) + (byWall ? this.state.owedShiftMs(record) : 0);
     const due = deadline === 0 ? 0 : Math.min(Math.max(1, dueMs), DUE_MAX_MS);
     const before = records.dueMs(record);

@@ -65,7 +65,6 @@ export class KeyPrefetcher {
     this.ints = header.ints;
   }
 
-  /** `seed` is the hash seed of the keys' database. */
   prefetch(keys: Args, seed: number): void {
     const count = Math.min(keys.count, AHEAD_MAX);
     // A single key has no other cache misses to overlap with.

@@ -160,8 +160,8 @@ export class KeyspaceState {
       pagesAlone: machineLimits.slabPagesAloneMax,
     });
     const own = new PagedRegion(views, Kind.own, SLAB_PAGE_BYTES, OWN_GRANULE_BYTES, {
-      // The total size of the large values that get buffers outside the arenas. Replacing such a
-      // value leaves its buffer as garbage, so a small cache only allows a sixteenth of maxmemory.
+      // Replacing a value with its own buffer leaves garbage, so a small cache only allows such
+      // values a sixteenth of maxmemory.
       longAloneBytes: () =>
         Math.min(
           machineLimits.longValuesAloneBytes,
@@ -208,7 +208,6 @@ export class KeyspaceState {
     return this.streamedReads.active || this.views.mayRead(this.epoch);
   }
 
-  /** Returns the object that opens values of this class, one at a time. */
   collection<Opened extends Collection>(type: CollectionClass<Opened>): Opened {
     const { collections } = this;
     // There are only a few types, so this is faster than a Map.
@@ -229,7 +228,6 @@ export class KeyspaceState {
     return this.undo;
   }
 
-  /** Returns one of a database's counts, without its flushed keys. */
   countIn(database: number, measure: Measure): number {
     return this.flushed.remaining(measure, this.databases.internal(database));
   }

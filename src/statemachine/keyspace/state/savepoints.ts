@@ -44,12 +44,9 @@ export class Savepoints {
     const { listener, history } = this.options;
     const state = this.options.state();
     listener()?.undoable?.(this.open.length);
-    // The free memory is negative if the data exceeds its capacity.
     if (!this.isUndoable) this.excessBefore = Math.max(0, -state.capacity.untouchedMemoryBytes);
     const { newBytes, newLongBytes } = state.blocks;
     this.open.push({ state, newBytes, newLongBytes });
-    // From now on, every change must be announced first, so that the undo log can copy the old
-    // bytes.
     state.views.undoable(true);
     state.undoLog.begin();
     history.beginUndoable();

@@ -73,10 +73,6 @@ export class StreamedReads {
     this.updateActive();
   }
 
-  /**
-   * Returns a reader for `count` items as they are now, starting at the tree's current item and
-   * going backward if `isReversed` is true. Call close() on the result.
-   */
   tree(tree: ItemTree, count: number, isReversed: boolean): HeldTree {
     const onClose = (closed: HeldTree) => {
       this.trees.delete(closed);

@@ -32,7 +32,6 @@ function create(given: Arguments): Coroutine {
   }
   machine.took(createSteps);
   machine.budget.allocate(sizes.routine);
-  // Chunks that are compiled from now on must be able to pause.
   machine.hasCoroutines = true;
   return new Coroutine(main);
 }

@@ -68,7 +68,6 @@ function real(value: number, kind: string, shape: Shape): string {
   const sign = signOf(isNegative, shape.flags);
   let made: string;
   if (Number.isFinite(size)) {
-    // These format a number like %e, %f and %g.
     const write = { e: scientific, f: fixed, g: general }[kind.toLowerCase() as 'e' | 'f' | 'g'];
     const text = write(size, shape.precision ?? 6, shape.flags.includes('#'));
     made = padded(text, sign, shape, true);

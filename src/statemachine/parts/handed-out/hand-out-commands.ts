@@ -134,7 +134,6 @@ function answerOnce(context: ApplyContext, args: Args, spec: WriteSpec): string 
   const sessions = context.parts.get(Sessions);
   const known = sessions.find(args.from(attemptAt));
   if (known !== null) return known;
-  // A reply that may be the only copy of a job is held until the client confirms it.
   const holds = isHeld(spec, context.level);
   if (holds && !sessions.makeRoomToHold(context.nowMs)) return `-${noSpaceToWait}\r\n`;
   const found = answerOf(context, args, spec);
@@ -181,14 +180,11 @@ function answerOf(context: ApplyContext, args: Args, spec: WriteSpec): string | 
   listenerOf(context)?.handingOut?.(args.text(1), Number(args.text(2)), spec.name);
   const recorder = new WholeAnswer(agreedLimits.handedAnswerBytesMax);
   recorder.begin(nullSink);
-  // Limit the total size of the elements that the command takes for this client.
   context.answerBytes = agreedLimits.handedAnswerBytes;
   applyWrite(context, spec, command, recorder);
   context.answerBytes = Number.POSITIVE_INFINITY;
-  // Older releases disagree about which arguments are keys, as for a consumer group named STREAMS.
-  // Use the rules of the cluster's level, so that all members protect the same keys.
+  // All members must protect the same keys, whichever release they run.
   const keys = keyPositions(withKeysOfLevel(spec, context.level), command);
-  // Keys that clients block on are likely to be job queues, so they are never evicted.
   for (const key of keys) keyspace.protectWaitedFor(command.view(key));
   return isNil(recorder.answer) ? null : recorder.answer;
 }

@@ -38,7 +38,6 @@ const ringsOf = ({ versions, removalCounts, removals }: RemovalHistory) => [
 ];
 
 function openView(history: RemovalHistory): PartView {
-  // The history only begins once the cluster's level supports guarded fills.
   if (!history.hasBegun) return tableView(chunkKind, 0, []);
   const rings = ringsOf(history).map((ring) => new Uint8Array(ring.copy().buffer));
   const head: Head = {

@@ -89,7 +89,6 @@ export function levelOfCopied(args: Args, at: number): number {
 
 function deadlineOf({ keyspace }: ApplyContext, wallMs: number, marks: readonly string[]): number {
   if (wallMs === 0) return 0;
-  // Convert the Unix time to the log's clock.
   const exact = deadlineAtWall(keyspace, wallMs);
   // A deadline's fraction encodes its kind, so round up any fraction that came from the message.
   const due = Number.isInteger(exact) ? exact : byWall(Math.ceil(exact));

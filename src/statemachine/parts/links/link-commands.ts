@@ -102,7 +102,6 @@ function apply(context: ApplyContext, args: Args, reply: ReplySink): void {
   if (String(before?.batch ?? 0) !== args.text(2)) return reply.error(otherBatchError);
   const next = jsonIn(args.text(3)) as NextPosition | null;
   if (next === null || !isStorable(setting, '')) return reply.error(noPosition);
-  // If homes have lineages, the batch must match the settings' version.
   const hasLines = context.level >= Level.homeLineages && next.version !== undefined;
   if (hasLines && next.version !== links.get(versionSetting)) return reply.error(changedError);
   // This batch starts a full copy, which only sends the keys that exist. If the source has deleted
@@ -183,7 +182,6 @@ function applyHomes(
     const next = homeText(hasLines ? { ...found, line: sent.line } : found);
     if (next !== text) links.set(setting, next);
     if (hasLines) links.set(versionSetting, nextVersion(links.get(versionSetting)));
-    // Protect the key names and prefixes that the previous home protected.
     if (takesOver) keepAsLastHome(context, prefix, (sent as { kept?: unknown }).kept);
   }
 }

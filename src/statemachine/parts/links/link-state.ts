@@ -45,7 +45,6 @@ export class LinkState {
   private readHomes(): void {
     const { homes, keyspace } = this;
     homes.use(this.settings);
-    // Tell the keyspace which keys other clusters copy from us, and which are our copies.
     keyspace.shared.originals = homes.here.map(({ prefix }) => prefix);
     keyspace.shared.copies = homes.elsewhere.map(({ prefix }) => prefix);
   }

@@ -136,7 +136,6 @@ export class SessionsRestorer {
   }
 }
 
-/** `newest` is the highest answered number, and the replies up to `forgotten` were discarded. */
 function sessionOf(id: number, [secret, newest, forgotten]: readonly string[]): Session {
   const session = {
     id,
@@ -147,6 +146,5 @@ function sessionOf(id: number, [secret, newest, forgotten]: readonly string[]): 
     held: new Map(),
     heldSinceMs: 0,
   };
-  // Start with an empty ring buffer of the right length for the replies.
   return { ...session, answers: emptyRing(session) };
 }

@@ -79,10 +79,8 @@ export function damagedClusters({ all, lost }: Census): readonly string[] {
 }
 
 /**
- * Returns an epoch that is higher than any that has been used. Every migration is recorded in the
- * logs of both its shards, so its epoch can only be forgotten if both are damaged. In that case,
- * the first shard to be repaired skips `shardEpochsSkipped` epochs, in case they were used. It
- * records that in `skippedFor`, so that the other shards don't skip again.
+ * Returns an epoch that is higher than any that has been used. The first shard to be repaired skips
+ * `shardEpochsSkipped` epochs if some may have been forgotten (see `skippedFor`).
  */
 export function freshEpoch(census: Census): number {
   const { all, usedEpoch } = census;

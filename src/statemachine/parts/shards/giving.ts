@@ -30,10 +30,7 @@ import {
   unite,
 } from './slot-ranges.js';
 
-/**
- * A request to migrate `slots` to the shard `to`. `bytes` is the current size of their keys, and
- * `mayEvict` allows the target to evict keys to make space for them.
- */
+/** A request to migrate `slots` to the shard `to`. */
 export type MoveRequest = Pick<Move, 'name' | 'to' | 'slots' | 'bytes' | 'mayEvict'>;
 
 /** Returns the slots for which this shard currently runs commands. */

@@ -133,7 +133,6 @@ export function learn(state: ShardState, { news }: Told, facts: RuleFacts): Ruli
   // The step that we are taking from the sender is closed if its news is at least as recent as that
   // step, and it is no longer giving it.
   const isClosed = news.steps >= step && news.giving?.step !== step;
-  // Refuse any open step from a shard that has left, because we won't get news from it again.
   const hasLeft = learned.shards.filter(({ isRemoved }) => isRemoved).map(({ id }) => id);
   const ended = isClosed ? [news.id, ...hasLeft] : hasLeft;
   const next = ended.reduce(withoutOpenStep, learned);

@@ -96,7 +96,6 @@ function applyRule(shards: Shards, state: ShardState, args: Args, { parts }: App
   return answer;
 }
 
-/** `charge` is an upper bound on the memory that the batch adds. */
 export type BatchHead = InStep & { readonly charge: number };
 
 function storeBatch(shards: Shards, state: ShardState, args: Args): string {
@@ -108,7 +107,6 @@ function storeBatch(shards: Shards, state: ShardState, args: Args): string {
   }
   const { keyspace } = shards;
   const { maxmemory, usedBytes } = keyspace;
-  // Only a step that may evict keys to make space records the eviction settings.
   const mayEvict = next.taking[head.from]!.protection !== undefined;
   const lacksMemory = head.charge > keyspace.capacity.freeMemoryBytes;
   const isFull = mayEvict

@@ -230,8 +230,7 @@ export function openTakings({ taking }: ShardNews): readonly Taking[] {
 }
 
 /**
- * What the rules need to know about the keyspace. `evicted` is the number of keys evicted so far,
- * and `wallAheadMs` is how far the wall clock is ahead of the log's time.
+ * What the rules need to know about the keyspace. `evicted` is the number of keys evicted so far.
  */
 export interface RuleFacts {
   readonly level: number;

@@ -159,7 +159,6 @@ export function unconfirmed(
   confirms: (sharing: Sharing) => boolean,
 ): readonly Shard[] {
   const all = answers.map(({ news }) => news);
-  // An answer doesn't count if another cluster has since replaced its sender as that shard.
   const confirmed = answers
     .filter(({ news, sharing }) => !news.isRestored && !wasReplaced(news, all) && confirms(sharing))
     .map(({ news }) => news.id);

@@ -86,7 +86,6 @@ class BatchReader {
       const type = this.byte();
       this.deadline();
       if (isTree(type)) this.text(this.value);
-      // The key may only be lost if it is marked `evictable`, and not also `kept` (see mark()).
       return (this.marks & untilDueMarks) === KeyMark.evictable;
     }
     // A `range` has a total length, an offset and its bytes. A `splice` has a position, the number
@@ -230,7 +229,6 @@ class BatchReader {
     if ((this.marks & untilDueMarks) === untilDueMarks) this.keyspace.protectUntilDue(record);
     else if (this.marks & KeyMark.kept) this.keyspace.protectKey(record);
     if (this.marks & KeyMark.edited) this.keyspace.markEdited(record);
-    // Restore the key's use count, and whether it had reached the main eviction queue.
     if (this.marks & KeyMark.counted && this.keyspace.level >= Level.evictingMoves) {
       this.keyspace.setUses(record, this.marks >>> USES_SHIFT, (this.marks & KeyMark.proven) !== 0);
     }
