@@ -441,9 +441,9 @@ async function driveOf(directory: string): Promise<FileHandle | null> {
 }
 
 /**
- * The only function that creates a LevelDB instance. The `lock` mode just probes the lock, and always
- * fails to open: LevelDB takes the lock first, and then refuses both an existing and a missing
- * database before it reads anything.
+ * The only function that creates a LevelDB instance. The `lock` mode just probes the lock, and
+ * always fails to open: LevelDB takes the lock first, and then refuses both an existing and a
+ * missing database before it reads anything.
  */
 function newBinding(directory: string, how: Opening): Binding {
   return new ClassicLevel<Bytes, Bytes>(directory, {
