@@ -44,7 +44,6 @@ export class CommandSender {
     this.identity =
       (driver.identity as ClusterIdentity | undefined) ??
       identityAt(() => nodes.configuredAddresses, access);
-    // A safe driver already executes each write once.
     this.router = driver.isSafe ? null : routerOver(driver, nodes, access, this.identity);
     const ask = async () => shardsIn(await driver.send(listShards));
     this.directory = this.router?.directory ?? new ShardDirectory(ask);

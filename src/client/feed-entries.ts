@@ -12,11 +12,14 @@ export interface FeedEntry {
   readonly position: LogPosition;
   /**
    * What the entry reports. `state` is the current value of a key. `mark` means that everything
-   * that was acknowledged before the request arrived has been reported. All others are the event
-   * names of keyspace notifications.
+   * that was acknowledged before the request arrived has been reported. `place` only advances the
+   * feed's ID, past changes that weren't reported. `packed` holds several changes. All others are
+   * the event names of keyspace notifications.
    */
   readonly event: string;
-  /** The key with its prefix. Null for a mark and when all keys were deleted. */
+  /**
+   * The key with its prefix. Null for `mark`, `place` and `packed`, and when all keys were deleted.
+   */
   readonly key: Buffer | null;
   /**
    * The stored bytes. Null if the key was deleted or isn't a string, or if the feed omits values.

@@ -205,8 +205,7 @@ export class FeedReader {
     blockMs: number | null = null,
     delaysFills = false,
   ): Command {
-    // DELAYFILLS lets the node postpone reporting fills and evictions, and PACKED makes it combine
-    // each consecutive run of them into a single entry.
+    // See features/changes/xread.ts for DELAYFILLS and PACKED.
     const delay = delaysFills && blockMs !== null ? ['DELAYFILLS', 'PACKED'] : [];
     const block = blockMs === null ? [] : ['BLOCK', String(blockMs)];
     return ['XREAD', ...delay, 'COUNT', String(entriesMax), ...block, 'STREAMS', stream, id];
@@ -302,8 +301,6 @@ export class FeedReader {
     ]);
     await this.options.identity.admit(address, node);
     if (this.isClosed || generation !== this.generation) return;
-    // This node started after our last reply, so the whole cluster may have restarted from older
-    // disks. Its log may since have grown past our ID with different entries, so start over.
     if (node.startedAtMs > this.knownAtMs) this.restart(true);
     else this.nextQuestion = first;
   }
@@ -420,17 +417,14 @@ export class FeedReader {
    * cluster.
    */
   private measureLag(received: readonly FeedEntry[]): void {
-    // Packed entries hold fills and evictions that the node delayed on purpose, so skip them.
+    // Skip packed entries, because the node delayed them on purpose.
     const [first, last] = [received.find(({ packed }) => packed === null)!, received.at(-1)!];
     if (first === last || first.timeMs === null || last.timeMs === null) return;
     const ms = Math.max(0, last.timeMs - first.timeMs);
     this.lagMs = this.lagMs === null ? ms : this.lagMs + (ms - this.lagMs) / 10;
   }
 
-  /**
-   * Sends the statistics for the console. Errors are ignored, because nodes of older releases do
-   * not know the command.
-   */
+  /** Errors are ignored, because nodes of older releases do not know the command. */
   private reportStats(connection: OwnConnection): void {
     const nowMs = elapsedMs();
     if (nowMs - this.statsSentAtMs < statsEveryMs) return;

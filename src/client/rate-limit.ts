@@ -93,7 +93,6 @@ export class RateLimit implements AsyncDisposable {
     const nodes = new KnownNodes(driver);
     this.sender = new CommandSender(driver, nodes);
     this.keyspace = new Keyspace(this.sender, driver.keyPrefix + prefix);
-    // Find out the other nodes' addresses in the background.
     void nodes.learn({ send: this.keyspace.read });
   }
 

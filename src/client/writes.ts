@@ -96,7 +96,6 @@ export class Writes<T> {
       for (;;) {
         // Cached versions are checked in parallel with the write.
         const sent = Promise.all([send(versions), isSure || this.tags.areCurrent(versions)]);
-        // A later write that overwrites the key may begin now. If one does, this one isn't retried.
         turn.offer();
         if ((await sent)[1]) return;
         if (turn.overwrittenBy === null) ({ versions, isSure } = await this.tags.of(tags, ttlMs));
@@ -225,7 +224,6 @@ export class Writes<T> {
       do {
         const reply = await keyspace.read(['SCAN', cursor, 'MATCH', pattern, 'COUNT', scanCount]);
         const [next, found] = reply as readonly [Reply, readonly Buffer[]];
-        // `clear` leaves a relay's proofs alone.
         const keys = found.filter((key) => !key.includes(sourceKeys) && isOwn(keyspace.keyOf(key)));
         cursor = String(next);
         if (keys.length > 0) await keyspace.delete(keys);

@@ -57,7 +57,6 @@ export const remedies = {
 export type Check = keyof typeof remedies;
 export const checkNames: readonly string[] = Object.keys(remedies);
 
-/** `node` is null if the finding concerns the whole cluster. */
 export function finding(check: Check, node: string | null, cause: string): Finding {
   return { check, node, cause, remedy: remedies[check] };
 }

@@ -121,7 +121,6 @@ function tooLarge({ capacity, maxmemory }: StreamedView, { byteLength }: Args): 
 }
 
 function outOfMemory(keyspace: StreamedView): string {
-  // Below this level, the leader checks the capacity before logging, and has its own error.
   const early = keyspace.level < Level.nodeCapacities ? keyspace.capacity.earlyRefusal : null;
   return early ?? fullText(keyspace);
 }

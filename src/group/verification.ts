@@ -69,10 +69,7 @@ export interface CheckRequest {
   readonly suspects?: readonly string[];
 }
 
-/**
- * `after` is the log index that the check must follow. `result` is null until a check that
- * satisfies the request has finished.
- */
+/** `result` is null until a check that satisfies the request has finished. */
 export interface CheckAnswer {
   readonly after: number;
   readonly result: Verification | null;

@@ -31,7 +31,7 @@ export function unknownCommand(args: Args): string {
 
 /**
  * Returns the subcommand that argument 1 names, the command itself if it has no subcommands, or an
- * error text. `isQueued` is true if the command becomes part of a transaction.
+ * error text.
  */
 export function resolve(spec: AnySpec, args: Args, isQueued: boolean): AnySpec | string {
   if (!arityFits(spec.arity, args.count)) return wrongArity(spec.name);

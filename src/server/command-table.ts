@@ -8,6 +8,8 @@ import type { Args } from '../resp/args.js';
 import type { KeyspaceSpec } from '../statemachine/api/specs.js';
 import type { LocalSpec } from './local-spec.js';
 
+const lowerCaseBit = 32;
+
 export type AnySpec = KeyspaceSpec | SessionReadSpec | LocalSpec;
 
 /** Returns the subcommands that COMMAND lists separately, such as `client|list`. */
@@ -46,8 +48,9 @@ export class CommandTable {
     const start = args.start(0);
     const end = args.end(0);
     let hash = 0;
-    // `| 32` turns an ASCII letter into lower case. add() must compute the same hash.
-    for (let at = start; at < end; at++) hash = (Math.imul(hash, 33) + (bytes[at]! | 32)) | 0;
+    // add() must compute the same hash.
+    for (let at = start; at < end; at++)
+      hash = (Math.imul(hash, 33) + (bytes[at]! | lowerCaseBit)) | 0;
     const mask = slots.length - 1;
     for (let slot = hash & mask; ; slot = (slot + 1) & mask) {
       const spec = slots[slot]!;
@@ -68,7 +71,7 @@ export class CommandTable {
     this.byName.set(spec.name, spec);
     let hash = 0;
     for (let at = 0; at < spec.name.length; at++) {
-      hash = (Math.imul(hash, 33) + (spec.name.charCodeAt(at) | 32)) | 0;
+      hash = (Math.imul(hash, 33) + (spec.name.charCodeAt(at) | lowerCaseBit)) | 0;
     }
     const mask = this.slots.length - 1;
     let slot = hash & mask;

@@ -169,7 +169,6 @@ export class Dispatcher {
     const moving = mode === null ? null : this.parts.maintenance.before(client, mode, spec);
     if (moving !== null) return this.refuse(client, moving, spec);
     const { pause } = this.parts;
-    // CLIENT PAUSE holds the command back, but it never runs if the client has closed its side.
     if (pause.hasBegun && pause.holds(spec, args, client.session)) {
       if (!client.hasLeft) {
         this.parts.clientScheduler.park(client);
@@ -186,8 +185,7 @@ export class Dispatcher {
     if (client.session.queued !== null && !notQueued.has(spec.name)) {
       return this.enqueue(client, spec, args);
     }
-    // Backpressure: a client that isn't reading its replies must catch up before it gets more long
-    // ones, unless its input buffer is full too (see RespConnection).
+    // This wait ends early if the client's input buffer fills up too (see RespConnection).
     if (client.isBehind && !hasShortReply(client, spec, args)) return 'unread';
     return this.parts.subscribers.holds(client, spec, args) ?? this.execute(client, spec, args);
   }
@@ -262,7 +260,6 @@ export class Dispatcher {
       // A large command's buffer can become the log entry. But MONITOR still has to read the
       // command afterward, so the log must copy the bytes instead.
       if (this.parts.monitors.any) args.owner = null;
-      // A write that changes nothing with these arguments, such as SORT without STORE, is a read.
       const read =
         attempt === null ? spec.readFor?.(args, group.keyspace(), client.database) : undefined;
       return this.submit(client, read ?? spec, args);
@@ -295,8 +292,6 @@ export class Dispatcher {
     const sent =
       spec.group === 'scripting' ? withRights(this.parts.nodeId, client, spec, args) : null;
     const refusal = sent === null ? client.submit(spec, args) : client.submit(sent.spec, sent.args);
-    // Pipelined commands share one deadline while the cluster is unavailable. Otherwise, each of
-    // them would wait for the full timeout in turn.
     if (refusal === null || !isTransient(refusal)) client.parkedUntilMs = 0;
     if (refusal === null) {
       if (isLarge && client.pending > 0) this.parts.largeWrites.submitted(client, bytes);

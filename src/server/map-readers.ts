@@ -30,7 +30,10 @@ export class MapReaders {
     if (programs.size > serverLimits.mapReadersMax) programs.delete(programs.keys().next().value!);
   }
 
-  /** Use this for CLUSTER NODES, which the CLI and operators also send. */
+  /**
+   * Use this for CLUSTER NODES, which the CLI and operators also send. It skips clients that look
+   * like one-off tools, which give no library name and only send a few commands.
+   */
   addUnlessTool(client: Client): void {
     if (client.session.libraryName !== '' || client.commands > toolCommandsMax) this.add(client);
   }

@@ -63,7 +63,6 @@ export async function shutDown(parts: ShutdownParts, drainMs: number): Promise<v
     // If this node is still the leader, there is no other leader for a client to move to.
     if (parts.group.isLeader || !maintenance.canLeave(client)) client.finish();
   };
-  // Unblock the workers, which are clients that wait in a command such as BLPOP.
   await blockingWrites?.dismissAll(dismiss, drainMs);
   // The recent connections that get the grace period. All others are dismissed first.
   const spared = new Set([...clients.values()].filter(grace.covers));

@@ -21,7 +21,6 @@ export class RespSession extends RespClient {
     const session = new RespSession(address, login.tls);
     try {
       let refusal: unknown = null;
-      // There is one AUTH command per candidate password. Stop at the first that is accepted.
       for (const command of authentication(login)) {
         refusal = await session.ask(command, timeoutMs).then(
           () => null,

@@ -8,13 +8,11 @@ import type { NodeStatus } from './status.js';
 /** Returns what is wrong with the cluster, the most urgent first. */
 export function findingsIn(nodes: readonly NodeStatus[]): Finding[] {
   const reported = nodes.flatMap(({ findings = [] }) => findings);
-  // Only a node that has reported its status has a `term`.
   const isBlind = nodes.every(({ term }) => term === null);
   const seen = nodes.flatMap((node) => findingsAbout(node, isBlind));
   const leadership = leadershipIn(nodes);
-  // In the state `unreachable`, the nodes that responded have no leader, but the silent ones may
-  // have elected one behind a network partition. So a `no-leader` finding is added, and reworded
-  // below to say so.
+  // The silent nodes may have elected a leader behind a network partition, so the `no-leader`
+  // finding is reworded below to say so.
   const mayHaveLeader = leadership.state === 'elected' || leadership.state === 'unknown';
   const merged = mergeFindings([...reported, ...seen], mayHaveLeader);
   if (leadership.state !== 'unreachable') return merged;

@@ -149,7 +149,6 @@ export function spawnNode(
     detached: true,
     windowsHide: true,
     stdio: ['ignore', log, log],
-    // This tells the node how many nodes share the machine's memory.
     env: {
       ...process.env,
       [localNodesVariable]: String(locations.length * shardsAround(location)),

@@ -35,8 +35,6 @@ export async function restoreShards(
   const clusters = (await prepareShards(options, say, names))!;
   // Data directories may exist without a cluster.json, and we must not overwrite or delete them.
   await refuseOldData(options.dir, clusters);
-  // Shards authenticate each other with a shared secret key. Use a new one, so that the original
-  // shards, which may still be running, don't trust the restored ones.
   const key = randomBytes(32).toString('hex');
   try {
     for (const [nth, entry] of shards.entries()) {

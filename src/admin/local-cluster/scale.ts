@@ -126,7 +126,6 @@ async function finishRemovals(cluster: LocalCluster): Promise<void> {
   for (const location of cluster.removedLocations) {
     if (!existsSync(location.dataDir) && !members.includes(location.id)) continue;
     await removeMember(cluster, location);
-    // A removed node exits by itself, once it has replied to its clients.
     if (!(await waitForEnd(location, endMsMax))) await cluster.stopNode(location);
     cluster.deleteData(location);
     cluster.say(`  ${location.id} was removed, and its copy of the data was deleted`);

@@ -33,7 +33,6 @@ export async function startNodes(
 ): Promise<Started[]> {
   const watches = clusters.map((cluster) => {
     const watch = new Watch(cluster);
-    // The watch keeps each child process, so that it can report its exit code.
     for (const location of cluster.locations) watch.owns(location, cluster.startNode(location));
     return { cluster, watch };
   });
@@ -61,9 +60,7 @@ export async function supervise(
   watch.start(await cluster.status());
   while (!interrupt.isAsked) {
     if (watch.wasStopped()) return cluster.say('The cluster was stopped.');
-    // Reread cluster.json, because another command may have added or removed nodes.
     cluster.reload();
-    // Print whatever has changed since the last status.
     watch.look(await cluster.status());
     await Promise.race([sleep(watchEveryMs), interrupt.promise]);
   }

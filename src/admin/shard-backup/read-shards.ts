@@ -41,8 +41,8 @@ const preparingMsMax = 15 * 60_000;
 const keepEveryMs = 30_000;
 
 /**
- * Passes the states of all shards to `use`. Starts over if a shard's hold on writes ends early. It
- * also starts over if a node fails during `use`, provided that `canRepeat` is true.
+ * Passes the states of all shards to `use`. Starts over if a shard's hold on writes ends early.
+ * With `canRepeat`, it also starts over if a node fails during `use`.
  */
 export async function readShards(
   nodes: NodeFinder,

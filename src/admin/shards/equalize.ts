@@ -91,7 +91,6 @@ async function atLeader<Result>(
   use: (ask: Ask) => Promise<Result>,
 ): Promise<Result> {
   const { addresses, ...login } = nodesOfShards(nodes, shard).find();
-  // Nodes with the lowest rank come first, so this picks the leader if there is one.
   const [first] = await rankedNodes(addresses, login, (node, leader) => Number(node !== leader));
   let session: RespSession | undefined;
   try {

@@ -84,8 +84,7 @@ function freeName({ shards }: ShardsReport): string {
 
 /**
  * Moves the shard's slots away and removes it. Resolves when its nodes can stop, which is once the
- * other shards know that it has left, and no longer need to ask it how a slot migration ended. With
- * `mayEvict`, the remaining shards may evict keys to make space for the ones that they take over.
+ * other shards know that it has left, and no longer need to ask it how a slot migration ended.
  */
 export async function removeShard(
   nodes: NodeFinder,

@@ -49,10 +49,7 @@ export function progressText(move: MoveRow): string {
   return `${moveText(move)}: ${done}${message && `; ${message}`}`;
 }
 
-/**
- * Migrates slots from their current owners. If that's already under way, it only watches.
- * `mayEvict` is the flag `--evict`, which lets a target shard evict keys to make space.
- */
+/** Migrates slots from their current owners. If that's already under way, it only watches. */
 export async function moveSlots(
   nodes: NodeFinder,
   slots: SlotRanges,

@@ -4,6 +4,9 @@ import { monotonicMs } from '../clock.js';
 import type { Address } from '../driver/driver.js';
 import { nameOf } from './servers.js';
 
+/** A distance is at most pi, so this ranks after every node with a location. */
+const otherNodesRank = 5;
+
 /** Latitude and longitude in degrees. */
 export type GeoLocation = readonly [number, number];
 
@@ -174,9 +177,8 @@ export class ClusterMap {
     const wanted = preferred.findIndex((address) => nameOf(address) === name);
     if (wanted >= 0) return wanted - preferred.length;
     if (zone !== null && node.zone === zone) return 0;
-    // A distance is at most pi, so nodes with a location rank before the remaining nodes' 5.
     if (location !== null && node.location !== null) return 1 + distance(location, node.location);
-    return 5;
+    return otherNodesRank;
   }
 }
 

@@ -242,9 +242,6 @@ export class CommandPipeline implements Traffic {
     if (this.alone !== null && this.inFlight.has(this.alone)) return false;
     const attempt = this.attemptOf(operation);
     if (attempt === null) return false;
-    // Some operations wait for the reply to a preliminary command before they send their own, such
-    // as a transaction that checks again whether MULTI is allowed. Later commands could overtake
-    // such an operation, so they wait until it is answered.
     const checksMulti =
       connection.refusesMulti !== null && /^(exec|watch)$/.test(operation.kind.name);
     const asksFirst = checksMulti || operation.asksFirst?.() === true;
@@ -385,8 +382,6 @@ export class CommandPipeline implements Traffic {
 
   private failWithReply(operation: Operation, error: Error): void {
     const { kind, mayHaveExecuted } = operation;
-    // A node returns some errors, such as NOPERM, before it looks up the write's number. Those
-    // don't reveal whether an earlier attempt was executed.
     const isUnknown = mayHaveExecuted && kind.repeat !== 'again' && isRejectedBeforeLookup(error);
     operation.fail(isUnknown ? new UncertainError(kind.name, error.message, error) : error);
   }
@@ -443,7 +438,6 @@ export class CommandPipeline implements Traffic {
       for (const operation of operations) {
         operation.deadlineMs += Math.min(lostMs, now - operation.createdAtMs);
         if (operation.isRecovery) operation.deadlineMs = this.recoveryDeadlineMs;
-        // A blocking command's timeout only starts once the node has answered the earlier commands.
         const isNext = oldest === null || oldest === operation || oldest.isRecovery;
         operation.blockTime?.count(passedMs, isNext);
         const isArriving = isReceiving && oldest === operation;

@@ -125,7 +125,6 @@ function createClientFactory(
 ): NewClient {
   const known = { RESP, modules, functions, scripts, maintNotifications: 'disabled' };
   const seed = createClient(known as redis.RedisClientOptions);
-  // Ends the client without connecting it. It can still be duplicated.
   discard(seed);
   return (options) => seed.duplicate(options) as unknown as AnyClient;
 }

@@ -144,11 +144,7 @@ export class JobRecovery {
   }
 }
 
-/**
- * Fetches the reply that is stored under a pop's number. It does that by sending a harmless
- * command, `noOp`, under the same number. If there is no stored reply, that command uses up the
- * number, so a copy of the pop that is still waiting somewhere can't take a job later.
- */
+/** Fetches the reply that is stored under a pop's number, by sending `noOp` under that number. */
 function lookUp({ args, blockTime, reading }: Pop, { noOp }: JobCommand): Send {
   return async (connection, attempt): Promise<Found | null> => {
     const ask = (decoding: DecodeOptions) =>

@@ -90,7 +90,7 @@ const outageCodes: ReadonlySet<string> = new Set(['TIMEOUT', 'UNCERTAIN', 'UNREA
 
 /**
  * Returns true if the cluster could not be reached or could not answer. That includes socket
- * errors, for which codeOf() finds no server error code.
+ * errors.
  */
 export function isOutage(error: Error): boolean {
   if (error instanceof TgcacheError) return outageCodes.has(error.code);

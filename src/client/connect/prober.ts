@@ -98,8 +98,6 @@ export class Prober {
       if (opened === timedOut) throw new Error(`no answer within ${ms} ms`);
       return opened;
     };
-    // If the spare connection last answered before this connection was opened, it may have died
-    // before then. Its silence would then say nothing about the node.
     const isDoubted = openedAtMs > shared.aliveAtMs;
     if (await shared.ping(open, isDoubted)) return;
     // Another client's ping may have been running already.

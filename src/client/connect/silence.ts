@@ -96,7 +96,6 @@ export class SilenceDetector {
     // WATCH is tied to this connection, so the transaction after it can't run on another one.
     const isNeeded = connection.isWatching || open.some(({ kind }) => kind.needsConnection);
     const suspicion = canRepeat && !isNeeded ? this.judge(inFlight.oldest!, silentMs) : 'none';
-    // A stalled upload may still resume within `lastChanceMs`, so keep asking the node until then.
     const isUploading = typeof suspicion === 'object';
     const isStalled = isUploading && connection.servesAtMs !== null;
     if (
@@ -106,8 +105,6 @@ export class SilenceDetector {
       for (const operation of open) operation.silences++;
       connection.close(new Error('the node answers only on other connections'));
     } else if (isStalled || nowMs - connection.aliveAtMs >= probeAfterMs) {
-      // Closing a fragile connection would fail commands that can't be resent, so the prober is
-      // more patient with it.
       const isFragile = (!canRepeat || isNeeded) && !isWaiting(inFlight.oldest!);
       void route.prober.probe(connection, suspicion, isFragile);
     }

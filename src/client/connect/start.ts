@@ -30,7 +30,6 @@ export async function start(router: Router, exactlyOnce: boolean): Promise<Comma
       throw new TgcacheError('UNSUPPORTED', notExactlyOnce);
     // Wait until the cluster has reported whether it has shards.
     await shardsKnown;
-    // Update the list of nodes in the background, and move to a better node if there is one.
     void pipeline.route.refresh();
     return kinds;
   } catch (error) {
@@ -72,7 +71,6 @@ async function learnKinds(router: Router, kinds: CommandKinds): Promise<void> {
     }
   }
   clearInterval(warning);
-  // Send the application's commands that have been waiting.
   pipeline.flow();
   await route.refresh();
 }

@@ -16,20 +16,23 @@ import {
 } from './driver.js';
 import { ClientConnection, type SingleConnectionClient } from './own-connection.js';
 
-/**
- * Returns strings as bytes, and maps as flat arrays. The numbers are the character codes of the
- * RESP types `$` (bulk string), `=` (verbatim string) and `%` (map).
- */
-const sendOptions = { typeMapping: { 36: Buffer, 61: Buffer, 37: Array } };
+const bulkStringType = '$'.charCodeAt(0);
+const verbatimStringType = '='.charCodeAt(0);
+const mapType = '%'.charCodeAt(0);
 
-/** The options that node-redis sends commands with, which are not public. */
-interface HasCommandOptions {
+/** Makes node-redis return strings as bytes, and maps as flat arrays. */
+const sendOptions = {
+  typeMapping: { [bulkStringType]: Buffer, [verbatimStringType]: Buffer, [mapType]: Array },
+};
+
+/** Fields of a client or pool that aren't part of node-redis's public API. */
+interface HasPrivateFields {
   readonly _commandOptions?: { readonly timeout?: number };
   readonly _keyPrefix?: Driver['ignoredKeyPrefix'];
   readonly [identityOfClient]?: Driver['identity'];
 }
 
-interface Client extends HasCommandOptions {
+interface Client extends HasPrivateFields {
   readonly options: { readonly socket?: object } | undefined;
   readonly isOpen: boolean;
   readonly [isSafe]?: true;
@@ -41,7 +44,7 @@ interface Client extends HasCommandOptions {
   unref(): void;
 }
 
-interface Pool extends HasCommandOptions {
+interface Pool extends HasPrivateFields {
   readonly isOpen: boolean;
   execute<T>(use: (client: Client) => T | Promise<T>): Promise<T>;
 }
@@ -50,7 +53,7 @@ interface ClusterNode extends Address {
   readonly client?: Client;
 }
 
-interface Cluster extends HasCommandOptions {
+interface Cluster extends HasPrivateFields {
   readonly isOpen: boolean;
   readonly masters: readonly ClusterNode[];
   readonly replicas: readonly ClusterNode[];
@@ -58,7 +61,7 @@ interface Cluster extends HasCommandOptions {
   sendCommand(key: unknown, readonly: boolean, args: Command, options: object): Promise<Reply>;
 }
 
-interface Sentinel extends HasCommandOptions {
+interface Sentinel extends HasPrivateFields {
   readonly isOpen: boolean;
   _execute<T>(readonly: boolean, use: (client: Client) => Promise<T>): Promise<T>;
 }
@@ -121,11 +124,11 @@ export function nodeRedisSentinel(sentinel: Sentinel): Driver {
 
 /**
  * Creates a driver. `find` returns any client with a single connection, from which others are
- * duplicated. `addresses` returns the nodes that the client knows, and `database` returns its
- * selected database, or `undefined` for the one in its options.
+ * duplicated. `database` returns the client's selected database, or `undefined` for the one in its
+ * options.
  */
 function driver(
-  client: HasCommandOptions & { readonly isOpen: boolean; readonly [isSafe]?: true },
+  client: HasPrivateFields & { readonly isOpen: boolean; readonly [isSafe]?: true },
   send: Driver['send'],
   find: () => Promise<Client>,
   addresses: Driver['addresses'] = () => [],

@@ -64,8 +64,7 @@ export class PlainAccess implements Access {
   async read(key: string): Promise<string | undefined> {
     if (!this.isFailFast) return this.cache.get(key);
     const { store, counts, staleWhileDisconnected } = this.inner;
-    // Use the entry in memory if it is fresh enough. `whenDisconnected` may also allow an older
-    // one.
+    // `whenDisconnected` may also allow an entry that isn't fresh.
     const fresh = store.fresh(key);
     if (fresh !== undefined) counts.hits++;
     const entry = fresh ?? staleWhileDisconnected(key);

@@ -50,8 +50,6 @@ export class GuardedAccess implements Access {
     // ticket is still valid.
     if (misses?.areOld) await this.tickets.get(key)?.ticket.confirm();
     if (misses !== undefined && this.tickets.get(key)?.ticket.checkRevoked() !== false) {
-      // The ticket is gone or revoked, and a new one needs all earlier misses to be closed. So give
-      // up on old misses, or briefly wait for their `set` calls.
       await misses.expireOrDrain();
       if (misses.count === 0 && this.misses.get(key) === misses) this.forget(key);
     }

@@ -181,9 +181,7 @@ export class KeyvStore extends EventEmitter {
     this.isShared ||= isFurther;
     const isTaken = this.isShared || (this.name !== null && listeners > this.listenersAtNaming);
     if ((this.isUsed || isTaken) && (this.name ?? '') !== name) throw this.namespaceError(name);
-    // When Keyv 6 calls a store directly, it expects other results from `set` and `deleteMany`.
     if (isFurther && name !== '') acceptDirectCalls(this);
-    // A listener shows that Keyv has attached the store, so the hider can stop watching for that.
     if (listeners > 0) this.hider?.stopWatching();
     if (this.listenersBeforeKeyv6 === null && listeners > 0) this.hider?.hide();
     this.names = this.namesFor(name);

@@ -95,7 +95,6 @@ export class Locks implements AsyncDisposable {
     this.sender = new CommandSender(driver, nodes);
     this.keyspace = new Keyspace(this.sender, driver.keyPrefix + prefix);
     this.changes = new LockChanges(driver, nodes, this.keyspace);
-    // Fetch the other nodes' addresses in the background.
     void nodes.learn({ send: this.keyspace.read });
   }
 
@@ -224,7 +223,6 @@ export class Locks implements AsyncDisposable {
     }
   }
 
-  /** Takes the lock if it is this caller's turn. Otherwise it joins the line if `waits` is true. */
   private async take(
     name: string,
     line: LockLine,

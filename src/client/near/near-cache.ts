@@ -278,7 +278,6 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
   ): Promise<T | null | undefined>;
   getOrLoad(key: string, load: Loader<T>, options?: LoadOptions<T>): Promise<T | undefined> {
     const entry = this.store.fresh(key);
-    // Parsing the options takes longer than a hit, so only the first hit of an entry does it.
     const isPlainHit =
       entry?.value !== undefined &&
       (options === undefined ||
@@ -371,7 +370,6 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     const given = parseEntryOptions(options, 'update', defaults);
     const ttl = options.ttl === undefined ? null : given.ttl;
     const tags = options.tags === undefined ? null : given.tags;
-    // Send the key's queued `backgroundStore` fill first, if it has one.
     this.loads.storeNow(key);
     try {
       return await this.updates.update(key, change, { ttl, jitter: given.jitter, tags, defaults });
@@ -599,8 +597,6 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
    * simply as time passes.
    */
   private check(): void {
-    // If the cache was created under a test's fake timers, switch to the real clock once they are
-    // gone.
     this.store.refreshClock();
     noRequest.runInAsyncScope(() => this.store.reachability.check());
     const { connected } = this.stats;

@@ -362,10 +362,7 @@ export class NearStore<T> implements FeedsUser {
     }
   }
 
-  /**
-   * Caches a value that a guarded fill has stored. The feed reports that fill at a slightly later
-   * position, which doesn't invalidate the value (see isFillAt()).
-   */
+  /** Caches a value that a guarded fill has stored. */
   filled(key: string, fill: Kept<T>, watch: Watch): void {
     const change = watch.onlyChangeAfter(key, fill.position);
     const position = change !== null && isFillAt(fill.position, change) ? change : fill.position;
@@ -424,7 +421,6 @@ export class NearStore<T> implements FeedsUser {
     }
   }
 
-  /** Called after this process has deleted all keys that begin with this text. */
   cleared(start: string): void {
     this.own.forgetAll();
     this.watches.cleared(start);
@@ -528,8 +524,6 @@ export class NearStore<T> implements FeedsUser {
     this.errors.recovered();
     for (const each of received) {
       const { event, key, position } = each;
-      // An entry without a key means that the whole database was flushed, except for a `place`
-      // event, which only advances the feed's ID.
       if (event === 'mark') this.settle(position, sentAtMs);
       else if (event === 'packed') unpack(each, this.keyspace.prefixBytes, this.takePacked);
       else if (key !== null) this.takeChange(this.keyspace.keyOf(key), event, position);
@@ -540,7 +534,6 @@ export class NearStore<T> implements FeedsUser {
 
   restart(shard: ShardId, mayBeOtherLog: boolean): void {
     this.feedStarts.delete(shard);
-    // Tell the source's proofs that this feed may have missed changes.
     this.agreement?.broke(shard);
     if (mayBeOtherLog) this.watches.cleared('');
     else if (this.feeds.shards.includes(shard)) return;
@@ -550,11 +543,10 @@ export class NearStore<T> implements FeedsUser {
   }
 
   readonly onError = (error: Error): void => {
-    // A missing proof just counts as a miss.
     if (!this.isClosed && error !== unproven) this.errors.report(error);
   };
 
-  /** Returns the statistics for the web console, which a feed sends with `TGCACHE NEAR`. */
+  /** Returns the statistics for the web console. */
   stats(): Readonly<Record<string, string | number>> {
     const { hits, misses } = this.parts.listener.counts;
     const reads = hits + misses;

@@ -38,10 +38,7 @@ const writesMax = 10_000;
 export class OwnWrites {
   private readonly waiting = new Map<string, OwnWrite>();
 
-  /**
-   * Registers a write before it is sent. `seen` is the log position of the key's cached value, or
-   * the start of the log if it has none. Returns null if the new value will not be cached.
-   */
+  /** Registers a write before it is sent. Returns null if the new value will not be cached. */
   begin(key: string, seen: LogPosition): OwnWrite | null {
     const before = this.waiting.get(key);
     const isAlone = before === undefined || before.doneAtMs < Number.POSITIVE_INFINITY;
@@ -89,8 +86,6 @@ export class OwnWrites {
   changed(key: string, position: LogPosition, entry: Entry | undefined): boolean {
     const write = this.waiting.get(key);
     if (write === undefined) return false;
-    // A value from a fill is cached with the position at which its log entry starts, while the feed
-    // reports that same fill at a later position within the entry. Don't count it as a new change.
     if (isFillAt(write.seen, position)) write.seen = position;
     if (isAfter(position, write.seen)) {
       write.changes++;

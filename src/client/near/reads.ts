@@ -27,7 +27,8 @@ const keysMax = 500;
 export class Reads {
   /**
    * The unsent batches. Without shards there is just one, under `''`. With shards, reads only share
-   * a batch if they have the same first key, and it is stored under that key.
+   * a batch if they have the same first key, and it is stored under that key. That way, a shard
+   * that is down doesn't delay reads from the others.
    */
   private readonly nextBatches = new Map<string, Batch>();
 
@@ -40,8 +41,6 @@ export class Reads {
   async read(keys: readonly string[]): Promise<Answer> {
     // An invalid name must not make the reads of others fail.
     for (const key of keys) checkName(key, 'key');
-    // With shards, unrelated reads don't share a batch, so that a shard that is down doesn't delay
-    // reads from the others.
     const name = this.keyspace.directory.isSharded ? keys[0]! : '';
     const next = this.nextBatches.get(name);
     const batch = next && next.keys.size + keys.length <= keysMax ? next : this.startBatch();

@@ -39,7 +39,6 @@ export class Touches {
     const { keys } = this;
     entry.touchRound = this.round;
     if (keys.size >= (this.keyspace.directory.isSharded ? keysMax.sharded : keysMax.alone)) return;
-    // A cached miss is stored in two library keys: the note that there is no value, and its tags.
     if (entry.isMissing) keys.add(loadKey(entry.key)).add(missKey(entry.key));
     else if (entry.value !== undefined) keys.add(entry.key);
     for (const tag of entry.tags) keys.add(tagKey(tag));

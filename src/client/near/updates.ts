@@ -61,7 +61,6 @@ export class Updates<T> {
     const withExpiry = typeof settings.ttl !== 'number' && (settings.tags?.length ?? 0) > 0;
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
       const found = await this.store.read(key, { tags: settings.defaults.tags, withExpiry });
-      // `change` gets its own copy of the value, which it may modify and return.
       const old = found.value === undefined ? undefined : this.store.decodeAgain(key, found.raw!);
       const timer = setTimeout(pass, queueMsMax).unref();
       let value: T | undefined;

@@ -46,7 +46,7 @@ export class PostgresCheck implements DatabaseCheck {
     // triggers to check, so skip the second query.
     if (this.revision === 0) return { database, watches: '', missing: null };
     const missing = missingColumn(requested.list(prefix), Number(version));
-    // Limit how long the query waits for locks, and make it use indexes and skip JIT compilation.
+    // Make the query use indexes and skip JIT compilation.
     const settings = `${limitLockWaits} SET LOCAL jit = off; SET LOCAL enable_seqscan = off;`;
     return queryRow(target, `${settings} SELECT ${originColumns(prefix)}, ${missing}`);
   };

@@ -140,13 +140,7 @@ const saveSettings = `saved_timeout text := current_setting('lock_timeout');
 const restoreSettings = `PERFORM set_config('lock_timeout', saved_timeout, true),
   set_config('jit', saved_jit, true), set_config('client_min_messages', saved_messages, true);`;
 
-/**
- * Builds the install statement. `warnings` runs first, and `handler` is its EXCEPTION clause.
- * Besides creating missing objects, it makes two repairs. It rebuilds *lost* watches, which still
- * have their triggers but no row in `tgcache.watches`, as after loading a schema-only dump. It also
- * replaces the `tgcache.allow` of 0.11.0 and earlier, which didn't grant EXECUTE on the functions
- * that applications call. `completeOldAllows` adds those missing grants.
- */
+/** Builds the install statement. `warnings` runs first, and `handler` is its EXCEPTION clause. */
 const installWith = (warnings: string, handler: string) => `DO $install$
 DECLARE
   ${saveSettings}
@@ -231,10 +225,7 @@ END $install$;
 /** Fails if anything is left undone, so that the caller can report why. */
 export const strictInstallSql = installWith('', '');
 
-/**
- * Only warns if it can't upgrade or repair an installation that still works. It also warns about
- * `FOR ALL TABLES` publications, whose subscribers need the outbox too.
- */
+/** Builds the statement that `install()` runs. */
 export const installSql = installWith(
   warnAboutPublications,
   `EXCEPTION WHEN OTHERS THEN

@@ -67,8 +67,7 @@ export class PostgresOutbox implements Outbox {
     const text = `${limitLockWaits} SET LOCAL jit = off; ${findLostWatches(this.prefix)}`;
     const { exists, example } = await queryRow<LostWatches>(client, text);
     // Restoring a dump creates the functions first and the triggers last, so no table may have the
-    // trigger yet. The next proof must therefore look again for as long as the function lacks its
-    // row.
+    // trigger yet.
     this.mayHaveLostWatches = exists === 'true';
     return example;
   }

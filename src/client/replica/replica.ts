@@ -254,7 +254,6 @@ export class Replica<T>
   }
 
   private take(received: readonly FeedEntry[]): void {
-    // If the cluster has shards, the mark at the end of a reply carries a shard's ID.
     if (received.at(-1)?.shard == null) return this.state.take(received);
     const text =
       'replicas do not support shards, because a replica follows a single log: use nearCache()';

@@ -138,10 +138,6 @@ export class ReplicaState<T> {
     for (const key of this.copy.keys()) this.unseen.add(key);
   }
 
-  /**
-   * Applies feed entries. An entry without a key means that all keys were deleted, unless it is a
-   * mark or a `place` event.
-   */
   take(received: readonly FeedEntry[]): void {
     for (const each of received) {
       // The feed and a catch-up may both have requested this entry.

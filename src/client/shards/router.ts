@@ -110,7 +110,6 @@ export class Router {
     }
   }
 
-  /** Fails an operation that was not sent yet. */
   withdraw(operation: Operation, reason: Error): void {
     if (this.waiting.includes(operation)) operation.fail(reason);
     else for (const pipeline of this.pipelines.all) pipeline.withdraw(operation, reason);
@@ -188,7 +187,6 @@ export class Router {
       return 'again';
     }
     this.moved.set(slot, owner.id);
-    // Repeated redirects suggest that two shards point at each other, so delay the retry.
     if (++operation.redirects > 2) setTimeout(this.pipelines.of(owner.id).hold(), retryMs);
     this.lanes!.takeBack(operation, slot);
     void this.directory.refresh();

@@ -88,7 +88,6 @@ export class ShardFeeds {
     };
     const inShard = (entry: FeedEntry) => ({ ...entry, position: { ...entry.position, shard } });
     return new FeedReader(shard === undefined ? options : { ...options, nodes, shard }, {
-      // A mark identifies the shard that sent it. Throwing discards a reply from the wrong one.
       checkMark: (mark) => {
         if ((mark.shard ?? undefined) === shard) return;
         void directory.refresh();
@@ -107,8 +106,8 @@ export class ShardFeeds {
         // It isn't an error if the feed failed because its shard was removed.
         void directory.refresh().then(() => this.readers.has(shard) && user.onError(error, shard));
       },
-      // A feed periodically sends the cache's statistics to its node, for tgcache's web console.
-      // Only the first shard's feed does, or the console would count this process once per shard.
+      // Only the first shard's feed reports statistics, or the console would count this process
+      // once per shard.
       stats: () => (shard === this.shards[0] ? user.stats() : null),
     });
   }

@@ -48,7 +48,6 @@ export class ShardPipelines {
     );
   }
 
-  /** Sets whether the connections keep the Node.js process alive. */
   keepProcess(isKept: boolean): void {
     this.isProcessKept = isKept;
     for (const { route } of this.all) route.keepProcess(isKept);

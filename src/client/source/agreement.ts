@@ -167,14 +167,12 @@ export class Agreement {
     if (this.isClosed) throw new TgcacheError('CLOSED', 'the cache was closed');
   }
 
-  /** Call after the near cache has applied these entries of a feed. */
   take(received: readonly FeedEntry[], sentAtMs: number, feed: ShardId): void {
     this.proofs.take(received, sentAtMs, feed);
     if (this.proofs.newest === null) this.proofs.wake();
     void this.ask();
   }
 
-  /** Call when a feed may have missed changes. */
   broke(feed: ShardId): void {
     if (this.proof !== null) this.startedAtMs = elapsedMs();
     this.mustAsk = true;

@@ -85,8 +85,6 @@ export class Proofs {
   take(received: readonly FeedEntry[], sentAtMs: number, feed: ShardId): void {
     for (const { event, key } of received) {
       if (event === 'mark') this.markedAtMs.set(feed, sentAtMs);
-      // A message is encoded in a key's name. Its sender creates that key with APPEND and deletes
-      // it immediately.
       const message = event === 'append' ? parseMessage(this.keyspace.keyOf(key!)) : null;
       if (message !== null) this.takeMessage(message, feed);
     }

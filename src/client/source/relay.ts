@@ -4,6 +4,7 @@
  */
 import { elapsedMs } from '../clock.js';
 import { nameOf } from '../connect/servers.js';
+import { ownNode } from '../driver/driver.js';
 import type { KnownNodes } from '../driver/known-nodes.js';
 import { TgcacheError } from '../errors.js';
 import type { Keyspace } from '../keyspace.js';
@@ -153,9 +154,8 @@ export class Relay {
     const passes = [...proofs.recentPasses, ...found.flatMap(({ receipts }) => receipts)];
     const ownReceipts = [...passes, ...passes.map(claimOf)];
     const receipt = claimOf(pass);
-    // Port 0 marks a placeholder for the application's own connection, which isn't an address that
-    // an error message could show.
-    const node = nodes.addresses.find(({ port }) => port !== 0);
+    // `ownNode` isn't an address that an error message could show.
+    const node = nodes.addresses.find(({ port }) => port !== ownNode.port);
     const cluster = node === undefined ? '' : `cluster at ${nameOf(node)}, `;
     const holder = `${cluster}begun by process ${process.pid}`;
     const cursor = await this.outbox.claim({ receipt, ownReceipts, holder });
@@ -164,7 +164,6 @@ export class Relay {
     return { receipt, cursor };
   }
 
-  /** Stores the progress in the database if it still has the receipt `before`, and deletes rows. */
   private async settle(before: string, progress: Progress): Promise<void> {
     const outcome = await this.outbox.settle(before, progress);
     this.hasRowsToDelete = outcome === 'more';

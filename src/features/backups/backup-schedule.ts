@@ -9,6 +9,7 @@ import type { Group, GroupReport, SharedSettings } from '../../group/group.js';
 import { limits } from '../../limits.js';
 import type { Logger } from '../../log.js';
 import type { Clock } from '../../ports.js';
+import { timerMsMax } from '../../server/clients/blocked.js';
 import type { Settings } from '../../settings/settings.js';
 import { writeBackupFile } from '../../storage/backup-file.js';
 import { missingSpace } from '../../storage/disk-space.js';
@@ -99,8 +100,7 @@ export class BackupSchedule {
   private checkAfter(ms: number): void {
     this.cancel();
     if (this.dir === '' || this.isStopped) return;
-    // Timers of Node.js hold at most 2^31 ms.
-    const waitMs = Math.min(ms, 2 ** 31 - 1);
+    const waitMs = Math.min(ms, timerMsMax);
     this.cancel = this.options.clock.after(waitMs, () => void this.check());
   }
 

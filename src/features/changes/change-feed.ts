@@ -264,7 +264,7 @@ export class ChangeFeed implements KeyListener {
       // Values need permission for GET. Without values, any read command will do, because a cache
       // must hear about every key that it could have read.
       readable: new ReadableKeys(user, wanted.hasValues ? table.named('get') : null),
-      from: from ?? { ...this.now, ordinal: 0, due: 0 },
+      from: from ?? { ...this.now, ordinal: 0, scanCursor: 0 },
       log: this.log,
       shard: this.shard,
       onEnd: () => this.leave(read),

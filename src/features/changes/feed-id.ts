@@ -22,7 +22,7 @@ export interface FeedPosition {
   /** Number of changes of the entry that were sent; `behindAll` or more means all of them. */
   readonly ordinal: number;
   /** The next record to scan, plus 1. It is 0 or `allGiven` once the scan is complete. */
-  readonly due: number;
+  readonly scanCursor: number;
 }
 
 /**
@@ -32,21 +32,21 @@ export interface FeedPosition {
 export const behindAll = 5_000_000;
 const ordinalMax = 9_999_999;
 /**
- * The value of `due` for a complete scan, in IDs with the same log index as the scan's last keys.
- * Going back to 0 would make those IDs smaller than the previous ones. This exceeds every record
- * number, so IDs keep increasing.
+ * The value of `scanCursor` for a complete scan, in IDs with the same log index as the scan's last
+ * keys. Going back to 0 would make those IDs smaller than the previous ones. This exceeds every
+ * record number, so IDs keep increasing.
  */
 const allGiven = 920_000_000;
-/** Number of digits of the second number after the part for `due`. */
+/** Number of digits of the second number after the part for `scanCursor`. */
 const lowDigits = 10;
 
 /** The ID 0, with which a new reader asks for all existing keys. */
-export const fromBegin: FeedPosition = { index: 0, ordinal: 0, due: 1 };
+export const fromBegin: FeedPosition = { index: 0, ordinal: 0, scanCursor: 1 };
 
-export function feedId({ index, ordinal, due }: FeedPosition, log: number): string {
+export function feedId({ index, ordinal, scanCursor }: FeedPosition, log: number): string {
   // The number that identifies the log takes the last three digits.
   const low = String(ordinal * logs + log);
-  return `${index}-${due === 0 ? low : due + low.padStart(lowDigits, '0')}`;
+  return `${index}-${scanCursor === 0 ? low : scanCursor + low.padStart(lowDigits, '0')}`;
 }
 
 /** Returns null if the text is not an ID, and `too-old` if it belongs to another log. */
@@ -56,16 +56,16 @@ export function parseFeedId(text: string, log: number): FeedPosition | 'too-old'
   const isBare = Number(second ?? 0) === 0;
   if (Number(index) === 0 && isBare) return fromBegin;
   // This is the log position that TGCACHE GET returns. It stands for the end of the entry.
-  if (second === undefined) return { index: Number(index), ordinal: behindAll, due: 0 };
+  if (second === undefined) return { index: Number(index), ordinal: behindAll, scanCursor: 0 };
   const low = Number(second.slice(-lowDigits));
   if (!isBare && low % logs !== log) return 'too-old';
-  const due = Number(second.slice(0, -lowDigits));
-  return { index: Number(index), ordinal: Math.floor(low / logs), due };
+  const scanCursor = Number(second.slice(0, -lowDigits));
+  return { index: Number(index), ordinal: Math.floor(low / logs), scanCursor };
 }
 
 /** Returns whether existing keys remain to be sent. */
-export function isLoading({ due }: FeedPosition): boolean {
-  return due !== 0 && due !== allGiven;
+export function isLoading({ scanCursor }: FeedPosition): boolean {
+  return scanCursor !== 0 && scanCursor !== allGiven;
 }
 
 export function positionOf({ index, ordinal }: FeedPosition): Position {
@@ -74,7 +74,7 @@ export function positionOf({ index, ordinal }: FeedPosition): Position {
 
 /** Returns the position for a mark after the whole entry. It is always greater than `last`. */
 export function markBehind(last: FeedPosition, index: number): FeedPosition {
-  if (index > last.index) return { index, ordinal: behindAll, due: 0 };
+  if (index > last.index) return { index, ordinal: behindAll, scanCursor: 0 };
   const next = last.ordinal < behindAll ? behindAll : Math.min(last.ordinal + 1, ordinalMax);
-  return { index, ordinal: next, due: last.due === 0 ? 0 : allGiven };
+  return { index, ordinal: next, scanCursor: last.scanCursor === 0 ? 0 : allGiven };
 }

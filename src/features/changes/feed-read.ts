@@ -61,6 +61,7 @@ export interface FeedReadParts {
  * large entries cost extra.
  */
 const workOfEntry = 10;
+const workOfPackedChange = 2;
 const bytesPerWork = 1024;
 /** The number of newest changes that are kept for the near cache statistics. */
 const newestMax = 5;
@@ -112,7 +113,7 @@ export class FeedRead implements Reader {
   ) {
     const { from, group } = parts;
     this.last = from;
-    this.record = isLoading(from) ? from.due - 1 : null;
+    this.record = isLoading(from) ? from.scanCursor - 1 : null;
     this.isDue = this.record !== null;
     this.begunIndex = from === fromBegin ? group.appliedIndex : from.index;
     this.ended = new Promise((resolve) => {
@@ -271,7 +272,7 @@ export class FeedRead implements Reader {
     const fields = 2 + (isWhole ? 0 : 1) + (hasValue ? 1 : 0) + (ttlMs === null ? 0 : 1);
     const { index, ordinal } = this.note(cursor);
     const before = entries.byteLength;
-    this.begin({ index, ordinal, due: this.due }, fields);
+    this.begin({ index, ordinal, scanCursor: this.scanCursor }, fields);
     entries.field('event', cursor.event);
     const valueStart = keyStart + keyBytes;
     if (!isWhole) entries.bytes('key', bytes, keyStart, valueStart);
@@ -288,15 +289,14 @@ export class FeedRead implements Reader {
     this.packed ??= new PackedChanges(position);
     this.packed.add(cursor, position);
     this.skipped = 0;
-    // Packing a change counts as two units of work, and long keys cost extra.
-    return 2 + Math.floor(cursor.keyBytes / bytesPerWork);
+    return workOfPackedChange + Math.floor(cursor.keyBytes / bytesPerWork);
   }
 
   private givePacked(): void {
     const { packed, entries } = this;
     if (packed === null) return;
     this.packed = null;
-    this.begin({ index: packed.last.index, ordinal: packed.last.ordinal, due: 0 }, 3);
+    this.begin({ index: packed.last.index, ordinal: packed.last.ordinal, scanCursor: 0 }, 3);
     entries.field('event', 'packed');
     entries.field('index', String(packed.first.index));
     entries.bytes('changes', packed.bytes, 0, packed.length);
@@ -311,7 +311,7 @@ export class FeedRead implements Reader {
     return position;
   }
 
-  private get due(): number {
+  private get scanCursor(): number {
     return this.record === null ? 0 : this.record + 1;
   }
 
@@ -360,11 +360,11 @@ export class FeedRead implements Reader {
   /** The position up to which everything was checked. */
   private get checkedPosition(): FeedPosition {
     const { group } = this.parts;
-    const { due } = this;
+    const { scanCursor } = this;
     const cursor = this.cursor!;
-    if (!cursor.isAtChange) return { index: group.appliedIndex, ordinal: behindAll, due };
+    if (!cursor.isAtChange) return { index: group.appliedIndex, ordinal: behindAll, scanCursor };
     const { index, ordinal } = cursor.position;
-    return { index, ordinal: ordinal - 1, due };
+    return { index, ordinal: ordinal - 1, scanCursor };
   }
 
   // End of the read

@@ -80,7 +80,6 @@ class EventStream implements ChangeConsumer {
     beginStream(response, 'text/event-stream');
     response.on('drain', () => this.feed.resume(reader));
     this.sendPosition(positionText(from));
-    // Send something regularly, so that proxies don't close the connection.
     this.every(aliveMs, () => this.sendPosition());
     if (this.newest !== null) this.every(newestIntervalMs, () => this.sendKept());
   }

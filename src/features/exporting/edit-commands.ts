@@ -72,7 +72,6 @@ function valueCommands(
   const isNamed = (event: string) => afterMembers.test(event) && !ofWhole.test(event);
   if (changes.length > 0 && (members.length === 0 || !changes.every(isNamed))) return null;
   const consumer = events.has(newConsumer) ? consumerOf(write) : [];
-  // The set collects any further members that the commands cover, which we don't need to know.
   const commands = type.commandsFor(keyspace, record, members, new Set());
   if (consumer === null || commands === null) return null;
   // These commands lack the key, and a subcommand's name has the form `xgroup|createconsumer`.

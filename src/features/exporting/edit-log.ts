@@ -81,7 +81,6 @@ export class EditLog implements KeyListener {
     const { clock, listeners } = this.parts;
     this.heldUntilMs = clock.monotonicMs() + changeLimits.changesHeldMs;
     if (this.ring !== null) return;
-    // If an edit would take more than half a piece, the key's whole state is sent instead.
     const options = { pieceBytes: exportLimits.editsPieceBytes, from: this.now };
     this.ring = new ChangeRing(options, exportLimits.editsBytesMax);
     listeners.add(this);

@@ -78,7 +78,6 @@ async function read(
   after: Position | undefined,
   wanted: readonly KeyName[],
 ): Promise<void> {
-  // Make all nodes record changes, so that the reader can continue on any of them.
   await editLog.holdEverywhere();
   if (!(await group.catchUp())) return client.reply.error(notNow);
   const { now } = editLog;

@@ -101,7 +101,6 @@ export class KeyCopy implements KeyListener {
     const key = keyspace.keyBuffer(record).slice(start, start + keyspace.keyLength(record));
     const due = keyspace.dueMs(record);
     const dueMs = due === 0 ? 0 : due + keyspace.wallAheadMs;
-    // Announce the key now. Its value reaches the spool later, when step() passes on `dumps`.
     this.spool.expect({ record, round, key, dueMs, database: keyspace.databaseOf(record) });
     typeOfValue(keyspace, record).dump(keyspace, record, this.dumps);
     return key.length + keyspace.valueSize(record);

@@ -201,7 +201,6 @@ export class SyncCommands {
   /** Waits until the client has read most of what it got before. */
   private async send(client: Client, bytes: Uint8Array): Promise<void> {
     const { clock } = this.parts;
-    // As with a backup, the client has this long to continue reading.
     const untilMs = clock.monotonicMs() + limits.backupSilenceMsMax;
     while (client.outputBytes > exportLimits.syncPieceBytes && !client.closed) {
       if (clock.monotonicMs() > untilMs) throw new Error('the client does not read');

@@ -127,7 +127,6 @@ export class Access {
       return refuseForeign();
     }
     if (!acl.defaultIsOpen) throw unknown('a user and a password are needed');
-    // Other machines are accepted without protected mode, or with a client certificate.
     const mayBeOther = !live.protectedMode || isCertified(request.socket);
     if (!mayBeOther && !isFromHere(request)) throw onlyLocal();
     refuseForeign();

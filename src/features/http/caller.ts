@@ -82,8 +82,6 @@ export class Caller implements ClientLink {
   ) {
     this.certificateUsers = certificateUsers(ends);
     this.forwarded = ends instanceof ForwardedSocket ? ends : null;
-    // Forwarded requests use separate memory pools, or two shards could each wait for the other to
-    // free some.
     const { input, ofShards, passingOn } = server.budget;
     const pool =
       this.forwarded === null ? input : this.forwarded.sender.isRouted ? ofShards : passingOn;
@@ -185,7 +183,6 @@ export class Caller implements ClientLink {
     const late = output.nextLate;
     if (client.closed || late === null) return false;
     if (pieces === null ? !this.mayRead(late.length) : pieces.isFull) return false;
-    // A client that reads a long reply slowly is not idle.
     client.markActive();
     // The client is reading its replies.
     client.memory.unreadChecks = 0;

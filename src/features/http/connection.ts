@@ -85,7 +85,6 @@ export class Connection {
   private answered(): void {
     this.requests.shift();
     this.hasServed = true;
-    // After an answer with `Connection: close` no other request can be answered.
     if (this.socket.destroyed || this.socket.writableEnded) return;
     if (this.requests.length > 0) this.beginFirst();
     else if (this.isLast) this.socket.destroySoon();

@@ -15,13 +15,15 @@ export class HttpError extends Error {
 /** Seconds after which the client should retry. Finding a new leader takes about as long. */
 const retryAfter = { 'retry-after': '1' };
 
+export const movedStatus = 421;
+
 /** HTTP status by the first word of an error reply. All except 504 mean that nothing was done. */
 const statuses: ReadonlyMap<string, number> = new Map([
   ['NOAUTH', 401],
   ['WRONGPASS', 401],
   ['NOPERM', 403],
   ['WRONGTYPE', 409],
-  ['MOVED', 421],
+  ['MOVED', movedStatus],
   ['TRYAGAIN', 503],
   ['CLUSTERDOWN', 503],
   ['LOADING', 503],

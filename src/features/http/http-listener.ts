@@ -216,7 +216,6 @@ export class HttpListener implements ClientListener {
       if (connection.hasServed) return connection.finish();
       silent ??= socket;
     }
-    // A few connections are accepted above `maxclients`, so that `/livez` still works.
     if (silent === null || this.server.connections.surplus <= limits.httpSpareConnections) return;
     this.server.stats.rejectedConnections++;
     writeFinalError(silent, busy(fullText));
@@ -258,7 +257,6 @@ export class HttpListener implements ClientListener {
     request.url = request.url!.replace(/^https?:\/\/[^/?]*/i, '');
     const member = memberOriginOf(this.server, request);
     const origin = member ?? allowedOrigin(this.server, request);
-    // Only a member's page is allowed to use the login cookie.
     if (origin !== null) allowReading(response, origin, member !== null);
     if (origin !== null && request.method === 'OPTIONS') return answerPreflight(request, response);
     const [path, query = ''] = splitOnce(request.url, '?');
@@ -362,8 +360,6 @@ export class HttpListener implements ClientListener {
     const connection = this.connections.get(socket);
     const arriving = connection?.arriving ?? null;
     const isTimeout = error.code === 'ERR_HTTP_REQUEST_TIMEOUT';
-    // An authenticated user may exceed the timeout while the body is still `arriving`. The code
-    // that reads the body (command.ts) ends the request if the upload stalls.
     if (isTimeout && arriving !== null && this.known.has(arriving)) return;
     // If a request is running, the client would mistake the error for that request's response.
     const isAlone = connection?.length === 0;

@@ -33,7 +33,8 @@ export const httpLimits = {
   /**
    * An element that a command such as BLPOP has popped is put back unless the response reaches the
    * client. But a later command in the same request may delay that response forever. So after this
-   * time, the element counts as delivered if the client is still connected.
+   * time, the element counts as delivered if the client is still connected. Slots can't migrate
+   * until that is settled.
    */
   undeliveredMsMax: 1000,
   /** Maximum number of shards that a request tries while they answer MOVED. */

@@ -9,7 +9,6 @@ import { HttpError } from './http-error.js';
 /** Throws HttpError 400 if the encoding is invalid. */
 export function decodePart(text: string): Buffer {
   try {
-    // Node.js decodes the request line as latin1, with one character for each byte.
     return decodePercent(text);
   } catch (error) {
     throw new HttpError(400, (error as Error).message);

@@ -81,7 +81,6 @@ export class ChangeTimes {
     const nowMs = clock.monotonicMs();
     if (nowMs - this.notedAtMs < everyMs) return;
     const note = this.noteNow();
-    // Consecutive notes without a known time are merged into one.
     if (note.unixMs === null && last?.unixMs === null) this.notes.pop();
     this.notes.push(note);
     this.notedAtMs = nowMs;

@@ -15,6 +15,8 @@ import { isLibraryKey } from '../../statemachine/api/library-keys.js';
 import { keyPositions, type SpecBase, useOfKey } from '../../statemachine/api/specs.js';
 import { inspectionLimits } from './limits.js';
 
+const readOnlyFlag = 'RO';
+
 /** Number of uses per second. */
 export interface UseRates {
   readonly reads: number;
@@ -90,12 +92,10 @@ export class KeyUses implements CommandSampler {
     // If the command has many keys, only count one in every `step`, with `step` times the weight.
     const step = Math.ceil(positions.length / inspectionLimits.keyUsesPerCommandMax);
     for (let nth = Math.floor(this.random() * step); nth < positions.length; nth += step) {
-      // Skip arguments that aren't real keys, such as the change feed that near caches read.
       if (spec.keys.isFree?.(args, positions[nth]!)) continue;
       // Skip the keys that tgcache's client library uses internally.
       if (isLibraryKey(args, positions[nth]!)) continue;
-      // `RO` is Redis's flag for a key that the command only reads.
-      const isRead = useOfKey(spec, args, nth).startsWith('RO');
+      const isRead = useOfKey(spec, args, nth).startsWith(readOnlyFlag);
       // The console reads keys to show them, which does not make them busy.
       if (isRead && origin.isOfConsole === true) continue;
       this.count(database, args, positions[nth]!, isRead, weight * step);

@@ -24,7 +24,6 @@ interface NodeFactsParts {
   readonly certificates: () => readonly CertificateFacts[];
 }
 
-/** `backupAgeMs` is the age of the newest backup of this node, or null if it writes none. */
 export function nodeFacts(parts: NodeFactsParts, backupAgeMs: number | null): NodeFacts {
   const { report, stats, clock, settings, machineUsage } = parts;
   const { keys, usedBytes } = report.keyspaceInfo();

@@ -23,8 +23,8 @@ export interface ChangeRecorderParts {
 }
 
 /**
- * The classes of keyspace events that aren't recorded. Misses (`m`) and new-key events (`n`) aren't
- * changes by themselves, and the other cluster expires its own copies (`x`).
+ * The classes of keyspace events that aren't recorded. Misses and new-key events aren't changes by
+ * themselves, and the other cluster expires its own copies.
  */
 const ignored: ReadonlySet<EventClass> = new Set(['m', 'n', 'x']);
 /** The expiry of hash fields is ignored too, but its event is in the hash class rather than `x`. */

@@ -332,7 +332,6 @@ export class LinkClient {
       has,
       copies,
       from: sourcePosition === undefined ? null : { cluster, at: sourcePosition },
-      // Accept a full copy once no source node has the changes after our position.
       copiesAgain: this.tooOldCount >= this.servers.length,
       bytesPerSecond: this.definition.bytesPerSecond,
       homes: Object.fromEntries(
@@ -394,7 +393,6 @@ export class LinkClient {
     const request = (index: number) => {
       const lacking = this.lacking.ask(linkLimits.linkBatchKeysMax);
       const { evictedLinked } = this.parts.group.keyspace().stats;
-      // Older sources reject the count of evicted keys.
       const evicted = session.takesEvicted ? ['EVICTED', String(evictedLinked)] : [];
       const words = [...evicted, ...lacking.flatMap(({ words }) => words)];
       const reply = connection.ask('TGCACHE', 'LINK-READ', 'NEXT', String(index), ...words);
@@ -438,11 +436,8 @@ export class LinkClient {
       logger.info({ link: this.name, prefixes: copying }, 'the link is copying all keys');
       this.lacking.restart();
     }
-    // Store what the batch says about the homes before its keys.
     await linkHomes.hear(batch.homes, served);
     if (isEnd) await this.removeOthers();
-    // A new home for a prefix that this link supplies may only be stored once we have all of that
-    // prefix's keys.
     const hasHomes = copying.length === 0 && linkHomes.hasOffers;
     const homes = hasHomes && this.lacking.isEmpty ? linkHomes.grants() : {};
     const hasNews = words.length > 0 || isFirst || isEnd || hasHomes;
@@ -486,8 +481,6 @@ export class LinkClient {
 
   /**
    * Logs a batch and waits until it is applied. Returns false if there is no memory for its keys.
-   * In `next`, `copies` is a list of prefixes to start a full copy, `keep` to continue the current
-   * one, or null to end it.
    */
   private async write(
     next: NextPosition,
@@ -513,7 +506,6 @@ export class LinkClient {
     const { reply } = outcome;
     // This matches the OOM error for a command that would exceed a node's capacity.
     if (reply instanceof Error && reply.message.startsWith(capacityText(''))) return false;
-    // The links' settings have changed since we read `version`, so retry with the current one.
     if (reply instanceof Error && reply.message === changedError)
       return this.write(next, homes, words);
     if (reply instanceof Error) throw reply;

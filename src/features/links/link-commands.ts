@@ -317,7 +317,6 @@ function next(parts: LinkCommandParts, client: Client, args: Args): Promise<void
     client.reply.error('ERR NEXT needs a position, and keys under the prefixes that are sent here');
     return Promise.resolve();
   }
-  // NEXT's argument is the log index up to which the other cluster has everything.
   reader.acknowledged = Math.max(reader.acknowledged, Number(args.text(3)));
   if (hasEvicted) reader.evicted = Number(args.text(5));
   return whileWaiting(client, { clock, ms: noTimeout }, async (wait) => {

@@ -112,7 +112,6 @@ export class LinkHomes {
    */
   open(opened: Opened): Promise<void> {
     const { link } = this;
-    // Older sources only send `moved`: the new homes of prefixes that we still believe to be ours.
     const found = this.usable(opened.homes ?? opened.moved);
     return this.store([...this.bases.keys()], (state, prefix) => {
       const theirs = found.get(prefix);

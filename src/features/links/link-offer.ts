@@ -38,9 +38,7 @@ export function offerOf(settings: Settings, asked: LinkRequest): Offer {
     if (reason !== null) refused.set(prefix, reason);
     if (reason !== null || state.home === null || !state.readers.includes(caller.name)) continue;
     const home = offerTo(state, caller);
-    // The links form a ring if keys under this prefix came from the reader itself, through an
-    // overlapping prefix whose home it is. It would get its own keys back, so we send it an empty
-    // `via`, which means that it gets no keys under this prefix.
+    // An empty `via` withholds the prefix's keys from the reader.
     const isRing = ringIn(originsIn({ origins }, prefix), prefix, caller.name) !== undefined;
     homes.set(prefix, isRing ? { ...home, via: [] } : home);
     // The reader still believes that it is the home, although there is a newer epoch.

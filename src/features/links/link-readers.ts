@@ -88,8 +88,6 @@ export class LinkReaders {
     if (typeof reader === 'string') return reader;
     const { refused, homes } = reader.offer;
     const text = refusedText(refused, asked.source, asked.reader);
-    // Readers up to release 0.5.0 ignore the refused prefixes in the answer. So send them an error,
-    // or their link would appear to work.
     const fails =
       Object.keys(homes).length === 0 || asked.prefixes.some((each) => !(each in homes));
     if (text !== null && fails && asked.takesRefused !== true) return `ERR ${text}`;

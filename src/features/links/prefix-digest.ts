@@ -45,8 +45,6 @@ export async function digestOf(
     const type = keyspace.typeOf(record);
     const hash = createHash('sha1').update(`${keyspace.databaseOf(record)} ${type} ${key.length} `);
     hash.update(key);
-    // For some types, equal values can be stored as different tree items, so that their hashes
-    // would differ. We then hash the DUMP payload instead.
     const members = typeOfValue(keyspace, record).openMembers?.(keyspace, record);
     if (members !== undefined) hash.update(String(await digestOfMembers(parts, keyspace, members)));
     else if (isTree(type)) await addDump(parts, keyspace, record, hash);

@@ -49,7 +49,6 @@ function create({ server, logger }: FeatureHost): Search {
   };
   return {
     indexes,
-    // Clients look for this name in MODULE LIST.
     module: 'search',
     commands: commands.map((command) => specOf(parts, command)),
     info: [{ section: 'Modules', fields }],

@@ -52,7 +52,10 @@ export const searchLimits = {
   searchVectorRangesMax: 8,
   /** Searches run in arrival order until one has waited this long. Then cheap ones go first. */
   searchInOrderMs: 10,
-  /** How long a client that has half-closed its connection may hold up other searches. */
+  /**
+   * How long a client that has half-closed its connection may hold up other searches. It may still
+   * be reading, as with `printf ... | nc`, so its search is only dropped if others are waiting.
+   */
   searchAbandonedMs: 100,
   /** An idle cursor is deleted after this long. */
   searchCursorIdleMsMax: 300_000,

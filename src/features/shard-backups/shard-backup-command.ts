@@ -117,7 +117,6 @@ function shardsIn(state: ShardState) {
  * the other shards.
  */
 function contentsOf(state: ShardState) {
-  // This shard has stopped serving some migrating slots, and their new owner isn't settled yet.
   if (state.giving?.isGiven) throw new ShardError('TRYAGAIN slots are being handed over');
   return { id: state.id, slots: ownSlots(state), knows: otherShards(state).map(({ id }) => id) };
 }

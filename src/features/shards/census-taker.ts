@@ -116,7 +116,6 @@ export class CensusTaker {
       if (all.some(({ id }) => id === news.id)) return;
       this.destinations.set(news.id, { ...destination, id: news.id, name: ownShard(news).name });
       const heard = [...all, news];
-      // Ignore a cluster's news if a repair has since made another cluster that shard.
       all = heard.filter((each) => !wasReplaced(each, heard));
       for (const each of heard) if (!all.includes(each)) this.destinations.delete(each.id);
       if (all[0] === own) return;

@@ -68,12 +68,10 @@ export async function enable(
   const shard = await newShard(parts, name, true);
   const { id } = shard;
   const key = parts.random.bytes(32).toString('hex');
-  // A cluster that has been a shard before continues from its earlier epoch.
   const epoch = parts.group.state.shards.formerEpoch;
   const owners: Beginning['owners'] = [[0, HASH_SLOTS - 1, epoch, id]];
   if (isShared) await parts.store.raiseLevel();
   await begin(parts, { id, key, shards: [shard], owners, isShared: isShared || undefined });
-  // This cluster's users become the first version of the users that all shards share.
   if (isShared) await parts.store.found().catch(unfinished);
   return Answer.ok;
 }
@@ -167,10 +165,7 @@ async function askInviter({ peers, facts }: JoiningParts, invitation: string) {
   return { key, news, setup, scripts, inviter: data };
 }
 
-/**
- * Returns what a joining shard copies from this one, including the per-command memory and work
- * limits.
- */
+/** Returns what a joining shard copies from this one. */
 export function setupOf({
   sharedSettings,
   report,
@@ -230,7 +225,6 @@ async function checkBeginning({ log, group, live }: JoiningParts, mayHaveKeys: b
 
 async function begin(parts: JoiningParts, beginning: Beginning): Promise<string> {
   const { log, random, store } = parts;
-  // Remove the shared users' stamp, in case this cluster has been a shard before.
   await store.forget();
   // Starting as a restored shard or with shared users needs a level above 7, because older nodes
   // wouldn't understand those fields. To signal that, we append an extra argument: the command then

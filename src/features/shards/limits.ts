@@ -59,10 +59,12 @@ export const shardLimits = {
    */
   changedNamesBytesMax: 32 * MiB,
   /**
-   * If writes outrun the copy, the handover starts anyway after this many rounds of sending
-   * changes, plus four rounds for each batch that the keys themselves fill.
+   * If writes outrun the copy, the handover starts anyway after this many rounds of sending changes
+   * once all keys have been scanned.
    */
   catchUpBatchesMax: 128,
+  /** Extra rounds per batch that the keys fill, so that a larger copy has longer to catch up. */
+  catchUpRoundsPerBatch: 4,
   /**
    * How long a handover waits for popped elements that may still be put back, because their clients
    * haven't read them. After that, the step restarts.

@@ -120,7 +120,6 @@ export class Repairs {
       // addresses changed at the same time couldn't find each other. The census starts with our own
       // news, which we skip.
       for (const news of first.all.slice(1)) await log.learn(news);
-      // If necessary, adopt the newest surviving shared users, and start a new epoch for them.
       await orders.repair(first, taker.destinations);
       changes = await this.reclaim(await taker.confirmed(await this.endSteps(taker, first)));
     } catch (error) {

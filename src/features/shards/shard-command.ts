@@ -93,8 +93,6 @@ async function run(
     case 'invite':
       return invite(parts);
     case 'leave':
-      // If leaving is allowed, first make sure that another shard has our changes to the shared
-      // users.
       if (rules.leave(await log.current())[1] === Answer.ok) await orders.beforeLeaving();
       return log.apply('leave', undefined);
     case 'share':

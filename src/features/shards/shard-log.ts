@@ -95,7 +95,6 @@ export class ShardLog {
   /** Logs another shard's news, unless it wouldn't change the state. */
   async learn(news: ShardNews): Promise<void> {
     const state = this.known();
-    // A restored shard only records which other shards exist (`meet`), for its repair.
     const rule = state.isRestored ? 'meet' : 'learn';
     // Rules are pure functions, so we can try this one without logging it.
     const [next] = rules[rule](state, { news }, this.parts.group.state.shards.facts);

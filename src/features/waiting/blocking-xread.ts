@@ -75,7 +75,6 @@ async function waitForEntries(
     group.keyspace().find(args.bytes, args.start(key), args.end(key), database);
   return whileWaiting(client, { clock, ms: options.blockMs ?? 0 }, async (wait) => {
     if (!(await caughtUp({ group, clock }, client, wait))) return;
-    // These are the IDs after which the client wants entries, with `$` and `+` resolved.
     const ids = startOfRead(group.keyspace(), recordOf, args, options);
     if (typeof ids === 'string') return client.reply.error(ids);
     // Returns true if it has written a reply: an error, new entries, or nil once the wait `isOver`.

@@ -32,6 +32,8 @@ interface WaitedStream {
   lowestId: StreamId;
 }
 
+const streamEvents: EventClass = 't';
+
 /** The non-stream events that can put a different value under a key. */
 const replacing: ReadonlySet<string> = new Set(['restore', 'rename_to', 'copy_to', 'move_to']);
 
@@ -89,8 +91,7 @@ export class KeyWaits implements KeyListener {
     end: number,
     database: number,
   ): void {
-    // Only stream events matter, and those that may put a different value under the key.
-    if (kind !== 't' && !replacing.has(name)) return;
+    if (kind !== streamEvents && !replacing.has(name)) return;
     const stream = this.streams.get(nameOf(database, bytes, start, end));
     if (stream !== undefined) this.checkSoon([stream]);
   }

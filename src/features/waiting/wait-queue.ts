@@ -336,7 +336,6 @@ export class WaitQueue implements HandOutListener, WriteTrigger {
     const keyspace = group.keyspace();
     const { reads } = spec.waiting!;
     if (reads !== undefined) {
-      // The command also runs if its consumer was last seen before this time, to reset `idle`.
       const seenMs = isNew ? group.clockMs - seenIntervalMs : 0;
       return reads.actsAtOnce(keyspace, args, keys[0]!.database, seenMs);
     }

@@ -547,7 +547,6 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
     this.servingSinceMs = this.parts.clock.monotonicMs();
     const waiting = this.waits.get(wait);
     if (waiting === undefined || waiting.isAnswered) return;
-    // As with any other command, the invalidations that it causes follow its reply.
     waiting.client.replies.holdPushes();
     this.serving = waiting;
   }
@@ -682,7 +681,6 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
     return this.waitWhile(() => this.ending.size > 0 || isRecent(), msMax);
   }
 
-  /** Gives up on the leader after `limits.waitMsMax`. */
   whenDequeued(clients: readonly Client[]): Promise<void> | null {
     const chosen = new Set(clients);
     const ended = [...this.ending].filter(({ client }) => chosen.has(client));

@@ -16,7 +16,6 @@ export class ClusterReader {
   static async open(destination: Destination, onWarning: (message: string) => void) {
     const shards = destination.shards.map(async ({ nodes }) => {
       const { addresses, ...login } = nodes.find();
-      // The lowest rank comes first, so this prefers the leader.
       const [address] = await rankedNodes(addresses, login, (node, leader) =>
         node === leader ? 0 : 1,
       );

@@ -59,7 +59,6 @@ export class ClusterChanges implements KeysAndChanges {
   private commands: TargetCommands | null = null;
   /** Where the last batch ended. Null before the first batch and after changes were lost. */
   private last: Pick<EditBatch, 'position' | 'index'> | null = null;
-  /** Remembers which keys were sent in full, so that older edits to them are dropped. */
   private sent = new SentStates();
   private held: Held | null = null;
   /** The FUNCTION DUMP that the followers have. Null if it must be sent again. */
@@ -140,10 +139,6 @@ export class ClusterChanges implements KeysAndChanges {
     }
   }
 
-  /**
-   * Resolves once all acknowledged changes are in the sink, with a description of any data that
-   * couldn't be sent, or null.
-   */
   async caughtUp(): Promise<string | null> {
     await this.proven();
     // Keys that were left out get another try, in which case we have to wait for them too.
@@ -164,7 +159,6 @@ export class ClusterChanges implements KeysAndChanges {
     if (this.held !== null) this.held.failure = 'the export has ended';
   }
 
-  /** Makes all followers copy the keys again. */
   private restart(why: string): void {
     const { held } = this;
     if (held !== null) [held.edits, held.failure] = [[], why];

@@ -36,7 +36,6 @@ export async function exportLive(
     );
   }
   const changes = new ClusterChanges(options);
-  // Fail early if the changes can't be read, for example because a permission is missing.
   await changes.check();
   const { password } = options.nodes.find();
   const server = new FollowerServer({

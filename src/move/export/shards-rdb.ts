@@ -69,6 +69,5 @@ async function* piecesOf(
     }
   }
   yield* file.keysOf(machine);
-  // Search indexes can't be exported to an RDB file, so each is reported as a loss.
   for (const line of indexLines(machine)) verdict.lose({ kind: 'other', name: line }, line);
 }

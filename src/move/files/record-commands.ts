@@ -67,7 +67,7 @@ function payloadIn(type: string, { value, base64 }: Fields): Uint8Array {
 
 /**
  * Returns the command that sets the key of a record. Throws an Error that explains what is wrong
- * with the record. With `keepsKnown`, the command doesn't overwrite an existing key.
+ * with the record.
  */
 export function commandIn(given: Fields, keepsKnown: boolean): readonly Word[] {
   const fields = withKnownNames(given);

@@ -129,7 +129,6 @@ async function send(
 ): Promise<ImportResult> {
   const { say } = options.operator;
   const sender = new KeySender((words) => writer.run(words), {
-    // Without --replace, existing keys aren't overwritten.
     keepsKnown: options.replace !== true,
     keysAtOnce,
     onRefusal: ({ line, why }, { database, key }) => {

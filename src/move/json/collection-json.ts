@@ -24,16 +24,14 @@ export function jsonOfDump(payload: Uint8Array): object | string | null {
 }
 
 /**
- * Returns all members in a DUMP payload. `unixMs` is the current time, which is needed to convert
- * hash fields' expiry times to TTLs. It must come from the same clock as those expiry times.
+ * Returns all members in a DUMP payload. `unixMs` must come from the same clock as the hash fields'
+ * expiry times.
  */
 export function membersOfDump(payload: Uint8Array, unixMs: number): readonly unknown[] {
   return typeOfDump(payload)!.json!.members(openDump(payload), wordJson, unixMs);
 }
 
-/**
- * Returns the payload for RESTORE. Throws an Error that explains what is wrong with the value.
- */
+/** Returns the payload for RESTORE, or throws if the value is invalid. */
 export function dumpOfJson(type: string, value: unknown): Uint8Array {
   return typeNamed(type)!.json!.write(value, bytesOfText);
 }

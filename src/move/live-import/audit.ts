@@ -182,7 +182,6 @@ export class Audit {
    */
   private async checkSlots(): Promise<void> {
     const slots = await this.readSlots();
-    // CLUSTER NODES shows a slot in square brackets while it is being migrated.
     if (slots === this.slots && !slots.includes('[')) return;
     this.options.verdict.lose(
       { kind: 'other', name: 'slots' },

@@ -306,7 +306,6 @@ export class Follower {
     const isWanted = (database: number, key: Uint8Array) =>
       scope.databaseOf(database) !== null && scope.isWanted(key);
     const content = new RdbContent(isWanted, Date.now());
-    // Note which values are large, so that later commands on them are kept for replay.
     content.onKey = ({ database, key, valueBytes }) => large.expect(database, key, valueBytes);
     const spool = await Spool.create(`${progress.file}.copy-${process.pid}`);
     try {
@@ -388,7 +387,6 @@ export class Follower {
     large.forgetOffsets();
     if (this.needsCheck) await this.check(content);
     else progress.write(cluster, null);
-    // Everything is copied again, so clear the lost keys and the miscellaneous (`other`) losses.
     for (const kind of ['key', 'other'] as const) verdict.resolveAll(kind);
     for (const name of content.modules) if (!isAboutIndexes(name)) loseModuleData(verdict, name);
     const sender = new KeySender(this.sendCopy(offset), {
@@ -413,8 +411,6 @@ export class Follower {
     copier.forgetDatabase();
     if (this.hasOthers) {
       this.state = 'deleting keys that the source does not have';
-      // If both the snapshot and the source are empty, deleteMissing() throws instead of deleting
-      // keys, because the source may have restarted without its data files.
       const hadKeys = content.keysIn.size > 0;
       for (const database of scope.databases) await copier.deleteMissing(database, hadKeys);
     }

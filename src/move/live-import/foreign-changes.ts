@@ -37,7 +37,7 @@ export class ForeignChanges {
   async next(): Promise<FeedEntry | null> {
     if (this.since !== null) {
       try {
-        return await this.find(true);
+        return await this.find({ isImporting: true });
       } catch {}
     }
     await this.skip();
@@ -57,7 +57,7 @@ export class ForeignChanges {
    * Returns a change that a client made after `since`, or null. Throws CommandError if the feed no
    * longer reaches back that far. With `isImporting`, events that an import causes are ignored.
    */
-  async find(isImporting: boolean): Promise<FeedEntry | null> {
+  async find({ isImporting }: { isImporting: boolean }): Promise<FeedEntry | null> {
     const { databaseOf, databases, isWanted } = this.scope;
     const ignored = isImporting ? ofImports : withoutClients;
     const isForeign = ({ event, key }: FeedEntry) =>
@@ -69,18 +69,14 @@ export class ForeignChanges {
       let isRepeated = false;
       for (let isComplete = false; !isComplete; ) {
         const entries = await this.read(id);
-        // The import replays the source's commands on large values, and those look like client
-        // writes. So it sets a marker key before them and deletes it afterwards, and we skip
-        // everything in between.
         const others = entries.filter(({ event, key }) => {
-          const isMark = key?.toString('latin1', 0, repeatMark.length) === repeatMark;
-          if (isMark) isRepeated = event === 'set';
-          return !isMark && !isRepeated;
+          const isRepeatMark = key?.toString('latin1', 0, repeatMark.length) === repeatMark;
+          if (isRepeatMark) isRepeated = event === 'set';
+          return !isRepeatMark && !isRepeated;
         });
         const found = newestOf(others).find(isForeign);
         if (found !== undefined) return found;
         id = entries.at(-1)!.id;
-        // This event is unrelated to `repeatMark`.
         isComplete = entries.at(-1)!.event === 'mark';
       }
       // The IDs are the same in all databases.
@@ -133,7 +129,6 @@ function newestOf(entries: readonly FeedEntry[]): FeedEntry[] {
   const newest = new Map<string, FeedEntry>();
   for (const entry of entries) {
     const { event, key } = entry;
-    // These entries aren't changes. They only report how far the feed has been read.
     if (event === 'mark' || event === 'place') continue;
     // A flush makes all earlier changes irrelevant.
     if (key === null) newest.clear();
@@ -145,8 +140,6 @@ function newestOf(entries: readonly FeedEntry[]): FeedEntry[] {
 /**
  * Returns true if an earlier import can resume, because no client has changed its keys since. If
  * that can't be determined, it asks the operator, and throws CommandError without a confirmation.
- * `isEnded` is true if that import stopped cleanly, and `lastChange` has each shard's feed ID up to
- * which no client had written.
  */
 export async function mayContinue(
   { isEnded, lastChange }: Saved,
@@ -180,7 +173,7 @@ async function isUntouched(
     try {
       const writer = await OnceWriter.open([address], login, { retryMsMax: answerMs });
       const changes = new ForeignChanges(writer, scope, since);
-      const found = await changes.find(!isEnded).finally(() => writer.close());
+      const found = await changes.find({ isImporting: !isEnded }).finally(() => writer.close());
       return found === null;
     } catch {}
   }

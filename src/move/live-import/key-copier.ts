@@ -61,8 +61,7 @@ export class KeyCopier {
   async copyChanges(changes: Changes, onCopied: (keys: number) => void): Promise<void> {
     const { copyFunctions, verdict } = this.options;
     if (changes.haveFunctionsChanged) await copyFunctions();
-    // These module commands have changed something other than a key. Search indexes are copied
-    // separately, and anything else is lost.
+    // Search indexes are copied separately, and any other module data is lost.
     for (const name of changes.moduleCommands) {
       if (!isAboutIndexes(name)) loseModuleData(verdict, `of ${name.toUpperCase()}`);
     }

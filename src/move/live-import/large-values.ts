@@ -57,8 +57,8 @@ redis.call('DEL', KEYS[2])
 return at > #ARGV`;
 
 /**
- * A marker key that the script sets first and deletes last. It lets foreign-changes.ts tell
- * replayed commands from client writes in the change feed.
+ * A marker key that the script sets first and deletes last. Replayed commands look like client
+ * writes in the change feed, so foreign-changes.ts skips everything in between.
  */
 export const repeatMark = 'tgcache:import-repeats';
 
@@ -126,8 +126,8 @@ export class LargeValues {
     if (!isKnown && (!isLarge || this.values.size >= moveLimits.importLargeValuesMax)) return;
     const id = `${database} ${name}`;
     if (!isLarge) return void this.values.delete(id);
-    // Hashes with expiring fields have RDB type codes of `expiringFieldsKind` or higher. Other new
-    // types do too, but that only costs an unnecessary existence check before HINCRBY.
+    // Other new types have such codes too, but that only costs an unnecessary existence check
+    // before HINCRBY.
     const hasExpiringFields = kindOfDump(state.payload, newestLevel()) >= expiringFieldsKind;
     this.values.set(id, { offsets: state.offsets, hasExpiringFields });
   }

@@ -224,7 +224,6 @@ class LiveImport {
       await sleep(watchEveryMs);
       if (this.isStopping || this.isEnded) await new Promise(() => {});
       await this.checkClients();
-      // Renew the lock in case its connection was lost.
       await this.only.keep();
     }
   }
@@ -232,8 +231,8 @@ class LiveImport {
   /** Throws CommandError if clients write to the cluster. */
   private async checkClients(): Promise<void> {
     const foreign = this.foreign!;
-    // Client writes are detected by reading the cluster's change feed. During the initial copy, the
-    // import's own writes would swamp that feed, so skip to its end.
+    // During the initial copy, the import's own writes would swamp the change feed, so skip to its
+    // end.
     if (!this.isComplete) await foreign.skip();
     const change = this.isComplete ? await foreign.next() : null;
     if (this.isEnded) return;
@@ -377,7 +376,6 @@ class LiveImport {
       return;
     }
     const steps = await this.switchSteps();
-    // If the import's user lacks permissions for these steps, first explain how to grant them.
     const first = await rightsFor(steps, this.sources[0]!, this.readers[0]!);
     this.say([...first, [`To switch ${how}:`, ...steps].join('\n  ')].join('\n'));
   }
@@ -452,7 +450,6 @@ class LiveImport {
       throw new CommandError(`stopped before the last changes were copied. ${next}`);
     }
     await this.auditWithin(finishMs);
-    // Record how far the feed is free of client writes, so that a resumed import checks the rest.
     await this.foreign!.next();
     for (const { progress } of this.parts) {
       progress.seen(this.foreign!.since);
@@ -474,7 +471,6 @@ class LiveImport {
       `Switched: the cluster ${has}, and that server now refuses writes. Point all clients ` +
         'at the cluster.',
     );
-    // Only Redis 7.0 and later can read the values that the cluster sends.
     if (this.server.canFollow) {
       this.say(
         'The old server is following the cluster, so that you can switch back. To stop ' +

@@ -26,7 +26,10 @@ const schema = z.object({
   position: z.object({ id: z.string(), offset: z.number(), database: z.number() }).nullable(),
   /** The source's `run_id`, which source-history.ts uses to detect a restart. */
   source: z.string().nullable(),
-  /** The change feed ID up to which no client has written to the cluster. Null if unknown. */
+  /**
+   * Each shard's change feed ID up to which no client has written, joined with spaces. Null if
+   * unknown.
+   */
   lastChange: z.string().nullable(),
   /** False if the import was interrupted, so that it may have written more since `lastChange`. */
   isEnded: z.boolean(),

@@ -80,7 +80,6 @@ export class Follower {
     private readonly parts: FollowerParts,
   ) {
     this.isLoggedIn = parts.login.password === '';
-    // The parser applies lower size limits until the client has logged in.
     this.parser.authenticated = this.isLoggedIn;
     this.parser.queryBytesMax = moveLimits.followerQueryBytesMax;
     socket.on('drain', () => {
@@ -272,7 +271,7 @@ export class Follower {
     } catch (error) {
       if (this.isClosed) return;
       note(`${this.address} did not receive all keys: ${(error as Error).message}`);
-      // Delay the disconnect, because the follower will retry immediately and snapshots are costly.
+      // The follower will retry immediately, and snapshots are costly.
       await sleep(moveLimits.followerRetryMs, undefined, { ref: false });
       if (!this.isClosed) this.end('was disconnected, so that it will try again');
     }

@@ -4,6 +4,9 @@
  */
 import { valkeyKinds } from '../../statemachine/api/payloads.js';
 
+const entryIdBytes = 16;
+const timeBytes = 8;
+
 /**
  * One part of a value's layout:
  *
@@ -25,11 +28,10 @@ const strings: Shape = [['string']];
 /** Returns the layout of a stream in versions 1 to 5 of its format, each of which added fields. */
 function streamShape(version: number): Shape {
   const from = (least: number, ...parts: Shape): Shape => (version >= least ? parts : []);
-  // A raw entry ID takes 16 bytes, and a time takes 8. A consumer has a name, one or two times, and
-  // the IDs of its pending entries.
-  const consumer: Shape = ['string', version >= 3 ? 16 : 8, [16]];
+  // A consumer has a name, one or two times, and the IDs of its pending entries.
+  const consumer: Shape = ['string', (version >= 3 ? 2 : 1) * timeBytes, [entryIdBytes]];
   // A pending entry has an ID and a delivery time, followed by its delivery count.
-  const pending: Shape = [24, 'length'];
+  const pending: Shape = [entryIdBytes + timeBytes, 'length'];
   const entriesRead = from(2, 'length');
   const group: Shape = [
     'string',
@@ -65,7 +67,6 @@ const shapes: ReadonlyMap<number, Shape> = new Map<number, Shape>([
   [26, streamShape(4)],
   [27, streamShape(5)],
   [28, ['elements']],
-  // Valkey's type codes from 22 on differ from Redis's, so `valkeyKinds` is added to them.
   [valkeyKinds + 22, [['string', 'string', 8]]],
 ]);
 

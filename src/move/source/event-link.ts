@@ -40,7 +40,6 @@ export class EventLink {
       connect: connectOf(login.tls),
       explain: (cause) =>
         cause instanceof ConnectionClosed ? new Error('the source closed the connection') : cause,
-      // This sees every reply first, and keeps events from being taken for replies to commands.
       intercept: (reply) => this.take(reply),
     });
     this.client.limitSilence({ ms: silenceMs, text: `no response for ${silenceMs} ms` });
@@ -101,7 +100,6 @@ export class EventLink {
   /** Like ReplicaLink.receive(), but learns of the changes from events. */
   receive(changes: () => Changes): Promise<never> {
     this.changes = changes;
-    // Events may have been missed before this connection, so treat every key as changed.
     changes().suspectAll();
     this.askLater();
     return this.client.ended.then((error) => Promise.reject(error));

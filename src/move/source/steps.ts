@@ -76,7 +76,10 @@ function wordsFor(name: string, args: Args, key: string): readonly Word[] | null
 
 const copyOf = (args: Args, at: number) => Buffer.from(args.view(at));
 
-/** Returns the number of arguments of this option of XADD or XTRIM, or 0 if it is the ID. */
+/**
+ * Returns how many arguments this option of XADD or XTRIM spans, including its name, or 0 if the
+ * argument is the ID.
+ */
 function optionLength(args: Args, at: number): number {
   if (args.is(at, 'MAXLEN') || args.is(at, 'MINID'))
     return /^[=~]$/.test(args.text(at + 1, 2)) ? 3 : 2;

@@ -55,7 +55,6 @@ export class AclChanges {
 
   private async applyChange(make: Make, route: ChangeRoute | null): Promise<AclOutcome> {
     for (let tries = 0; tries < triesMax; tries++) {
-      // An empty change waits until everything that was logged before has been applied.
       const known = await this.sharedSettings.changeSettings([]);
       if (known !== null) return known;
       const pairs = make();

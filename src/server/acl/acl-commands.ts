@@ -69,8 +69,7 @@ export class AclCommands {
       if (other === undefined) this.add(each);
       else this.ruledBy.set(each, other);
     }
-    // Rules may also name Redis commands that tgcache doesn't have. Both lists contain such
-    // commands, and any that tgcache has since implemented are skipped here.
+    // Both lists contain commands that tgcache has since implemented, which are skipped here.
     for (const [full, acl] of [...laterCommands, ...lackingCommands]) {
       if (this.byName.has(full)) continue;
       const [first, second] = full.split('|') as [string, string?];

@@ -63,7 +63,6 @@ export class Confirmations {
    * its password changes, as in Redis.
    */
   confirmLater(client: AclClient): void {
-    // A lease may already prove that every acknowledged user change has been applied here.
     if (this.parts.group.hasLeasedSettings) return client.session.confirmed();
     this.waiting.set(client, client.session.login);
     void this.confirmWaiting();

@@ -130,7 +130,6 @@ export class Selector {
       const { read, write } = rightsFor[useOfKey(spec, args, nth)];
       if (!this.keys.allow(args, index, read, write)) return { reason: 'key', index };
     }
-    // A guard key is only compared and never changed, so read permission is enough.
     for (const index of spec.keys.guardsAt?.(args) ?? []) {
       if (!this.keys.allowReading(args, index)) return { reason: 'key', index };
     }

@@ -47,9 +47,6 @@ export function fateOf(
   const lost = before.changesMs.filter((ms) => ms > oldestMs && !after.changesMs.includes(ms));
   const mayLackSome = isNew || missed.length >= serverLimits.userChangesMax;
   const firstMs = mayLackSome ? 0 : Math.min(...missed, ...lost);
-  // Keep the login if it is older than all the changes. Also keep it if the changes reached us
-  // within `lateChangeMs`, as they normally do. Otherwise, a small difference between the shards'
-  // clocks could make a valid login look as if it came after a change.
   if (loginMs < firstMs || nowMs - firstMs < serverLimits.lateChangeMs) return 'keep';
   // A login before the last missed change can't be checked, as the states in between are unknown.
   return loginMs < Math.max(...missed) ? 'end' : 'check';

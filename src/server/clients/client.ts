@@ -174,8 +174,8 @@ export class Client implements Origin, Subscriber, Recipient {
   sentBytes = 0;
   /**
    * Monotonic time in milliseconds at which commands stop waiting for a leader, or for an
-   * overloaded node to accept them. Later commands share this deadline. 0 if no command has waited
-   * since the last one that was accepted.
+   * overloaded node to accept them. Later commands share this deadline, or each would wait for the
+   * full timeout in turn. 0 if no command has waited since the last one that was accepted.
    */
   parkedUntilMs = 0;
   /** Number of errors that it has received. */

@@ -91,7 +91,6 @@ export class Connections {
 
   /** Called by a listener when it has accepted a connection. */
   accepted(): void {
-    // HTTP connections may exceed `maxclients` by this many before idle ones are closed.
     if (this.surplus <= limits.httpSpareConnections) return;
     for (const listener of this.listeners) listener.makeRoom();
   }

@@ -74,7 +74,6 @@ export class Maintenance {
     parts.group.onChange(() => this.leaderChanged());
   }
 
-  /** With the endpoint `none`, MOVING has no address, and the client uses its configured one. */
   turnOn(client: Client, endpoint: MaintenanceMode['endpoint']): void {
     const setUp = this.setUpOf(client);
     const onSinceMs = this.parts.clock.monotonicMs();

@@ -42,7 +42,6 @@ export class QueuedCommands<Spec extends object> implements Iterable<Queued<Spec
     this.length++;
     if (newest.push(command) < blockCommands) return;
     const bytes = newest.reduce((sum, { args }) => sum + args.byteLength, 0);
-    // A block of large commands stays unpacked, because the copy would cost more than it saves.
     if (bytes <= encodedBlockBytesMax) blocks[blocks.length - 1] = new PackedBlock(newest);
     this.newest = [];
     blocks.push(this.newest);

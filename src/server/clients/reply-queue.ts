@@ -85,7 +85,6 @@ export class ReplyQueue {
   /** Ends the reply and appends the push messages that arrived while it was written. */
   end(): void {
     this.isReplying = false;
-    // The buffer counts each reply's size separately, so restart that count.
     this.output.replyBytes = 0;
     const held = this.heldPushes;
     if (held === null) return;

@@ -80,8 +80,6 @@ function subcommands(parts: ClusterCommandParts): LocalSpec[] {
     local(name, 2, { ...shared, summary }, (_client, _args, reply) => run(reply));
   const map = (name: string, summary: string, write: typeof shards) =>
     local(name, 2, { ...shared, summary }, (client, _args, reply) => {
-      // A program that asks for the slot map uses a Redis Cluster client. We record that, so that
-      // we can tell operators which programs wouldn't work with shards.
       parts.clusterMap.readers.add(client);
       write(parts, seenBy(client, parts.group), reply);
     });
@@ -105,9 +103,6 @@ function subcommands(parts: ClusterCommandParts): LocalSpec[] {
       2,
       { ...shared, summary: "Describes each node's address, role and slots, one line per node." },
       (client, _args, reply) => {
-        // Operators send this command too. So we don't record its sender as a Redis Cluster client
-        // if it looks like a one-off tool, which gives no library name and only sends a few
-        // commands.
         parts.clusterMap.readers.addUnlessTool(client);
         nodes(parts, seenBy(client, parts.group), reply);
       },
@@ -198,7 +193,6 @@ function nodeLine(parts: ClusterCommandParts, node: ClusterNode, shard: Shard): 
 }
 
 function nodes(parts: ClusterCommandParts, seen: GroupView, reply: ReplySink): void {
-  // The members come first, in the order of their ids.
   const lines = new Map(parts.group.nodes().map(({ id }) => [parts.clusterMap.idOf(id), '']));
   for (const shard of parts.clusterMap.shards(seen)) {
     for (const node of nodesOf(shard)) {

@@ -31,6 +31,9 @@ import { type DocArgument, parseSyntax } from './command-syntax.js';
 import { tipsOf } from './command-tips.js';
 import { commandsOfModule } from './modules.js';
 
+/** The `limit` that makes the first half of the remaining arguments keys, as in XREAD. */
+const firstHalfLimit = 2;
+
 export interface CommandCommandParts {
   readonly extensions: Extensions;
   readonly table: CommandTable;
@@ -138,7 +141,6 @@ function statuses(words: readonly string[], prefix = ''): FieldValue {
   return setOf(words.map((word) => (reply) => reply.simple(prefix + word)));
 }
 
-/** Returns the positions of shard channels, as in SPUBLISH, which COMMAND reports like keys. */
 function shardChannelsOf(spec: AnySpec): KeySpec | undefined {
   return spec.kind === 'local' ? spec.shardChannels : undefined;
 }
@@ -192,8 +194,7 @@ const unknownSearch: Fields = {
  */
 function keySearch(keys: KeySpec, at: number, isLast: boolean): Fields {
   const { first, last, step: keystep, countAt, behind } = keys;
-  // A limit of 2 means that the first half of the remaining arguments are keys, as in XREAD.
-  if (behind !== undefined) return searchAfterKeyword(behind, first, -1, 2);
+  if (behind !== undefined) return searchAfterKeyword(behind, first, -1, firstHalfLimit);
   const begin = first + at * keystep;
   const end = isLast ? last : begin;
   const lastkey = end < 0 ? end : end - begin;

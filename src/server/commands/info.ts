@@ -471,7 +471,6 @@ function persistence(parts: InfoCommandParts): Fields {
     // The oldest recoverable state is the one just after `earliest`, which is why we add 1.
     ['extract_earliest_index', earliest === null ? -1 : earliest.index + 1],
     ['extract_earliest_time', earliest === null ? -1 : Math.floor(earliest.unixMs / 1000) + 1],
-    // 0 means that the file system does not report it.
     ['disk_free_bytes', parts.machineUsage.disk?.freeBytes ?? 0],
     ['disk_total_bytes', parts.machineUsage.disk?.totalBytes ?? 0],
     ...loading(parts),

@@ -31,8 +31,6 @@ export function onceCommands(parts: OnceCommandParts): readonly LocalSpec[] {
         summary: openSessionSpec.summary,
       },
       (client, given) => {
-        // Append a random secret that only this user can use, which becomes part of the session's
-        // name.
         const args = given.with(newSecret(client.user, parts.random, parts.group.level));
         return parts.dispatcher.execute(client, openSessionSpec, args) ?? undefined;
       },

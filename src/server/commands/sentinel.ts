@@ -109,8 +109,6 @@ function listReplicas(
   if (!live.isStandalone) return list(replicaNodes(seen), 'slave', seen, reply);
   // A transaction cannot wait for other nodes.
   if (client.session.queued !== null) return reply.array(0);
-  // With `cluster-enabled no`, followers call themselves masters, so they must first be asked to
-  // report their real role to this client.
   return shownRole.announce(client).then((ids) => {
     const ready = replicaNodes(seen).filter(({ id }) => ids.has(id));
     list(ready, 'slave', seen, client.reply);

@@ -154,7 +154,6 @@ function exec(
     parts.usage.failed(execSpec);
     return reply.error('ERR EXEC without MULTI');
   }
-  // With TGCACHE ONCE, MOVED doesn't abort here, as this shard may have an earlier attempt's reply.
   if (session.dirty || (session.isRedirected && args.attempt === null)) {
     // Wait for a pending WATCH, which would otherwise take effect after the abort has cleared the
     // watches.
@@ -164,7 +163,6 @@ function exec(
   }
   if (session.execution === null) {
     if (client.pending > 0 && mustDrain(client, session.queued)) return 'drain';
-    // A WATCH has failed, so the version of its key is unknown.
     if (session.watchMissing) {
       const text = 'EXECABORT Transaction discarded because a key could not be watched.';
       return abort(parts, client, reply, text);

@@ -54,8 +54,7 @@ function shown(spec: SpecBase, args: Args, at: number, bytesMax: number): string
 }
 
 /**
- * Returns the number of arguments that the client sent. If a user with restricted permissions runs
- * a script, the server appends that user's ACL rules as one more argument.
+ * Returns the number of arguments that the client sent, without the one that `scriptAsUser` adds.
  */
 export function countSent(spec: SpecBase, args: Args): number {
   return scriptAsUser(spec) === spec ? args.count - 1 : args.count;

@@ -94,7 +94,6 @@ export class PeerMessages {
 
   /** Passes all queued messages to their subscribers, regardless of the time budget. */
   drain(): void {
-    // A sender that has more messages moves to the end of the map, so the loop visits it again.
     for (const [sender, queue] of this.queues) this.parts.pubsub.deliver(this.shift(sender, queue));
   }
 

@@ -217,7 +217,6 @@ export class RespConnection implements ClientLink {
     const { memory, session } = this.client;
     const { expected, held } = this.parser;
     const bytes = session.queuedBytes + expected;
-    // Refuse a command that is far too large to store, without receiving the rest of it.
     const refusal = bytes === 0 ? null : uploadRefusal(this.server.group.keyspace(), bytes);
     if (refusal !== null) {
       this.parser.error = this.refusal = refusal;
@@ -419,7 +418,6 @@ export class RespConnection implements ClientLink {
   private onDrain(): void {
     const { client } = this;
     client.markActive();
-    // Subscribers share a time budget for their writes.
     if (client.subscriptions.any) client.flushInTurn();
     else client.scheduleFlush();
   }

@@ -12,7 +12,7 @@ it('a log begins after all logs that were begun before, whatever the clock says'
   const first = newLogStartIndex(4711, nowMs);
   expect(newLogStartIndex(4711, nowMs + 1)).toBeGreaterThan(first);
   expect(newLogStartIndex(first + 10, 0)).toBeGreaterThan(first + 10);
-  const position = { index: first, ordinal: 1, due: 0 };
+  const position = { index: first, ordinal: 1, scanCursor: 0 };
   expect(parseFeedId(feedId(position, 7), 7)).toEqual(position);
 });
 

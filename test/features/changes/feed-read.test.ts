@@ -307,7 +307,7 @@ it('a change costs only the reads that it concerns', async () => {
   }
   // A read that continues need not search the changes to other keys since, however many there are.
   for (let at = 0; at < 100; at++) world.log.run('SET', 'others', 'x');
-  const after = { index: world.log.machine.appliedIndex - 90, ordinal: 1, due: 0 };
+  const after = { index: world.log.machine.appliedIndex - 90, ordinal: 1, scanCursor: 0 };
   const next = await readOf('app2:', after);
   next.endSoon();
   world.feed.resume(next);

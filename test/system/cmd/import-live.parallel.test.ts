@@ -610,7 +610,7 @@ describe('import of a running Redis', () => {
       const [changes] = await own.ask([['XREAD', 'STREAMS', 'tgcache:changed-keys:', since]]);
       return changes!.raw.includes('hexpired') || null;
     });
-    expect(await foreign.find(true)).toBeNull();
+    expect(await foreign.find({ isImporting: true })).toBeNull();
   });
 
   it('says how many keys the cluster has evicted, and copies them after a restart', async () => {

@@ -50,8 +50,8 @@ export class LeasedFill<T> implements Fill<T> {
   }
 
   storeMiss(ttlMs: number): Promise<boolean> {
-    // These are the conditions for two SETs: the miss note only replaces the lease that this load
-    // read, which may be another process's, and its tags are stored unconditionally.
+    // The miss note only replaces the lease that this load read, which may be another process's.
+    // Its tags are stored unconditionally.
     return writeMissNote(this.read, ttlMs, { ofNote: ['IFEQ', this.holder], ofTags: [] });
   }
 

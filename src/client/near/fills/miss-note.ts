@@ -1,7 +1,4 @@
-/**
- * Implements negative caching (`missTtl`), by writing a note that the loader found no value. The
- * note and its tags are stored in two separate keys.
- */
+/** Implements negative caching (`missTtl`), by writing a note that the loader found no value. */
 import { loadKey, missKey, noValueMarker } from '../../library-keys.js';
 import { withTags } from '../../tagged.js';
 import { expiryArguments } from '../../writes.js';

@@ -27,7 +27,6 @@ export class Ticket<T> {
   ) {
     const { store, key } = read.target;
     this.provenAtMs = read.found.answer.sentAtMs;
-    // Keep the lease and the tag versions from expiring while the loader runs.
     lease?.keep(read.tokenOf(loadKey(key)), store.onError);
     read.extendVersions();
   }

@@ -275,7 +275,6 @@ export class Load<T> {
       if (!(error instanceof TooLargeError)) throw error;
       parts.store.counts.fillsFailed++;
       parts.store.onError(error);
-      // The value's uncompressed bytes, if the codec can decode it from them.
       const readable = error.readableBytes();
       return this.storeNothing(readable === null ? given : parts.store.decode(key, readable));
     }

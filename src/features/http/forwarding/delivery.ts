@@ -28,7 +28,6 @@ export function onAnswerEnd({ request: { socket }, response }: Exchange, run: On
   return () => all.delete(run);
 }
 
-/** Resolves to whether the replies that the request has collected have reached its client. */
 export function delivered(exchange: Exchange): Promise<boolean> {
   const { socket } = exchange.request;
   const { clock } = exchange.server;
@@ -38,8 +37,6 @@ export function delivered(exchange: Exchange): Promise<boolean> {
     return socket.delivered(clock);
   }
   return new Promise((resolve) => {
-    // A later command in the same request may delay the response forever. So if it is still open
-    // after a while, its replies count as delivered as long as the client is connected.
     const cancel = clock.after(httpLimits.undeliveredMsMax, () => resolve(socket.writable));
     onAnswerEnd(exchange, (isSent) => {
       cancel();

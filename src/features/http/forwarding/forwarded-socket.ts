@@ -45,7 +45,6 @@ export class ForwardedSocket extends Duplex {
 
   /** Asks the forwarding node to confirm delivery. Must be called before the response ends. */
   askForReceipt(): void {
-    // Release 0.7.0 can't confirm delivery, and omits `sendsReceipt`.
     this.awaitsReceipt = this.sender.sendsReceipt === true;
   }
 
@@ -53,8 +52,6 @@ export class ForwardedSocket extends Duplex {
   delivered(clock: Pick<Clock, 'after'>): Promise<boolean> {
     if (!this.awaitsReceipt) return Promise.resolve(true);
     return new Promise((resolve) => {
-      // A later command in the pipeline may block forever, and slots can't migrate while an element
-      // is unsettled. So if the response hasn't started in time, assume delivery.
       const cancel = clock.after(httpLimits.undeliveredMsMax, () => {
         if (!this.hasWritten) resolve(!this.destroyed);
       });

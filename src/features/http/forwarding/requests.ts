@@ -5,7 +5,7 @@
 import { limits } from '../../../limits.js';
 import { slotOf } from '../../../statemachine/api/shards.js';
 import type { Exchange } from '../exchange.js';
-import { errorOfReply, HttpError } from '../http-error.js';
+import { errorOfReply, HttpError, movedStatus } from '../http-error.js';
 import { httpLimits } from '../limits.js';
 import { drained } from '../long-json.js';
 import { encodePart } from '../percent.js';
@@ -27,7 +27,6 @@ export async function atOwner(
 ): Promise<void> {
   const slot = slotOf(key, 0, key.length);
   let shard = shards.ownerOf(slot);
-  // Remember the body once it has been read, in case the slot turns out to have moved.
   exchange.bodies.keep(exchange.request);
   for (let tries = 1; tries <= httpLimits.forwardTriesMax; tries++) {
     try {
@@ -61,10 +60,7 @@ export async function atChosenShard(exchange: Exchange, shard: string): Promise<
   return true;
 }
 
-/**
- * Forwards the request and streams the response back. `isRouted` means that the shard was chosen by
- * the key, rather than by the parameter `shard`.
- */
+/** Forwards the request and streams the response back. */
 async function pass(
   exchange: Exchange,
   shards: OtherShards,
@@ -86,8 +82,8 @@ async function pass(
       body,
       isRouted,
     });
-    // The other shard refused the login (401) or replied with MOVED (421), which atOwner() follows.
-    if (answer.status === 401 || answer.status === 421) {
+    // atOwner() follows a MOVED reply.
+    if (answer.status === 401 || answer.status === movedStatus) {
       const text =
         method === 'HEAD' ? await textOfHead(answer, exchange) : await errorIn(answer, shard);
       throw errorOfReply(new Error(text));
@@ -114,5 +110,5 @@ async function textOfHead(
   { named: { key = Buffer.alloc(0) } }: Exchange,
 ): Promise<string> {
   for await (const _ of body);
-  return status === 421 ? `MOVED ${slotOf(key, 0, key.length)} ` : 'NOPERM';
+  return status === movedStatus ? `MOVED ${slotOf(key, 0, key.length)} ` : 'NOPERM';
 }

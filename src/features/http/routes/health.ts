@@ -16,7 +16,6 @@ function ready({ server, query, response }: Exchange): void {
   const isVerbose = query.flag('verbose');
   const { failedChecks } = server.group.status;
   const checks = readinessChecks.map((name): Check => [name, !failedChecks.includes(name)]);
-  // A starting node's progress goes in a header, so that `tgcache-node cluster status` can show it.
   const { progress } = server.deferredListeners;
   if (progress !== null) {
     checks.push(['listening', false]);

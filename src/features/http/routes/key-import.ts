@@ -47,7 +47,6 @@ async function importKeys(exchange: Exchange): Promise<void> {
     await importFile(parts, sender, {
       valueBytesMax: server.live.bulkBytesMax,
       onGrow,
-      // Keys of database 0 in the file go to the request's database.
       databaseOf: (found) => found || database,
       isWanted: () => true,
       takesFunctions: true,

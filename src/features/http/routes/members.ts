@@ -8,7 +8,7 @@ import type { ClusterNode } from '../../../group/group.js';
 import { ask } from '../ask.js';
 import { confirmAt } from '../confirm-login.js';
 import { type Exchange, parseJsonObject, sendNoContent } from '../exchange.js';
-import { busy, errorOfReply, HttpError } from '../http-error.js';
+import { busy, errorOfReply, HttpError, movedStatus } from '../http-error.js';
 import { commandFor, type MemberRequest, sendMemberRequest } from '../member-requests.js';
 import type { Route } from '../route.js';
 
@@ -37,7 +37,6 @@ async function tryAt(
   order: MemberRequest,
 ): Promise<HttpError | null> {
   const { caller, request, server } = exchange;
-  // The leader has to confirm a provisional login before it changes anything.
   const refusal = await confirmAt(exchange, leader.id, commandFor(order));
   if (refusal !== null) return refusal;
   const outcome = await sendMemberRequest(
@@ -50,7 +49,7 @@ async function tryAt(
     const location = `http://${leader.httpAddress}${request.url}`;
     const headers = leader.httpAddress === null ? {} : { location };
     return new HttpError(
-      421,
+      movedStatus,
       `${leader.id} is the leader, but this node cannot forward requests to it`,
       headers,
     );
@@ -81,13 +80,12 @@ async function change(exchange: Exchange, order: MemberRequest): Promise<void> {
   const untilMs = clock.monotonicMs() + retryMsMax;
   // This also checks the permissions of the user, whichever node is the leader.
   let error = await here();
-  // A MOVED reply becomes status 421, which here means that this node isn't the leader.
-  let isRefused = error?.status === 421 || error?.status === 503;
+  let isRefused = error?.status === movedStatus || error?.status === 503;
   while (isRefused && clock.monotonicMs() < untilMs) {
     const leader = group.nodes().find(({ role }) => role === 'leader');
     if (leader === undefined) error = noLeader;
     else error = await (leader.self ? here() : tryAt(exchange, leader, order));
-    isRefused = error?.status === 503 || (error?.status === 421 && leader?.self === true);
+    isRefused = error?.status === 503 || (error?.status === movedStatus && leader?.self === true);
     if (isRefused) await new Promise<void>((resolve) => clock.after(pauseMs, resolve));
   }
   if (error !== null) throw error;
@@ -116,8 +114,8 @@ const changed = {
   400: 'Not done: the request is invalid.',
   403: 'The user has no permission.',
   421:
-    'Not done: the leader runs a version that cannot receive forwarded requests. `Location` ' +
-    'contains its address.',
+    'Not done: this node cannot forward the request to the leader. `Location` contains the ' +
+    "leader's address, if it is known.",
   503: 'Not done: try again.',
   504: 'The leader was lost in the meantime. The change may or may not take effect.',
 } as const;

@@ -43,7 +43,6 @@ const ofState =
 const keyspace = (field: keyof Omit<KeyspaceInfo, 'databases'>) =>
   ofState(({ report }) => report.keyspaceInfo()[field]);
 
-/** Omitted if the file system does not report it. */
 const disk =
   (field: keyof DiskSpace): Reader =>
   ({ machineUsage }) =>

@@ -75,10 +75,7 @@ export interface CollectionAnswer {
   readonly members?: readonly MemberJson[];
 }
 
-/**
- * A hash field, a member of a set or sorted set, a list element, or a stream entry. A `CommandWord`
- * is a string, or an object with `base64` if the bytes aren't valid UTF-8.
- */
+/** A hash field, a member of a set or sorted set, a list element, or a stream entry. */
 export type MemberJson = HashField | ScoredMember | CommandWord | StreamEntry;
 
 export interface StreamEntry {

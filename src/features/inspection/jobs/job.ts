@@ -192,7 +192,6 @@ export class Job {
       if (verdict !== 'meant') return;
       found.push({ key: keyOf(keyspace, record), version: keyspace.version(record) });
       bytes += keyspace.keyLength(record);
-      // Pause the scan once the batch is full.
       if (found.length === limits.jobKeysAtOnce || bytes > jobKeyBytesAtOnce) scan.rest();
     });
     while (!scan.isWhole && !this.isOver) {

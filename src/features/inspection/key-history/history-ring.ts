@@ -34,7 +34,7 @@ export interface RecordedEvent {
   node: number;
 }
 
-/** Identifies the client that made a change. `hash` is the key's hash. */
+/** Identifies the client that made a change. */
 export type ReportedSender = Pick<RecordedEvent, 'index' | 'ordinal' | 'hash' | 'sender' | 'node'>;
 
 /** Positions of the 4-byte numbers of a change. */

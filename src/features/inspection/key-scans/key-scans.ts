@@ -94,8 +94,7 @@ export class KeyScan {
 interface Waiting {
   readonly scan: KeyScan;
   readonly isOver: () => boolean;
-  /** Receives true if the scan has paused or finished, and false if it is no longer needed. */
-  readonly resolve: (isThere: boolean) => void;
+  readonly resolve: (isStillNeeded: boolean) => void;
   readonly reject: (error: unknown) => void;
 }
 
@@ -111,17 +110,16 @@ export class KeyScanScheduler {
 
   constructor(private readonly parts: KeyScanSchedulerParts) {}
 
-  /** Whether the maximum number of scans is reached. */
   get isFull(): boolean {
     return this.waiting.length >= inspectionLimits.keyScansMax;
   }
 
   /**
-   * Creates a scan that starts at record `from`. It only visits keys on which the user may run the
-   * command `reading`.
+   * Creates a scan that starts at record `from`. It only visits keys on which the user may run
+   * `permittedCommand`.
    */
-  begin(wanted: KeyScanFilter, visit: KeyVisitor, reading = 'type', from = 0): KeyScan {
-    const readable = new ReadableKeys(wanted.user, this.parts.table.named(reading)!);
+  begin(wanted: KeyScanFilter, visit: KeyVisitor, permittedCommand = 'type', from = 0): KeyScan {
+    const readable = new ReadableKeys(wanted.user, this.parts.table.named(permittedCommand)!);
     return new KeyScan(wanted, visit, readable, from);
   }
 

@@ -1,9 +1,6 @@
 /**
- * Warns about evictions that may have lost jobs. A queue that clients block on is protected, but
- * job queue libraries store each job's data in a separate key without a TTL, and no client gets an
- * error when such a key is evicted. The keyspace counts those evictions (`evictedWithoutTtl`), but
- * only once a client has blocked on a queue, as with BLPOP. So a cluster that is only used as a
- * cache gets no warning.
+ * Warns about evictions that may have lost jobs (see `evictedWithoutTtl`), because no client gets
+ * an error when a job's data is evicted.
  */
 
 import { duration, finding } from '../../../group/findings.js';

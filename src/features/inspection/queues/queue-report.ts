@@ -125,7 +125,6 @@ class Judge {
     // the entry. If entries are only pending, we need complete information about the workers.
     const isKnown = this.waiters.knowsGroups(queue) && progress.seenMs !== null;
     const needsWorker = progress.hasUndelivered || (progress.pending > 0 && isKnown);
-    // This is how long the consumers had been silent when the backlog was last measured.
     const unseenMs = (seenMs ?? Number.POSITIVE_INFINITY) - (this.nowMs - backlog.measuredMs);
     const quietMs = Math.min(backlog.quietMs, unseenMs);
     const isLeft = needsWorker && waiting === 0;

@@ -28,6 +28,9 @@ import type { HandOutListener } from '../../../statemachine/api/waiting.js';
 import { inspectionLimits } from '../limits.js';
 import { Backlog } from './backlog.js';
 
+const listEvents: EventClass = 'l';
+const sortedSetEvents: EventClass = 'z';
+
 export interface WatchedGroup {
   progress: GroupProgress;
   /** Its entries that are not delivered or not acknowledged. */
@@ -286,8 +289,11 @@ export class QueueWatch implements HandOutListener {
   // HandOutListener
 
   event(kind: EventClass, name: string, bytes: Uint8Array, start: number, end: number, db: number) {
-    // Only list (`l`) and sorted set (`z`) events matter.
-    if ((kind !== 'l' && kind !== 'z') || end - start > agreedLimits.waitedNameBytesMax) return;
+    if (
+      (kind !== listEvents && kind !== sortedSetEvents) ||
+      end - start > agreedLimits.waitedNameBytesMax
+    )
+      return;
     if (this.queues.size === 0 && !this.isHandingOut) return;
     const isRemoval = removal.test(name);
     if (!isRemoval && !this.isHandingOut) return;

@@ -140,7 +140,6 @@ class Lines {
       return false;
     }
     this.text += `${JSON.stringify({ key: encodePart(key), ...fields, ...content })}\n`;
-    // Keep collecting lines until there is enough text for one write.
     return this.text.length < sentAtOnceMin;
   }
 
@@ -185,8 +184,7 @@ async function canExportAll(exchange: Exchange<ScanParts>): Promise<boolean> {
     found = `'${name}' is a ${typeOfValue(keyspace, record).name}`;
     scan.rest();
   };
-  // The scan only visits the keys on which the user may run GET.
-  const scan = await startKeyScan(exchange, visit, 'get');
+  const scan = await startKeyScan(exchange, visit, { permittedCommand: 'get' });
   const isConnected = await parts.keyScans.schedule(scan, () => request.socket.destroyed);
   if (found === null) return isConnected;
   throw new HttpError(
@@ -212,7 +210,7 @@ async function exportKeys(exchange: Exchange<ScanParts>): Promise<void> {
       else if (lines.add(keyspace, record)) return;
       scan.rest();
     },
-    'get',
+    { permittedCommand: 'get' },
   );
   if (request.method === 'HEAD') return sendNoContent(response);
   while (!scan.isWhole) {

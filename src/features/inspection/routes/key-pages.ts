@@ -66,20 +66,19 @@ export async function catchUp(caller: Caller): Promise<void> {
 }
 
 /**
- * Creates a scan of the keys that the query selects, starting at record `from`. It skips the keys
- * on which the user may not run the command `reading`, such as `type` for a list of keys, or `get`
- * for an export of their values. Throws HttpError while there is no leader.
+ * Creates a scan of the keys that the query selects, starting at record `from`. Throws HttpError
+ * while there is no leader.
  */
 async function keyScanFor(
   { caller, query, parts }: Exchange<ScanParts>,
   visit: KeyVisitor,
-  reading: string,
+  permittedCommand: string,
   from: number,
 ): Promise<KeyScan> {
   await catchUp(caller);
   const { database, user } = caller.client;
   const wanted = { user, database, match: query.bytes('match'), type: query.text('type') };
-  return parts.keyScans.begin(wanted, visit, reading, from);
+  return parts.keyScans.begin(wanted, visit, permittedCommand, from);
 }
 
 /**
@@ -89,9 +88,9 @@ async function keyScanFor(
 export async function startKeyScan(
   exchange: Exchange<ScanParts>,
   visit: KeyVisitor,
-  reading = 'type',
+  { permittedCommand = 'type' } = {},
 ): Promise<KeyScan> {
-  const scan = await keyScanFor(exchange, visit, reading, 0);
+  const scan = await keyScanFor(exchange, visit, permittedCommand, 0);
   if (exchange.parts.keyScans.isFull) throw busy('too many key scans are running');
   return scan;
 }
@@ -145,7 +144,6 @@ async function listInOrder(
   let shown = 0;
   for (; shown < found.length && !rows.isFull; shown++) {
     const { record } = found[shown]!;
-    // Skip keys that have been removed since the scan found them.
     if (isStillAt(keyspace, found[shown]!, caller.client.database)) rows.add(keyspace, record);
   }
   const page: Omit<OrderedKeyPage, 'keys'> = {

@@ -54,7 +54,6 @@ async function giveNodes({ response, server }: Exchange): Promise<void> {
   // A leader that is slow to answer this request may still be in contact with its followers.
   const hasLeader = standings.some(({ leader }) => leader !== null);
   const answering = shape.voters.filter((id) => said.get(id)?.standing);
-  // Only claim that the cluster has no leader if a majority of the voters have answered.
   const isCertain = answering.length > shape.voters.length / 2;
   const findings = mergeFindings(findingsOf(shape.nodes, now), hasLeader, isCertain);
   const notices = mergeNotices(shape.nodes.flatMap(({ says }) => says?.notices ?? []));

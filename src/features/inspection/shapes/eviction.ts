@@ -102,8 +102,7 @@ export interface Eviction {
     /** The value of `keep-prefixes`. */
     readonly prefixes: string;
   };
-  // Queues themselves are protected, but libraries store each job's data in a separate key. A key
-  // has no TTL "of its own" if it has none at all, or only one that the settings imposed.
+  // A key has no TTL "of its own" if it has none at all, or only one that the settings imposed.
   /**
    * The time since a key without a TTL of its own was last evicted while clients were using queues,
    * in milliseconds. Such a key may have been a job. Null if that hasn't happened since this node

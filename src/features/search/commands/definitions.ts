@@ -76,8 +76,6 @@ async function replace(
   level = Level.searchIndexes,
 ): Promise<boolean> {
   const words = [Buffer.from(call.name, 'latin1'), known, text];
-  // Newer field types need a higher cluster level. The state machine doesn't parse definitions, so
-  // we pass that level as an extra argument.
   if (level > Level.searchIndexes) words.push(String(level));
   return (await write(call, indexSetSpec, words, level)) === '1';
 }

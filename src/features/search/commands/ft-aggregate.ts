@@ -243,7 +243,6 @@ class Pipeline implements Prepared<Table> {
       const name = args.choice('REDUCE', reducerNames);
       const given = args.list(name).all.map(withoutAt);
       if (given.length !== Number(name !== 'COUNT')) throw badArgument(name, 'wrong count');
-      // COUNT takes no argument, so its column is just a placeholder.
       reducers.push({ name, column: name === 'COUNT' ? 0 : this.columnOf(given[0]!) });
       const generated = `__generated_alias${lowerCase(name + given.join())}`;
       const alias = args.takes('AS') ? args.text('AS') : generated;

@@ -37,7 +37,6 @@ export const ftCursor: SearchCommand = {
   name: 'ft.cursor',
   arity: -4,
   access: 'read',
-  // The index name is argument 2, after READ or DEL.
   nameAt: 2,
   syntax: '<READ | DEL> index cursor [COUNT count]',
   summary: 'Returns the next rows of FT.AGGREGATE with WITHCURSOR, or deletes the cursor.',

@@ -46,8 +46,6 @@ export class GeoField extends Field<readonly Position[]> {
   add(row: number, positions: readonly Position[], { postings }: SharedTerms): undefined {
     this.latitudes.set(row, positions[0]?.latitude ?? Number.NaN);
     this.longitudes.set(row, positions[0]?.longitude ?? Number.NaN);
-    // Flag a row that has more than one position, so that queries know to read the rest from its
-    // key.
     if (positions.length > 1) postings.add(row, this.mark);
   }
 

@@ -25,8 +25,6 @@ export class NumericField extends Field<readonly number[]> {
 
   add(row: number, numbers: readonly number[], { postings }: SharedTerms): undefined {
     this.numbers.set(row, numbers[0] ?? Number.NaN);
-    // Flag a row that has more than one number, as from a JSON array, so that searches know to read
-    // the key.
     if (numbers.length > 1) postings.add(row, this.mark);
   }
 

@@ -10,6 +10,9 @@ import type { SortedNumbers } from '../store/sorted-numbers.js';
 import { type Condition, type Estimate, type IndexView, KEY_WORK } from './condition.js';
 import { Terms } from './terms.js';
 
+/** The rough overhead of each candidate row. */
+const CANDIDATE_WORK = 1 / 64;
+
 export interface RangeTest {
   /** A prefilter: a row's first value can only match if its column value is in [low, high]. */
   readonly low: number;
@@ -60,8 +63,7 @@ export class Range implements Condition {
     const { rows: several } = yield* this.withSeveral.estimate(index, among);
     return {
       rows: Math.min(among, first + several),
-      // Each candidate adds a rough overhead of 1/64 unit, and each matching first value one unit.
-      work: among / 64 + first + KEY_WORK * several,
+      work: among * CANDIDATE_WORK + first + KEY_WORK * several,
     };
   }
 }

@@ -72,7 +72,6 @@ export class TagField extends Field<readonly string[]> {
       const quoted = scanner.take(quotation);
       const found = quoted ?? scanner.expect(unquotedTag);
       const text = quoted ? literalOf(quoted[1] ?? quoted[2]!) : textOf(scanner, found[2]!);
-      // A search for the empty tag is an error unless the field has INDEXEMPTY.
       if (text === '') checkEmptyValues([this]);
       const affix = quoted
         ? null
@@ -81,7 +80,6 @@ export class TagField extends Field<readonly string[]> {
       else affixes.push(affix);
     } while (scanner.take(/\|/y));
     scanner.expect(/\}/y);
-    // A tag only counts toward the score if the query later gives it a weight or makes it optional.
     for (const text of texts) scanner.scored.push({ text, weight: 1, counts: false });
     return affixes.length === 0 ? new Terms(texts) : new AnyOf([new Terms(texts), ...affixes]);
   }

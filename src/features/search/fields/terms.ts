@@ -8,13 +8,20 @@ import { NO_TERM } from '../store/dictionary.js';
 import { RowSet } from '../store/row-set.js';
 import { AnyOf, type Condition, type Estimate, type IndexView } from './condition.js';
 
+/** The cost of visiting a candidate row to look up its terms. */
+const ROW_VISIT_WORK = 32;
+/** The cost of testing a candidate row's terms, instead of scanning the whole dictionary. */
+const ROW_SCAN_WORK = 64;
+/** A dictionary lookup takes about as long as reading this much more text. */
+const LOOKUP_OVERHEAD_BYTES = 64;
+
 /**
  * Returns true if reading the terms of the candidate rows, `among`, is faster than reading this
- * many postings. Visiting a row is taken to cost as much as 32 postings, plus two for each term
- * that an average row has.
+ * many postings. Visiting a row is taken to cost `ROW_VISIT_WORK`, plus two for each term that an
+ * average row has.
  */
 export function isFewRows({ rows }: IndexView, among: RowSet, postings: number): boolean {
-  return among.size * (32 + (2 * rows.postings.size) / rows.count) < postings;
+  return among.size * (ROW_VISIT_WORK + (2 * rows.postings.size) / rows.count) < postings;
 }
 
 export function countPostings({ rows }: IndexView, terms: Iterable<number>): number {
@@ -43,8 +50,7 @@ export class Terms implements Condition {
   *estimate(index: IndexView, among: number): Steps<Estimate> {
     yield;
     const postings = countPostings(index, yield* this.find(index));
-    // Visiting a candidate row counts as reading 32 postings.
-    return { rows: Math.min(among, postings), work: Math.min(32 * among, postings) };
+    return { rows: Math.min(among, postings), work: Math.min(ROW_VISIT_WORK * among, postings) };
   }
 
   private *find({ rows }: IndexView): Steps<Set<number>> {
@@ -52,8 +58,7 @@ export class Terms implements Condition {
     let bytes = 0;
     for (const text of this.texts) {
       terms.add(rows.postings.dictionary.find(text));
-      // Yield after every `BATCH` bytes of text, counting 64 more for each lookup's overhead.
-      bytes += 64 + text.length;
+      bytes += LOOKUP_OVERHEAD_BYTES + text.length;
       if (bytes < BATCH) continue;
       bytes = 0;
       yield;
@@ -85,9 +90,10 @@ class Affix implements Condition {
 
   *estimate({ rows }: IndexView, among: number): Steps<Estimate> {
     yield;
-    // Take the cheaper of visiting each candidate row, which counts as 64 postings here, and
-    // scanning the whole dictionary.
-    return { rows: among, work: Math.min(64 * among, among + rows.postings.dictionary.limit) };
+    return {
+      rows: among,
+      work: Math.min(ROW_SCAN_WORK * among, among + rows.postings.dictionary.limit),
+    };
   }
 }
 

@@ -41,7 +41,6 @@ export class TextField extends Field<readonly string[]> {
     if (this.has('NOINDEX')) return;
     const { postings } = terms;
     const hasStems = !this.has('NOSTEM');
-    // The field's mark without a word is the term for an empty text.
     if (this.has('INDEXEMPTY') && texts.includes('')) postings.add(row, this.mark);
     for (const text of texts) {
       for (const words = new Words(text, this.settings.stopWords); words.hasMore; yield) {
@@ -79,7 +78,6 @@ export class TextScope {
     const word = lowerCase(scanner.resolved(found[2]!));
     const affix = affixOf(fields, word, found);
     const isLeftOut = this.stopWords.has(word) && !found[2]!.startsWith('$');
-    // With VERBATIM, a word doesn't match other words with the same stem.
     if (affix === null && !isLeftOut)
       return this.word(word, scanner.options.isVerbatim ? 'exact' : 'stemmed');
     scanner.countTerms(fields.length);

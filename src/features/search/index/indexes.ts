@@ -196,9 +196,8 @@ export class Indexes implements KeyListener {
   }
 
   /**
-   * Returns true if a search of this size may be queued. Normally, all queued searches must fit in
-   * `bytesMax.waiting`. But an index whose own queue is within a small share of that may go on
-   * until twice the limit, so that one slow index can't lock out the others.
+   * Returns true if a search of this size may be queued, within the node's limit or its index's
+   * share.
    */
   private mayWait({ queue }: NamedIndex, bytes: number): boolean {
     const most = this.bytesMax.waiting;
@@ -268,11 +267,9 @@ export class Indexes implements KeyListener {
     this.isScheduled = false;
     if (group.keyspace().isReleased) return;
     if (this.isStopped && !this.isAnyBusy(({ queue }) => queue.isAwaited)) return;
-    // Indexing gets a longer time slice while changed keys are waiting.
     const isHurried = this.isAnyBusy(({ index }) => index.records.markedCount > 0);
     const turnMs = isHurried ? searchLimits.searchHurriedTurnMs : searchLimits.searchTurnMs;
     const beganMs = clock.monotonicMs();
-    // The number of steps is limited too, so that the slice ends even if the clock doesn't advance.
     let steps = turnMs * searchLimits.searchStepsPerMs;
     const hasTime = () => steps > 0 && clock.monotonicMs() - beganMs < turnMs;
     for (const lane of this.lanes.reverse()) {

@@ -164,7 +164,6 @@ export class SearchIndex {
     if (wallAheadMs !== this.wallAheadMs) this.beginWalk();
     this.wallAheadMs = wallAheadMs;
     if (this.walkAt !== null) return this.walk(this.walkAt);
-    // Mark the records whose key or one of whose hash fields has expired.
     return rows.deadlines.takeDue(rows.count, nowMs, (row) => records.mark(rows.records.get(row)));
   }
 

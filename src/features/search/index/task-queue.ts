@@ -95,8 +95,6 @@ export class TaskQueue {
   endLate(nowMs: number): void {
     this.end(({ client }) => client.closed, 'ERR the client has gone');
     this.end(({ untilMs }) => nowMs >= untilMs, this.whyLate, TimeIsOver);
-    // A half-closed client may still be reading, as with `printf ... | nc`. So we only drop its
-    // search if others are waiting.
     if (this.tasks.length < 2) return;
     this.end(
       ({ client, sinceMs }) => client.hasLeft && nowMs - sinceMs >= searchLimits.searchAbandonedMs,
@@ -120,7 +118,6 @@ export class TaskQueue {
     const untilMs = this.choosingMs ?? nowMs;
     this.choosingMs = null;
     let best = tasks[0]!;
-    // Searches run in arrival order until one has waited for `searchInOrderMs`.
     if (tasks.length === 1 || nowMs - best.sinceMs < searchLimits.searchInOrderMs) return best;
     const urgency = ({ sinceMs, work }: Task) => (nowMs - sinceMs + 1) / (work! + LEAST_WORK);
     for (const task of tasks) {

@@ -44,7 +44,6 @@ export class Scores {
     const weights = yield* this.weightsByTerm();
     this.few = among.size < 4 * PAGE_LENGTH ? new Map() : null;
     this.pages = [];
-    // If there are few rows, reading their terms is faster than reading the terms' postings.
     if (isFewRows(this.index, among, countPostings(this.index, weights.keys()))) {
       const isScored = (term: number) => weights.has(term);
       for (const batch of among.batches()) {

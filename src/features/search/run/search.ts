@@ -104,7 +104,6 @@ class Attempt<Loaded> {
   constructor(
     private readonly index: SearchIndex,
     private readonly plan: Plan<Loaded>,
-    // How many extra matches to keep, in case some of the best ones change.
     spare: number,
   ) {
     const { query, offset, limit, isDescending, needsScores } = plan;

@@ -137,7 +137,6 @@ export class Postings {
       const row = byTerm.page[at]!;
       const link = byTerm.page[at + 1]!;
       byTerm.set(term, position, row, link);
-      // Store the moved posting's new position in its row's pair.
       this.byRow.setHalf(row, link >>> TIMES_BITS, 1, position);
     }
     byTerm.resize(term, last);

@@ -49,8 +49,7 @@ export function literalOf(text: string): string {
 
 export function stemOf(word: string): string {
   if (word.length < STEMMED_BYTES_MIN || word.length > STEMMED_BYTES_MAX) return word;
-  // A stem is indexed as its field's `secondMark` followed by the stem. That mark alone means that
-  // a key lacks the field, so the stem must not be empty.
+  // The stem must not be empty, or its term would be the bare `secondMark`.
   return stem(word) || word;
 }
 

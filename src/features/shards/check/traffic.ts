@@ -152,7 +152,6 @@ export class Traffic implements CommandObserver {
   }
 
   private note(kind: FindingKind, what: string, from: Client | null, example: () => string): void {
-    // Only HTTP clients end with their login.
     const http = from?.session.endsWithLogin === true ? ' over HTTP' : '';
     const client = from === null ? '' : programOf(from) + http;
     const id = `${kind}\n${what}\n${client}`;

@@ -198,7 +198,6 @@ export class Forwarder implements OtherShards {
     if (this.stoppedAtMs === null && !request.isWanted()) {
       throw new NoAnswer('the node has closed the client', { mayHaveRun: true });
     }
-    // The other shard puts the element back after `receiptMsMax`, so we stop at half of that.
     if (this.clock.elapsedMs() - askedMs <= shardLimits.receiptMsMax / 2) return;
     throw new NoAnswer(`the answer of the shard ${name} came too late`, { mayHaveRun: true });
   }

@@ -63,7 +63,6 @@ export class Receiver {
     if (socket === undefined) return reply.error('ERR no request is running');
     this.repliedAtMs.delete(client);
     if (!args.is(3, 'DONE')) return this.replyWithPiece(client, socket);
-    // Report the response as delivered. Only the first call counts, so forget() can't undo this.
     socket.settle(true);
     this.forget(client);
     return reply.ok();
@@ -89,7 +88,6 @@ export class Receiver {
 
   private replyWithPiece(client: Client, socket: ForwardedSocket): Promise<void> {
     const { clock } = this;
-    // Reply regularly, to show that this node is alive.
     return whileWaiting(client, { clock, ms: shardLimits.forwardedPulseMs }, async (wait) => {
       socket.onChange = () => wait.end();
       if (!socket.hasNews) await new Promise<void>((resolve) => wait.onEnd(resolve));

@@ -169,8 +169,6 @@ function checkFit(
         (mayEvict ? 'move fewer slots' : 'let it evict keys with --evict (EVICT in this command)'),
     );
   }
-  // A search index's memory counts toward its slot's size, which isn't final while the index is
-  // being built.
   if (!mayEvict && space.freeBytes !== null && sizes.growing.some((slot) => hasSlot(slots, slot))) {
     throw new ShardError(
       'TRYAGAIN a search index of the slots is being built, and may not fit into the target: ' +
@@ -194,7 +192,6 @@ async function listMoves({ log, mover }: MoveCommandParts, client: Client): Prom
   if (failure) return client.reply.error(failure.message);
   const { state } = log;
   if (state === null) return client.reply.array(0);
-  // A shard lists its leader first.
   const leaderOf = (id: string) => redisNodeId(nodeOfShard(id, shardOf(state, id)!.nodes[0]!.id));
   const rows = mover.statuses(state).map((move, nth) =>
     fieldsOf({

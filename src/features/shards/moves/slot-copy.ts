@@ -42,7 +42,7 @@ export class SlotCopy implements KeyListener, CopyTools {
 
   /**
    * `isMoving` has a 1 for each migrating hash slot. `shiftMs` is added to times, to convert them
-   * from this shard's log clock to the target's. `mayEvict` lets the target evict keys for space.
+   * from this shard's log clock to the target's.
    */
   constructor(
     readonly keyspace: Keyspace,

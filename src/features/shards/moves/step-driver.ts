@@ -104,7 +104,6 @@ export class StepDriver {
     await this.announce();
     this.phase = 'copying';
     const facts = await checkTarget(this.parts, this.target, this.mayEvict);
-    // If the target's level is lower than ours, ask it to raise its level before it gets any keys.
     if (facts.level < group.level) await matchLevel(this.parts, this.target);
     const { wallAheadMs, behindMs, batchBytesMax } = facts;
     this.batchBytesMax = batchBytesMax;
@@ -164,18 +163,17 @@ export class StepDriver {
 
   /**
    * Copies until the changes made during one round trip fit into a single batch, which keeps the
-   * handover short. Gives up and returns if the writes keep outrunning the copy.
+   * handover short.
    */
   private async catchUp(copy: SlotCopy): Promise<void> {
-    const { catchUpBatchesMax, moveBatchBytes } = shardLimits;
+    const { catchUpBatchesMax, catchUpRoundsPerBatch, moveBatchBytes } = shardLimits;
     for (let [hadAll, rounds] = [false, 0]; !copy.isFallingBehind; ) {
       const hasAll = await this.sendSome(copy);
       if (hasAll && hadAll) return;
       if (hasAll) await this.awaitAnswers(0);
       hadAll = hasAll;
-      // Once all keys have been scanned, allow a fixed number of rounds, plus four for each batch
-      // that those keys fill, so that a larger copy gets longer to catch up.
-      const roundsMax = catchUpBatchesMax + (4 * copy.foundBytes) / moveBatchBytes;
+      const roundsMax =
+        catchUpBatchesMax + (catchUpRoundsPerBatch * copy.foundBytes) / moveBatchBytes;
       if (copy.isScanned && ++rounds > roundsMax) return;
     }
   }
@@ -196,10 +194,9 @@ export class StepDriver {
   }
 
   /**
-   * Sends the final changes after the source has stopped serving the slots. Two things can delay
-   * the last batch. A popped element that its client hasn't read may still be put back. And a key
-   * that has expired here must either be deleted first or have expired by the target's clock too,
-   * so that it doesn't reappear there.
+   * Sends the final changes after the source has stopped serving the slots. The last batch waits
+   * for unread popped elements. It also waits until each key that has expired here is either
+   * deleted or has expired by the target's clock too, so that it doesn't reappear there.
    */
   private async sendLastChanges(copy: SlotCopy, behindMs: number): Promise<void> {
     const { clock, log } = this.parts;

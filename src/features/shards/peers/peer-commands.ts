@@ -93,7 +93,6 @@ export class PeerCommands {
     session.begin(this.login);
     // A login starts out provisional, but this one has just been proven.
     session.confirmed();
-    // Other shards don't follow redirects, so their writes are forwarded to our leader.
     session.goesToLeader = true;
     // Other shards' requests have their own memory pool.
     client.memory.useInput(this.parts.budget.ofShards);

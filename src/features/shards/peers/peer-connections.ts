@@ -112,7 +112,7 @@ export class PeerConnections {
     return [['second_secret_shards', [...new Set(names)].sort().join(',')]];
   }
 
-  /** Starts our side of a handshake. `key` is the shards' secret key. */
+  /** Starts our side of a handshake. */
   proof(key: string, side: 'dialer' | 'acceptor'): PeerProof {
     const { secrets, random } = this.parts;
     return new PeerProof(

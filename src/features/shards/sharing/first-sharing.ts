@@ -71,7 +71,6 @@ export async function share(parts: FirstSharingParts, isDryRun: boolean): Promis
       );
     });
   }
-  // Sync with every shard until it has the shared users, and with them an epoch.
   const { missing } = await exchange.confirm(({ epoch }) => epoch > 0);
   if (missing.length === 0) return { wasShared, shards: plan };
   throw new ShardError(`UNCERTAIN sharing has begun, but ${missing[0]!.reason}; it will follow`);

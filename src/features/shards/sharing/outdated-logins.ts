@@ -17,7 +17,6 @@ export function endOutdatedLogins(
   let wasOutdated = false;
   sharedSettings.onSettings(() => {
     const [{ state }, { sharing, isShared }] = [log, store];
-    // The users that were both blocked and unblocked since the previous state.
     const blocked = sharedSettings.settingsKnown === 'loading' ? [] : missedBlocks(known, sharing);
     // What to do with all other users' logins: check their credentials again, or keep them.
     const others = wasOutdated && isShared ? 'check' : 'keep';

@@ -81,7 +81,6 @@ export class SharedStore {
     return text === null ? noSharing : JSON.parse(text);
   }
 
-  /** This shard's news and its state of the shared users, taken at the same log position. */
   get standing(): Standing {
     const { facts, log } = this.parts;
     return { news: facts.newsFrom(log.known()), sharing: this.sharing };

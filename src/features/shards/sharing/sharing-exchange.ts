@@ -60,8 +60,7 @@ export class SharingExchange {
 
   /**
    * Syncs with another shard, and returns its resulting state. The first round trip fetches what we
-   * lack and reveals what it lacks, and a second one sends that if necessary. With `isRepair`, a
-   * restored shard's users may be adopted, whereas they are normally ignored.
+   * lack and reveals what it lacks, and a second one sends that if necessary.
    */
   async sync(other: PeerConnection, { isRepair = false } = {}): Promise<Standing> {
     const { store } = this.parts;
@@ -77,7 +76,7 @@ export class SharingExchange {
 
   /**
    * Syncs with every shard until its state satisfies `confirms`, and lists the shards for which
-   * that didn't happen. It retries for `sharingWaitMs`, which is long enough for an election.
+   * that didn't happen.
    */
   async confirm(confirms: (sharing: Sharing) => boolean): Promise<Confirmations> {
     const { store, peers, log, clock } = this.parts;

@@ -30,7 +30,6 @@ export class PushMemory {
     if (push.holders++ > 0) return;
     this.bytes += push.length + messageOverheadBytes;
     if (push.length >= (this.longest?.length ?? 0)) this.longest = push;
-    // The message may wait for a long time, so it must not keep a larger buffer alive.
     push.compact();
     this.onGrowth();
   }
