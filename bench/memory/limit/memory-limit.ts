@@ -20,6 +20,8 @@ export interface Setup {
 
 const catchUpMs = 900_000;
 const slowGetMs = 10;
+/** One pass over a small cache takes two seconds, and may or may not include a snapshot. */
+const speedPasses = 4;
 const largeKeys = 4;
 /** `memory_value_max` grows by one byte for this many free bytes. */
 const valueCopies = 6;
@@ -159,8 +161,9 @@ function measureSpeed(setup: Setup, setting: string) {
     const { maxmemory, count, overwrite } = await fill(cluster, clients, kind);
     const seconds = async () => [performance.now() / 1000, await cpuSeconds(cluster.ports[0]!)];
     const before = await seconds();
-    await overwrite();
-    const [rate, cpuRate] = (await seconds()).map((now, at) => count / (now - before[at]!));
+    for (let pass = 0; pass < speedPasses; pass++) await overwrite();
+    const written = speedPasses * count;
+    const [rate, cpuRate] = (await seconds()).map((now, at) => written / (now - before[at]!));
     return { maxmemory, rate: rate!, cpuRate: cpuRate!, peak: peak(cluster.nodes[0]!) };
   });
 }
