@@ -61,8 +61,9 @@ export const nodeLimits = {
   snapshotPauseFactor: 3,
   snapshotRestMsMax: 50,
   /**
-   * A snapshot that no longer pauses writes one chunk at a time for each `backlogBytesPerChunk`
-   * that the log store is waiting to have compacted, up to `chunksPerWriteMax`.
+   * A snapshot that is too slow for the journal writes one chunk at a time for each
+   * `backlogBytesPerChunk` that the log store is waiting to have compacted, up to
+   * `chunksPerWriteMax`.
    */
   backlogBytesPerChunk: 64 * MiB,
   chunksPerWriteMax: 8,

@@ -573,7 +573,7 @@ export class Snapshotter {
    * per write, the journal would fill up before the snapshot could free it.
    */
   private get chunksPerWrite(): number {
-    if (!this.isUrgent) return 1;
+    if (!this.isLosingToJournal) return 1;
     const { backlogBytesPerChunk, chunksPerWriteMax } = nodeLimits;
     const chunks = Math.floor((this.options.logStore.backlog?.bytes ?? 0) / backlogBytesPerChunk);
     return Math.max(1, Math.min(chunks, chunksPerWriteMax));

@@ -318,18 +318,22 @@ describe('to keep the journal from filling up, a snapshot', () => {
   }
 
   it.each([
-    [0, 1],
-    [200, 3],
-    [1000, 8],
-  ])('that is late with a backlog of %i MiB writes %i chunks at a time', async (backlog, count) => {
-    const world = new World();
-    const { write } = watchWriter(world);
-    Object.assign(world.logStore, { backlog: { bytes: backlog * mib, roomBytes: 0 } });
-    world.chunks = 2;
-    await world.grow(1, 64);
-    await world.grow(65, 64);
-    expect(write.mock.calls.map(([, chunksPerWrite]) => chunksPerWrite)).toEqual([1, count]);
-  });
+    [0, 0, 1],
+    [200, 0, 3],
+    [1000, 0, 8],
+    [500, 1e12, 1],
+  ])(
+    'that is late, with %i MiB in it and %i free, writes %i chunks at a time',
+    async (backlog, room, count) => {
+      const world = new World();
+      const { write } = watchWriter(world);
+      Object.assign(world.logStore, { backlog: { bytes: backlog * mib, roomBytes: room * mib } });
+      Object.assign(world, { chunks: 2, stateBytes: 2 * mib });
+      await world.grow(1, 64);
+      await world.grow(65, 64);
+      expect(write.mock.calls.map(([, chunksPerWrite]) => chunksPerWrite)).toEqual([1, count]);
+    },
+  );
 
   it.each([
     ['rests while the journal has enough space', 500, 500, true],
