@@ -138,8 +138,10 @@ export function measureLargestValues(setup: Setup) {
     let written = 0;
     const writeAndRead = async (client: Client) => {
       const key = `large:${written++ % largeKeys}`;
-      await client.demand('SET', key, value);
-      await client.demand('GET', key);
+      for (const reply of [await client.call('SET', key, value), await client.call('GET', key)]) {
+        // This load can stall a leader for long enough that it refuses a command.
+        if (reply instanceof Error && !reply.message.startsWith('TRYAGAIN')) throw reply;
+      }
     };
     const writers = nodes.map(({ port }) => new Clients(port).connect());
     const overwritten = write(clients, kind, count / 4, () => randomInt(2 * count));
