@@ -440,7 +440,6 @@ export class Dispatcher {
   private refuse(client: Client, error: string, spec?: AnySpec): Stall | null {
     const { session } = client;
     const isExec = spec?.name === 'exec';
-    // The pending WATCH would otherwise be recorded after the end of the transaction.
     if (isExec && session.watchMissing && client.pending > 0) return 'drain';
     if (spec !== undefined) this.parts.usage.rejected(spec);
     if (isExec) {

@@ -7,7 +7,7 @@ import type { Clock } from '../ports.js';
 
 /** The message for the node's log. */
 export const faultLogText = 'internal error, after which the node continues: please report it';
-/** The message for clients. */
+/** The error text that a client receives after an unexpected exception. */
 export const internalError = 'internal error; see the log of the node';
 
 /** Minimum time between two reports about the same periodic work. */

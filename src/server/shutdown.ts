@@ -64,7 +64,6 @@ export async function shutDown(parts: ShutdownParts, drainMs: number): Promise<v
     if (parts.group.isLeader || !maintenance.canLeave(client)) client.finish();
   };
   await blockingWrites?.dismissAll(dismiss, drainMs);
-  // The recent connections that get the grace period. All others are dismissed first.
   const spared = new Set([...clients.values()].filter(grace.covers));
   await dismissAtPauses(
     parts,
@@ -148,7 +147,6 @@ async function dismissAtPauses(
   // Subscribers stay as long as others may publish.
   let busy = clients.filter((client) => !client.listens && !client.isEnding);
   while (busy.length > 0 && clock.monotonicMs() < untilMs) {
-    // A client with pending commands never counts as idle.
     const before = busy.map((client) => (client.pending > 0 ? null : client.commands));
     await new Promise<void>((resolve) => clock.after(pauseMs, resolve));
     // A worker may have received another job meanwhile.

@@ -131,8 +131,7 @@ export class BackupSchedule {
     const leftMs = Math.min(this.newestMs, clock.wallMs()) + this.intervalMs - clock.wallMs();
     if (leftMs > 0) return leftMs;
     await this.waitForOthers();
-    // The backup must contain everything that was acknowledged. Without a leader, retry soon, and
-    // don't log a warning, because the node's health checks already report that problem.
+    // A missing leader isn't logged, because the node's health checks already report it.
     if (!(await this.options.group.catchUp())) return leaderlessMs;
     if (!this.isStopped) await this.write();
     return this.intervalMs;
@@ -167,8 +166,7 @@ export class BackupSchedule {
     this.newestMs = backup.takenAtMs;
     logger.info({ file, index: backup.index }, 'wrote a backup');
     await this.deleteOld();
-    // Store the backup's time in the shared settings, so that all nodes can report it. That fails
-    // without a leader, and they then keep reporting the previous backup until the next one.
+    // If this fails, the nodes keep reporting the previous backup until the next one.
     await recordBackup(sharedSettings, backup);
   }
 

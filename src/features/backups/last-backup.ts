@@ -1,6 +1,6 @@
 /**
- * When the newest backup was completed. It is a shared setting in the log, so every node knows it,
- * also after a restart, whichever node or command wrote the backup.
+ * Remembers the newest complete backup. The record is a shared setting in the log, so every node
+ * knows it, even after a restart, whichever node or command wrote the backup.
  */
 import type { SettingOutcome, SharedSettings } from '../../group/group.js';
 

@@ -361,7 +361,6 @@ export class ChangeFeed implements KeyListener {
       } catch (error) {
         this.fail(reader, error);
       }
-      // If the reader has more to do, it continues after the others.
       if (this.readers.has(reader) && !this.letFollow(reader)) this.waiting.add(reader);
       if (workLeft <= 0) break;
     }
@@ -431,11 +430,11 @@ export class ChangeFeed implements KeyListener {
     end: number,
     database: number,
   ): void {
-    // Misses change nothing, and a new key is reported by the event of the command that created it.
+    // A new key (`n`) is reported by the event of the command that created it.
     if (kind === 'm' || kind === 'n') return;
     const ring = this.ring!;
-    // SET with a TTL is one change, not two. If the TTL has already expired, the change is the
-    // removal of the key.
+    // SET with a TTL also emits a TTL event, which belongs to the same change. If the TTL has
+    // already expired, that change is the removal of the key.
     const isMore = name === 'expire' || name === 'persist' || name === 'expired';
     const belongs = isMore && this.isNoting && ring.isNewest(database, bytes, start, end);
     const record =

@@ -197,7 +197,6 @@ async function giveChanges(exchange: Exchange<Parts>): Promise<void> {
   });
   const reader = await changes.follow(wanted, caller.client.session.user, after, stream);
   if (typeof reader === 'string') throw refusalOf(reader, server.group.status);
-  // Discard any request body.
   request.resume();
   caller.client.session.follows = true;
   try {

@@ -141,7 +141,6 @@ export class EditLog implements KeyListener {
     end: number,
     database: number,
   ): void {
-    // A miss changes nothing.
     if (kind !== 'm') this.note(name, bytes, start, end, database);
   }
 

@@ -49,12 +49,10 @@ export function editsCommand(parts: EditsParts): LocalSpec {
     },
     (client, args, reply) => {
       if (!client.user.readsAll(parts.table.named('dump')!)) return reply.error(needsAllKeys);
-      // The position `$` means now.
       const [log, text = ''] = args.text(2, 64).split(':');
       const after = log === '$' ? undefined : positionIn(text);
       const wanted = keysIn(args);
       if (after === null || wanted === null) return reply.error(wrongArguments);
-      // A position starts with a number that identifies the cluster's log.
       const isOurs = after === undefined || Number(log) === logNumber(parts.report.clusterId);
       return isOurs ? read(parts, client, after, wanted) : reply.error(tooOld);
     },

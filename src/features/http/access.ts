@@ -109,9 +109,8 @@ export class Access {
       // The SDKs of Upstash require a token, so any token is accepted while there is no password.
       if (!acl.defaultIsOpen) throw unknown('the token is not known');
     } else if (scheme !== undefined) throw unknown('Authorization can be Basic or Bearer');
-    // Requests from other sites are only refused on routes that need a user. Those that are open to
-    // `anyone` include the console's page, which any site may link to, since a link doesn't let the
-    // site read it.
+    // Routes that are open to `anyone` are exempt, because any site may link to the console's page.
+    // A link doesn't let the site read the page.
     const refuseForeign = () => {
       if (needs.access === 'user') refuseForeignPage(request, member);
     };

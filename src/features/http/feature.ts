@@ -89,9 +89,7 @@ function listenersOf(host: FeatureHost): readonly HttpListener[] {
   const listener = new HttpListener(server, {
     ...httpListen,
     ...commonOptions(host),
-    // These count as this node's own names when a request's Host header is checked.
     names: advertised.flatMap((address) => (address === null ? [] : [address.host.toLowerCase()])),
-    // If the operator has configured the address, the node must not start without it.
     ...(httpIsAsked ? {} : { onTaken }),
     tls: settings.get('http-tls') === 'yes' ? machine.tlsFor(tlsPort) : null,
     refusals: new RefusalLog(logger, tlsPort.name),

@@ -271,7 +271,6 @@ export class HttpListener implements ClientListener {
     const own = route.hasOwnClient === true ? connection.newCaller() : null;
     let known = own;
     const exchange: Exchange = {
-      // routes.ts fills this in with the state of the feature that added the route.
       parts: null,
       server,
       request,
@@ -290,7 +289,6 @@ export class HttpListener implements ClientListener {
       },
     };
     try {
-      // Routes without a login still need protection against cross-site request forgery.
       if (route.access === 'user') {
         exchange.caller.isOfConsole =
           sender?.isOfConsole ?? (member !== null || isConsoleRequest(request));

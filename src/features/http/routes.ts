@@ -51,7 +51,7 @@ export function routesOf(features: readonly HttpFeature[], use: FeatureHost['use
     ...meRoutes,
     ...webRoutes,
     ...subscriptionRoutes,
-    // These match every path.
+    // These match every path, so they must come last.
     ...commandRoutes,
   ];
   return [openApiRoute(named), ...named];

@@ -16,7 +16,6 @@ export async function syncWith({ caller, request, server, shards }: Exchange): P
   }
   if (!Number.isSafeInteger(token) || token <= client.seenIndex) return;
   const newest = () => server.report.raftNumbers().commitIndex;
-  // The commit index of this node may be older than that of the client.
   if (token > newest() && !(await server.group.catchUp())) {
     throw busy('no leader has confirmed that this node has what upstash-sync-token names');
   }

@@ -93,7 +93,6 @@ export class KeyUses implements CommandSampler {
     const step = Math.ceil(positions.length / inspectionLimits.keyUsesPerCommandMax);
     for (let nth = Math.floor(this.random() * step); nth < positions.length; nth += step) {
       if (spec.keys.isFree?.(args, positions[nth]!)) continue;
-      // Skip the keys that tgcache's client library uses internally.
       if (isLibraryKey(args, positions[nth]!)) continue;
       const isRead = useOfKey(spec, args, nth).startsWith(readOnlyFlag);
       // The console reads keys to show them, which does not make them busy.

@@ -94,7 +94,6 @@ export class CommandSearch {
     const { mayRead, pattern } = this.filter;
     if (spec === undefined) return null;
     const name = spec.name.toUpperCase();
-    // The command has no keys.
     if (spec.keys.first === 0) {
       return pattern === null ? { name, key: null, isCut: false, moreKeys: 0, db } : null;
     }
@@ -172,7 +171,6 @@ export function summaryOfEntry(entry: Entry, search: CommandSearch): LogEntrySum
 /** Returns true if the entry is summarized as `time`, which includes consistency checks. */
 export function isTime({ kind, data }: Entry): boolean {
   if (kind !== 'command') return false;
-  // A settings entry that has only a header and no names only updates the clock.
   if (data[1] === PayloadKind.settings) return data.length === payloadHeaderBytes;
   return others[data[1]!]?.kind === 'time';
 }

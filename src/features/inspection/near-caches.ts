@@ -153,7 +153,7 @@ class Tally {
     const versions = version ? [textOf(version)] : [];
     const said = { bytes: bytes ?? null, versions, lagMs: lagMs ?? null };
     this.feeds = joinFeeds(this.feeds, { ...said, fills, behindMs, reads: rates });
-    // If a client tracks single keys, they are counted in the tracking table.
+    // The keys of a tracking client are already counted from the tracking table.
     if (keys == null || isTracked) return;
     this.notifiedKeys += keys;
     if (prefix == null || !mayRead(prefix)) return;

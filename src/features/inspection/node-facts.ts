@@ -50,7 +50,6 @@ export function nodeFacts(parts: NodeFactsParts, backupAgeMs: number | null): No
     storage: parts.settings.redisValue('storage') ?? '',
     certificates: parts.certificates(),
     clockAheadMs: report.raftNumbers().clockAheadMs,
-    // JSON has no infinity, which stands for a node that has not written a backup yet.
     backupAgeMs: backupAgeMs === Number.POSITIVE_INFINITY ? upMs : backupAgeMs,
     loaded: loading === null ? null : loading.loadedBytes / Math.max(1, loading.totalBytes),
     oldReadsMsMax: readsOld ? Number(settings.redisValue('max-staleness-ms')) : null,

@@ -75,8 +75,7 @@ export class KeyBatch {
     if (changed.length === 0 && known !== undefined) return;
     for (const member of changed) sent.add(textOf(member));
     this.added.set(record, sent);
-    // If the type's members have no names, as in a list, the whole value must be sent, unless no
-    // member has changed, for example because only the key's TTL did.
+    // Even a type without member names needn't be sent whole if only the key's TTL has changed.
     const { memberCommands } = typeOfValue(keyspace, record);
     const withoutNames = changed.length > 0 ? null : [];
     const commands = memberCommands

@@ -352,8 +352,6 @@ export class LinkClient {
       if (areIn(opened.served, prefixes)) return opened;
       throw wrongAnswer('served: a prefix that this cluster has not asked for');
     }
-    // REOPEN means that the homes have changed, and TOOOLD that the source's node no longer has the
-    // changes after our position.
     if (reply.message.startsWith('REOPEN ')) return null;
     if (!reply.message.startsWith('TOOOLD ')) throw reply;
     this.tooOldCount++;

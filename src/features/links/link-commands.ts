@@ -98,7 +98,6 @@ async function link(parts: LinkCommandParts, client: Client, args: Args): Promis
   const what = args.text(2).toLowerCase();
   const name = args.count > 3 ? args.text(3) : '';
   const isForced = args.count > 5 && args.is(5, 'FORCE');
-  // INCOMPLETE lets the home move even if the new home may lack some of the keys.
   const isIncomplete = args.count > 5 && args.is(args.count - 1, 'INCOMPLETE');
   if (what === 'list' && args.count === 3) {
     return client.reply.text(latin1(JSON.stringify(await links.report())));

@@ -41,7 +41,6 @@ export function offerOf(settings: Settings, asked: LinkRequest): Offer {
     // An empty `via` withholds the prefix's keys from the reader.
     const isRing = ringIn(originsIn({ origins }, prefix), prefix, caller.name) !== undefined;
     homes.set(prefix, isRing ? { ...home, via: [] } : home);
-    // The reader still believes that it is the home, although there is a newer epoch.
     const isLost = caller.home?.home === caller.name && home.epoch > caller.home.epoch;
     if (isLost && home.home !== caller.name) moved.set(prefix, { ...home, via: [] });
   }

@@ -119,9 +119,8 @@ export class LinkReaders {
         : { prefix, state: withHomeSettled({ ...state, readers: others }) };
     });
     const since = group.appliedIndex;
-    // For each prefix, we store the log index since which its changes have been recorded for this
-    // reader. Before a prefix's home moves, that may be set to MAX_SAFE_INTEGER to force a full
-    // copy, so cap it at the current index.
+    // Before a prefix's home moves, its index may be set to MAX_SAFE_INTEGER to force a full copy,
+    // so cap it at the current index.
     const prefixes = next
       .filter(({ state }) => state.readers.includes(asked.reader))
       .map(({ prefix }) => [prefix, Math.min(known?.prefixes[prefix] ?? since, since)]);

@@ -118,7 +118,6 @@ export function isWhole(settings: Settings, prefix: string): boolean {
   const known = homesIn(settings).get(prefix);
   if (known?.home === ownName(settings) || known?.isLast === true) return true;
   if (known === undefined || known.epoch === 0) return false;
-  // A link's position lists the prefixes that it has copied completely.
   return [...linksIn(settings).keys()].some(
     (link) => positionOf(settings, link)?.prefixes.includes(prefix) ?? false,
   );

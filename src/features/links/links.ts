@@ -504,9 +504,7 @@ export class Links {
       const { epoch } = homesIn(sharedSettings).get(prefix)!;
       return [
         [movePrefix + prefix, jsonText({ to, epoch, evicted })],
-        // This setting holds the log index since which changes have been recorded for the reader.
-        // The reader's position is certainly before the index given here, so it must copy all keys
-        // again.
+        // The reader's position is certainly before this index, so it must copy all keys again.
         [readerPrefix + to, jsonText({ ...prefixes, [prefix]: Number.MAX_SAFE_INTEGER })],
       ];
     });

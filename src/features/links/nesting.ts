@@ -36,7 +36,7 @@ export const isHomeOfOverlapping = (all: PrefixStates, prefix: string): boolean 
 export function originsFor(all: PrefixStates, prefix: string, reader: string): readonly Origin[] {
   const state = all.get(prefix);
   const found = [
-    // If the reader is the home, don't echo its own origins back to it, since ours may be stale.
+    // Our copy of the reader's own origins may be stale, so don't echo it back.
     ...(state?.home?.home === reader ? [] : heardIn(state)),
     ...foreignOverlapping(all, prefix).flatMap((each) => [each, ...heardIn(all.get(each.prefix))]),
   ]

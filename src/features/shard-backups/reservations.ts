@@ -53,7 +53,7 @@ export class Reservations {
     const fixed = transfers.hasRoomFor(client) ? await reserved.reservation.fix() : null;
     if (fixed === null) throw new ShardError('TRYAGAIN another snapshot or backup has begun');
     transfers.begin(client, fixed.opened);
-    // The client has left meanwhile.
+    // The client may have disconnected while we were waiting.
     if (this.all.get(client) !== reserved) transfers.forget(client);
     this.forget(client);
   }

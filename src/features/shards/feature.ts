@@ -132,8 +132,6 @@ function create(host: FeatureHost): ShardParts {
     checks: [check, () => checks.endAbandoned(), forwarding.check],
     notices: () => shardName.notices(server.nodeId),
     findings: () => shardFindings(log, news),
-    // A stopping node waits for the receipt of a forwarded HTTP request, or it would put back a
-    // popped element that was in fact delivered.
     awaitsCommand: (client) => forwarding.receiver.awaitsReceipt(client),
     forget: forwarding.forget,
     stop() {

@@ -56,7 +56,6 @@ export class LeaderTask {
         if (error instanceof ShardError) this.problem = error.reason;
         else faults.reportPeriodic(this.work.name, error);
         const pauseMs = failures++ * shardLimits.shardRetryMs;
-        // The delay ends early if the shard's state changes.
         await log.nextChange(Math.min(pauseMs, shardLimits.newsIntervalMs));
       }
     }

@@ -144,7 +144,7 @@ export class Repairs {
     const state = await log.current();
     if (state.isRestored) shardName.check(ownShard(state).name);
     // A restored shard only learns about shards that were added after its backup when they contact
-    // it, so give them time to do that.
+    // it.
     for (this.check(); this.listensSinceMs !== null && !log.isStopped; ) {
       const leftMs = this.listensSinceMs + shardLimits.restoredListenMs - clock.monotonicMs();
       if (leftMs <= 0) break;
@@ -162,7 +162,6 @@ export class Repairs {
     let census = await taker.again(first);
     for (let round = 0; round < 2 && stepEndings(census).length > 0; round++) {
       for (const { at, rule, details } of stepEndings(census)) {
-        // This shard has no entry in `destinations`.
         const destination = taker.destinations.get(at);
         if (destination === undefined) await log.apply(rule, details);
         else await peers.using(destination, (other) => other.apply(rule, details));

@@ -106,7 +106,6 @@ export class ShardName implements ShardRouter {
     const usesKeys = (command: { spec: ClientCommand; args: Args }) =>
       slotOfCommand(command.spec, command.args) !== NO_SLOT || runsScript.test(command.spec.name);
     const commands = spec.name === 'exec' ? (client.session.queued ?? []) : [{ spec, args }];
-    // A keyless command may run if it works with shards.
     if (!commands.some(usesKeys)) return refuse(unsupported(spec, args));
     const { sharedSettings, dispatcher, group } = this.parts;
     if (sharedSettings.settingsKnown === 'current') return refuse(this.mapRefusal);

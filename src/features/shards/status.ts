@@ -71,13 +71,11 @@ export async function ownReport(parts: StatusParts): Promise<ShardMethods['repor
     isRestored: state.isRestored,
     freeBytes: freeSpace(parts).freeBytes,
     indexBytes: Number(parts.sharedSettings.clusterSetting('maxmemory')) - maxmemory,
-    // The evictions are a running total, so also check that the shard is still at least half full.
     isEvicting: policy !== 'noeviction' && evicted > 0 && isHalfFull,
     contestedSlots: state.contested ?? [],
     unnamedNodes: [...names]
       .filter(([, name]) => typeof name === 'string' && name !== ownShard(state).name)
       .map(([id]) => id),
-    // The other shards that this one knows, and the target of an open step.
     knows: [...new Set([...otherShards(state).map(({ id }) => id), ...awaited])],
     awaitsUsers: parts.store.isShared && parts.store.sharing.isJoining,
     moves: ofLeader ?? mover.statuses(state),
@@ -93,8 +91,7 @@ export async function statusOfAll(parts: StatusParts): Promise<ShardsStatus> {
   const status = await askAll(parts);
   const first = coverageOf(status.shards);
   if (first.twice.length + first.never.length === 0) return status;
-  // Shards answer at different times, so a slot that has just migrated may appear to have two
-  // owners or none. Only report the slots that look wrong twice in a row.
+  // A slot that has just migrated can look wrong once, so only report it if it does so twice.
   const again = await askAll(parts);
   const { twice, never } = coverageOf(again.shards);
   return {

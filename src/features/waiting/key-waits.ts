@@ -128,7 +128,6 @@ export class KeyWaits implements KeyListener {
   private servedBy(stream: WaitedStream): (() => void)[] {
     const { database, key, readers } = stream;
     const keyspace = this.parts.group.keyspace();
-    // The key's hash slot has moved to another shard.
     if (!keyspace.slots.serves(key, 0, key.length)) return [...readers.keys()];
     const newest = newestIdAt(keyspace, keyspace.find(key, 0, key.length, database));
     if (newest <= stream.lowestId) return [];

@@ -93,7 +93,7 @@ export class Settlement implements KeyListener {
     };
     const check = () => {
       const isSending = !client.closed && client.waitingBytes > 0;
-      // The client may take long to read earlier replies.
+      // Earlier replies are still queued, and the client may be slow to read them.
       if (isSending) clock.after(sentPauseMs, check);
       else client.whenSent(settle);
     };

@@ -67,7 +67,6 @@ export class UnreadLists {
     const name = Buffer.from(
       keyspace.keyBuffer(record).subarray(start, start + keyspace.keyLength(record)),
     );
-    // Skip keys that are protected by a configured prefix.
     if (keyspace.names.hasPrefix(name, 0, name.length)) return;
     if (this.queue.hasWaiters(name.toString('latin1'))) return;
     const { counting } = this;

@@ -570,7 +570,8 @@ export class WaitQueue implements HandOutListener, WriteTrigger {
     queued.claim = null;
     if (claim !== null) countClaim(claim, -1);
     if (isAnswered || queued.isWithdrawn) this.remove(queued);
-    // It may have left what it had claimed, and its other keys may have received elements.
+    // The wait may not have taken all the elements that it claimed, and its other keys may have
+    // received elements meanwhile.
     for (const key of keys) if (key.waits.size > 0) this.ready.add(key);
   }
 

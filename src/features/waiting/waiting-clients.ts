@@ -341,7 +341,7 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
   /** Ends the wait when the leader confirms that it has taken nothing, and will take nothing. */
   private withdraw(waiting: WaitingClient, refusal: string | null = null): void {
     if (!this.waits.has(waiting.wait)) return;
-    // Nobody reads the reply. The leader still has to remove the client from its queue.
+    // Nobody will read a closed client's reply, but the leader must still dequeue its wait.
     if (waiting.client.closed) this.answer(waiting, null);
     if (waiting.isWithdrawn) return;
     Object.assign(waiting, { isWithdrawn: true, refusal, endsInLog: false });

@@ -446,7 +446,6 @@ export class Acl {
       const error = client.denied(spec, args);
       const made = error === null ? make() : { error };
       if ('error' in made) return made;
-      // Also update the affected users' histories, for nodes that will miss this change.
       return [...made, ...this.lateLogins.historiesFor(made, this.reachesOtherShards)];
     }, this.route);
   }

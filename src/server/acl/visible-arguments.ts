@@ -14,7 +14,6 @@ export function seesEverything({ selectors }: User): boolean {
 
 export function maySeeArguments(user: User, spec: CheckedSpec, args: Args): boolean {
   if (seesEverything(user)) return true;
-  // The command has no arguments.
   if (args.count <= (spec.container === undefined ? 1 : 2)) return true;
   // The text of a script can name any key.
   if (spec.acl.includes('scripting') || user.check(spec, args) !== null) return false;

@@ -448,7 +448,7 @@ export class Client implements Origin, Subscriber, Recipient {
     this.stall = null;
     if (this.session.caching === 'next') this.endCaching();
     if (this.session.queued === null) this.memory.releaseCommand();
-    // The time that it has waited for the reply does not count towards `timeout`.
+    // Time spent waiting for a reply isn't idle time.
     this.markActive();
     this.replies.end();
     this.scheduleFlush();

@@ -121,7 +121,6 @@ export class Connections {
     clients.set(client.id, client);
     this.parts.activeClients.add(client);
     acl.assignInitialUser(client);
-    // The periodic checks run less often while there are no clients.
     if (clients.size === 1) checks.speedUp();
     return client;
   }

@@ -36,7 +36,6 @@ export class DeferredListeners {
     if (!this.isClosed) return null;
     const { nodeId, group, report } = this.parts;
     const info = report.loadingInfo();
-    // A snapshot from the leader is first received, and then loaded into memory.
     const received = report.receivedBytes();
     return {
       node: nodeId,

@@ -229,7 +229,6 @@ export class Maintenance {
   private notify(client: Client, mode: MaintenanceMode, to: NodeAddress): void {
     mode.notifiedAtMs = this.parts.clock.monotonicMs();
     this.pushMoving(client, mode, to);
-    // The client moves when all its commands are answered, so blocking commands end now.
     client.session.blocked?.hurry();
   }
 

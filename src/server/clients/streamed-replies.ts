@@ -43,7 +43,6 @@ export class StreamedReplies {
     const { clock, waiting } = this;
     const endMs = clock.monotonicMs() + streamedMsPerIterationMax;
     let left: number = streamedPiecesPerIterationMax;
-    // If a link has more pieces, it is added again and continues after the others.
     for (const next of waiting) {
       waiting.delete(next);
       try {

@@ -228,7 +228,6 @@ function dryRun(parts: AclCommandParts, args: Args, reply: ReplySink): void {
   const { acl, table } = parts;
   const user = acl.find(args.text(2));
   if (user === null) return reply.error(`ERR User '${args.printed(2)}' not found`);
-  // If the command is wrapped in TGCACHE ONCE, check the one inside.
   const inner = withoutAttempt(args.from(3));
   const named = table.find(inner);
   const subcommands = named === null || inner.count < 2 ? [] : subcommandsOf(named);

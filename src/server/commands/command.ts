@@ -295,7 +295,6 @@ interface Call {
 
 /** Parses the command in the arguments from 2 on. Returns an error text if it is invalid. */
 function callIn(parts: CommandCommandParts, given: Args): Call | string {
-  // If the command is wrapped in TGCACHE ONCE, use the one inside.
   const args = withoutAttempt(given.from(2));
   const table = parts.table;
   const sub = args.count > 1 ? table.named(`${args.text(0)}|${args.text(1)}`) : null;

@@ -28,7 +28,7 @@ function summary({ samples, maxMs }: LatencyEvent): string {
 }
 
 const rows = 4;
-/** The characters from the bottom to the top of a row. */
+/** The characters for the top of a column, from the lowest to the highest within a row. */
 const marks = '_o#';
 const steps = rows * marks.length;
 

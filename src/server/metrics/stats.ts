@@ -83,7 +83,6 @@ export class ServerStats {
   /** Call this periodically. */
   sample(nowMs: number, datasetBytes: number, untouchedBytes: number): void {
     const { commands, inputBytes, outputBytes } = this;
-    // Only measure the event loop's delay while commands are arriving.
     this.loopDelay.watch(commands !== this.samples.at(-1)?.commands);
     this.samples.push({ atMs: nowMs, commands, inputBytes, outputBytes });
     if (this.samples.length > samplesMax) this.samples.shift();

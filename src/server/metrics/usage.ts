@@ -23,7 +23,7 @@ import type { ServerStats } from './stats.js';
 
 /** Up to this number of calls of a command, each one is measured. */
 const exactCalls = 1000;
-/** Above it, one in this number of calls is measured. Must be a power of two. */
+/** After `exactCalls` calls, only one call in this many is measured. It must be a power of two. */
 const sampleEvery = 16;
 /** Commands with more bytes of arguments than this are always measured. */
 const shortBytesMax = 4096;

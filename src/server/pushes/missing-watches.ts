@@ -51,7 +51,6 @@ export class MissingWatches implements KeyListener {
   }
 
   event(kind: string, _name: string, bytes: Uint8Array, start: number, end: number, of: number) {
-    // Only the events for new keys matter.
     if (kind !== 'n') return;
     const missing = this.keys.get(watchName(bytes.subarray(start, end), of));
     if (missing !== undefined) this.created.add(missing);

@@ -34,8 +34,7 @@ import type { ServerStats } from '../metrics/stats.js';
 import { HeldInput } from './held-input.js';
 
 /**
- * After a fatal error, the connection lingers: it discards input until the client has been silent
- * for this long, but for no more than `limits.lingerMsMax`. See end().
+ * A connection that lingers after a fatal error is closed once the client is silent for this long.
  */
 const lingerSilenceMsMax = 1000;
 /**
@@ -173,7 +172,6 @@ export class RespConnection implements ClientLink {
     if (client.pending === 0 && this.parser.buffered === 0) answerTimes.asked(client);
     this.feed(bytes);
     this.next();
-    // Drop the measurement if input is left over, or if CLIENT REPLY has turned replies off.
     if (this.parser.buffered > 0 || client.replies.isSilent) answerTimes.forget(client);
     this.parser.keep(!this.inputPaused);
     if (client.commands - this.commandsAtRest >= connectionCommandsPerIterationMax) this.rest();

@@ -33,7 +33,6 @@ export function loginOfSender(
 ): Login | null {
   const user = acl.find(name);
   if (user === null) return null;
-  // Returns whether the proof matches this shard's current users.
   const isShown = () => {
     if (proof.kind === 'token') return acl.tokens.userOf(proof.id) === name;
     if (proof.kind !== 'password') return proof.kind === 'certificate' || acl.defaultIsOpen;

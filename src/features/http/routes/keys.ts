@@ -37,7 +37,7 @@ export const leaderErrors = {
   504: 'The leader was lost in the meantime. The request may or may not take effect.',
 } as const;
 
-/** The media type of strings. */
+/** The media type in which a string key's value is sent and received. */
 const bytesType = 'application/octet-stream';
 
 /** Selects the database that the query names. */
@@ -146,7 +146,6 @@ async function getKey(exchange: Exchange): Promise<void> {
   let ttlMs: number;
   try {
     version = await versionOf(caller, watched, key);
-    // A user who may run only GET does not get the TTL.
     ttlMs = Number(nullIfDenied(await ttl) ?? -1);
   } catch (error) {
     // Consume the outstanding replies instead of closing the client. If the error is MOVED, this

@@ -14,7 +14,6 @@ import type { Me } from '../shapes/me.js';
 
 function giveMe({ caller, response, server }: Exchange): void {
   const { user } = caller.client.session;
-  // Only a denial of the command itself counts, and not one that is about keys or channels.
   const mayRun = (spec: CheckedSpec) => {
     const [name = '', ...rest] = fullName(spec).split('|');
     return user.check(spec, commandOf(name, ...rest))?.reason !== 'command';

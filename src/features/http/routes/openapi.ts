@@ -132,7 +132,7 @@ export function openApiOf(routes: readonly Route[]) {
     openapi: '3.1.0',
     info: { title: 'tgcache', version, description: 'The HTTP API of each node.' },
     components: {
-      // The build writes them from the types in shapes/.
+      // The build generates this file from the types in shapes/.
       schemas: JSON.parse(readWebFile('schemas.json').toString()),
       securitySchemes: {
         basic: { type: 'http', scheme: 'basic' },

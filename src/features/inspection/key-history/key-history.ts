@@ -242,7 +242,6 @@ export class KeyHistory implements HandOutListener {
     end: number,
     database: number,
   ): void {
-    // A miss changes nothing.
     if (kind === 'm') return;
     if (kind === 'n') {
       this.isNew = true;

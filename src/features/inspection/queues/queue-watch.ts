@@ -333,6 +333,5 @@ function isQueue(keyspace: StreamedView, record: number): boolean {
     return false;
   if (keyspace.keyLength(record) > agreedLimits.waitedNameBytesMax) return false;
   if (kept === Protection.waitedFor) return typeOfValue(keyspace, record).isQueue === true;
-  // Otherwise, it is a queue if its value protects it, as a stream with consumer groups does.
   return isProtectedIn(keyspace.valueBuffer(record), keyspace.valueStart(record));
 }

@@ -123,14 +123,12 @@ const needed = ['multi', 'exec'];
 async function beginJob(exchange: Exchange<Parts>): Promise<void> {
   const { caller, response, server, parts } = exchange;
   const { until, ...order } = await orderIn(exchange);
-  // The user must be allowed to run the action's command, and also TYPE, because the job's scan
-  // skips keys on which the user may not run TYPE.
+  // The job's scan skips keys on which the user may not run TYPE, so that is required too.
   await checkRight(exchange, commandOfAction[order.action]);
   await checkRight(exchange, 'type');
   // Everything that was counted at another node must be applied here too.
   await catchUp(caller);
   const keyspace = server.group.keyspace();
-  // An `until` token is only valid in the shard that issued it.
   refuseForeign(exchange, until ?? null, 409);
   const changes = changesAt(withoutLabel(until ?? momentNow(keyspace)), keyspace);
   if (changes === null) throw new HttpError(409, 'the count is too old: count again');

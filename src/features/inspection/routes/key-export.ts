@@ -80,7 +80,6 @@ function* base64Of(pieces: Iterable<Buffer>): Generator<string> {
   let rest: Buffer = Buffer.alloc(0);
   for (const piece of pieces) {
     const bytes = rest.length === 0 ? piece : Buffer.concat([rest, piece]);
-    // Three bytes are encoded at a time.
     const whole = bytes.length - (bytes.length % 3);
     rest = bytes.subarray(whole);
     yield bytes.toString('base64', 0, whole);

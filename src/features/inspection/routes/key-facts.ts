@@ -68,7 +68,6 @@ async function giveFacts(exchange: Exchange<Parts>): Promise<void> {
   const keyspace = server.group.keyspace();
   const record = keyspace.find(key, 0, key.length, caller.client.database);
   if (version === 0 || record === ABSENT) throw noSuchKey();
-  // The response includes the same fields as this key's row in the list of keys.
   const rows = new KeyRows(exchange);
   rows.add(keyspace, record);
   const kept = reasons[keyspace.protection(record)] ?? null;

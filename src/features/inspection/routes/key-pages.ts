@@ -60,8 +60,8 @@ export const neededForScan = ['type', 'scan'];
  * a leader, or if the user may not run SCAN.
  */
 export async function catchUp(caller: Caller): Promise<void> {
-  // The reply is ignored. Like any read, SCAN makes this node catch up with the leader first. The
-  // empty pattern keeps long names from being copied to the reply.
+  // Like any read, SCAN makes this node catch up with the leader first. The empty pattern keeps
+  // long names from being copied to the reply, which we ignore.
   await ask(caller, 'SCAN', '0', 'COUNT', '1', 'MATCH', '');
 }
 
@@ -161,7 +161,6 @@ async function listFolders(exchange: Exchange<ScanParts>): Promise<void> {
   const count = new FolderCount(query.bytes('prefix') ?? Buffer.alloc(0), separator);
   const scan = () => runKeyScan(exchange, (keyspace, record) => count.add(keyspace, record));
   if ((await scan()) === null) return;
-  // There were too many folders to track, so a second scan makes the shown counts exact.
   if (count.isRough) {
     count.recountShown();
     if ((await scan()) === null) return;

@@ -54,8 +54,6 @@ function mergeCaches(
   return {
     name: textOf(name),
     address,
-    // One process may use several invalidation methods, such as tracking and a feed. So estimate
-    // the number of processes as the connection count of the most common method.
     instances: Math.max(...ways.values()),
     addresses: unique(({ addresses }) => addresses).sort(),
     nodes: parts.map(([node]) => node).sort(),

@@ -135,7 +135,6 @@ async function giveLeaders({ response, server }: Exchange): Promise<void> {
   sendJson(response, 200, leaders);
 }
 
-/** The fields that both routes share. */
 const shared = { access: 'user', rights: ['cluster|nodes'], parameters: [] } as const;
 
 export const nodeRoutes: readonly Route[] = [

@@ -166,7 +166,6 @@ export function specOf(parts: CommandParts, command: SearchCommand): LocalSpec {
     const barrier = new ReadBarrier(client);
     const refusal = parts.group.read(barrier, read, noArguments);
     if (refusal === null) {
-      // The read was accepted, so clear the deadline from any earlier wait to retry it.
       client.parkedUntilMs = 0;
       return answer(command, call, barrier);
     }

@@ -116,7 +116,6 @@ class Pipeline implements Prepared<Table> {
     const sources = yield* this.sourcesOf(query);
     return {
       query,
-      // Order by the first vector clause's distance. Without such a clause, the hits are unsorted.
       sortBy: 0,
       isDescending: false,
       needsScores: hasScores,

@@ -46,8 +46,8 @@ export const ftInfo: SearchCommand = {
       yield* named.index.catchUp();
       return describe(call, open().index);
     }
-    // Wait for the index to catch up. Libraries derive new key names from `num_docs`, so a count
-    // that is too low would make them overwrite documents.
+    // Libraries derive new key names from `num_docs`, so a count that is too low would make them
+    // overwrite documents.
     for (;;) {
       const { isFirstBuild } = named.index;
       const waitMs = isFirstBuild ? buildMsMax : searchLimits.searchTimeoutMs;

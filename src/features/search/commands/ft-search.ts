@@ -107,7 +107,6 @@ function* run(
 }
 
 function orderOf(index: SearchIndex, query: Query, name: string | null): Plan<Content>['sortBy'] {
-  // Without SORTBY, sort by relevance, or by the distance of the first vector clause (number 0).
   if (name === null) return query.nears.length === 0 ? 'score' : 0;
   const distance = distanceNamed(query, name);
   if (distance >= 0) return distance;

@@ -51,7 +51,6 @@ export function resultsOf(table: Table, from = 0, to = table.rows.length): Resul
 
 export function replyResults(results: Results, reply: ReplySink, protocol: 2 | 3): void {
   const streamed = new ResultsReply(results, protocol);
-  // A large reply is streamed to the client in pieces, and a small one is written immediately.
   if (reply.defers(results.bytes)) reply.late(streamed);
   else while (!streamed.next(reply));
 }

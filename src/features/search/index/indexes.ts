@@ -211,7 +211,6 @@ export class Indexes implements KeyListener {
     if ((known?.text ?? null) === text) return;
     if (known !== null) this.drop(known, noSuchIndex(name));
     if (text !== null) this.wake(this.create(name, text, isNew));
-    // Listen for key changes only while there is an index.
     this.parts.listeners.use(this, this.count > 0);
   }
 

@@ -228,7 +228,6 @@ export class SearchIndex {
     const { rows } = this;
     yield* rows.remove(row);
     this.changed?.add(row);
-    // The last row takes over a removed row's number, so both numbers have changed.
     this.changed?.add(rows.count);
     if (row < rows.count) this.records.setRow(rows.records.get(row), row);
   }

@@ -16,7 +16,7 @@ type NumberPage = Int32Array | Float64Array | Uint16Array;
 
 /** Returns true if a page can be freed. Half a page of slack prevents thrashing at a boundary. */
 export function hasSurplus(pages: readonly ArrayBufferView[], neededPages: number): boolean {
-  // `neededPages` may be fractional. The 1.5 is the page to free, plus the slack.
+  // The 1.5 is the page to free, plus the slack.
   return pages.length > neededPages + 1.5;
 }
 

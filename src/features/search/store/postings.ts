@@ -69,8 +69,6 @@ export class Postings {
       if (endsBatch(nth)) yield;
     }
     byRow.resize(row, 0);
-    // Removed terms leave gaps in the numbering, which we close once they exceed half the number of
-    // terms by more than a page.
     const { size, limit } = this.dictionary;
     if (limit > 1.5 * size + PAGE_LENGTH) yield* this.closeGaps();
   }

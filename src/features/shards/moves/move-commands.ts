@@ -120,7 +120,6 @@ async function migrate(parts: MoveCommandParts, requests: readonly Request[]): P
     if (target === undefined) throw new ShardError(`ERR Unknown node name: ${node.slice(0, 64)}`);
     return { name: random.bytes(20).toString('hex'), to: target.id, slots, bytes: 0, mayEvict };
   });
-  // Try the rule without logging it.
   const [planned, answer] = rules.plan(state, { orders: wanted }, parts.group.state.shards.facts);
   if (planned === state) throw new ShardError(answer);
   const sizes = await measureSlots(parts);

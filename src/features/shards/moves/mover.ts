@@ -89,7 +89,7 @@ export class Mover {
         logger.warn({ to: target.name, reason: error.reason }, 'slot migration failed');
         await log.apply('stop', { name: move.name, outcome: 'failed', message: error.reason });
       }
-      // Settle the step now rather than at the next attempt, because commands may be waiting on it.
+      // Commands may be waiting on the step, so don't leave it open until the next attempt.
       if (log.asLeader !== null) await this.settle(log.known());
       throw error;
     }

@@ -42,8 +42,8 @@ function spaceBeside(parts: SpaceParts, bytes: number, keys: number): Space {
 
 export function freeSpace(parts: SpaceParts): Space {
   const { usedBytes, size } = parts.group.keyspace();
-  // The leader logs the size of the search indexes as a shared setting, to reserve memory for them.
-  // That figure lags behind their growth, so use their current size if it is larger.
+  // The size that the leader has logged lags behind the indexes' growth, so use their current size
+  // if it is larger.
   const reserved = Number(parts.sharedSettings.clusterSetting(indexBytesSetting));
   return spaceBeside(parts, usedBytes + Math.max(reserved, parts.extensions.usedBytes), size);
 }
