@@ -30,8 +30,7 @@ export function encodeEntry(entry: Entry): Uint8Array {
   record.writeDoubleLE(entry.index, indexAt);
   seal(record);
   entry.record = record;
-  // The entry may live for a long time, so point its data into the record instead of keeping a
-  // copy.
+  // The entry may live for a long time, so it must not keep a second copy of its data.
   if (configuration === null) entry.data = record.subarray(recordHeaderBytes);
   return record;
 }

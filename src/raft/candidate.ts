@@ -40,8 +40,6 @@ export class Candidate {
   written(): void {
     const { state, votes, preVote } = this;
     if (preVote || !state.voteIsDurable || votes.has(state.id)) return;
-    // After losing its leader, a node retries failed elections quickly. The timer assumes that the
-    // other voters' disks are about as fast as this write was, and times the retry accordingly.
     state.timer.ownVoteStored();
     this.count(state.id, true);
   }

@@ -410,7 +410,6 @@ export class Leader {
 
   private advanceCommit(): void {
     const { log, configurations, term } = this.state;
-    // A majority must have stored an entry, and so must every lease holder.
     const stored = quorumValue(configurations.latest, (id) => this.matchIndexOf(id));
     const index = this.promises.commitMax(stored);
     if (index <= log.committed || log.termAt(index) !== term) return;
@@ -480,7 +479,6 @@ export class Leader {
 
   private confirmReads(): void {
     const confirmed = this.replicator.confirmedRound;
-    // With a single voter, rounds count as confirmed before they are sent.
     const sent = Math.min(confirmed, this.reads.round);
     this.quick.confirmed(sent, this.state.timer.now, (round) => this.answeredBy(round));
     for (;;) {

@@ -16,7 +16,7 @@ export function majorityOf(voters: number): number {
  */
 export function majorityValue(voters: readonly NodeId[], reached: (id: NodeId) => number): number {
   if (voters.length === 0) return Number.POSITIVE_INFINITY;
-  // This runs for each message, so the usual case needs no list.
+  // This runs for each message, so avoid allocating a list for the usual three voters.
   if (voters.length === 3)
     return middle(reached(voters[0]!), reached(voters[1]!), reached(voters[2]!));
   const values: number[] = [];

@@ -77,8 +77,6 @@ export class Replicator {
     for (const peer of wanted) {
       const directory = incarnationOf(configurations.latest, peer);
       const cameBack = this.leaving.delete(peer);
-      // A peer's progress starts over if it was removed and added back, or has a new data
-      // directory.
       if (this.directories.get(peer) === directory && !cameBack) continue;
       this.directories.set(peer, directory);
       this.peers.set(peer, new Progress(peer, nextIndex, timer.now, config));
@@ -94,7 +92,10 @@ export class Replicator {
     return this.leaving.has(peer);
   }
 
-  /** The newest heartbeat round that a majority has answered. */
+  /**
+   * The newest heartbeat round that a majority has answered. With a single voter, this includes
+   * rounds that haven't been sent yet.
+   */
   get confirmedRound(): number {
     return quorumValue(this.state.configurations.latest, (id) => this.roundOf(id));
   }
@@ -307,7 +308,6 @@ export class Replicator {
       committed: Math.max(state.log.committed, this.inheritedIndex),
       round,
       answered: progress.round,
-      // With a single voter, even rounds that haven't begun would count as confirmed.
       majorityAnswered: Math.min(this.confirmedRound, this.newestRound),
     };
     state.send(leaseMs === 0 ? heartbeat : { ...heartbeat, leaseMs });
@@ -385,7 +385,6 @@ export class Replicator {
       progress.becomePausedProbe(progress.nextIndex);
       return;
     }
-    // The snapshot covers at least the entries that are no longer on disk.
     progress.becomeSnapshot(log.firstOnDisk - 1);
     this.state.snapshots.push(progress.id);
   }

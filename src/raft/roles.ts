@@ -92,9 +92,7 @@ export class Roles implements Transitions {
     const { config, group, id, leader, leases, term } = this.state;
     if (leader === null || leases.isGivenUp) return;
     const request = { holder: leases.holder, askedMs: Math.floor(config.nowMs()) };
-    // This node may be one of the majority that confirms the lease. So it records how long the
-    // lease can last, and passes that on in its votes, so that a new leader waits for the lease to
-    // expire.
+    // This node may be one of the majority that confirms the lease.
     leases.bind(config.leaseMs);
     if (this.leader !== null) this.leader.requestLease(request, null);
     else this.state.send({ kind: 'lease-request', group, from: id, to: leader, term, ...request });

@@ -434,7 +434,7 @@ export class ReplyBuffer implements ReplySink {
     const { memory, whole } = this;
     const isLong = memory !== null && bytes > largestReserve;
     if (memory !== null && whole.length > largestReserve) this.lent.push(whole);
-    // Bound the list, because a client that always lags a little never gets to recycle().
+    // A client that always lags a little never gets to recycle().
     if (this.lent.length > lentMax) this.lent.shift();
     this.whole = isLong ? memory.take(bytes) : Buffer.allocUnsafe(bytes);
     this.buffer = this.whole;

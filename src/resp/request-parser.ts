@@ -208,7 +208,6 @@ export class RequestParser implements ArgsOwner {
   /** Returns the buffer size for an incomplete command of which `needed` bytes have arrived. */
   private roomFor(needed: number): number {
     const { announced } = this;
-    // Leave space for whatever arrives along with the command's end, to avoid another copy.
     const behind = limits.clientReadBytes;
     const most = needed * growthMax;
     if (needed < limits.wholeRoomFromBytes) {
@@ -253,7 +252,6 @@ export class RequestParser implements ArgsOwner {
       this.bulkBytes = noBulk;
       this.argumentsLeft--;
     }
-    // Allow the log to take over our buffer.
     if (this.owned) this.args.owner = this;
     this.isReusable &&= this.buffer.length < limits.takenBytesMin;
     return true;

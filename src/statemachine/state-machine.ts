@@ -330,7 +330,6 @@ export class StateMachine {
       slotRefusal(this.keyspace, spec, this.args) === null;
     if (isRefused) recorder.error(outOfMemoryText(spec, fullText(this.keyspace)));
     else this.carryOut(spec, recorder, watcher);
-    // Store the reply for retries.
     sessions.keep(recorder.shortAnswer);
     if (holds) sessions.hold(recorder.answer, nowMs);
   }
@@ -520,7 +519,7 @@ export class StateMachine {
     this.applyContext.databaseCount = Number(this.settings.get('databases') ?? DATABASES_MAX);
     this.applyContext.maxTtlMs = number('max-ttl') * 1000;
     if (this.level < Level.commandBudgets) return;
-    // The memory per command that the leader has logged, which also bounds the compiled scripts.
+    // The planned memory bounds the compiled scripts even if the setting isn't `auto`.
     const planned = number(plannedMemorySetting);
     const isAuto = this.settings.get(memoryLimitSetting) === 'auto';
     const bytes = isAuto ? planned : number(memoryLimitSetting);

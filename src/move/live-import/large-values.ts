@@ -126,8 +126,8 @@ export class LargeValues {
     if (!isKnown && (!isLarge || this.values.size >= moveLimits.importLargeValuesMax)) return;
     const id = `${database} ${name}`;
     if (!isLarge) return void this.values.delete(id);
-    // Other new types have such codes too, but that only costs an unnecessary existence check
-    // before HINCRBY.
+    // This comparison also matches newer types that aren't hashes, but that only costs an
+    // unnecessary existence check before HINCRBY.
     const hasExpiringFields = kindOfDump(state.payload, newestLevel()) >= expiringFieldsKind;
     this.values.set(id, { offsets: state.offsets, hasExpiringFields });
   }

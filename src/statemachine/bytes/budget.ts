@@ -320,7 +320,7 @@ export class Budget {
   need(bytes: number): void {
     const { steps } = this;
     if (this.fits(bytes)) return;
-    // The count itself may have used up the work.
+    // fits() may have recounted the script's memory, which can use up its remaining steps.
     if (this.steps > steps) this.work(0);
     throw new CapacityError(this.refuseMemory());
   }

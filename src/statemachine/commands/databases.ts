@@ -33,7 +33,6 @@ function swap(context: ApplyContext, args: Args, reply: ReplySink): void {
   const other = databaseAt(context, args, 2);
   if (one < 0 || other < 0) return reply.error(outOfRange);
   context.keyspace.swapDatabases(one, other);
-  // The state other than keys may refer to these databases too.
   context.parts.swapped(one, other);
   reply.ok();
 }

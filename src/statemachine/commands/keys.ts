@@ -98,7 +98,6 @@ function rename(onlyIfAbsent: boolean): WriteSpec['apply'] {
       // A queue stays protected from eviction, because its elements are still jobs even when a
       // worker has renamed it.
       const staysProtected = keyspace.protection(record) === Protection.waitedFor;
-      // The new key inherits the use count by which eviction ranks the old one.
       const uses = keyspace.usesToCarry(record);
       keyspace.remove(record);
       keyspace.addCarriedUses(putAs(context, args, entry, context.database, staysProtected), uses);
@@ -389,7 +388,6 @@ export const keyCommands: readonly KeyspaceSpec[] = [
   ),
   flush(40, 'flushdb', 'Removes all keys of the selected database.', (context, args) => {
     context.keyspace.flushDatabase(context.database, args.count === 2 && args.is(1, 'ASYNC'));
-    // The state other than keys may refer to this database too.
     context.parts.flushed(context.database);
   }),
   flush(41, 'flushall', 'Removes all keys of all databases.', (context) => {

@@ -268,7 +268,6 @@ function asUser(spec: KeyspaceSpec): KeyspaceSpec {
 /** The opcode of a command's variant for restricted users is higher by this much. */
 const asUserOpcodes = 20;
 
-/** The variants for users with restricted permissions, keyed by the original command's name. */
 export const scriptsAsUser: ReadonlyMap<string, KeyspaceSpec> = new Map(
   scriptCommands.map((spec) => [spec.name, asUser(spec)]),
 );

@@ -471,7 +471,6 @@ export class PayloadReader {
     for (let left = commands; left > 0; left--) {
       const code = this.varint();
       const opcode = opcodeOf(code);
-      // The stored arguments omit the command's name, and an attempt adds two before the others.
       const first = locator.positionIn(opcode) + (isAttempt(code) ? 1 : -1);
       const count = this.varint();
       for (let index = 0; index < count; index++) {

@@ -28,10 +28,6 @@ import { policyName } from './state/policy-numbers.js';
 const TABLE_LENGTH_MAX = 2 ** 30;
 const SLAB_PAGES_MAX = 2 ** 15;
 
-/**
- * The header fields that may be negative: two clock offsets, the steps that compaction has left (it
- * may overspend), and how many more pages its current pass has emptied than failed to empty.
- */
 const signedNums: readonly number[] = [
   Num.wallAhead,
   Num.wallShift,
@@ -61,7 +57,6 @@ export class KeyspaceRestorer {
    * UNKNOWN_FORMAT.
    */
   chunk(bytes: Uint8Array): void {
-    // A chunk starts with four words: its `Kind`, its page, its offset in that page and a checksum.
     const words = wordsOf(bytes);
     if (this.mode !== 'load' && words[3] !== checksum(words.subarray(CHUNK_HEADER_BYTES / 4))) {
       throw corrupt('checksum');
@@ -82,8 +77,8 @@ export class KeyspaceRestorer {
     this.state.blocks.recount();
     this.countTimers(this.state);
     if (this.version < Version.withFlushes) countCharges(this.state);
-    // Timers that expire hash fields are postponed briefly if there is no free page for removing
-    // the fields. A snapshot doesn't record whether that had just happened, so assume that it had.
+    // A snapshot doesn't record whether member timers had just been postponed, so assume that they
+    // had.
     this.state.postponeTimers();
     return new Keyspace(this.state);
   }
@@ -151,9 +146,9 @@ function wordsOf(bytes: Uint8Array): Int32Array {
 }
 
 /**
- * Parses the first chunk. Its payload has the magic number, the format version, the lengths of
- * `nums` and `ints`, and those two arrays. Newer versions add a bit mask of the snapshot's regions,
- * and then the packed length of each page of records.
+ * Parses the first chunk, whose payload has `nums` and `ints` after its HEADER_PREFIX_BYTES. Newer
+ * versions add a bit mask of the snapshot's regions, and then the packed length of each page of
+ * records.
  */
 function parseHeader(words: Int32Array): {
   readonly header: Header;

@@ -281,7 +281,6 @@ export class Machine {
       this.areStatements.push(isStatement);
     }
     const names = Object.keys(this.operations).join();
-    // The generated code calls the machine `V`, the globals `E` and the operations `O`.
     const make = new Function('V', 'E', 'O', `'use strict';const {${names}}=O;${js}`);
     return make(this, globals, this.operations) as LuaFunction;
   }
@@ -754,7 +753,6 @@ function callsOf(V: Machine): Operations {
       return run;
     },
     deep: (make: Maker, parserBytes: number) => deepMaker(V, make, parserBytes),
-    // A cell that is created while a function library loads is fixed.
     cell: (value: Value) => new Cell(value, V.library?.isLoaded === false),
     assigning: (cell: Cell) => V.library?.assigning(cell),
     listed: (values: readonly Held[]) => V.listed(values),
@@ -767,7 +765,6 @@ function callsOf(V: Machine): Operations {
       run.pausing = pausing;
       return run;
     },
-    // This wraps a call's last argument, to restore the site after any calls in the arguments.
     at: (site: number, value: Results) => {
       V.site = site;
       return value;

@@ -42,7 +42,7 @@ export function sizeOfSource(source: string): number {
   try {
     while (lexer.next().kind !== 'end') tokens++;
   } catch (error) {
-    // The compiler reports this fault.
+    // Ignore a syntax error here, because the compiler reports it.
     if (!(error instanceof SyntaxFault)) throw error;
   }
   return tokens * sizes.token + source.length * sizes.sourceByte;

@@ -35,7 +35,7 @@ export function stackUseOf(js: string): StackUse {
   let mostParserBytes = 0;
   for (let at = 0, { length } = js; at < length; at++) {
     const code = js.charCodeAt(at);
-    // Most chars are letters, which play no part.
+    // Most characters are lower-case letters, which don't affect the estimate.
     if (code > 0x5d) continue;
     switch (code) {
       case 0x22: // "

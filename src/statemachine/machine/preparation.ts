@@ -77,7 +77,6 @@ export class Preparation {
     this.wanted.clear();
     this.wantedBytes = 0;
     this.keyspace.ready.clear();
-    // Release the prefaulted pages that the entry didn't use.
     this.keyspace.pages.endReady();
   }
 

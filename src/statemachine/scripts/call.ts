@@ -183,9 +183,8 @@ export class ScriptCommands {
       return isRefused && this.find(name) !== null ? this.lookUp(words) : null;
     }
     const command = this.lookUp(words);
-    // The cache is bounded, because a script can spell one name in many mixes of case.
+    // A script can spell one name in many mixes of case, so the cache needs a bound.
     if (command !== null && fullName(command.spec) === name && this.known.size < knownMax)
-      // Keep the cached word from pinning a longer string that it was sliced from.
       this.known.set(intern(word), command);
     return command;
   }

@@ -178,8 +178,7 @@ export class Engine {
       this.running = null;
       machine.frame = frame;
       this.memoryBytes = budget.bytes;
-      // Add a logged script's counts to the entry's summary, which nodes compare to find
-      // divergence.
+      // Nodes compare these counts to detect divergence.
       if (running !== null && running.writes !== null) budget.tallyScript(machine.stepsTaken);
       budget.endScript(machine.stepsTaken);
       // An enclosing transaction keeps the reply in memory until it ends.

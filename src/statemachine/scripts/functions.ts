@@ -201,7 +201,6 @@ export class Functions {
     engine.setArguments(null);
     machine.library = memory;
     const value = engine.run(name, running, () => {
-      // Charge what loading the library cost.
       machine.bytesLeft -= cost.bytes;
       machine.took(cost.steps);
       machine.keep(cost.memoryBytes);
@@ -239,7 +238,6 @@ export class Functions {
       if (!isFailure(ended)) {
         const cost = engine.costOfRun();
         engine.keptBytes += cost.memoryBytes;
-        // This is the state to which the library is reset after each call.
         memory.loaded();
         return { library, compiled: { engine, main, loaded: { functions, memory, cost } } };
       }

@@ -233,7 +233,6 @@ export class Scripts implements KnownScripts {
   find(sha: string, isLocal: boolean): Script | string {
     const source = this.store.find(sha);
     if (source !== null) return this.compile(source);
-    // A script of EVAL_RO is only known to the node that ran it, so only a local read may use it.
     const script = isLocal ? this.compiled.get(sha) : undefined;
     return script ?? 'NOSCRIPT No matching script. Please use EVAL.';
   }

@@ -55,7 +55,6 @@ export function dueOf(
 ): number {
   const value = Number(parseInt64(args.bytes, args.start(index), args.end(index)));
   const ms = inSeconds(unit) ? value * 1000 : value;
-  // The result is clamped to what a key can store.
   const due = isAbsolute(unit) ? deadlineAtWall(keyspace, ms) : nowMs + ms;
   return Math.max(-FAR_DUE_MAX_MS, Math.min(FAR_DUE_MAX_MS, due));
 }

@@ -135,8 +135,6 @@ export function storeTree(
     context.put(args, key, value, 0, code);
     return context.notify(event, name, args, key);
   }
-  // If the key doesn't exist, this still records the write, so that an older `SET ... IFUNCHANGED`
-  // of it fails.
   removeOrInvalidate(context, args, key, context.peek(args, key));
 }
 

@@ -132,8 +132,8 @@ function loadChunk(context: ApplyContext, args: Args, reply: ReplySink): void {
 }
 
 /**
- * Builds the chunk that a link sends. A filter has no members, so the changed names encode byte
- * ranges instead (see reportChanges()).
+ * A filter has no members, so the changed names that a link passes here encode byte ranges instead
+ * (see reportChanges()).
  */
 export const changedChunks: MemberCommands = {
   names: ['bf.loadchunk'],

@@ -125,7 +125,6 @@ export class TransactionRun {
       return `ERR the transaction changes more than ${scriptUndoBytesMax} bytes: split it`;
     }
     const borrowed = borrowedBytes(keyspace);
-    // Tell the budget how much memory the replies and the undo log are already using.
     budget.setHeld(Math.max(0, held.bytes - borrowed), changes?.undoExcessBytes ?? 0);
     held.bytesMax = Math.max(held.bytes, borrowed) + budget.bytesLeft;
     return budget.bytesLeft < 0 ? budget.refuseMemory('transaction') : null;

@@ -170,8 +170,7 @@ function searchAndStore(form: SearchForm, event: string) {
     const result = context.keyspace.collection(SortedSetItems);
     const found = set === null ? null : new GeoSearch(context.keyspace, set, options);
     const isCollected = found === null || collectAll(found.run(), reply);
-    // Charge the search to an enclosing transaction. That is only safe for work that every node
-    // does, which is the case here because the result is stored.
+    // The result is stored, so every node does this search.
     context.keyspace.budget.visitedByAll(found?.allowance.steps ?? 0);
     if (!isCollected) return;
     result.create();

@@ -144,7 +144,6 @@ function fieldsOf(hash: HashItems, now: Moment): Field[] {
   const fields: Field[] = [];
   tree.seekAt(0);
   for (let left = count; left > 0; left--) {
-    // This call also moves on to the next leaf, if the position is at the end of one.
     tree.exists();
     tree.read();
     const { bytes, start, end } = nodes;

@@ -155,7 +155,6 @@ export class HashStrings implements ItemStrings {
   }
 
   locate(nth: number, bytes: Uint8Array, start: number, end: number): void {
-    // A field with a deadline starts with the marker TIMED, and has the deadline before its value.
     const isTimed = bytes[start + this.skipped] === TIMED;
     const at = start + this.skipped + (isTimed ? 1 : 0);
     const from = at + lengthBytes(bytes[at]!);

@@ -223,9 +223,8 @@ export class Editor extends Reader {
     const { referenceAt } = page;
     const { bytes, start } = this.document.page(above.rank);
     const at = start + referenceAt - above.start;
-    // A large object's members are sorted by the hashes of their names, and a page's reference has
-    // the lowest hash that belongs in it at offset 4. Keep that bound if the page has lost its
-    // first member.
+    // Keep the reference's lowest hash, which is at offset 4, even if the page has lost its first
+    // member.
     if (isObject && references.length > 0) setWordAt(references.bytes, 4, wordAt(bytes, at + 4));
     const isOne = references.length === REFERENCE_BYTES;
     const isSame = isOne && equalBytes(bytes, at, references.bytes, 0, REFERENCE_BYTES);

@@ -169,7 +169,6 @@ export class Opened {
       return this.select(path);
     } catch (error) {
       if (!(error instanceof WrongPath)) throw error;
-      // The command continues, so charge for the error.
       this.reader.work.add(stepsPerError + path.text.length);
       return null;
     }

@@ -145,9 +145,6 @@ export class PageWriter {
     const { bytes, length } = entries;
     const { isObject, height } = level;
     const wanted = length / Math.ceil(length / PAGE_BYTES);
-    // A reference has two 32-bit words. The first counts the page and all pages below it. The
-    // second is their number of elements for an array, or their lowest name hash for an object. In
-    // a leaf, an object's member consists of a sequence number, a name and a value.
     const keyAt = (at: number) =>
       height > 0 ? wordAt(bytes, at + 4) : hashOfName(bytes, endOf(bytes, at));
     // Members whose names have the same hash must stay in one page.

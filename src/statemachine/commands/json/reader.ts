@@ -104,8 +104,6 @@ export class Reader {
     let page = this.page(stub.rank);
     let passed = 0;
     for (let level = heightOf(stub.bytes, stub.at); level > 0; level--) {
-      // An inner page has two 32-bit words per child: its number of pages, and either its number of
-      // elements (in an array) or its lowest hash (in an object).
       const { bytes, end } = page;
       let [at, rank] = [page.start, page.rank + 1];
       for (; at + REFERENCE_BYTES < end; at += REFERENCE_BYTES) {
@@ -160,7 +158,6 @@ export class Reader {
     let rank = isPacked ? object.rank : page.rank + 1;
     this.work.addBytes(length + end - start);
     for (let entryAt = start; entryAt < end; ) {
-      // In a paged object, each member starts with a sequence number, and its name comes next.
       const nameAt = isPacked ? entryAt : endOf(bytes, entryAt);
       const at = endOf(bytes, nameAt);
       if (countOf(bytes, nameAt) === length && equalBytes(bytes, at - length, name, 0, length)) {

@@ -76,7 +76,6 @@ export class Regex {
 
   static compile(source: Uint8Array, work: Work): Regex | null {
     if (source.length > agreedLimits.jsonRegexSizeMax) throw tooLong();
-    // Parsing is charged a fixed number of steps, plus some for each byte.
     work.add(200 + 16 * source.length);
     const pattern = parseRegex(source);
     const regex = pattern === null ? null : new Regex(pattern);

@@ -40,7 +40,6 @@ export function innermostFirst(
   const { work } = reader;
   const targets = locations.map((location, nth) => ({ steps: reader.stepsTo(location), nth }));
   if (level < Level.fixedJsonSortCost) {
-    // These levels charge for each comparison, so all nodes must make the same ones.
     return sortAsNode24(targets, (one, other) => {
       work.add(one.steps.length);
       return compareTargets(one, other);

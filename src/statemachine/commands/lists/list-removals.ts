@@ -220,7 +220,7 @@ export function move(
     list.insert(toStart ? 0 : list.count, element, 0, element.length);
     return toStart ? 'lpush' : 'rpush';
   };
-  // The memory was checked above with the element's real size, so skip the check here.
+  // `shrinking` skips the memory check, which was done above with the element's real size.
   changeList(context, args, reply, put, shrinking, 2);
   if (source === target) context.notify('l', fromStart ? 'lpop' : 'rpop', args, 1);
   // Growing the destination may have evicted the source list.

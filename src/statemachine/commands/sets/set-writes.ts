@@ -72,7 +72,7 @@ function smove(context: ApplyContext, args: Args, reply: ReplySink): void {
     return 'srem';
   });
   const add = () => (addMember(sets, ...member) ? 'sadd' : null);
-  // Skip the memory check, which could refuse after the member has been removed.
+  // `shrinking` skips the memory check, which could refuse after the member has been removed.
   changeTree(context, args, reply, shrinking, sets, add, 2);
 }
 

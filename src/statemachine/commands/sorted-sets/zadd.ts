@@ -48,8 +48,6 @@ function addOptions(args: Args): AddOptions {
   };
   for (; options.first < args.count; options.first++) {
     const { first } = options;
-    // Stop early at a score, which usually starts with a digit, since most commands have no
-    // options.
     if (args.length(first) > optionLengthMax || args.bytes[args.start(first)]! < 0x41) break;
     const name = optionNames.get(args.text(first).toUpperCase());
     if (name === undefined) break;

@@ -46,7 +46,6 @@ export class Sorting {
   ) {
     const { tree, count, membersFrom } = collection;
     const { from, count: chosen } = limited(options, count);
-    // If no sorting is needed, read only the elements that LIMIT selects.
     const read = options.isSorted ? { from: 0, count } : { from, count: chosen };
     const isReversed = !options.isSorted && isOrdered && options.isDescending;
     if (read.count > 0) {

@@ -279,10 +279,6 @@ const reads: WaitingRead = {
   },
 };
 
-/**
- * The keys are the first half of the arguments after STREAMS. The search for that keyword skips the
- * two names after GROUP, because either could equal it.
- */
 const keysOfGroupRead: KeySpec = {
   first: 4,
   last: -1,

@@ -125,7 +125,6 @@ function replyPending(
   const untilMs = minIdleMs <= 0 ? Number.POSITIVE_INFINITY : nowMs - minIdleMs;
   const filter: PendingFilter = { consumer: consumer?.number ?? anyConsumer, untilMs };
   const items = groups.pendingItems(group, first, last);
-  // If too many entries have to be checked, the reply is streamed instead.
   const found = groups.selectPending(group, items, filter, count, checkedAtOnce());
   if (found !== null) {
     const names = new Map<number, Uint8Array>();

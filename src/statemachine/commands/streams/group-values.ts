@@ -96,8 +96,7 @@ export function changeGroup(
   };
   changeStream(context, args, reply, shrinking, changeFound, key);
   const { listener } = context.keyspace;
-  // Links and exports need every change to a group, including those that cause no keyspace
-  // notification, such as XACK. So they get this separate report.
+  // Links and exports need every change to a group, so keyspace notifications aren't enough.
   listener?.regrouped?.(args.bytes, args.start(key), args.end(key), context.database);
 }
 

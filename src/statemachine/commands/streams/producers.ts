@@ -55,7 +55,6 @@ export function remember(context: ApplyContext, stream: StreamItems, message: Me
   const settings = producers.settings ?? usualSettings;
   producers.saveSettings({ ...settings, added: settings.added + 1n });
   producers.add(message, settings.messagesMax);
-  // Forget a few of the messages that are older than the stream's IDMP-DURATION.
   producers.sweep(oldestUnexpiredId(settings, wallMs(context)));
   stream.reportMessage(message.id);
 }

@@ -377,7 +377,7 @@ function readGroup(
   if (payload.kind === Kind.released && payload.level >= Level.releasedStreamEntries) {
     if (!readPending(payload, group, null, pending, groups)) return false;
   } else if (payload.kind === Kind.released && pending.size > 0) {
-    // This level can't store released entries, so give them to a consumer named `released`.
+    // This level can't store released entries.
     const consumer =
       groups.findConsumer(group, releasedConsumer) ??
       groups.addConsumer(group, releasedConsumer, 0);

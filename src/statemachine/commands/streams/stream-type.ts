@@ -123,8 +123,8 @@ function entriesIn(value: unknown): readonly JsonEntry[] {
 }
 
 /**
- * Turns a stream's changes into commands for links. There is no command here for creating a
- * consumer group, so a link sends the whole stream in that case.
+ * There is no command here for creating a consumer group, so a link sends the whole stream in that
+ * case.
  */
 const memberCommands: MemberCommands = {
   names: [

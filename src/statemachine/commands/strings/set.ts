@@ -135,7 +135,6 @@ function applySet(context: ApplyContext, args: Args, reply: ReplySink): void {
   else if (options.xx) invalidateAbsent(context, args, 1);
   else if (options.positionAt !== 0 && record === ABSENT) {
     const { keyspace, database } = context;
-    // Tell the tracker of cache misses that this key's guarded fill was refused.
     keyspace.misses?.fillRefused(keyspace.hashOf(args, 1, database));
   }
   if (options.get) return;

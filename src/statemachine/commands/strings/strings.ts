@@ -73,10 +73,8 @@ export function replyStrings(
     const length = record === ABSENT ? 0 : keyspace.valueLength(record);
     bytes += Math.min(elementBytes + length, agreedLimits.streamedValueBytesMin);
   }
-  // Once a client's unsent replies have reached its memory limit, even its small values are
-  // streamed instead of copied, but only up to `streamableCount` of them. The rest would be copied.
-  // So if there are more values than that, assume the largest possible size, which makes
-  // replyLimited() buffer a large reply.
+  // Values beyond `streamableCount` would be copied even if the client has no memory left. So
+  // assume the largest possible size, which makes replyLimited() buffer a large reply.
   if (records.length > (reply.streamableCount ?? 0))
     bytes = args.count * agreedLimits.streamedValueBytesMin;
   replyLimited(keyspace, bytes, reply, (sink) => {

@@ -129,8 +129,7 @@ export class ProtectingPolicy implements EvictionPolicy {
     if (names.size > 0) {
       const { bytes, start } = state.valueAt(record);
       const from = start - records.keyLength(record);
-      // The stored hash includes a seed per database. A protected name applies to all databases, so
-      // hashOfName() removes that seed.
+      // A protected name applies to all databases.
       const seed = state.databases.seed(records.database(record));
       const hash = hashOfName(records.get(record, Field.hash), seed);
       if (names.isWaitedFor(bytes, from, start, hash)) return Protection.waitedFor;
@@ -138,7 +137,6 @@ export class ProtectingPolicy implements EvictionPolicy {
     }
     if (!isTree(records.typeOf(record))) return Protection.none;
     const { bytes, start } = state.valueAt(record);
-    // Values with members are trees, and a flag in the key's value marks a stream with groups.
     return isProtectedIn(bytes, start) ? Protection.byValue : Protection.none;
   }
 }

@@ -88,7 +88,7 @@ export class DuePolicy implements EvictionPolicy {
     const evicted = { uses: null, usesForSize: 0, leaves: true } as const;
     const others = probation.oldestFirst();
     let other = others.next().value;
-    // Postponed keys with a due time were the first ones of the heap.
+    // Postponed keys that have a due time came from the top of the heap, so they are evicted first.
     while (this.hasPostponed && other !== undefined && records.hasDue(other)) {
       yield { record: other, ...evicted, why: 'ends-first' };
       other = others.next().value;

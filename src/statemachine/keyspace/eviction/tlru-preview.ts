@@ -85,7 +85,6 @@ export class TlruPreview {
    */
   private *untilOneLeaves(shortage: Shortage): Generator<Previewed, number | null> {
     const { state } = this;
-    // See rule 4 in README.md.
     const allowed = stepsAllowed(state, this.spentSteps);
     const last = lastStep(state, allowed);
     for (let step = 0, stepsInMain = 0; ; step++) {

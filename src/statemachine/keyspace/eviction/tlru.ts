@@ -144,7 +144,6 @@ export class TlruPolicy implements EvictionPolicy, MissObserver {
       record = fromProbation ? probation : main;
       if (record === ABSENT || step >= last) break;
       stepsInMain = stepsInMainAfter(stepsInMain, fromProbation);
-      // An earlier allkeys policy may have queued this key, if the sweep hasn't reached it yet.
       if (this.isPersistent(record)) state.setAside(record);
       else if (!(fromProbation ? this.promote(record) : this.spare(record))) break;
     }

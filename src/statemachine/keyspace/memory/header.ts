@@ -152,7 +152,10 @@ export const Int = {
   /** The number of keys, including flushed ones that haven't been freed yet. */
   size: 1,
   keysWithTtl: 2,
-  /** Number of modifications, modulo 2^32. */
+  /**
+   * Number of modifications, modulo 2^32. Compare versions by counting back from this value, which
+   * still works after it has wrapped.
+   */
   changes: 3,
   recordLimit: 4,
   /** The top of the stack of free records + 1, or 0 if it is empty. */

@@ -12,9 +12,9 @@ export const BLOCK_BYTES_MAX = 256 * 1024;
 /** `length` must be from 0 to BLOCK_BYTES_MAX. */
 export function sizeClassOf(length: number): number {
   if (length <= 128) return length <= 8 ? 0 : ((length + 7) >>> 3) - 1;
-  // The first 16 classes reach 2^7 bytes, and each doubling adds 8 more. The top four bits of
-  // `length - 1` pick the class within the doubling. They range from 8 to 15 rather than 0 to 7, so
-  // we add 8 instead of 16 to skip the first classes.
+  // Each doubling above 2^7 bytes has 8 classes, and the top four bits of `length - 1` pick one.
+  // They range from 8 to 15 rather than 0 to 7, so we add 8 instead of 16 to skip the first 16
+  // classes.
   const exponent = 31 - Math.clz32(length - 1);
   return (exponent - 7) * 8 + ((length - 1) >>> (exponent - 3)) + 8;
 }

@@ -67,7 +67,6 @@ export class CreationPeriod {
   }
 
   private hasChangedSince(record: number, mark: number): boolean {
-    // Counting back from the present also works after the counter has wrapped at 2^32.
     const changes = this.ints[Int.changes]!;
     const age = (changes - this.records.get(record, Field.version)) >>> 0;
     return age < (changes - this.nums[mark]!) >>> 0;

@@ -2,9 +2,6 @@
  * Orders keys by due time, and then by last use, for the `tlru-due` and `volatile-ttl` policies. It
  * is a 4-ary min-heap in a paged array. Each record stores its position in the heap, so any key can
  * be removed without a search.
- *
- * A key in the heap is in no queue, so its queue links are reused. `queuePrevious` holds its heap
- * position, and `queueNext` the value of the counter `useCount` at its last use.
  */
 import { type Header, Int } from '../memory/header.js';
 import type { PagedInts } from '../memory/paged-region.js';

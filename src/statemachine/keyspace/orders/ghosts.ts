@@ -183,7 +183,6 @@ export class GhostTable {
     }
     for (let step = 0; step < GROWTH_STEPS && ints[Int.ghostSets]! < wanted; step++) {
       const added = ints[Int.ghostSets]!;
-      // This is the set that linear hashing splits to make the new one.
       const parent = linearParent(added) * WAYS;
       table.reserve((added + 1) * WAYS);
       for (let way = 0; way < WAYS; way++) table.set(added * WAYS + way, table.get(parent + way));

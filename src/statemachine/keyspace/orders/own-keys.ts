@@ -44,7 +44,6 @@ export class OwnKeys {
   has(record: number): boolean {
     const { nums } = this;
     if (nums[Num.ownReleaseStep] === 0) return false;
-    // Counting back from the present also works after the counter has wrapped at 2^32.
     const changes = this.ints[Int.changes]!;
     const age = (changes - this.records.get(record, Field.version)) >>> 0;
     return age < (changes - nums[Num.ownAfter]!) >>> 0 || this.named?.has(record) === true;

@@ -42,7 +42,6 @@ export class ProbationShare {
 
   /** Call when an evicted key is stored again. If its miss was counted, this cancels it. */
   countReturn(hasMissCounted: boolean): void {
-    // A return is an evicted key that is stored again. It is late if a read has missed it first.
     this.nums[Num.periodReturns]! += 1;
     if (hasMissCounted) this.nums[Num.periodLateReturns]! += 1;
   }

@@ -37,7 +37,6 @@ export class HashIndex {
    */
   find(hash: number, bytes: Uint8Array, start: number, end: number, internal: number): number {
     const { records } = this;
-    // A record stores the key's length and database in one word, so both are compared at once.
     const key = keyWord(end - start, internal);
     let record = this.buckets.get(linearBucket(hash, this.ints[Int.bucketCount]!)) - 1;
     while (record !== ABSENT) {

@@ -51,7 +51,6 @@ export class TimingWheel {
       records.set(previous, Field.wheelNext, next);
       return;
     }
-    // A bucket's first record has no predecessor, so that field holds -1 minus the bucket's number.
     const bucket = -1 - previous;
     ints[WHEEL_HEADS + bucket] = next + 1;
     if (next === ABSENT) this.clearMask(bucket);

@@ -97,7 +97,6 @@ export class SnapshotView implements GranuleKeeper {
       return false;
     }
     const { passed } = this;
-    // Regions are read in the order of their kinds.
     if (region.kind !== passed.kind) return region.kind > passed.kind;
     if (page !== passed.page) return page > passed.page;
     return (granule + 1) * region.granuleBytes > passed.end;
@@ -175,7 +174,6 @@ export class SnapshotView implements GranuleKeeper {
   /** Drops the copies for the previous page, if the next part is in another one. */
   private letPassedGo(next: Part): void {
     const { kind, page } = this.passed;
-    // The page metadata is needed until the end.
     if (kind > Kind.ownMeta && (kind !== next.kind || page !== next.page)) {
       this.kept[kind]!.delete(page);
     }

@@ -66,7 +66,6 @@ export class Entries {
     assert(keyLength <= KEY_BYTES_MAX, 'a key is longer than the server lets through');
     if (this.state.level >= Level.creationIsOneUse) this.state.creation.countKey();
     const record = records.allocate();
-    // Streamed replies that are listing the keys must skip this new one.
     if (this.state.streamedReads.active) this.state.streamedReads.keyAdded(record);
     const address = blocks.allocate(keyLength + valueLength);
     const large = blocks.isLarge(keyLength + valueLength);
@@ -327,7 +326,6 @@ export class Entries {
   rehome(record: number, hash: number, internal: number): void {
     const { records, state } = this;
     const { databases, index, streamedReads, timers } = state;
-    // Streamed replies that are listing the keys must visit this one before it leaves.
     if (streamedReads.active) streamedReads.beforeKeyLeaves(record);
     this.history.removed(records.get(record, Field.hash));
     const before = records.database(record);

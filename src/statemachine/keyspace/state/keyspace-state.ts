@@ -263,7 +263,6 @@ export class KeyspaceState {
    */
   dropTree(root: number, charge: number): void {
     const { nodes, lazyFree } = this;
-    // A shared root only loses a reference, and a single leaf is freed immediately.
     if (nodes.isShared(root) || nodes.level(root) === 0) nodes.dismiss(root);
     else lazyFree.add(root, this.level >= Level.pacedReclaiming ? charge : null);
   }

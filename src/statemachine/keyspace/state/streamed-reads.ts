@@ -96,7 +96,6 @@ export class StreamedReads {
 
   /** Iterates over the keys that a database has now. Call close() on the result. */
   walk(internal: number, visit: VisitKey): KeyWalk {
-    // Each notified walk adds work to every write, so their number is limited.
     const isNotified = this.walks.size < machineLimits.keyWalksMax;
     const walk = new KeyWalk(this.state, internal, visit, isNotified, () => {
       this.walks.delete(walk);

@@ -190,7 +190,6 @@ export class MemberItems extends Collection {
   /** Moves to the member at this index in the tree. The order of members is arbitrary. */
   at(index: number): void {
     this.tree.seekAt(index);
-    // If the position is at the end of a leaf, this moves it to the next leaf's first item.
     this.tree.exists();
   }
 
@@ -237,7 +236,7 @@ export class MemberItems extends Collection {
     for (let more = tree.exists(); more; more = tree.next()) {
       tree.read();
       const hash = this.isPlain ? -1 : readHash(nodes.bytes, nodes.start);
-      // A negative hash code has its top bit set, so we have reached the expiry index.
+      // Only the items of the expiry index give a negative hash code.
       if (hash < 0 && !this.isPlain) break;
       if ((visited >= count || isFull) && hash !== last) return hash;
       isFull = visit();

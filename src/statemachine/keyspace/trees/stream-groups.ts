@@ -289,7 +289,6 @@ export class StreamGroups {
     tree.seek(item, 0, from);
     for (let more = tree.exists(); more && tree.begins(item, 0, from); more = tree.next()) {
       const { bytes, start, end } = tree.nodes;
-      // The item ends with the number of pending entries.
       if ((bytes[end - 1]! | bytes[end - 2]! | bytes[end - 3]! | bytes[end - 4]!) === 0) continue;
       const read = nameIn(bytes, start + from);
       found.push(this.readConsumer(read.name, read.end - start));

@@ -114,7 +114,7 @@ export function readCount(bytes: Uint8Array, at: number): number | bigint {
 function putBytes(bytes: Uint8Array, at: number, value: bigint, length: number): number {
   let rest = value;
   let left = length;
-  // Numbers are faster than BigInts as long as they are exact.
+  // Use BigInts only for the bytes beyond six, because numbers are faster and hold six exactly.
   for (; left > 6; left--) {
     bytes[at + left - 1] = Number(rest & 0xffn);
     rest >>= 8n;

@@ -90,7 +90,6 @@ export class TreeChanges implements NodeKeeper {
     piece.leaf = null;
     piece.items = this.itemsOf(address);
     this.noted.add(piece);
-    // To bound memory, only this many leaves are saved. Older ones are sent again in full.
     if (this.noted.size <= machineLimits.changedLeavesMax) return;
     const [oldest] = this.noted;
     oldest!.items = null;
@@ -102,7 +101,7 @@ export class TreeChanges implements NodeKeeper {
    * entries, and repeat until `isEqual` is true.
    */
   update(copy: TreeCopy, root: number, splices: Splices): { copy: TreeCopy; isEqual: boolean } {
-    // This bounds memory too. A forgotten long item looks new, so it is sent again.
+    // A forgotten long item looks new, so it is sent again.
     if (this.longItems.size > machineLimits.changedLongItemsMax) this.longItems.clear();
     const update: Update = { pieces: [], splices, at: 0, isEqual: true };
     const leaves = leavesOf(this.nodes, root);

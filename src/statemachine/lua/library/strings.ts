@@ -85,8 +85,8 @@ function eachMatch(given: Arguments): Results {
   // The iterator captures `machine` rather than `given`, which would keep any extra arguments in
   // memory without counting them.
   const { machine } = given;
-  // A function library's state is restored after each call, but an iterator's position can't be. So
-  // a library that creates an iterator while it loads is loaded again before its next call.
+  // A function library that creates an iterator while it loads is loaded again before its next
+  // call.
   machine.library?.createdIterator();
   machine.budget.allocate(sizes.routine);
   let from = 0;
@@ -160,7 +160,6 @@ function substitute(given: Arguments): Results {
       if (part === null) {
         throw machine.fault(`invalid replacement value (a ${typeName(value)})`);
       }
-      // The part's memory is charged separately below.
       machine.makingPart(part.length);
       if (at > done) parts.push(text.slice(done, at));
       parts.push(part);

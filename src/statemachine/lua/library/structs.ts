@@ -100,7 +100,6 @@ function pack(given: Arguments): Results {
     } else if (kind === 'f' || kind === 'd') {
       text += floatBytes(given.number(at), size as 4 | 8, littleEndian);
     } else text += integerBytes(given.number(at), size, littleEndian);
-    // The final string's memory is charged below.
     given.machine.makingPart(text.length);
   }
   given.machine.budget.allocate(

@@ -98,7 +98,7 @@ function sort(given: Arguments): Results {
     machine.comparing(a);
     return isPlain ? (a as number) < (b as number) : machine.isLess(a, b, noSite);
   };
-  // merged() is recursive.
+  // Each level of recursion in merged() needs stack space.
   machine.takeRoom(halvingBytes * Math.ceil(Math.log2(table.length + 1)));
   machine.budget.need(table.length * sizes.filledSlot);
   const values = Array.from({ length: table.length }, (_, at) => table.get(at + 1));

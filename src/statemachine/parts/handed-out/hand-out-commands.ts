@@ -173,7 +173,6 @@ function wakesUp(context: ApplyContext, args: Args, spec: WriteSpec): boolean {
 function answerOf(context: ApplyContext, args: Args, spec: WriteSpec): string | null {
   const { keyspace } = context;
   const command = args.from(commandAt);
-  // A shard refuses the command unless it serves its keys' hash slot.
   const refusal = slotRefusal(keyspace, spec, command);
   if (refusal !== null) return `-${refusal}\r\n`;
   if (!wakesUp(context, args, spec)) return null;

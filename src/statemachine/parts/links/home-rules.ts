@@ -58,7 +58,6 @@ function writtenOf(
     level >= Level.groupReadsOnlyAtHome &&
     (spec as Partial<WriteSpec>).waiting?.reads !== undefined;
   for (const [nth, index] of keyPositions(spec, args).entries()) {
-    // Skip keys that the command only reads.
     if (!changesGroup && useOfKey(spec, args, nth).startsWith('RO')) continue;
     const [start, end] = [args.start(index), args.end(index)];
     const found = prefixes.find(({ prefix }) => startsWith(args.bytes, start, end, prefix));

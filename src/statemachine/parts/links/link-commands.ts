@@ -119,7 +119,7 @@ function apply(context: ApplyContext, args: Args, reply: ReplySink): void {
     const isHere = links.homes.isHere(args.bytes, start, end);
     if (isHere && !(hasLines && links.homes.isElsewhere(args.bytes, start, end))) continue;
     // This fails if only changed members were sent for a key that we don't have, such as an evicted
-    // one. We then need its whole value.
+    // one.
     if (!applyCopied(context, args, key)) missing.push((key - firstKey) / 3);
   }
   const position: LinkPosition = {
@@ -218,8 +218,6 @@ export const linkSetSpec: WriteSpec = {
 /** Returns true if the batch writes any key, rather than only deleting keys. */
 function writesKeys(args: Args): boolean {
   for (let key = firstKey; key < args.count; key += argumentsOfKey) {
-    // A key's first argument starts with a letter for the kind of change. Its name and value
-    // follow.
     if (!args.text(key).startsWith(Form.gone)) return true;
   }
   return false;

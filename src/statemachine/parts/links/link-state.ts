@@ -37,8 +37,7 @@ export class LinkState {
     this.version++;
     const copied = this.homes.elsewhere.length;
     this.readHomes();
-    // If we no longer copy some prefix, its keys are now our own. The protected ones among them
-    // then lose any TTL that came from `default-ttl` or `max-ttl`, like all our protected keys.
+    // If we no longer copy some prefix, its keys are now our own.
     if (this.homes.elsewhere.length < copied) this.keyspace.exemptProtectedKeys();
   }
 

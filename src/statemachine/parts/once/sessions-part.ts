@@ -9,8 +9,7 @@ export const sessionsPart: Part<Sessions> = {
   commands: [openSessionSpec],
   create: () => new Sessions(),
   stored: storedSessions,
-  // A restore may lose writes that the old cluster has already answered, along with their stored
-  // replies. The restored sessions can't tell whether a write was executed, so we end them, and
-  // their clients get NOSESSION.
+  // A restore may lose writes that were already answered, along with their stored replies. The
+  // restored sessions therefore can't tell whether a write was executed.
   beginLog: (sessions) => sessions.endAll(),
 };

@@ -55,7 +55,7 @@ function begin(shards: Shards, args: Args, { parts }: ApplyContext): string {
   // A key's version is its ETag in the HTTP API. Each shard starts its versions at a random offset,
   // so that one shard's ETags don't match in another.
   const random = state.isRestored ? args.text(2) : state.id;
-  // Seven hexadecimal digits are 28 bits, so the offset is below 2^30.
+  // Seven hexadecimal digits are 28 bits, so four times their value is below 2^30.
   if (!mayHaveKeys) shards.keyspace.skipVersions(Number.parseInt(random.slice(0, 7), 16) * 4);
   shards.use(state);
   return Answer.ok;
@@ -85,7 +85,6 @@ function applyRule(shards: Shards, state: ShardState, args: Args, { parts }: App
   shards.use(next);
   const indexes = parts.get(IndexDefinitions);
   const { uses } = shards.keyspace.slots.shard!;
-  // Drop the search indexes of foreign slots.
   for (const [index, text] of indexes.inSlots((slot) => uses[slot] === SlotUse.foreign)) {
     indexes.replace(index, text, '');
   }
@@ -167,7 +166,6 @@ function command(opcode: number, name: string, run: Run, ...flags: CommandFlag[]
   } as const;
   const spec = writeSpec(opcode, name, -1, described, noCheck, (context, args, reply) => {
     const answer = run(context.parts.get(Shards), args, context);
-    // Only errors consist of more than one word.
     if (answer.includes(' ')) reply.error(answer);
     else reply.simple(answer);
   });

@@ -59,11 +59,8 @@ export class Shards {
   use(state: ShardState | null): void {
     if (state === this.state) return;
     const { keyspace, served: before } = this;
-    // A guarded fill stores a loaded value only if its key hasn't changed since the log position
-    // that the client got with its miss. Positions only include a shard's ID while there are
-    // several shards (`positionSuffix` below). So when this cluster is alone again, a position from
-    // before there were other shards would look valid, although the key may have changed in another
-    // shard since. To prevent that, fence() refuses all earlier positions.
+    // When this cluster is alone again, a log position from before there were other shards would
+    // look valid to a guarded fill, although the key may have changed in another shard since.
     if (isAlone(state) && !isAlone(this.state)) keyspace.history.fence();
     this.state = state;
     this.version++;

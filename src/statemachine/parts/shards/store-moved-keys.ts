@@ -88,8 +88,6 @@ class BatchReader {
       if (isTree(type)) this.text(this.value);
       return (this.marks & untilDueMarks) === KeyMark.evictable;
     }
-    // A `range` has a total length, an offset and its bytes. A `splice` has a position, the number
-    // of items to remove and a list of items (see insertItems()).
     this.number();
     this.number();
     if (kind === RecordKind.range) this.text(this.value);

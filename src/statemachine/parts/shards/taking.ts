@@ -109,8 +109,6 @@ function advance(
   if (!isNext || !isOpen(taking) || taking.wallAheadMs !== facts.wallAheadMs) {
     return settle(state, message);
   }
-  // In a migration that may evict keys, evictions don't invalidate the copy, but a change to the
-  // eviction settings does.
   if (taking.protection !== undefined) {
     return taking.protection === facts.protection ? next(taking) : settle(state, message);
   }
