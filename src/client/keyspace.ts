@@ -35,7 +35,6 @@ export class Keyspace {
 
   readonly fullKey = (key: string): string => {
     checkName(key, 'key');
-    // A load's lease or miss note must be in the same slot as the key that is being loaded.
     const loaded = this.directory.isSharded ? loadedKeyOf(key) : null;
     return loaded === null ? this.prefix + key : this.beside(loaded, key);
   };
@@ -65,7 +64,7 @@ export class Keyspace {
     const fault = this.prefixFault(undefined);
     if (fault !== null) throw fault;
     const slot = slotOf(prefix + key);
-    // All keys in a shard share one guard, so its hash tag is for the shard's first slot.
+    // The shard's first slot stands for all of its slots.
     return (
       guardKeys + hashTagFor(directory.find(directory.ownerOf(slot) ?? null)?.slots[0] ?? slot)
     );
@@ -94,7 +93,6 @@ export class Keyspace {
     } catch (error) {
       if (codeOf(error) !== 'CROSSSLOT') throw error;
       if (wasSharded) throw this.prefixFault(error) ?? error;
-      // Waits until the shards have been listed, and throws if they can't be.
       await this.directory.expectShards();
       return this.adapting(run);
     }

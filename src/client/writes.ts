@@ -91,7 +91,7 @@ export class Writes<T> {
     first.catch(() => {});
     return async (turn) => {
       let { versions, isSure } = await first;
-      // They may have changed while this write was waiting for earlier ones.
+      // The tags' versions may have changed while this write was waiting for earlier ones.
       isSure &&= !turn.hasWaited;
       for (;;) {
         // Cached versions are checked in parallel with the write.

@@ -39,11 +39,11 @@ export const netLimits = {
   ioFramesBytes: 256 * KiB,
   ioWaitingBytesMax: 1 * MiB,
   ioOutputBytesMax: 1024 * MiB,
-  /** An I/O process runs a minor garbage collection each time that it has copied this much data. */
+  /** An I/O process runs a minor garbage collection after copying this much data. */
   ioGarbageBytesMax: 4 * MiB,
-  /** Maximum size of the replies that count as sent before an I/O process reports it. */
+  /** Maximum size of the replies that count as sent without the I/O process's confirmation. */
   ioUnreportedBytes: 32 * KiB,
-  /** Maximum time without a sign of life from an I/O process. After it, the process is replaced. */
+  /** An I/O process is replaced after this long without a sign of life. */
   ioSilenceMsMax: 10_000,
   /** Stop respawning I/O processes after this many exits per minute. */
   ioProcessEndsMax: 10,

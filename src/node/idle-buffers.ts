@@ -27,7 +27,6 @@ export function releaseIdleBuffers(
     const log = core();
     if (log === null) return;
     if (log.lastLogIndex === lastIndex) {
-      // The window is the newest part of the log, which the core keeps in memory.
       log.shrinkWindow(nodeLimits.idleLogWindowBytes);
       for (const each of buffers) each.shrink();
     }

@@ -82,7 +82,7 @@ export class LogOpener {
     if (directory.identity.clusterId === null && first != null) {
       await directory.setClusterId(clusterIdOf(first));
     } else if (directory.identity.clusterId === null && snapshot !== null) {
-      // This is a restored cluster's first snapshot. Store its term, and derive the ID from it.
+      // This is a restored cluster's first snapshot.
       await logStore.write(firstTerm(snapshot));
       await directory.setClusterId(restoredIdOf(snapshot));
       recovered = { ...recovered, log: await logStore.load(nodeLimits.logWindowBytesMax) };

@@ -117,7 +117,6 @@ export class LogRunner {
     const { recovered, parts, clock, logClock, logStore, transport, groupId } = options;
     const { state, consensus, queue } = parts;
     const { log } = recovered;
-    // The node counts as loading until it has applied the committed entries that were on disk.
     const replayThrough = log.beforeIndex + log.entries.length;
     const loadedThrough = Math.min(log.hardState.commit, replayThrough);
     const { arrivals } = this;
@@ -165,16 +164,13 @@ export class LogRunner {
     });
     this.announceLevels(replayThrough);
     parts.sharedSettings.onSettings(() => options.level.settingsChanged(state.machine));
-    // The previous process's counts are gone, so they are only complete for later terms.
     parts.lost.afterTerm = log.hardState.term;
     this.recorder = this.makeRecorder();
     parts.snapshotter = this.snapshotter;
-    // Reads report the keys that they found and missed to the eviction policy.
     state.onTouch = this.touches.note;
     state.onMiss = this.touches.noteMiss;
     state.replace(recovered.machine);
     this.undo.snapshotLoaded();
-    // The stored time is only a lower bound on the log's time now.
     logClock.replayed(recovered.machine.nowMs);
     consensus.driver = this.driver;
     if (this.driver.core.lastApplied >= loadedThrough) state.loaded();
@@ -292,7 +288,6 @@ export class LogRunner {
         onMostLost: (index, keys) => this.undo.mostKeysLost(index, keys),
       }),
       onApplied: (index, bytes, hasLongValues) => {
-        // Record a short summary of the entry's effects, which the nodes compare with each other.
         this.verifier.summaries.applied();
         this.snapshotter.applied(index, bytes, hasLongValues);
         // A running digest has to catch up if this entry has made its copy-on-write view too large.
@@ -300,8 +295,6 @@ export class LogRunner {
         this.releaseEntries();
       },
       onCheck: () => this.verifier.checkApplied(),
-      // Entries wait while the copy-on-write view of a snapshot or a digest is using too much
-      // memory.
       isHeld: () => this.snapshotter.holdsEntries || this.verifier.digest.view?.isBehind === true,
       replayThrough,
       loadedThrough,
@@ -320,9 +313,7 @@ export class LogRunner {
     this.backlogHandOver.check();
     // A node that is sending its clients away fails the writes that it has forwarded.
     if (group.status.closes !== 'none') parts.sent.giveUp();
-    // While other nodes may be busy with a long entry, their silence does not count.
     if (!this.driver.core.peersMayBeBusy) sharedSettings.changes.tick();
-    // Retry the followers' batches that had to wait.
     received.resume();
     proposer.tick(parts.lags || this.driver.core.peersMayBeBusy);
     this.writeFirstSettings();
@@ -331,12 +322,9 @@ export class LogRunner {
       this.firstSnapshot?.check();
       this.stepAside.check();
       this.changeMembers();
-      // Note when this node last had a leader, so that the length of an outage can be reported.
       parts.lastLeader.check(this.driver.core, this.options.clock.wallMs());
       this.recorder.check(this.driver.core);
       this.raiseLevel();
-      // Tell the store which releases must be able to open the log, and how much disk space to
-      // leave for undo copies.
       this.options.logStore.useLevel?.(parts.state.machine.level);
       this.options.logStore.reserveSpace?.(this.undo.neededBytes);
       this.snapshotter.checkSpace();
@@ -416,7 +404,6 @@ export class LogRunner {
   }
 
   peerUp(): void {
-    // If no leader is known, start an election without waiting for the whole timeout.
     this.driver.act((core) => core.campaignSoon());
   }
 
@@ -450,7 +437,6 @@ export class LogRunner {
       const { core } = this.driver;
       if ((core.status().election?.before ?? null) === null)
         parts.hooks.electedFirst(core.lastLogIndex);
-      // Find out whether any unapplied entries may still change the users.
       parts.users.leads(core);
       const { term } = core;
       parts.state.whenApplied(core.lastLogIndex, () => this.earlierTermsApplied(term));
@@ -473,9 +459,8 @@ export class LogRunner {
     const { consensus, users, state, signal } = parts;
     const startsClock = !consensus.hasTime && consensus.isLeader && this.driver.core.term === term;
     if (startsClock) {
-      // Start the log's clock from the applied time and the voters' clocks. This had to wait for
-      // the earlier entries, because any of them may have changed the offset between the wall clock
-      // and the log's time.
+      // This had to wait for the earlier leaders' entries, because any of them may have changed the
+      // offset between the wall clock and the log's time.
       clockStarter.lead(state.machine.keyspace);
       // Reads that are waiting on any node may run just before the first write. Log the current
       // time ahead of it, so that they don't see expired keys.
@@ -526,9 +511,7 @@ export class LogRunner {
     const { consensus, sharedSettings, group } = parts;
     if (!consensus.isLeader) return;
     if (due !== null) consensus.raiseLevel(due);
-    // The first leader records the level at which the cluster was formed, which is the lowest among
-    // the members that it knew. Correct that if a member with an older release has connected since.
-    // If this change is lost, the next call repeats it.
+    // If the proposal below is lost, the next call repeats it.
     if (level.isFormedTooHigh && group.hasAppliedSettings && !group.isHeld && sharedSettings.isIdle)
       void sharedSettings.propose(level.formedSettings);
   }
@@ -550,7 +533,6 @@ function firstSnapshotSender(
 ): FirstSnapshotSender | null {
   const { recovered, transport, groupId } = options;
   const meta = recovered.log.snapshot;
-  // A restored cluster's ID is derived from its first snapshot, so no later snapshot matches it.
   if (meta === null || restoredIdOf(meta) !== options.clusterId()) return null;
   return new FirstSnapshotSender({
     ...options,
@@ -575,8 +557,6 @@ function raftConfig(options: LogRunnerOptions, firstSnapshot: FirstSnapshotSende
       logClock.isRunning
         ? Math.max(logClock.now(), consensus.lastStampMs, state.machine.nowMs)
         : Number.MAX_SAFE_INTEGER,
-    // An election waits for members that still lack a restored cluster's first snapshot, for
-    // missing clock readings, and for healthier nodes to go first.
     mayLead: () =>
       !firstSnapshot?.awaited().length && clockStarter.mayLead() && health.mayLead(consensus.core!),
     electionTicks,

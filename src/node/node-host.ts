@@ -51,11 +51,10 @@ interface Stores {
   readonly snapshotStore: SnapshotStore;
 }
 
-/** A node runs only one Raft group, but every storage key and message includes its ID. */
+/** A node runs only one Raft group. */
 const theGroupId: GroupId = 1;
 /** How long a stopping leader keeps trying to transfer leadership, to one peer after another. */
 const handOverMs = 1500;
-/** Maximum time that a stopping node waits for operations in progress. */
 const drainMs = 2000;
 
 export interface RunningNode {
@@ -336,14 +335,13 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     const fromMs = this.clock.monotonicMs();
     this.governor = this.makeGovernor();
     this.realLimit.checkSetting();
-    // The time at which the previous process last had a leader, for the leadership history.
     const lastLeaderMs = await directory.lastLeaderMs(theGroupId);
     this.parts.lastLeader.restore(lastLeaderMs, () => directory.recordLeader(theGroupId));
     // By default, clients get LOADING instead of a refused connection.
     await server.start((error) => this.fail(error));
-    // With `listen-when-ready`, the client ports only open later. Check them before joining,
-    // because a node that joins and then exits can cost the cluster its majority. An existing
-    // member skips this. It already counts as a voter, and its port may become free while it loads.
+    // Check the ports before joining, because a node that joins and then exits can cost the cluster
+    // its majority. An existing member already counts as a voter, and its port may become free
+    // while it loads.
     if (directory.identity.clusterId === null) await server.checkPorts();
     await directory.openDatabases(this.parts.state.loadingProgress);
     await server.openFiles();
@@ -415,8 +413,6 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
         this.transport.refreshHello();
       },
       onSizes: (snapshotBytes, logBytes) => this.realLimit.announceLoad(snapshotBytes, logBytes),
-      // Peers must know when this node starts or stops receiving a restored cluster's first
-      // snapshot.
       onFilling: () => this.transport.refreshHello(),
       onFailed: (error) => this.fail(error),
     });
@@ -494,7 +490,6 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
   /** Gives up this node's read lease, so that writes don't have to wait until it expires. */
   private async giveUpLeases(driver: RaftDriver): Promise<void> {
     const { clock, parts } = this;
-    // The leader may count a follower that has recently asked for a lease as a holder.
     const isAwaited = parts.leaseReads.hasAskedRecently && !parts.consensus.isLeader;
     driver.act((core) => core.giveUpLeases());
     if (!isAwaited) return;
@@ -525,7 +520,6 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     this.runner?.tick();
     this.governor?.tick();
     if (this.core === null) return;
-    // A joining node adopts the member list as soon as its own admission is committed.
     if (this.peerManager.followAdmission(this.core)) this.configured();
     if (!this.removalDetector.tick(this.core)) return;
     this.fail(new TgError('REMOVED', 'this node was removed from the cluster'));

@@ -43,7 +43,6 @@ import type { Scrubber } from './verify/scrubber.js';
 
 export interface NodePartsOptions {
   readonly self: NodeId;
-  /** Null until the node belongs to a cluster. */
   readonly clusterId: () => string | null;
   readonly clock: Clock;
   readonly logClock: LogClock;
@@ -57,11 +56,9 @@ export interface NodePartsOptions {
   readonly sendApplication: SendToPeer;
   /** Measures the free space on the data directory's disk. */
   readonly readFreeBytes: () => Promise<number>;
-  /** Returns the number of connected peers without TLS. */
   readonly plainTextPeers: () => number;
   /** Returns the connected peers that use `second-cluster-secret`. */
   readonly secondSecretPeers: () => readonly NodeId[];
-  /** Returns how far this node's wall clock is ahead of most other nodes' clocks. */
   readonly clockAheadMs: () => number;
 }
 
@@ -209,8 +206,6 @@ export class NodeParts {
       send,
       memory: this.entryMemory,
       isConnected: (node) => view.isConnected(node),
-      // If this node becomes the leader, it appends its unanswered batches to the log itself, as
-      // soon as this returns true.
       mayLog: () => this.group.hasAppliedSettings && !holds.isActive,
       timeoutTicks: this.ticksOf(operationTimeoutElections, 'election-timeout-ms'),
     });
@@ -313,7 +308,6 @@ export class NodeParts {
       users,
       freshness,
       holds,
-      // Proposes the client writes collected so far, so that they precede a change of settings.
       proposeFormingBatch: () => this.proposer.proposeFormingBatch(),
       catchUp: () => this.group.catchUp(),
       timeoutTicks: this.ticksOf(settingsTimeoutElections, 'election-timeout-ms'),

@@ -96,7 +96,7 @@ export interface NodeAdapters<Server extends ClientServer = ClientServer> {
   >;
   readonly transport: Transport & {
     refreshHello(): void;
-    /** The number of connected peers without TLS. Absent if the network is simulated. */
+    /** Absent if the network is simulated. */
     readonly plainTextPeers?: number;
     /** The peers that use `second-cluster-secret`. Absent if the network is simulated. */
     readonly secondSecretPeers?: readonly string[];

@@ -45,7 +45,7 @@ export function parseSet(text: string): Given {
   const at = text.indexOf('=');
   if (at < 1) throw badConfig(`--set ${text}`, 'must be NAME=VALUE');
   const name = text.slice(0, at);
-  // The source omits the value, which may be a password.
+  // Errors must not show the value, which may be a password.
   const from = `--set ${name}`;
   checkSettingName(name, from);
   return { name, value: text.slice(at + 1), from };

@@ -116,8 +116,6 @@ export class JournaledLogStore implements LogStore {
     if (this.isAccepted) return;
     await this.options.database.endTrial();
     await this.options.identity.saveLayout();
-    // The previous process may have left the journal file extended beyond its normal length. Keep
-    // it that long if the records that we still need don't fit in the normal ring.
     this.journal!.size.holdBacklog(this.journal!.keptBytes);
     await this.journal!.size.accept();
     await this.log.removeAfterGap();
@@ -180,7 +178,6 @@ export class JournaledLogStore implements LogStore {
       const superfluous = await this.log.compact(through, snapshot, termOf);
       this.journal!.release(this.log.last);
       this.outline!.forget(this.log.first - 1);
-      // Start any move or growth of the journal that is due.
       this.mover!.keepRoom();
       return superfluous;
     });
@@ -240,8 +237,6 @@ export class JournaledLogStore implements LogStore {
     if (entries.length === 0) return true;
     const journal = this.journal!;
     if (entries.length > 1 && countForRecord(entries) < entries.length) return false;
-    // The outline must already list the entries' term, and the ring must be large enough to take
-    // such a record and have space for it now.
     return this.outline!.covers(entries) && journal.takes(entries) && journal.hasRoom(entries);
   }
 

@@ -67,7 +67,6 @@ export class FrameSocket {
     this.#reader = new FrameReader({
       frameBytesMax: helloBytesMax,
       messageBytesMax: helloBytesMax,
-      // Raft messages that start with one large entry reveal their size in their first bytes.
       announced: (type, begin) =>
         type === frameType.messages || type === frameType.bulk ? announcedBytes(begin) : 0,
       memoryFor: (type, bytes, isWhole) => this.#memoryFor(type, bytes, isWhole),

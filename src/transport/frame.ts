@@ -43,7 +43,7 @@ export const frameType = {
   proof: 14,
 } as const;
 
-/** Offsets of the header fields: payload bytes u32, type u8, format version u8, CRC-32 u32. */
+/** The offsets of the header's fields. */
 const lengthAt = 0;
 const typeAt = 4;
 const versionAt = 5;
@@ -56,7 +56,6 @@ const newestType = frameType.proof;
 const announcementBytes = 64;
 /** A payload of unknown length is given this multiple of the memory that it has needed so far. */
 const estimateGrowth = 2.5;
-/** Payloads up to this size are copied into one buffer with their header. */
 const joinedBytesMax = 1024;
 /** Small frames of a large payload are collected in blocks of at least this size. */
 const sharedBlockBytes = 16 * 1024;
@@ -253,7 +252,7 @@ export class FrameReader {
     const memory = this.#options.memoryFor?.(type, estimate, false);
     if (memory != null) return this.#continued.borrow(memory);
     // No reusable memory is available. If the length is unknown, a single block has to be as large
-    // as the largest possible message, so don't allocate that until several MiB have arrived.
+    // as the largest possible message.
     if (announcedBytes === 0 && bytes < limits.wholeRoomFromBytes) return;
     this.#measured = true;
     const max = this.#messageBytesMax;

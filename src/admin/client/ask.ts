@@ -45,7 +45,7 @@ export interface Conversation {
 /** Like ask(), but also reports how the node treated the connection before the login. */
 export async function converse(options: AskOptions): Promise<Conversation> {
   const { address, timeoutMs, tls = null } = options;
-  // There is one AUTH command per candidate password. The login succeeds if any of them does.
+  // There is one AUTH command per candidate password.
   const auth = authentication(options);
   const { extraTimeMs = auth.length === 0 ? 0 : loginMs } = options;
   const before = extraTimeMs === 0 ? [] : [['PING'], ...auth];

@@ -20,7 +20,6 @@ import { TlsError } from './tls-options.js';
 const usualRetryMsMax = 60_000;
 /** The reply timeout. */
 const answerMs = 30_000;
-/** The pause before a retry. */
 const pauseMs = 200;
 /** The limit to assume if we can't read the cluster's `proto-max-bulk-len`. */
 const argumentBytesMax = 512 * 1024 * 1024;

@@ -18,7 +18,6 @@ export async function askProgress(
     const createConnection = () => dial(http, { open: connectOf(options) });
     const header = await new Promise<string | null>((resolve) => {
       get({ ...http, path: '/readyz', signal, createConnection }, (response) => {
-        // A starting node reports its progress as JSON in this header.
         resolve(String(response.headers[startingHeader] ?? 'null'));
         response.destroy();
       }).on('error', () => resolve(null));

@@ -39,7 +39,7 @@ export function tlsOf({
   };
   const names = [cacert, cert, key].filter((file) => file !== undefined).join(', ');
   try {
-    // All connections share it, so that the files are parsed only once.
+    // All connections share this context, so that the files are parsed only once.
     const secureContext = createSecureContext(options);
     return { secureContext, ...(sni === undefined ? {} : { servername: sni }) };
   } catch (error) {
@@ -62,7 +62,6 @@ function read(option: string, file: string): Buffer {
   }
 }
 
-/** Advice for the operator, by error code. */
 const hints: readonly (readonly [RegExp, string])[] = [
   [/WRONG_VERSION_NUMBER/, 'connect without --tls'],
   [/ALERT_.*CERTIFICATE|ALERT_UNKNOWN_CA/, 'use --cert and --key'],

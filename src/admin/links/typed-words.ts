@@ -1,6 +1,5 @@
 /** Rewrites TGCACHE LINK's errors so that they mention command-line flags instead of keywords. */
 
-/** Maps each keyword in an error to its command-line equivalent. */
 const typedWords: Readonly<Record<string, string>> = {
   AS: '--as',
   PREFIX: '--prefix',

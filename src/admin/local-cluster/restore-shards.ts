@@ -55,7 +55,6 @@ export async function restoreShards(
     }
   } catch (error) {
     for (const cluster of clusters) cluster.wipe();
-    // Delete the remaining files, but keep the certificates if they were there before the restore.
     wipeShards(options.dir, hadCertificates);
     throw error;
   }

@@ -56,7 +56,6 @@ export async function extractBackup(
     spans.find(
       ({ replaced, from, through }) => !replaced && from[by] < value && value <= through[by],
     );
-  // Replay the undo copy that covers the point, or else the node's current snapshot and log.
   const replay = await (span === undefined ? openCurrent(history) : openKept(history, span));
   const { machine, commit } = replay;
   const base = momentOf(machine);

@@ -30,7 +30,6 @@ export async function* listLog(
   const isWanted = makeFilter(filter);
   let next = filter.from ?? 1;
   const spans = (await history.undo.list()).filter(({ through }) => through.index >= next);
-  // These are the older entries that the undo copies have preserved.
   const kept = spans.map((span) => readKeptEntries(history.undo, span));
   for await (const { entry, unixMs } of joinEntries([...kept, entries])) {
     const { index } = entry;

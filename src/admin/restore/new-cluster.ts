@@ -57,7 +57,6 @@ export async function writeNewCluster(
   const { machine, peerAddress } = state;
   await directory.beginCluster(newId);
   const { nodeId: id, incarnation } = directory.identity;
-  // Ending the old TGCACHE ONCE sessions keeps the old cluster's clients from retrying writes here.
   machine.beginLog(newLogStartIndex(machine.appliedIndex, nowMs));
   const term = state.term + 1;
   const meta: SnapshotMeta = {
@@ -66,7 +65,6 @@ export async function writeNewCluster(
     configuration: firstConfiguration([{ id, peerAddress, incarnation }]),
   };
   await writeState(snapshots, meta, machine);
-  // Open the log, store the new term without a vote, and replace all entries with the snapshot.
   await log.load(nodeLimits.logWindowBytesMax);
   await log.write(firstTerm(meta));
   await log.reset(meta);

@@ -53,7 +53,6 @@ export class ShardLink {
       const why = refusalIn(nodes) ?? "couldn't reach its leader";
       throw new Interrupted(`shard ${shard.name}: ${why}`);
     }
-    // Rank 0 means a healthy follower that has caught up.
     const follower = nodes.find((node) => followersFirst(node, leader) === 0);
     const from = readHostPort(((prefersLeader ? null : follower) ?? leader).address)!;
     const connect = (address: HostPort) =>

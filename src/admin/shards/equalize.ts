@@ -43,7 +43,6 @@ interface Setup {
 const answerMs = 30_000;
 /** This setting is compared, but can't be changed after a cluster is created. */
 const fixedSetting = 'databases';
-/** The settings that the shards are compared by. */
 const comparedSettings = [...commonSettings, 'command-memory-limit', 'command-work-limit'];
 
 /** Passes the planned changes to `approve`, and only applies them if it resolves to true. */

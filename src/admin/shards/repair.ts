@@ -125,7 +125,6 @@ export async function repairShards(
   for (const shard of shards) {
     await statusWhen(
       nodesOfShards(nodes, shard),
-      // Wait until the status shows no problem, other than users that differ between shards.
       (status) => problemsIn({ ...status, differentUsers: [] })[0] ?? null,
     );
   }
@@ -181,7 +180,7 @@ async function rejoin(
   { id, inviter, nodes, servers }: Returning,
   ...options: string[]
 ) {
-  // A restored or removed shard refuses to do that unless we add REPAIR.
+  // A restored or removed shard only issues an invitation if we add REPAIR.
   const invite =
     inviter.report?.isRestored || inviter.isRemoved ? ['INVITE', 'REPAIR'] : ['INVITE'];
   const invitation = await shardOrder(nodesOfShards(login, inviter), ...invite);

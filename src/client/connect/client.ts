@@ -161,8 +161,6 @@ class SafeClient {
     const close = () => this.close();
     const destroy = () => this.destroy(this.closedError('DisconnectsClientError'));
     return {
-      // These let near caches and replicas rely on this client's retries, and share its decision
-      // about which nodes belong to the cluster.
       [isSafe]: true,
       [identityOfClient]: this.parts.identity,
       connect: () => this.connect(),

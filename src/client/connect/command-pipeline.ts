@@ -352,7 +352,6 @@ export class CommandPipeline implements Traffic {
       case 'answered':
         return this.failWithReply(operation, error);
       case 'open':
-        // The command may have been executed. Sending pauses for `retryMs` before any retry.
         this.answerLost(operation, error);
         setTimeout(this.hold(), retryMs);
         return;
@@ -413,7 +412,6 @@ export class CommandPipeline implements Traffic {
     if (operation.mayHaveExecuted) {
       return operation.fail(new UncertainError(operation.kind.name, error.message, error));
     }
-    // Drop the session, unless another operation has already replaced it.
     if (this.session === operation.attempt?.session) this.session = null;
     this.repeat(operation, error);
   }

@@ -6,7 +6,6 @@ const usesServers = 'it connects to the nodes in servers';
 const movesItself = 'it fails over to another node automatically';
 const hasNearCache = 'use nearCache()';
 
-/** The options that have no effect, each with the reason. */
 const ignored = {
   clientSideCache: hasNearCache,
   disableOfflineQueue: 'commands wait for a node until commandOptions.timeout',

@@ -41,7 +41,6 @@ export class ResponseTimes {
       first?.isLeader === true &&
       nameOf(first.address) === nameOf(current.address) &&
       current.roundTripMs <= sameTimeMs;
-    // If the node doesn't forward our writes to the leader, we must use the leader in any case.
     if (equals.length < 2 || isNearLeader || !current.forwardsWrites) {
       this.measured = '';
       this.map.responseTimes = new Map();

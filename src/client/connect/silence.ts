@@ -93,7 +93,6 @@ export class SilenceDetector {
       return route.abandon(connection, new Error('the connection does not answer'));
     }
     if (silentMs < probeAfterMs) return;
-    // WATCH is tied to this connection, so the transaction after it can't run on another one.
     const isNeeded = connection.isWatching || open.some(({ kind }) => kind.needsConnection);
     const suspicion = canRepeat && !isNeeded ? this.judge(inFlight.oldest!, silentMs) : 'none';
     const isUploading = typeof suspicion === 'object';

@@ -18,7 +18,6 @@ const kinds = ['CHANNELS', 'PATTERNS', 'SHARDED'] as const;
  */
 const pingEveryMs = 2000;
 
-/** The methods of node-redis that change subscriptions. */
 export const subscriptionMethods = [
   'subscribe',
   'unsubscribe',

@@ -40,7 +40,6 @@ export function transaction(parts: TransactionParts): Send {
       const reason = 'the reply was lost, and some of the commands cannot be resent';
       throw new UncertainError('EXEC', reason, null);
     }
-    // True if the outcome of an earlier attempt is unknown.
     const wasOpen = mayHaveExecuted;
     wasSent = true;
     mayHaveExecuted = true;
@@ -98,7 +97,6 @@ async function sendAll(
   attempt: CommandArguments,
   { commands, reading }: TransactionParts,
 ): Promise<Sent> {
-  // Without MULTI the commands would be executed one by one.
   if (connection.refusesMulti !== null) return { answer: null, refusal: connection.refusesMulti };
   connection.isWatching = false;
   const replies = Promise.allSettled([
@@ -123,8 +121,7 @@ async function sendAll(
   if (connection.isLost) throw reason;
   // If MULTI itself failed, the commands may have run one by one.
   if (first === 0) throw new UncertainError('MULTI', reason.message, reason);
-  // This attempt wasn't executed if a queued command failed, if the node rejected EXEC before
-  // looking up its number (as with NOPERM), or if EXEC was redirected.
+  // In all of these cases, this attempt certainly wasn't executed.
   if (first < settled.length - 1 || isRejectedBeforeLookup(reason) || movedIn(reason) !== null)
     return { answer: null, refusal: reason };
   throw reason;

@@ -48,7 +48,6 @@ export class Waiter {
   }
 }
 
-/** The timing of the feed. */
 const times = { idleMs: 1000, silenceMs: 2000, restMs: 0 };
 /** The polling interval without a feed. It is random, so that processes don't poll in step. */
 const retryMs = { min: 20, range: 60 };
@@ -127,7 +126,7 @@ export class LockChanges {
   }
 
   private take(received: readonly FeedEntry[], shard: ShardId): void {
-    // The client is closed. The waiters will get its error when they send their next command.
+    // The waiters will get the closed client's error when they send their next command.
     if (!this.driver.isOpen) return this.close();
     if (!this.following.has(shard)) {
       this.following.add(shard);

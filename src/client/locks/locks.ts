@@ -60,7 +60,6 @@ const acquireOptions: ReadonlySet<string> = new Set([
 /** How long `close` waits for waiters to leave the line. */
 const closeMsMax = 1000;
 
-/** How often a held lock is read, to notice if its cluster has been replaced. */
 const contactEveryMs = 2000;
 
 /** How long after `wait` has elapsed the reply to the last attempt is still accepted. */
@@ -310,7 +309,7 @@ export class Locks implements AsyncDisposable {
     const reply = await this.keyspace.read(['TGCACHE', 'GET', key, key]);
     const [text, holder] = reply as readonly Reply[];
     const { position, epoch } = parseReadPosition(String(text));
-    // An epoch starts at 1, so a slot that has never moved adds nothing to the token.
+    // A slot that has never moved adds nothing to the token.
     const token = (BigInt(epoch - 1) << indexBits) + BigInt(position.index);
     return { holder: holder === null ? null : String(holder), token, shard: position.shard };
   }

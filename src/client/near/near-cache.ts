@@ -114,7 +114,6 @@ export interface NearCacheEvents {
 
 /** Maximum time in ms between two checks of the age of the cached values. */
 const checkMsMax = 10_000;
-/** Maximum time in ms for which `close` waits for writes, fills and the release of leases. */
 const closeMsMax = 1000;
 
 /** The parts of a cache that the Keyv store needs. */
@@ -350,7 +349,6 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     try {
       await write();
     } finally {
-      // Drop the local copy, so that later reads see the write.
       this.store.written([key]);
     }
   }
@@ -505,7 +503,6 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     try {
       return (await this.store.read(key, this.settings.loads)).value;
     } catch (error) {
-      // The cache can't prove that it is within `maxLag` of its source, so this is a miss.
       if (error === unproven) return undefined;
       throw error;
     }

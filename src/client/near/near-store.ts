@@ -557,8 +557,6 @@ export class NearStore<T> implements FeedsUser {
   /** Handles a mark: all changes that were acknowledged by `sentAtMs` have been reported. */
   private settle(position: LogPosition, sentAtMs: number): void {
     if (!this.feedStarts.has(position.shard)) this.feedStarted(position);
-    // Values that this process wrote were cached without a log position. Each now gets the one that
-    // the feed reported for its write, or is dropped if that isn't known.
     for (const { entry, position: known } of this.own.settle(sentAtMs)) {
       if (known !== null) entry.position = known;
       else if (this.entries.get(entry.key) === entry) this.entries.delete(entry);

@@ -116,8 +116,6 @@ export class Router {
   }
 
   async settled(): Promise<void> {
-    // If a command such as BLPOP times out, its pipeline puts back any element that it popped.
-    // Limit how long that may take, or an outage could keep the client from closing.
     for (const pipeline of this.pipelines.all) pipeline.limitRecovery();
     const isBusy = () => [...this.pipelines.all].some(({ isIdle }) => !isIdle);
     while (isBusy() || this.waiting.length + this.lookups > 0) await pause(retryMs);
@@ -196,7 +194,8 @@ export class Router {
   /** Finds out whether a redirect to an unknown node points to this shard's leader or elsewhere. */
   private async identify({ pipeline, connection, error }: Redirect): Promise<void> {
     const { route } = pipeline;
-    // Send nothing more until we know. If the node can't list the shards, leave() switches nodes.
+    // Send nothing more until we know where the redirect leads. If the node can't list the shards,
+    // leave() switches nodes.
     const release = pipeline.hold();
     this.identifying.add(pipeline);
     const reply = await bounded(connection.send(listShards), { ms: answerMs }).catch((why) => why);

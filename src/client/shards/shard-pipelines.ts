@@ -112,8 +112,7 @@ export class ShardPipelines {
   }
 
   private async retire(pipeline: CommandPipeline): Promise<void> {
-    // If a pop such as BLPOP has timed out, the pipeline keeps trying to put back any job that it
-    // took. Limit the time for that, because the removed shard may never answer.
+    // The removed shard may never answer again.
     pipeline.limitRecovery();
     do await pipeline.settled();
     while (pipeline.operations.length > 0);

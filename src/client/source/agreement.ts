@@ -41,7 +41,6 @@ export interface AgreementParts extends Pick<RelayParts, 'keyspace' | 'writes' |
 const renewMsMax = 1000;
 const leaseMsMin = 1000;
 const tickMsMax = 250;
-/** Maximum time in ms for which reads wait for the first proof after the start of a feed. */
 const graceMs = 1000;
 /** After an error, other processes get this number of ticks to take over. */
 const ticksAfterError = 3;

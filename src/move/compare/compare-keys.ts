@@ -40,7 +40,6 @@ export async function compareKeys(given: Source, options: ImportOptions): Promis
       await comparison.run();
       keys += comparison.keys;
       loseDatabases(await databasesOutside(source, scope, options), 'at the source, and has keys');
-      // Functions are only compared if neither --match nor --db restricts the comparison.
       if (!new Choice(options).isAll) continue;
       for (const shard of cluster.shards) await compareFunctions(source, shard, verdict);
     }

@@ -141,7 +141,7 @@ export class ClusterChanges implements KeysAndChanges {
 
   async caughtUp(): Promise<string | null> {
     await this.proven();
-    // Keys that were left out get another try, in which case we have to wait for them too.
+    // We also have to wait for the keys that get another try.
     if (this.commands!.checkLeftOut()) await this.proven();
     if (this.isClosed) return 'the export has ended';
     const { verdict } = this.commands!;

@@ -40,7 +40,7 @@ export async function exportLive(
   const { password } = options.nodes.find();
   const server = new FollowerServer({
     source: changes,
-    // Accept any user name, because the follower may already have `masteruser` set.
+    // The follower may already have `masteruser` set.
     login: { user: null, password: options.listenPassword ?? password },
     backlogBytes: options.backlog ?? moveLimits.followerBacklogBytes,
     note: say,

@@ -115,7 +115,6 @@ export class TargetCommands {
       // The cluster always sends `xnack key group FAIL IDS 1 id RETRYCOUNT count FORCE`.
       const [, key, group, , , , id, , count] = words as readonly Buffer[];
       const delivery = ['TIME', '1', 'RETRYCOUNT', count!, 'FORCE', 'JUSTID'];
-      // Older servers have no ownerless entries, so a placeholder consumer claims the released one.
       return [['XCLAIM', key!, group!, releasedConsumer, '0', id!, ...delivery]];
     }
     // Valkey's JSON module interprets paths differently.

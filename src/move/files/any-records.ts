@@ -17,7 +17,6 @@ import {
 } from './file-records.js';
 import { JsonRecords } from './json-records.js';
 
-/** Lookup tables of the bytes at which skipTo() stops. */
 const lineEnds = marked(lineFeed, carriageReturn);
 const notBlank = marked(...Array(256).keys());
 for (const byte of [9, lineFeed, carriageReturn, 32]) notBlank[byte] = 0;

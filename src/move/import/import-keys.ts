@@ -32,7 +32,6 @@ const evictionAdvice =
 export async function importKeys(file: Input, options: ImportOptions): Promise<void> {
   const { confirm, print, say } = options.operator;
   const choice = new Choice(options);
-  // A pipe has no size.
   const content = file.size() === null ? null : await contentOf(file, choice, say);
   if (content !== null && content.leftOut > 0) {
     say(`${content.leftOut} keys will be left out, because their types are not supported:`);

@@ -197,7 +197,7 @@ export class Follower {
 
   private async latest(): Promise<number> {
     if (!(this.link instanceof EventLink)) return this.options.latestOffset();
-    // Wait until all earlier changes are known. The callback keeps finish() from timing out.
+    // The callback keeps finish() from timing out.
     await this.link.latest(() => this.count(0));
     return this.changes!.position.offset;
   }
@@ -407,7 +407,6 @@ export class Follower {
       isWanted: scope.isWanted,
     });
     await sender.end();
-    // Loading the snapshot may have selected another database on the copier's connection.
     copier.forgetDatabase();
     if (this.hasOthers) {
       this.state = 'deleting keys that the source does not have';

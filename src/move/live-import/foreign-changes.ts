@@ -79,7 +79,7 @@ export class ForeignChanges {
         id = entries.at(-1)!.id;
         isComplete = entries.at(-1)!.event === 'mark';
       }
-      // The IDs are the same in all databases.
+      // A feed's IDs are the same in all databases.
       reached ??= id;
     }
     this.since = reached;

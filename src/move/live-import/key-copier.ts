@@ -61,7 +61,6 @@ export class KeyCopier {
   async copyChanges(changes: Changes, onCopied: (keys: number) => void): Promise<void> {
     const { copyFunctions, verdict } = this.options;
     if (changes.haveFunctionsChanged) await copyFunctions();
-    // Search indexes are copied separately, and any other module data is lost.
     for (const name of changes.moduleCommands) {
       if (!isAboutIndexes(name)) loseModuleData(verdict, `of ${name.toUpperCase()}`);
     }

@@ -58,7 +58,7 @@ export class NextMaster {
     this.password = listenPassword ?? usual;
     const server = new FollowerServer({
       source: this.changes,
-      // Accept any user name, because the old server may already have `masteruser` set.
+      // The old server may already have `masteruser` set.
       login: { user: null, password: this.password },
       backlogBytes: moveLimits.followerBacklogBytes,
       note: this.options.operator.say,

@@ -61,7 +61,6 @@ export class FullCopy {
     return buffer.subarray(0, bytesRead);
   }
 
-  /** Writes the file. */
   private async write(source: Pick<KeysAndChanges, 'copy'>, onAligned: () => void): Promise<void> {
     const file = await openUnnamed(tmpdir());
     this.file = file;

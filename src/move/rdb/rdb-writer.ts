@@ -123,12 +123,11 @@ function* keyParts(
   for (let database = 0; database < DATABASES_MAX; database++) {
     if (keyspace.sizeOf(database) === 0) continue;
     yield* [Uint8Array.of(Code.database), dumpedLength(database)];
-    // Here a slot is the number of a key's record in the keyspace, not a hash slot.
     for (let record = 0; record < keyspace.recordLimit; record++) {
       if (!keyspace.isLiveIn(record, database)) continue;
       const start = keyspace.keyStart(record);
       const key = keyspace.keyBuffer(record).slice(start, start + keyspace.keyLength(record));
-      const dumped = dumpOfSlot(machine, record);
+      const dumped = dumpOfRecord(machine, record);
       const { payload, lost } = readableBy(target, dumped);
       if (lost.length > 0) onReduced(database, key, lost);
       if (payload === null) {
@@ -148,7 +147,7 @@ function* keyParts(
   }
 }
 
-function dumpOfSlot({ keyspace }: StateMachine, record: number): Uint8Array {
+function dumpOfRecord({ keyspace }: StateMachine, record: number): Uint8Array {
   const reply = new ReplyBuffer();
   typeOfValue(keyspace, record).dump(keyspace, record, reply);
   const bulk = reply.take()!;

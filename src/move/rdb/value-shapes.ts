@@ -49,7 +49,7 @@ function streamShape(version: number): Shape {
   return [['string', 'string'], 'length', 'length', 'length', ...counters, group, ...producers];
 }
 
-/** The layouts by type code. The codes are the `RDB_TYPE_*` constants in Redis's rdb.h. */
+/** The keys are the `RDB_TYPE_*` constants in Redis's rdb.h. */
 const shapes: ReadonlyMap<number, Shape> = new Map<number, Shape>([
   ...[0, 9, 10, 11, 12, 13, 16, 17, 20, 23].map((kind) => [kind, packed] as const),
   ...[1, 2, 14].map((kind) => [kind, strings] as const),

@@ -235,7 +235,7 @@ export class IoProcesses {
         execArgv: ['--expose-gc'],
       });
     } catch (error) {
-      // For example because of a lack of memory.
+      // Starting a process can fail immediately, for example because of a lack of memory.
       this.ended(undefined, String(error));
       return;
     }

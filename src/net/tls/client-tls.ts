@@ -11,7 +11,7 @@ export type Connect = (options: NetConnectOpts) => Socket;
  * the handshake waits, and is never sent to a server whose certificate is refused.
  */
 export function connectWithTls(options: ConnectionOptions, credentials?: Credentials): Connect {
-  // It is loaded at the first use, because programs without TLS start faster without it.
+  // The module is loaded on first use, so that programs without TLS start faster.
   const { connect } = process.getBuiltinModule('node:tls');
   return (tcp) => {
     const { host = '', noDelay, keepAlive, keepAliveInitialDelay } = tcp as TcpNetConnectOpts;

@@ -61,9 +61,6 @@ export class AppliedState {
     return this.earlierWrites + this.machine.changingWrites;
   }
 
-  /**
-   * Sets the listener that is notified of each applied change to a key, or removes it with null.
-   */
   listen(listener: KeyListener | null): void {
     this.listener = listener;
     this.machine.keyspace.listen(listener);
@@ -78,7 +75,6 @@ export class AppliedState {
     this.machine.scripts.host = host;
   }
 
-  /** Calls `run` as soon as this index is applied. Returns a function that cancels that. */
   whenApplied(index: LogIndex, run: () => void): () => void {
     const wait = { index, run };
     if (index <= this.machine.appliedIndex) run();
@@ -108,7 +104,6 @@ export class AppliedState {
     this.onKeysReleased?.(bytes);
   }
 
-  /** Resolves when the keys can be read. */
   async untilKeys(): Promise<void> {
     if (this.machine.keyspace.isReleased) await new Promise<void>((run) => this.keyWaits.push(run));
   }

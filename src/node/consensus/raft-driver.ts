@@ -407,7 +407,6 @@ export class RaftDriver {
 
   private applyCommitted(): void {
     const { clock } = this.options;
-    // A rest lasts at least until this iteration's messages and their effects have been handled.
     if (this.rest.isResting) return clock.endOfIteration(() => this.endRest(), 'apply');
     const begunMs = clock.monotonicMs();
     this.guard(() => this.applyForIteration(begunMs));

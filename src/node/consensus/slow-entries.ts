@@ -68,7 +68,6 @@ export class SlowEntries {
   endEntry(): void {
     if (this.begunMs === null) return;
     const tookMs = this.options.clock.monotonicMs() - this.begunMs;
-    // Any time beyond this allowance counts as slow.
     const leftMs = this.spareMs + this.entryBytes / nodeLimits.usualEntryBytesPerMs - tookMs;
     const slowMs = Math.max(0, -leftMs);
     this.totalMs += slowMs + (tookMs - slowMs) * nodeLimits.usualTimeWeight;

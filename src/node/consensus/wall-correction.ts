@@ -52,9 +52,7 @@ export class WallCorrection {
       this.wanted = { aheadMs, sinceMs: nowMs };
     }
     if (nowMs - this.wanted.sinceMs < stableOffsetMs) return;
-    // Wait for earlier proposals, so that only one correction is in flight.
     if (consensus.isAhead) return;
-    // The later stamp keeps `isAhead` true until this entry has been applied.
     consensus.log((stamp, seed) => encodeWallClock(stamp, seed, aheadMs), consensus.laterStamp());
   }
 

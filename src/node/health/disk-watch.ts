@@ -9,7 +9,6 @@ import { tickMs } from '../time/ticker.js';
 const samplesMax = 8;
 /** A sample is discarded after this many periods. */
 const samplePeriodsMax = 120;
-/** Number of periods for which the longest write is remembered. */
 const worstPeriods = 3;
 /** A working disk writes at least this fast. */
 const bytesPerMsMin = 40_000;

@@ -293,8 +293,7 @@ export class Health implements OwnHealth {
   private judgeService(core: RaftCore): number {
     const { hangMs, timeoutMs, behindMs } = this;
     const { waitedMs, hungMs } = this.disk;
-    // `stuck` and `lagging` only clear once the node has caught up, so that one successful write
-    // doesn't bring clients back.
+    // These conditions carry over, so that one successful write doesn't bring clients back.
     let bits = this.conditions & (bit.stuck | bit.lagging);
     const mayEnd = bits !== 0 && hungMs < hangMs;
     if (mayEnd && (core.role === 'leader' || this.options.freshness.isKeepingUp(hangMs))) bits = 0;

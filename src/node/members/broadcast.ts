@@ -83,7 +83,6 @@ export class Broadcast implements MessageBroadcast {
     if (this.unlogged.size > 0 && nowMs - this.warnedMs >= warnEveryMs) this.warn(nowMs);
   }
 
-  /** Sends a message to the peers, and returns the number of their subscribers that it reaches. */
   publish(message: PublishedMessage): number {
     const peers = this.peers ?? this.findPeers();
     if (peers.length === 0) return 0;
@@ -127,7 +126,6 @@ export class Broadcast implements MessageBroadcast {
     );
   }
 
-  /** Returns true if a peer with subscribers to this message needs time to catch up. */
   mustWait(message: Destination): boolean {
     for (const [peer, backlog] of this.backlogs) {
       if (!this.isWorthWaitingFor(peer, backlog)) continue;

@@ -42,7 +42,6 @@ export class ClusterView {
       known.connected = false;
       known.lostAt = nowMs;
     }
-    // Forget a disconnected node that isn't a member.
     if (!this.configuration.members.some((member) => member.id === id)) this.peers.delete(id);
   }
 

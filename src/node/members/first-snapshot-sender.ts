@@ -9,7 +9,6 @@ import type { Clock, PeerHello, SnapshotStore } from '../../ports.js';
 import type { NodeId, SnapshotMeta, Term } from '../../raft/types.js';
 import type { ConnectedPeers } from './callbacks.js';
 
-/** Time between two transfers to the same node. */
 const retryMs = 2000;
 
 export interface FirstSnapshotSenderOptions {

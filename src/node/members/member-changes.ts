@@ -100,7 +100,6 @@ export class MemberChanges implements Membership {
 
   async add(id: string, address: string, kind: NewMemberKind): Promise<MemberOutcome> {
     const { spares } = this.options;
-    // A member that a spare has replaced would return as a spare, but the operator wants otherwise.
     if (kind !== 'spare' && this.refusal() === null) await spares.forget(id);
     const outcome = await this.addLearner(id, address, kind !== 'voter');
     if (kind !== 'spare' || outcome.kind !== 'done') return outcome;
@@ -170,8 +169,6 @@ export class MemberChanges implements Membership {
       await until(clock, transferMs, () => core.leader !== null);
     }
     const outcome = await this.change((leader) => this.removal(leader, id));
-    // If a spare has taken over a member's vote, that member normally becomes a spare itself when
-    // it returns. Forget that, since the operator has now removed it.
     if (outcome.kind === 'done') await this.options.spares.forget(id);
     return outcome;
   }
@@ -200,7 +197,6 @@ export class MemberChanges implements Membership {
         `ERR can't transfer leadership to ${target}: its ${why}, so choose another node`,
       );
     }
-    // New operations wait during the transfer, and accepted ones first get this long to finish.
     const idleWithinMs = this.options.group.status.isStalled ? 0 : transferMs / 2;
     return whileHeld({ operations, clock, idleWithinMs }, () => this.transferTo(core, target));
   }

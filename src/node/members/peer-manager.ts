@@ -227,7 +227,6 @@ export class PeerManager {
       httpAddress: config.httpAdvertise === null ? null : formatHostPort(config.httpAdvertise),
       zone: config.zone,
       location: config.location,
-      // Only release 0.4.0 reads this field.
       leaseMs: 0,
       level: this.options.level.own,
       clusterLevel: this.options.level.logged,

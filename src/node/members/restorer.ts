@@ -46,7 +46,6 @@ export class Restorer {
       if (isStopped()) throw new Error('the node has stopped');
       state.loadingProgress.restoredBytes = readBytes;
     });
-    // The restored cluster may only be a test copy, so it must not connect to other clusters.
     const links = pauseLinks(machine);
     const meta = this.firstMeta(head, configuration);
     machine.beginLog(meta.lastIncludedIndex);

@@ -88,7 +88,6 @@ export function dueSettings(voters: Voters, shared: Shared, level: number): Sett
     least(memoryCapacitySetting, (each) => capacityBytes(each, maxmemory, isAuto(shared))),
     least(memoryHeadroomSetting, lendableBytes),
     // This setting doesn't refuse anything by itself, so it includes limits that aren't binding.
-    // It holds the memory that one command may use under `command-memory-limit auto`.
     ...(level < Level.commandBudgets
       ? []
       : [least(plannedMemorySetting, (each) => commandBytes(withHardLimit(each)), known)]),

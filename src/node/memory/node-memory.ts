@@ -124,7 +124,6 @@ export class NodeMemory implements MemoryReport {
     return [...settings, [hardLimitsSetting, 'yes']];
   }
 
-  /** Raising `maxmemory` shrinks the cache if a node's limit is then no longer ample (plan.ts). */
   problemWith(maxmemory: string): string | null {
     const wanted = Number(maxmemory);
     if (this.maxmemory === 0 || !(wanted > this.maxmemory)) return null;

@@ -9,7 +9,6 @@
  */
 import type { Clock } from '../../ports.js';
 
-/** Maximum delay of a batch. */
 const delayMs = 2;
 /** A batch stops waiting once it has this fraction of the expected commands. */
 const enough = 0.9;

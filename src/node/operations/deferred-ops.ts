@@ -20,7 +20,6 @@ export type DeferredSpec = KeyspaceSpec | SessionReadSpec | null;
 const noBytes = new Uint8Array(0);
 /** The initial size of the buffer for arguments. */
 const firstBytes = 4096;
-/** Maximum memory that is kept for reuse. */
 const keptBytes = 256 * 1024;
 const keptCount = 8192;
 const keys = new Args();

@@ -425,7 +425,6 @@ export class OperationQueue {
     batch.commands = this.formingCommands;
     this.writer.begin();
     this.forming = newBatch(usesNumber ? batch.number + 1 : batch.number);
-    // Later reads come after this batch.
     this.formingReads = null;
     return batch;
   }

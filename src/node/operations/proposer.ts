@@ -89,7 +89,6 @@ export class Proposer {
 
   /** Adds writes of another node's clients. */
   writeReceived(commands: ReceivedCommands, bytes: Uint8Array): void {
-    // Reads that were collected for prefetching arrived earlier, so they run first.
     this.reads.readBatch.run();
     this.queue.pushReceived(commands, bytes, this.options.entryMemory);
     const { triggers } = this.options.hooks;
@@ -169,7 +168,7 @@ export class Proposer {
     // time must be logged ahead of the batch, or they would still see that key.
     if (this.queue.hasReadsToConfirm) readTime.floor();
     const stamp = consensus.stamp();
-    // stamp() first runs any ticks that are overdue, and one of those may have proposed the batch.
+    // A tick that ran during stamp() may have proposed the batch.
     if (!this.queue.hasUnlogged) return;
     const data = this.queue.finishBatch(stamp, randomU32(), entryMemory);
     const proposal = consensus.propose(data, stamp, batchRoomBytes);

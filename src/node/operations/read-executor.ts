@@ -50,7 +50,6 @@ export class ReadExecutor {
     // may have failed a consistency check or been released for a snapshot.
     const { keyspace } = this.options.state.machine;
     if (this.options.state.isWrong) return origin.reply.error(wrongDataError);
-    // A shard also refuses keys in hash slots that it doesn't serve.
     const refusal = keyspace.isReleased ? readText : slotRefusal(keyspace, spec, args);
     if (refusal !== null) return origin.reply.error(refusal);
     const { hooks } = this.options;
@@ -59,7 +58,6 @@ export class ReadExecutor {
     const { state, randomU32 } = this.options;
     const { machine } = state;
     const now = this.clockMs;
-    // The web console's reads are silent: they don't count as a use, or change the statistics.
     const counts = origin.noTouch !== true || spec.name === 'touch';
     const isSilent = !counts && origin.isOfConsole === true;
     const context = isSilent
@@ -85,7 +83,6 @@ export class ReadExecutor {
         origin.tracker?.read(spec, args);
       }
     }
-    // Tell the keyspace's listener that this command is complete.
     machine.keyspace.settled();
     meter?.end(origin, spec, args, begun);
     if (isSilent) meter?.undoBegin();

@@ -66,7 +66,6 @@ export class CurrentReadFacts implements ReadFacts {
     return this.options.replicaReads() === 'local';
   }
 
-  /** True if the read needs a ReadIndex round regardless of the settings. */
   private get isAlwaysConfirmed(): boolean {
     return this.spec.kind === 'session-read' && this.spec.isAlwaysConfirmed === true;
   }

@@ -44,7 +44,6 @@ export class ReadTime {
     if (state.loading || !consensus.hasTime) return false;
     const { keyspace } = state.machine;
     const dueMs = keyspace.nextDueMs();
-    // Until an entry from this term is applied, earlier terms' entries may still add deadlines.
     const knowsAll = consensus.driver!.hasAppliedCurrentTerm;
     if (!knowsAll || dueMs !== 0) {
       // This is the earliest time at which a key may have expired without the state showing it.

@@ -95,7 +95,6 @@ export class ReceivedBatches {
     const { error, ...examined } = this.examine(bytes);
     if (error !== null) return refuse(error);
     const { sender, message } = head;
-    // The follower's clients are waiting for this entry, so it mustn't wait for the next tick.
     const logged = (index: LogIndex) =>
       consensus.driver!.act((core) => core.awaitedBy(from, index));
     const refused = () => refuse(isInTerm() ? overloadedText : null);

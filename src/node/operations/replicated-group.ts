@@ -124,7 +124,7 @@ export class ReplicatedGroup implements Group {
     if (refusal === 'not-leader' && this.forwardsWrite(origin, spec))
       return this.forward(origin, spec, args);
     if (refusal !== null) return refusal;
-    // A write that filled its batch runs no triggers, because nothing more can join that batch.
+    // No trigger can add a command to a batch that is already full.
     if (!this.options.proposer.write(origin, spec, args)) return null;
     const { triggers } = this.hooks;
     for (let at = 0; at < triggers.length; at++)
@@ -140,7 +140,6 @@ export class ReplicatedGroup implements Group {
 
   /** Returns null if this node can add the write to its log now. */
   private admit(origin: Origin, spec: KeyspaceSpec, args: Args): Refusal | null {
-    // Reads that were held back for prefetching arrived before this write, so they go first.
     this.options.reads.readBatch.run();
     const refusal =
       this.currentStatus.get().writes ?? this.admission.write(spec, args, origin.database);
@@ -350,7 +349,6 @@ export class ReplicatedGroup implements Group {
     return this.options.state.machine.appliedIndex;
   }
 
-  /** An estimate of the log's time right now, which keeps advancing between entries. */
   get clockMs(): number {
     return this.options.executor.clockMs;
   }

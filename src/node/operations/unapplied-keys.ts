@@ -51,8 +51,6 @@ export class UnappliedKeys {
     if (isSame && this.applied === appliedIndex && this.scanned === last) return true;
     this.applied = -1;
     // Each entry also does some background work, which can change keys that it doesn't mention.
-    // That happens while the keyspace is shifting expiry times after a wall clock correction,
-    // revisiting all keys after an eviction setting changed, or removing overdue hash fields.
     if (keyspace.isCorrecting || keyspace.isSweeping || keyspace.hasLateTimers) return false;
     if (last - appliedIndex > nodeLimits.leaseUnappliedEntriesMax) return false;
     if (!isSame) {

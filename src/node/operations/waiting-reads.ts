@@ -82,9 +82,7 @@ export class WaitingReads {
 
   /** Answers from the applied state, at once or together with the reads that follow it. */
   answerNow(origin: Origin, spec: KeyspaceSpec | SessionReadSpec, args: Args): void {
-    // Pipelined reads can wait in `readBatch`, which prefetches their keys and runs them as a
-    // group. Reads under CLIENT TRACKING can't, because a tracker must see them in order of
-    // arrival.
+    // Reads under CLIENT TRACKING can't wait, because a tracker must see them in order of arrival.
     const mayWait = spec.kind === 'read' && origin.tracker === null && isCheap(spec);
     const isLast = origin.isLastInPipeline === true;
     const isAlone = isLast && origin.pending === 0;

@@ -96,7 +96,7 @@ export class ClusterLevel {
     if (refusal !== null || this.options.risesByItself()) return refusal;
     const needed = neededLevel(spec, args);
     const isHeld = needed > this.logged && needed > this.reachable;
-    // An operator's TGCACHE RAISE-LEVEL is let through, as it is the way to raise the level then.
+    // TGCACHE RAISE-LEVEL is let through, because it is the operator's way to raise a held level.
     return isHeld && !isOrderToRaise(spec, args) ? 'held-level' : null;
   }
 

@@ -94,7 +94,6 @@ export class ReplicatedSettings implements SharedSettings {
     const { consensus, state, proposeFormingBatch } = this.options;
     if (consensus.leader === null) return Promise.resolve('no-leader');
     if (!consensus.isLeader) return Promise.resolve('not-leader');
-    // Writes that were accepted under the old settings are logged first.
     proposeFormingBatch();
     const proposal = consensus.log((stamp, seed) => encodeSettings(stamp, seed, pairs));
     if (!proposal.ok) return Promise.resolve('overloaded');

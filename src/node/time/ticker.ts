@@ -10,7 +10,6 @@ import type { Clock } from '../../ports.js';
 /** Runs any ticks that an idle node has skipped while it slept. */
 export type RunSkippedTicks = () => void;
 
-/** Length of a tick. */
 export const tickMs = 10;
 
 export interface TickerOptions {

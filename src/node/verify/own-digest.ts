@@ -133,7 +133,6 @@ export class OwnDigest {
     let restMs = 0;
     let fromMs = clock.monotonicMs();
     for await (const _ of view.chunks()) {
-      // Don't pause if the view would exceed its memory at the current speed.
       restMs += view.isLate ? 0 : (clock.monotonicMs() - fromMs) * nodeLimits.snapshotPauseFactor;
       // Timers can't be shorter than 1 ms, so shorter pauses are accumulated.
       if (restMs < 1) await new Promise<void>((resolve) => clock.nextIteration(resolve));

@@ -346,7 +346,6 @@ export class Verifier {
       if ((await sharedSettings.propose([[verificationSetting, JSON.stringify(result)]])) === null)
         logger.info({ index: result.index, results }, 'finished a consistency check');
       const nowMs = clock.monotonicMs();
-      // The longer a check takes, the longer the leader rests before the next requested one.
       const restMs = nodeLimits.checkPauseFactor * (nowMs - fromMs);
       this.restsUntilMs = nowMs + Math.max(nodeLimits.checkGapMs, restMs);
     }

@@ -113,7 +113,6 @@ export class Journal {
       this.kept.push(kept);
       this.keptBytes += record.bytes;
       this.head = endOf(record);
-      // Keep the ring extended as far as the recovered records reach.
       this.size.recovered(kept);
       for (const span of spans) found.push(...within(span, through, record.lastIndex));
       through = record.lastIndex;
@@ -312,7 +311,6 @@ export class Journal {
     const records = this.recordsFrom(from, maxBytes);
     const runs = runsOf(records);
     const buffers = await Promise.all(runs.map((run) => this.readRun(run)));
-    // Released records may have been overwritten in the meantime.
     if (records.some(({ released }) => released)) return null;
     const entries: Entry[] = [];
     let bytes = 0;

@@ -171,7 +171,6 @@ export class LevelDbLogStore {
     await this.scanEntries(scan, look);
     this.lastIndex = scan.lastIndex;
     const more = await laterThan(this.lastIndex);
-    // Check the entries that are too old to stay in memory without reading their data.
     scan.skipOld(more.spans);
     for (const { last, bytes } of more.spans) look(last, bytes);
     for await (const entry of more.from(scan.lastIndex + 1)) scan.take(entry.index, entry);
@@ -210,7 +209,6 @@ export class LevelDbLogStore {
         look(entry.index, entry.data.length);
         if (entry.data.length >= freedBytesMin) large.push(entry);
       }
-      // The scan has dropped the entries up to `beforeIndex`, so their buffers can be freed.
       const kept = large.findIndex(({ index }) => index > scan.beforeIndex);
       freeBuffers(large.splice(0, kept < 0 ? large.length : kept).map(({ data }) => data));
       await database.unmap(this.mappedBytes);

@@ -36,7 +36,8 @@ export function parseManifest(bytes: Buffer): Manifest {
       manifest.intactBytes = end;
     }
   } catch (error) {
-    // LevelDB refuses such a manifest too.
+    // A RangeError means that a change is malformed, in which case LevelDB refuses the manifest
+    // too.
     if (!(error instanceof RangeError)) throw error;
   }
   return manifest;

@@ -23,14 +23,12 @@ export type Flight = <T>(
 /** The default, which doesn't wait for other processes' loaders. */
 export const processFlight: Flight = (lookup) => lookup.run();
 
-/** Waits for the process that holds the key's lease, if there is one. */
 export const clusterFlight: Flight = (lookup, stop, onWait) => {
   const { store, key } = lookup.target;
   return lookup.run({
     lease: new Lease(store.keyspace, key, leaseMs),
     async wait(read) {
       onWait();
-      // Don't wait if the feed has already reported a change to the key, its tags or its lease.
       if (read.hasChanged || read.hasKeyChanged(loadKey(key))) return;
       const change = new Promise<void>((resolve) => {
         read.watch.onChange = resolve;

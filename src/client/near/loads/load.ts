@@ -325,7 +325,6 @@ export class Load<T> {
     if (queued !== null) {
       // The near cache still has the miss, or the stale value.
       store.forget(this.key);
-      // Other processes may be waiting for the lease holder's value, so send it immediately.
       if (ticket.hasLease) queue.flush();
     }
     return this.untilStopped(queued ?? fill(ticket, ttlMs));
