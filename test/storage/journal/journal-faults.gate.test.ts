@@ -174,7 +174,7 @@ describe('a vote', () => {
       await store.write(append([], { hardState: { term: 2, votedFor: 'n1', commit: 9 } }));
       expect((await store.read(6, 1e6)).map(({ index }) => index)).toEqual([6, 7, 8, 9]);
       const removals = [1, 2, 3, 4, 5].map((index) => ({ type: 'del', key: entryKey(1, index) }));
-      await expect.poll(() => removed).toHaveBeenCalledWith(removals, false, '');
+      await expect.poll(() => removed).toHaveBeenCalledWith(removals, { sync: false, part: '' });
       remove();
       await compacted;
     });
