@@ -34,6 +34,8 @@ export interface GarbageOwner {
    * reserved, and buffers that we free explicitly.
    */
   uncollectedBytes(): number;
+  /** Returns what one more entry of small writes could make a snapshot copy. */
+  suddenCopyBytes(): number;
 }
 
 const checkMs = 100;
@@ -63,6 +65,8 @@ const youngSpaceBytesMax = 32 * MiB;
  */
 const untrimmedBytesMin = 4 * MiB;
 const untrimmedBytesMax = 16 * MiB;
+/** Clients can make the resident size jump by about this much between two checks. */
+const burstBytesMin = 16 * MiB;
 
 export class Garbage {
   private readonly growth: GrowthLimit;
@@ -215,12 +219,22 @@ export class Garbage {
       this.checksAfterCommand--;
       this.checkResident(shares);
     }
-    const freeBytes = isIdle
-      ? Number.POSITIVE_INFINITY
-      : usefulBytes(shares) - heap.residentBytes();
+    const freeBytes = isIdle ? Number.POSITIVE_INFINITY : this.freeBytes(heap.residentBytes());
     this.isShort = freeBytes < shares.clients;
     this.isUsingShare = freeBytes < 0;
     this.checkYoung();
+  }
+
+  /**
+   * Returns how far the process may grow before it reaches into the garbage share. A small reserve
+   * must also keep space for bursts, which come faster than any collection.
+   */
+  private freeBytes(residentBytes: number): number {
+    const { owner } = this;
+    const burstBytes = owner.hasSmallReserve()
+      ? Math.max(burstBytesMin, owner.suddenCopyBytes())
+      : 0;
+    return usefulBytes(owner.shares()) - burstBytes - residentBytes;
   }
 
   /**
@@ -246,7 +260,7 @@ export class Garbage {
     // them.
     const isHeavy = this.load.isFound || this.owner.isLoading();
     if (isShort || !(isHeavy || this.isMarking)) this.checkBuffers(garbage);
-    if (isShort && this.owner.hasSmallReserve()) this.checkFreePages();
+    if (this.owner.hasSmallReserve()) this.checkFreePages();
     if (isShort) {
       this.endQuickChecks ??= this.clock.every(quickCheckMs, () => this.checkYoung());
     } else {
@@ -260,11 +274,15 @@ export class Garbage {
     this.isAllocatorLimited = true;
   }
 
-  /** A small reserve has no space for the free pages that glibc keeps between live buffers. */
+  /**
+   * A small reserve has no space for the free pages that glibc keeps between live buffers. Slow
+   * readers cause many, even in a node that is nearly idle.
+   */
   private checkFreePages(): void {
     const bytes = this.heap.residentBytes();
-    const isInShare = bytes > usefulBytes(this.owner.shares());
-    const growthBytesMax = isInShare ? untrimmedBytesMin : untrimmedBytesMax;
+    const freeBytes = this.freeBytes(bytes);
+    if (freeBytes >= this.owner.shares().clients) return;
+    const growthBytesMax = freeBytes < 0 ? untrimmedBytesMin : untrimmedBytesMax;
     if (this.freePages.hasGrown(bytes, growthBytesMax)) this.heap.trimAllocator();
   }
 

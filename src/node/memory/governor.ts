@@ -1,6 +1,7 @@
 /** Keeps a node within its memory plan, and warns about what cannot fit. */
 import type { EntryMemory } from '../../codec/entry-memory.js';
 import type { MemoryShares } from '../../group/node-reports.js';
+import { MiB } from '../../limits.js';
 import type { Logger } from '../../log.js';
 import type { Clock } from '../../ports.js';
 import type { Heap } from '../../runtime/heap.js';
@@ -28,6 +29,12 @@ export interface GovernorOptions {
 const planMs = 100;
 /** The same warning is only logged again after it has been absent for this long. */
 const sameWarningMs = 10 * 60_000;
+/**
+ * One entry can write thousands of random keys, and so change much of the keys' tables before a
+ * snapshot can hold back the next one. The snapshot then copies about this much.
+ */
+const copiedBytesPerKey = 32;
+const suddenCopyBytesMax = 64 * MiB;
 
 export class Governor {
   private shares: MemoryShares;
@@ -55,6 +62,10 @@ export class Governor {
         uncollectedBytes: () =>
           keyspace().stats.untouchedBytes +
           (heap.countsResizableBuffers ? keyspace().stats.cowBytesInUse : 0),
+        suddenCopyBytes: () => {
+          const bytes = Math.min(keyspace().recordLimit * copiedBytesPerKey, suddenCopyBytesMax);
+          return Math.max(0, bytes - keyspace().stats.cowBytesInUse);
+        },
       });
     this.surplus = new SurplusMemory(clock, keyspace, allocatedBytesMax, this.garbage?.free);
     state.onKeysReleased = (bytes) => this.garbage?.keysReleased(bytes);

@@ -43,6 +43,7 @@ function start(limit: number, given: Partial<typeof usual> = {}) {
       isLoading: () => now.isLoading,
       heldBytes: () => now.held * MiB,
       flushedBytes: () => now.flushed * MiB,
+      suddenCopyBytes: () => now.sudden * MiB,
       uncollectedBytes: () => now.copies * MiB,
     },
   );
@@ -59,6 +60,7 @@ const usual = {
   copies: 0,
   held: 0,
   flushed: 0,
+  sudden: 0,
   young: 2,
   utilization: 1,
   isHeavy: true,
@@ -171,13 +173,27 @@ it('has the allocator return the gaps of freed buffers, once they add up', () =>
 
 it.each([
   ['far from the limit', 512, 300, ['limited']],
-  ['near the limit', 512, 450, ['limited', 'trimmed']],
+  ['near the limit', 512, 435, ['limited', 'trimmed']],
   ['within the garbage share', 512, 480, ['limited', 'trimmed', 'trimmed', 'trimmed']],
   ["with space for glibc's free pages", 2048, 300, []],
 ])('with a small reserve, returns free pages as needed %s', (_, limit, resident, expected) => {
   expect(start(limit, { hasSmallReserve: true, resident }).grow('resident', 20)).toEqual(expected);
 });
 
+it('with a small reserve, keeps space for what a snapshot may suddenly copy', () => {
+  const given = { hasSmallReserve: true, resident: 430 };
+  const trims = (sudden: number) =>
+    start(512, { ...given, sudden })
+      .grow('resident', 15)
+      .filter((each) => each === 'trimmed');
+  expect([trims(0).length, trims(50).length]).toEqual([0, 2]);
+});
+
+it('with a small reserve, returns free pages even while the node is nearly idle', () => {
+  const given = { hasSmallReserve: true, resident: 480, utilization: 0 };
+  expect(start(512, given).grow('resident', 10)).toContain('trimmed');
+});
+
 it('leaves the allocator alone with the normal reserve, even near the limit', () => {
-  expect(start(512, { resident: 480 }).grow('resident', 20)).toEqual([]);
+  expect(start(512, { resident: 480, sudden: 50 }).grow('resident', 20)).toEqual([]);
 });
