@@ -139,8 +139,8 @@ export function measureLargestValues(setup: Setup) {
     const writeAndRead = async (client: Client) => {
       const key = `large:${written++ % largeKeys}`;
       for (const reply of [await client.call('SET', key, value), await client.call('GET', key)]) {
-        // This load can stall a leader for long enough that it refuses a command.
-        if (reply instanceof Error && !reply.message.startsWith('TRYAGAIN')) throw reply;
+        // This load can stall a leader for long enough that a command fails.
+        if (reply instanceof Error && !/^(TRYAGAIN|UNCERTAIN) /.test(reply.message)) throw reply;
       }
     };
     const writers = nodes.map(({ port }) => new Clients(port).connect());
