@@ -99,11 +99,13 @@ export class SpooledView {
   }
 
   private async spoolRest(): Promise<void> {
-    const { view, clock, openSpool, changedBytes, changedBytesMax, viewBytes } = this.options;
+    const { view, clock, openSpool, changedBytesMax, viewBytes } = this.options;
     const { readBytes } = this;
     const needed = (viewBytes - readBytes) / (changedBytesMax - this.spoolFromBytes);
     this.speed = Math.max(nodeLimits.spoolSpeedMin, needed);
-    this.spoolingFrom = { readBytes, changedBytes: changedBytes() };
+    // One entry may have changed far more than it took to get here. That counts as a lag, so that
+    // the next entry waits instead of copying as much again.
+    this.spoolingFrom = { readBytes, changedBytes: this.spoolFromBytes };
     this.spool = await openSpool();
     if (this.spool === null) return;
     while (!this.isClosed) {

@@ -108,3 +108,19 @@ it('holds entries back while the data changes faster than a slow spool can follo
   expect(changed).toBeLessThan(110);
   expect(view.isBehind).toBe(false);
 });
+
+it.each([
+  [6, false],
+  [30, true],
+])('after one entry has changed %i of 8 MiB, holding the next one is %s', (changed, isHeld) => {
+  const view = new SpooledView({
+    view: { next: () => new Uint8Array(MiB), close() {}, giveBack: () => false },
+    clock: { nextIteration: () => {}, monotonicMs: () => 0 },
+    openSpool: () => new Promise(() => {}),
+    changedBytes: () => changed * MiB,
+    changedBytesMax: 8 * MiB,
+    viewBytes: 300 * MiB,
+  });
+  view.check();
+  expect(view.isBehind).toBe(isHeld);
+});
