@@ -5,7 +5,7 @@
 import { writeSync } from 'node:fs';
 import tty from 'node:tty';
 import { ignoreUserSignals } from '../src/runtime/user-signals.js';
-import { letYoungSpaceGrow } from '../src/runtime/v8-flags.js';
+import { freezeYoungSpace } from '../src/runtime/v8-flags.js';
 import { version } from '../src/version.js';
 import { ownBundle } from './bundle.js';
 
@@ -22,8 +22,8 @@ ignoreUserSignals((text) => {
   // A node reports the signals in its own log.
   if (!isNode) process.stderr.write(`tgcache-node: ${text}\n`);
 });
-// Keep V8's young generation from growing while the code loads. A node sizes it later by itself.
-if (isNode) letYoungSpaceGrow(false);
+// Loading the code would enlarge V8's young generation, which a node sizes later by itself.
+if (isNode) freezeYoungSpace();
 // A bundle of the compiled files loads faster than hundreds of separate ones.
 const bundled = ownBundle.program;
 // Node.js prints an uncaught error by itself, so map its stack trace to the separate files first.

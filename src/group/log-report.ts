@@ -135,8 +135,11 @@ const isIndex = (value: unknown): value is number => Number.isSafeInteger(value)
 const isMs = (value: unknown) => value === null || typeof value === 'number';
 const isObject = (value: unknown): value is Fields => typeof value === 'object' && value !== null;
 
-function isListOf<T>(value: unknown, isOne: (each: unknown) => each is T): value is readonly T[] {
-  return Array.isArray(value) && value.every(isOne);
+function isListOf<T>(
+  value: unknown,
+  isElement: (each: unknown) => each is T,
+): value is readonly T[] {
+  return Array.isArray(value) && value.every(isElement);
 }
 
 function isDisk(value: unknown): value is LogDisk {

@@ -42,6 +42,10 @@ export function letYoungSpaceGrow(mayGrow: boolean): void {
   setFlagsFromString(`--semi-space-growth-factor=${mayGrow ? 2 : 1}`);
 }
 
+export function freezeYoungSpace(): void {
+  letYoungSpaceGrow(false);
+}
+
 /**
  * Returns a function that lets buffers grow without triggering collections. Node.js 24's V8 marks
  * the heap whenever buffers, including the keyspace's, have grown by 64 MiB. A flag that older

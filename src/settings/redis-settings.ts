@@ -33,8 +33,8 @@ const yesOrNo: MetSetting['refusal'] = (value) =>
 function whole(preset: number, least: number, most = int32Max): MetSetting {
   const refusal = (value: string) => {
     const number = /^-?\d{1,15}$/.test(value) ? Number(value) : Number.NaN;
-    const isOne = number >= least && number <= most;
-    return isOne ? null : `argument must be between ${least} and ${most} inclusive`;
+    const isInRange = number >= least && number <= most;
+    return isInRange ? null : `argument must be between ${least} and ${most} inclusive`;
   };
   return { default: String(preset), refusal };
 }

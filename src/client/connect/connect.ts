@@ -140,7 +140,7 @@ function clientFor(makers: Makers, options: ConnectOptions): AnyClient {
     location,
     exactlyOnce = true,
     waitForCluster = true,
-    ...own
+    ...appOptions
   } = options;
   checkBoolean(waitForCluster, 'waitForCluster');
   const servers = parseServers(urls);
@@ -149,7 +149,7 @@ function clientFor(makers: Makers, options: ConnectOptions): AnyClient {
     zone: zone ?? null,
     location: location === undefined ? null : parseLocation(location),
   };
-  const settings = settingsOf(own, servers);
+  const settings = settingsOf(appOptions, servers);
   const { timeout = timeoutMs } = settings.commandOptions ?? {};
   const { connectTimeout } = settings.socket ?? {};
   const access = {
@@ -201,11 +201,14 @@ function clientFor(makers: Makers, options: ConnectOptions): AnyClient {
 }
 
 /**
- * Builds the node-redis options from the application's (`own`) and from the `servers` URLs. If
- * `own` has a `url`, its credentials and database take precedence over those in `servers`.
+ * Builds the node-redis options. If `appOptions` has a `url`, its credentials and database take
+ * precedence over those in `servers`.
  */
-function settingsOf(own: redis.RedisClientOptions, servers: Servers): redis.RedisClientOptions {
-  const ofUrl = own.url === undefined ? null : parseServers([own.url]);
+function settingsOf(
+  appOptions: redis.RedisClientOptions,
+  servers: Servers,
+): redis.RedisClientOptions {
+  const ofUrl = appOptions.url === undefined ? null : parseServers([appOptions.url]);
   const { username, password } = ofUrl?.password === undefined ? servers : ofUrl;
   const [database, tls] = [ofUrl?.database || servers.database, ofUrl?.tls || servers.tls];
   return {
@@ -214,9 +217,9 @@ function settingsOf(own: redis.RedisClientOptions, servers: Servers): redis.Redi
     database,
     clientInfoTag: 'tgcache',
     RESP: 3,
-    ...usedOptions(own),
-    socket: { ...own.socket, ...(tls ? { tls } : {}) } as SocketOptions,
-    commandOptions: { timeout: timeoutMs, ...own.commandOptions },
+    ...usedOptions(appOptions),
+    socket: { ...appOptions.socket, ...(tls ? { tls } : {}) } as SocketOptions,
+    commandOptions: { timeout: timeoutMs, ...appOptions.commandOptions },
   };
 }
 

@@ -398,8 +398,8 @@ export class Cursor {
   isIn(database: number): boolean {
     const { bytes } = this.piece;
     if (this.isWhole && this.event === 'flushall') return true;
-    const isOne = bytes[this.at + Byte.database] === database;
-    return isOne || bytes[this.at + Byte.otherDatabase] === database;
+    const isMainDatabase = bytes[this.at + Byte.database] === database;
+    return isMainDatabase || bytes[this.at + Byte.otherDatabase] === database;
   }
 
   get database(): number {

@@ -36,8 +36,8 @@ function* merged<Item>(
   const all: Item[] = [];
   const count = Math.min(most, one.length + other.length);
   for (let a = 0, b = 0; a + b < count; ) {
-    const isOne = b === other.length || (a < one.length && order(one[a]!, other[b]!) <= 0);
-    all.push(isOne ? one[a++]! : other[b++]!);
+    const takesFromOne = b === other.length || (a < one.length && order(one[a]!, other[b]!) <= 0);
+    all.push(takesFromOne ? one[a++]! : other[b++]!);
     if (endsBatch(a + b)) yield;
   }
   return all;

@@ -73,8 +73,8 @@ class NotesRing {
   slowestMs(sinceMs: number): number | null {
     let slowest = -1;
     for (let at = 0; at < nodeLimits.logNotesMax; at++) {
-      const isOne = this.indexes[at] !== 0 && this.committedMs[at]! >= sinceMs;
-      if (isOne && this.tookMs[at]! > slowest) slowest = this.tookMs[at]!;
+      const isRecent = this.indexes[at] !== 0 && this.committedMs[at]! >= sinceMs;
+      if (isRecent && this.tookMs[at]! > slowest) slowest = this.tookMs[at]!;
     }
     return slowest < 0 ? null : slowest;
   }

@@ -58,7 +58,9 @@ export class KeyspaceRestorer {
    */
   chunk(bytes: Uint8Array): void {
     const words = wordsOf(bytes);
-    if (this.mode !== 'load' && words[3] !== checksum(words.subarray(CHUNK_HEADER_BYTES / 4))) {
+    const [, , , storedChecksum] = words;
+    const payload = words.subarray(CHUNK_HEADER_BYTES / 4);
+    if (this.mode !== 'load' && storedChecksum !== checksum(payload)) {
       throw corrupt('checksum');
     }
     if (this.state === null || this.parts === null) this.readHeader(words);

@@ -615,8 +615,10 @@ class Compiler {
     const values = this.take('=') ? this.expressions() : [];
     const declare = (given: readonly string[]) =>
       names.map((name, at) => declared(this.newLocal(name, slots[at]), given[at]!)).join('');
-    const isOne = names.length === 1 && values.length === 1;
-    const js = isOne ? declare([lastUse(values[0]!)]) : this.spread(names.length, values, declare);
+    const isSingle = names.length === 1 && values.length === 1;
+    const js = isSingle
+      ? declare([lastUse(values[0]!)])
+      : this.spread(names.length, values, declare);
     return this.cleared(js, top);
   }
 

@@ -453,7 +453,7 @@ export interface WriteSpec extends SpecBase {
    * For a command that unpacks its arguments, such as RESTORE, returns the maximum ratio of the
    * stored size to the arguments' size. The bound must hold for damaged arguments too.
    */
-  readonly unpackedGrowth?: ResultBytes;
+  readonly unpackedGrowth?: (context: ReadContext, args: Args) => number;
   /** Set if the second key gets the value of the first. */
   readonly movesValue?: true;
   /**

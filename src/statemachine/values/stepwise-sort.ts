@@ -84,8 +84,9 @@ function* merge(
   let other = Math.min(middle, last);
   const oneEnd = other;
   for (let at = from; at < last; at++) {
-    const isOne = other === last || (one < oneEnd && compare(source[one]!, source[other]!) < 0);
-    target[at] = source[isOne ? one++ : other++]!;
+    const takesFromOne =
+      other === last || (one < oneEnd && compare(source[one]!, source[other]!) < 0);
+    target[at] = source[takesFromOne ? one++ : other++]!;
     if (at % stepElements === 0) yield;
   }
 }

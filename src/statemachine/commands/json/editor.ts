@@ -226,8 +226,8 @@ export class Editor extends Reader {
     // Keep the reference's lowest hash, which is at offset 4, even if the page has lost its first
     // member.
     if (isObject && references.length > 0) setWordAt(references.bytes, 4, wordAt(bytes, at + 4));
-    const isOne = references.length === REFERENCE_BYTES;
-    const isSame = isOne && equalBytes(bytes, at, references.bytes, 0, REFERENCE_BYTES);
+    const isSingle = references.length === REFERENCE_BYTES;
+    const isSame = isSingle && equalBytes(bytes, at, references.bytes, 0, REFERENCE_BYTES);
     this.edit(above, referenceAt, referenceAt + REFERENCE_BYTES, references);
     return !isSame;
   }

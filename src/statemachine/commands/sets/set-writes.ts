@@ -93,13 +93,13 @@ function spop(context: ApplyContext, args: Args, reply: ReplySink): void {
   const sets = keyspace.collection(SetItems);
   const record = ofType(setCode, context, context.peek(args, 1), reply);
   if (record === null) return;
-  const isOne = args.count === 2;
+  const hasNoCount = args.count === 2;
   const count = popped(args)!;
-  if (record === ABSENT || count === 0) return isOne ? reply.nil() : reply.set(0);
+  if (record === ABSENT || count === 0) return hasNoCount ? reply.nil() : reply.set(0);
   keyspace.openTree(record, sets);
   // Popping the whole set is streamed, but a partial pop is sent at once, so it must fit.
-  if (!isOne && count < sets.count && !admitsPicks(keyspace, sets, count, reply)) return;
-  if (!isOne) reply.set(Math.min(count, sets.count));
+  if (!hasNoCount && count < sets.count && !admitsPicks(keyspace, sets, count, reply)) return;
+  if (!hasNoCount) reply.set(Math.min(count, sets.count));
   if (count >= sets.count) {
     replyItems(keyspace, sets.tree, new HashStrings(sets, 'fields'), reply);
     context.notify('s', 'spop', args, 1);

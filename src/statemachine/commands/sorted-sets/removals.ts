@@ -85,14 +85,14 @@ function checkPop(args: Args): string | null {
 function pop(isMax: boolean): WriteSpec['apply'] {
   return (context, args, reply) => {
     if (context.peek(args, 1) === ABSENT) return reply.array(0);
-    const isOne = args.count === 2;
+    const hasNoCount = args.count === 2;
     changeSortedSet(context, args, reply, shrinking, (set) => {
-      const count = isOne ? 1 : Math.min(integerAt(args, 2)!, set.count);
+      const count = hasNoCount ? 1 : Math.min(integerAt(args, 2)!, set.count);
       // Without a count, the reply is a flat [member, score] even in RESP3.
-      if (isOne) reply.array(2);
+      if (hasNoCount) reply.array(2);
       else reply.pairs(count);
       if (count === 0) return null;
-      return takeMembers(context, set, isMax, count, isOne ? 'flat' : 'pairs', reply);
+      return takeMembers(context, set, isMax, count, hasNoCount ? 'flat' : 'pairs', reply);
     });
   };
 }
