@@ -23,7 +23,7 @@ export class KeyCopy implements KeyListener {
   private changedSinceStep = 0;
   private round = 1;
   private nextRecord = 0;
-  /** True once the final round has begun, which reads all remaining keys in one step. */
+  /** True once the final round has begun. */
   private isLast = false;
   /** True if the current command has flushed keys, which it may still roll back. */
   private hasFlushed = false;

@@ -21,9 +21,6 @@ const lineFeed = 10;
 
 export interface SpooledKey {
   readonly record: number;
-  /**
-   * The pass that read the key. Each later pass reads the keys that have changed in the meantime.
-   */
   readonly round: number;
   readonly database: number;
   readonly key: Uint8Array;
@@ -124,10 +121,7 @@ export class KeySpool {
     }
   }
 
-  /**
-   * Yields the body of an RDB file in pieces, with only the newest entry for each record. `rounds`
-   * holds the last round in which each record was read.
-   */
+  /** Yields the body of an RDB file in pieces. `rounds` holds each record's last round. */
   async *records(rounds: Uint8Array): AsyncGenerator<Buffer, void, void> {
     let [left, isKept, database] = [0, false, -1];
     for (let position = 0; position < this.length; ) {

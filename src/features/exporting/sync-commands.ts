@@ -154,11 +154,7 @@ export class SyncCommands {
     return { length, pieces: withChecksum(parts()) };
   }
 
-  /**
-   * Writes the keys to the spool. A key that changes in the meantime is written again in a later
-   * round, so this returns each record's last round, which identifies its newest copy in the spool.
-   * `onMoment` is called at the point in time that the finished copy reflects.
-   */
+  /** Writes the keys to the spool, and returns the `rounds` of the finished copy. */
   private async copyKeys(client: Client, spool: KeySpool, onMoment: () => void) {
     const { clock, dataDir, group, listeners } = this.parts;
     const free = await freeBytes(dataDir);

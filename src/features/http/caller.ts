@@ -26,7 +26,7 @@ export interface PieceTaker {
 
 interface Asked {
   readonly resolve: (reply: Reply) => void;
-  /** Receives a streamed reply. The promise then resolves with null. */
+  /** If this receives the reply, the promise resolves with null. */
   readonly pieces: PieceTaker | null;
 }
 

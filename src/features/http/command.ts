@@ -40,8 +40,8 @@ function inTime<T>(
 }
 
 /**
- * Reads request bodies. All of a node's clients share one memory budget (`maxmemory-clients`), so
- * reading waits until memory for the body has been reserved from it.
+ * All of a node's clients share one memory budget (`maxmemory-clients`), so reading a body waits
+ * until memory for it has been reserved.
  */
 export class Bodies {
   /** For each request passed to keep(), a getter for its body, or null until that is read. */

@@ -13,15 +13,13 @@ interface Request {
 }
 
 export class Connection {
-  /** The client that runs this connection's requests, or null until one needs it. */
   private known: Caller | null = null;
   /** Whether it has answered a request. */
   hasServed = false;
   /** Requests that are not answered yet. The first one is running. */
   private readonly requests: Request[] = [];
-  /** The next answer tells the client that the connection will be closed. */
   private isLeaving = false;
-  /** True if the connection closes once the requests that have arrived are answered. */
+  /** True once finish() has been called. */
   private isLast = false;
 
   constructor(

@@ -15,9 +15,7 @@ export interface Exchange<Parts = unknown> {
   readonly parts: Parts;
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
-  /** Reads request bodies within the clients' memory budget. */
   readonly bodies: Bodies;
-  /** Authenticates requests. */
   readonly access: Access;
   /**
    * The client that runs the commands of this request. It is created on first use, so health checks

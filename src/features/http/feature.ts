@@ -17,7 +17,7 @@ declare module '../../group/peer-rpc.js' {
   interface RpcMethods {
     /** Asks the leader to change the members on a user's behalf. */
     'member-order': { params: UserMemberRequest; result: MemberOutcome };
-    /** Checks a provisional login. Returns null if the node can't be sure either. */
+    /** Checks a provisional login (see confirmLogin()). */
     'confirm-login': { params: Credentials; result: boolean | null };
   }
 }

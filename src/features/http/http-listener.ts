@@ -1,6 +1,5 @@
 /**
  * Accepts HTTP connections, authenticates their requests and passes them to the matching routes.
- * Each connection is one client of the node, and runs its requests one at a time.
  */
 
 import {
@@ -268,8 +267,8 @@ export class HttpListener implements ClientListener {
     const given = Query.of(query);
     const shard = takesShard(route) ? given.text('shard') : null;
     const { server, bodies, access } = this;
-    const own = route.hasOwnClient === true ? connection.newCaller() : null;
-    let known = own;
+    const dedicatedCaller = route.hasOwnClient === true ? connection.newCaller() : null;
+    let requestCaller = dedicatedCaller;
     const exchange: Exchange = {
       parts: null,
       server,
@@ -284,8 +283,8 @@ export class HttpListener implements ClientListener {
       get caller() {
         // A request keeps the same client throughout, because a replacement could have another
         // user's permissions.
-        known ??= connection.caller;
-        return known;
+        requestCaller ??= connection.caller;
+        return requestCaller;
       },
     };
     try {
@@ -300,8 +299,8 @@ export class HttpListener implements ClientListener {
       } else if (route.method !== 'GET') refuseForeignPage(request, member);
       await this.handle(exchange, route, shard);
     } finally {
-      known?.memory.release();
-      own?.client.close();
+      requestCaller?.memory.release();
+      dedicatedCaller?.client.close();
     }
   }
 
@@ -329,8 +328,10 @@ export class HttpListener implements ClientListener {
     const wanted = method === 'HEAD' ? 'GET' : method;
     const match = matches.find(({ route }) => route.method === wanted);
     if (match !== undefined) return match;
-    const known = matches.map(({ route }) => route.method satisfies Method).join(', ');
-    throw new HttpError(405, `method not allowed; this path accepts ${known}`, { allow: known });
+    const allowedMethods = matches.map(({ route }) => route.method satisfies Method).join(', ');
+    throw new HttpError(405, `method not allowed; this path accepts ${allowedMethods}`, {
+      allow: allowedMethods,
+    });
   }
 
   private refuse(request: IncomingMessage, response: ServerResponse, error: unknown): void {

@@ -112,8 +112,8 @@ function loginOfCookie(server: LoginParts, cookie: Cookie): Login | null {
 /** Returns the signing key. The first login creates it. */
 async function keyOf({ acl, random, sharedSettings }: LoginParts): Promise<string> {
   const keyNow = () => sharedSettings.clusterSetting(keyName);
-  const known = keyNow();
-  if (known !== null) return known;
+  const storedKey = keyNow();
+  if (storedKey !== null) return storedKey;
   const newKey = [keyName, random.bytes(32).toString('base64url')] as const;
   await acl.share(() => (keyNow() === null ? [newKey] : []));
   // Another node may have stored its key first.
@@ -132,13 +132,13 @@ export async function loginCookies(
   { socket }: IncomingMessage,
 ): Promise<string[]> {
   const who = Buffer.from(user.name, 'latin1').toString('base64url');
-  const said = `${who}.${server.clock.wallMs() + cookieLoginMs}`;
-  const seal = sealOf(await keyOf(server), said, credentialsOf(server, user));
-  const login = `${said}.${seal}`;
+  const signedText = `${who}.${server.clock.wallMs() + cookieLoginMs}`;
+  const seal = sealOf(await keyOf(server), signedText, credentialsOf(server, user));
+  const login = `${signedText}.${seal}`;
   const cookies = [
     setCookie(cookieName, login),
     setCookie(ownName(server), login),
-    setCookie(pageName(server), `${said}.${pageSealOf(seal)}`, 'Lax'),
+    setCookie(pageName(server), `${signedText}.${pageSealOf(seal)}`, 'Lax'),
   ];
   return isEncrypted(socket) ? cookies.map((cookie) => `${cookie}; Secure`) : cookies;
 }
@@ -149,12 +149,15 @@ export async function loginCookies(
  * that delete the cookies.
  */
 export async function endLogin(server: LoginParts, request: IncomingMessage) {
-  const [own, common] = [cookieIn(request, ownName(server)), cookieIn(request, cookieName)];
+  const [clusterCookie, common] = [
+    cookieIn(request, ownName(server)),
+    cookieIn(request, cookieName),
+  ];
   // The common cookie may be the login of another cluster on this host.
-  const isOther = own !== null && common !== null && own.seal !== common.seal;
+  const isOther = clusterCookie !== null && common !== null && clusterCookie.seal !== common.seal;
   const names = [...(isOther ? [] : [cookieName]), ownName(server), pageName(server)];
   const deleted = names.map((name) => setCookie(name, ''));
-  const given = own ?? common;
+  const given = clusterCookie ?? common;
   return { deleted, isStored: given === null || (await forget(server, given)) };
 }
 

@@ -91,8 +91,8 @@ export class Query {
     if (text === null) return null;
     const found = values.find((value) => value === text);
     if (found !== undefined) return found;
-    const known = values.length === 2 ? values.join(' or ') : `one of ${values.join(', ')}`;
-    throw new HttpError(400, `${name} must be ${known}`);
+    const expected = values.length === 2 ? values.join(' or ') : `one of ${values.join(', ')}`;
+    throw new HttpError(400, `${name} must be ${expected}`);
   }
 
   /**
@@ -102,9 +102,9 @@ export class Query {
   allow(...names: readonly string[]): void {
     const unknown = this.pairs.find(([name]) => !names.includes(name));
     if (unknown !== undefined) {
-      const known =
+      const hint =
         names.length === 0 ? 'this path has no parameters' : `expected one of ${names.join(', ')}`;
-      throw new HttpError(400, `unknown parameter '${unknown[0].slice(0, 100)}': ${known}`);
+      throw new HttpError(400, `unknown parameter '${unknown[0].slice(0, 100)}': ${hint}`);
     }
     const given = new Set(this.pairs.map(([name]) => name));
     if (given.size < this.pairs.length)

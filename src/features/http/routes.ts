@@ -1,7 +1,4 @@
-/**
- * The table of all routes. The first path that matches a request is used. The OpenAPI document is
- * generated from the same table.
- */
+/** The table of all routes. The OpenAPI document is generated from the same table. */
 import type { FeatureHost } from '../feature.js';
 import { withParts } from './exchange.js';
 import type { HttpFeature } from './http-feature.js';

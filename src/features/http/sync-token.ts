@@ -3,7 +3,7 @@ import type { Exchange } from './exchange.js';
 import { senderOf } from './forwarding/forwarded-socket.js';
 import { busy } from './http-error.js';
 
-/** Ensures that the request sees everything that the client has already seen on other nodes. */
+/** Throws HttpError 503 if this node is behind the token and cannot catch up. */
 export async function syncWith({ caller, request, server, shards }: Exchange): Promise<void> {
   let token = Number(request.headers['upstash-sync-token'] ?? 0);
   const { client } = caller;

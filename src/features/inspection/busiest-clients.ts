@@ -15,10 +15,12 @@ import type { Client } from '../../server/clients/client.js';
 import type { ClientsBudget } from '../../server/clients/memory/budget.js';
 import { inspectionLimits } from './limits.js';
 
-/** One node's report. `total` counts all its clients, and `clients` lists the busiest matches. */
+/**
+ * One node's report. `total` counts all its clients, `found` counts those that match the search,
+ * and `clients` lists the busiest matches.
+ */
 export interface BusiestClients {
   readonly total: number;
-  /** Number of clients that match the search. */
   readonly found: number;
   readonly clients: readonly OwnClient[];
   /** The names and hosts with most connections. Nodes before 0.4 do not report this field. */
@@ -77,10 +79,7 @@ interface Parts {
   readonly waitedKeys: { waitOf(client: Client): ClientWait | null };
 }
 
-/**
- * Visits all clients in batches, one per event loop iteration, because there may be thousands of
- * them.
- */
+/** Visits all clients in batches, because there may be thousands of them. */
 async function forSome(
   { clients, clock }: Pick<Parts, 'clients' | 'clock'>,
   visit: (some: readonly Client[]) => void,

@@ -111,7 +111,6 @@ export class ChangeTimes {
     return group.leader() !== null && sharedSettings.settingsKnown === 'current';
   }
 
-  /** Returns whether the newest entry was already old when it arrived here. */
   private isLate(unixMs: number): boolean {
     return this.parts.clock.wallMs() - unixMs > lateMsMax;
   }

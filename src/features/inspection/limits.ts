@@ -14,8 +14,8 @@ export const inspectionLimits = {
   /** Total length of the names on one page of keys. The last name may exceed it. */
   httpPageNameBytesMax: 1 * MiB,
   /**
-   * The length of the metric history, which has one row per five seconds. That makes 720 rows for
-   * an hour, plus one because nodes start their rows at different times.
+   * The length of the metric history: 720 rows for an hour, plus one because nodes start their rows
+   * at different times.
    */
   metricRowsMax: 721,
   /** The key history keeps this many changes of each of its three kinds, at up to 40 bytes each. */
@@ -45,10 +45,7 @@ export const inspectionLimits = {
   logPatternBytesMax: 1 * KiB,
   /** Maximum number of clients that are shown. */
   clientsShownMax: 500,
-  /**
-   * Maximum number of concurrent key scans. Together, they get a few milliseconds per event loop
-   * iteration.
-   */
+  /** Maximum number of concurrent key scans. */
   keyScansMax: 32,
   /** Maximum number of folders that are counted separately, and that are shown. */
   foldersCountedMax: 32_768,
@@ -74,11 +71,7 @@ export const inspectionLimits = {
   queuesShownMax: 500,
   /** Maximum numbers of queues, and of their groups, that have series of their own in /metrics. */
   queueSeriesMax: 50,
-  /**
-   * To estimate when a key last changed, change-times.ts periodically records the keyspace's change
-   * counter with the time. This is the maximum number of those samples. They cover a day, with
-   * larger gaps between older ones.
-   */
+  /** Maximum number of notes that change-times.ts keeps. */
   changeNotesMax: 2048,
   /** Maximum number of keys that the eviction preview shows. */
   previewKeysMax: 100,

@@ -4,9 +4,7 @@
  * are taken from whichever node was the leader at the time. Other nodes could distort them, since a
  * restarted node may apply an hour of the log within a second.
  *
- * A history is a table with one column per metric, and one row per interval of `rowMs`. A row's
- * number is the Unix time at which it ended, divided by `rowMs`. Besides the metrics, each node's
- * rows have the column `leads`, which is 1 while it was the leader.
+ * metric-history.ts describes the rows and columns of a history.
  */
 import { type MetricRows, rowMs } from './metric-history.js';
 import type { FigureColumn, FigureName, MetricHistoryResponse } from './shapes/metric-history.js';
@@ -43,8 +41,8 @@ export function parseMetricRows(answer: unknown): MetricRows | null {
     if (!Array.isArray(values)) return [];
     return values.map((value) => (typeof value === 'number' ? value : null));
   };
-  const known = [...names, 'leads'].map((name) => [name, column(name)]);
-  return { newest: newest as number, columns: Object.fromEntries(known) };
+  const parsedColumns = [...names, 'leads'].map((name) => [name, column(name)]);
+  return { newest: newest as number, columns: Object.fromEntries(parsedColumns) };
 }
 
 interface Placed {
@@ -74,11 +72,11 @@ function columnOf(all: readonly Placed[], name: FigureName, leaders: Int32Array)
       return column[column.length - newer - leaders.length + row] ?? null;
     });
     if (rule === 'leader' && leader !== -1) return values[leader]!;
-    const known = values.filter((value) => value !== null);
+    const measured = values.filter((value) => value !== null);
     // A node that was restarted does not know its past, and without it the sum would be too small.
-    const isPart = rule === 'sum' && known.length < values.length;
-    if (isPart || known.length === 0) return null;
-    return rule === 'sum' ? known.reduce(sumOf) : Math.max(...known);
+    const isPart = rule === 'sum' && measured.length < values.length;
+    if (isPart || measured.length === 0) return null;
+    return rule === 'sum' ? measured.reduce(sumOf) : Math.max(...measured);
   });
 }
 

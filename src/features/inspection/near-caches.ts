@@ -103,10 +103,7 @@ const lastInvalidationsMax = 5;
 /** Number of clients that are processed in one step. */
 const clientsPassedMax = 1000;
 
-/**
- * Returns the newest invalidations. If several instances of an application received the same one,
- * it is included once.
- */
+/** If several instances of an application received the same invalidation, it is included once. */
 export function newestOf(invalidations: readonly Invalidation[]): Invalidation[] {
   const newest = new Map<string, Invalidation>();
   for (const each of [...invalidations].sort((one, other) => other.atMs - one.atMs)) {
@@ -124,7 +121,6 @@ class Tally {
   /** Number of keys that clients have reported. It is exact, unlike the estimate from a sample. */
   notifiedKeys = 0;
   private feeds = noFeeds;
-  /** The number of invalidations that were sent. */
   private sent = 0;
   readonly addresses = new Set<string>();
   readonly folders = new Map<string, number>();

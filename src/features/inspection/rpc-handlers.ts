@@ -33,10 +33,10 @@ declare module '../../group/peer-rpc.js' {
     'slow-commands': { params: { count: number; order: SlowOrder }; result: SlowCommands };
     /** Lists the busiest clients whose name, address, user or library contains `match`. */
     clients: { params: { count: number; match: string }; result: BusiestClients };
-    /** Closes the client with this ID. Returns false if there is none. */
+    /** Takes the client's ID (see endClient()). */
     'end-client': { params: number; result: boolean };
     jobs: { params: null; result: readonly JobReport[] };
-    /** Stops the job with this ID. Returns false if it isn't running. */
+    /** Takes the job's ID (see Jobs.stop()). */
     'stop-job': { params: string; result: boolean };
     /** Takes the name of the user who will see the list. */
     'near-caches': { params: string; result: readonly NearCache[] };

@@ -20,10 +20,7 @@ import { linkRoutes } from './routes.js';
 
 declare module '../../group/peer-rpc.js' {
   interface RpcMethods {
-    /**
-     * Reports the progress of the clusters that copy keys from the node. The parameter is a log
-     * index, up to which the node must now send them all changes without delay.
-     */
+    /** Takes a log index (see LinkReaders.answer()). */
     'link-readers': { params: number; result: readonly ReaderReport[] };
     /** Asks the leader for the status of its links. */
     'link-statuses': { params: null; result: readonly LinkStatus[] };

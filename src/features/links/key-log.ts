@@ -200,9 +200,7 @@ export class KeyLog {
     this.newest = next;
   }
 
-  /**
-   * Appends a mark saying that the log is complete up to this entry, and writes out what is new.
-   */
+  /** Appends a mark for this entry, and writes out what is new. */
   store(appliedIndex: number): Promise<void> {
     if (appliedIndex > this.through) {
       const mark = { database: 0, kind: RecordKind.mark, bytes: noBytes, start: 0, end: 0 };
@@ -289,7 +287,7 @@ export class KeyLog {
   }
 }
 
-/** The position of a mark, which comes after every change in its entry. */
+/** A mark uses the highest ordinal that a record can store. */
 const markPosition = (index: number): Position => ({ index, ordinal: 2 ** 32 - 1 });
 
 /**

@@ -82,7 +82,6 @@ const fullText = 'the memory of this cluster is full';
 export class LinkClient {
   private state: LinkStatus['state'] = 'waits';
   private error: string | null = null;
-  /** The fraction of the full copy that has arrived, from 0 to 1. */
   private share = 0;
   /** The number of the source's log entries that haven't been applied here, or null if unknown. */
   private behindEntries: number | null = null;
@@ -103,7 +102,6 @@ export class LinkClient {
   private position = noPosition;
   /** The position of the last batch received, which may be ahead of the stored position. */
   private reached = '';
-  /** The keys whose whole values must be requested, because this cluster has evicted them. */
   private lacking = new LackingKeys();
   /** Set once memory is full. Up to this index in the source's log, only deletions are applied. */
   private deletesUntil: number | null = null;
@@ -310,11 +308,7 @@ export class LinkClient {
     return this.hasLeftLeader;
   }
 
-  /**
-   * Sends OPEN and returns the answer, or null if another node should be tried. `asked` lists the
-   * prefixes whose keys we want, and `continued` those for which our stored position is still
-   * valid.
-   */
+  /** Sends OPEN and returns the answer, or null if another node should be tried. */
   private async open(
     connection: LinkConnection,
     { asked: prefixes, known: homes, continued }: LinkHomes,

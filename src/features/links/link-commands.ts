@@ -148,9 +148,9 @@ async function changeLink(
   prefixes: readonly string[],
   change: () => Promise<string | null>,
 ): Promise<void> {
-  const known = await parts.links.linkedPrefixes(name);
-  if (typeof known === 'string') return client.reply.error(known);
-  const error = denial(parts, client, 'write', [...known, ...prefixes]);
+  const presentPrefixes = await parts.links.linkedPrefixes(name);
+  if (typeof presentPrefixes === 'string') return client.reply.error(presentPrefixes);
+  const error = denial(parts, client, 'write', [...presentPrefixes, ...prefixes]);
   return error === null ? answer(client, change()) : client.reply.error(error);
 }
 
@@ -174,11 +174,7 @@ function replyJson(reply: ReplySink, text: string): void {
   else reply.error(text);
 }
 
-/**
- * The options of ADD that take no value, and the fields that they set. REPLACE lets the link
- * overwrite existing keys, and DROP stops an existing link from copying prefixes that aren't
- * listed.
- */
+/** The options of ADD that take no value, and the fields of NewLink that they set. */
 const flags = [
   ['TLS', 'tls'],
   ['REPLACE', 'replaces'],

@@ -121,8 +121,8 @@ export class LinkHomes {
   }
 
   /**
-   * Stores the homes that a batch reports. Call it before logging the batch's keys. If this
-   * connection copies a prefix's keys, its new home waits in `offered` until they have all arrived.
+   * Stores the homes that a batch reports. Call it before logging the batch's keys. The homes of
+   * the `served` prefixes go into `offered`.
    */
   async hear(homes: SentHomes, served: readonly string[]): Promise<void> {
     const found = this.usable(homes);
@@ -134,7 +134,6 @@ export class LinkHomes {
     );
   }
 
-  /** True while a new home is held back until its prefix's keys have arrived. */
   get hasOffers(): boolean {
     return this.offered.size > 0;
   }
@@ -154,8 +153,8 @@ export class LinkHomes {
   }
 
   /**
-   * Stores the homes in `offered`, now that their keys have arrived. Homes that move to this
-   * cluster remain in `offered`, because they are logged with the last keys instead (see grants()).
+   * Stores the homes in `offered`, now that their keys have arrived. The homes that grants()
+   * returns remain in `offered`.
    */
   async complete(): Promise<void> {
     const grants = this.grants();

@@ -38,7 +38,6 @@ export function offerOf(settings: Settings, asked: LinkRequest): Offer {
     if (reason !== null) refused.set(prefix, reason);
     if (reason !== null || state.home === null || !state.readers.includes(caller.name)) continue;
     const home = offerTo(state, caller);
-    // An empty `via` withholds the prefix's keys from the reader.
     const isRing = ringIn(originsIn({ origins }, prefix), prefix, caller.name) !== undefined;
     homes.set(prefix, isRing ? { ...home, via: [] } : home);
     const isLost = caller.home?.home === caller.name && home.epoch > caller.home.epoch;

@@ -103,13 +103,10 @@ export class LinkReader {
 
   private constructor(
     readonly asked: LinkRequest,
-    /** What this cluster sends over the connection. */
     readonly offer: Offer,
     private readonly cursor: KeyLogCursor,
     private readonly parts: LinkReaderParts,
-    /**
-     * For each prefix, the log index since which its changes have been recorded for this reader.
-     */
+    /** The reader's `LinkedReader.prefixes` when this connection was opened. */
     private readonly recorded: Readonly<Record<string, number>>,
   ) {
     this.openedMs = parts.clock.monotonicMs();
@@ -136,14 +133,14 @@ export class LinkReader {
     // An interrupted full copy resumes at its record. If the position has none, the copy starts
     // over.
     const isBegun = (prefix: string) => record !== null && asked.copies.includes(prefix);
-    const known = served.filter(
+    const resumable = served.filter(
       (prefix) => (asked.has.includes(prefix) || isBegun(prefix)) && isRecorded(prefix),
     );
-    const others = served.filter((prefix) => !known.includes(prefix));
+    const others = served.filter((prefix) => !resumable.includes(prefix));
     const returned = returnedTo(sharedSettings, asked, others, recorded);
-    const continues = [...known, ...returned.keys()];
+    const continues = [...resumable, ...returned.keys()];
     const positions = [...returned.values()].map(endOf);
-    if (known.length > 0 && at !== null) positions.push(at);
+    if (resumable.length > 0 && at !== null) positions.push(at);
     const first = positions.reduce(
       (one, other) => (isAfter(one, other) ? other : one),
       positions[0]!,
@@ -297,7 +294,7 @@ export class LinkReader {
       return isDue && clock.monotonicMs() - beganMs > linkLimits.linkBatchMsMax;
     };
     const homes = this.homesToSend;
-    // A moved home is only announced after all changes, so stop holding back large values.
+    // Stop holding back large values, which would delay the announcement.
     if (homes.some(({ isLater }) => isLater)) this.urgentIndex = group.appliedIndex;
     for (const { database, bytes } of missing) keys.add(database, bytes, 0, bytes.length);
     if (!isLimited) this.addHeld(keys, beganMs);
@@ -362,12 +359,12 @@ export class LinkReader {
     const size = recordId < 0 ? 0 : keyspace.valueSize(recordId);
     if (size <= limits.linkBatchBytesMax / 16) return false;
     const name = nameOf(database, bytes, keyStart, keyEnd);
-    const known = this.large.get(name);
+    const tracked = this.large.get(name);
     const nowMs = this.parts.clock.monotonicMs();
-    if (known !== undefined && nowMs < known.dueMs && !this.isUrgent(record.position)) {
+    if (tracked !== undefined && nowMs < tracked.dueMs && !this.isUrgent(record.position)) {
       const { index, ordinal } = record.position;
       const key = { database, bytes: Buffer.from(bytes.subarray(keyStart, keyEnd)) };
-      known.held ??= { key, since: { index, ordinal: ordinal - 1 } };
+      tracked.held ??= { key, since: { index, ordinal: ordinal - 1 } };
       return true;
     }
     const intervalMs = size / linkLimits.linkWholeBytesPerMs;
@@ -426,9 +423,9 @@ export class LinkReader {
     const { asked, served } = this;
     const { homes } = offerOf(this.parts.sharedSettings, asked);
     return Object.entries(homes).flatMap(([prefix, home]) => {
-      const known = this.sentHomes.get(prefix);
-      if (known === idOf(home)) return [];
-      const hasMoved = known !== undefined || home.home === asked.reader;
+      const sentHomeId = this.sentHomes.get(prefix);
+      if (sentHomeId === idOf(home)) return [];
+      const hasMoved = sentHomeId !== undefined || home.home === asked.reader;
       return [{ prefix, home, isLater: hasMoved && served.includes(prefix) }];
     });
   }

@@ -21,9 +21,9 @@ import { callerOf, prefixStatesIn, settingsOf } from './prefix-states.js';
 /** What a node reports about a cluster that copies keys from it. */
 export interface ReaderReport {
   readonly name: string;
-  /** The log index up to which that cluster has everything. */
+  /** The `acknowledged` index of that cluster's LinkReader. */
   readonly acknowledged: number;
-  /** The total number of linked keys that it has evicted. 0.4.0 nodes omit this. */
+  /** That LinkReader's `evicted` count. 0.4.0 nodes omit this. */
   readonly evicted?: number;
 }
 

@@ -30,7 +30,7 @@ export const pastPrefix = 'link-past:';
 export const originsPrefix = 'link-origins:';
 export const movePrefix = 'link-move:';
 
-/** A link that copies keys from another cluster. */
+/** The contents of a `link:NAME` setting. */
 export interface LinkDefinition {
   /** The client addresses of some of that cluster's nodes, as HOST:PORT,... */
   readonly servers: string;
@@ -44,7 +44,7 @@ export interface LinkDefinition {
   readonly bytesPerSecond: number;
 }
 
-/** A cluster that copies keys from this one. */
+/** The contents of a `link-reader:NAME` setting. */
 export interface LinkedReader {
   readonly name: string;
   /** For each prefix, the log index since which its changes have been recorded. */

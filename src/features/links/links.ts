@@ -225,8 +225,8 @@ export class Links {
       );
     }
     const others = [...linksIn(sharedSettings)].filter(([each]) => each !== name);
-    const known = others.flatMap(([, each]) => each.prefixes);
-    const overlap = overlapIn([...new Set([...known, ...prefixes])]);
+    const otherPrefixes = others.flatMap(([, each]) => each.prefixes);
+    const overlap = overlapIn([...new Set([...otherPrefixes, ...prefixes])]);
     if (overlap !== null) return overlap;
     // If a link back had a different but overlapping prefix, the keys under both would travel in a
     // circle, and no cluster could write them.
@@ -323,11 +323,11 @@ export class Links {
     const { sharedSettings, linkClients, linkChanges } = this.parts;
     const outdated = await linkChanges.catchUp();
     if (outdated !== null) return outdated;
-    const known = linksIn(sharedSettings).get(name);
+    const link = linksIn(sharedSettings).get(name);
     const own = ownName(sharedSettings);
     const error = await this.forget(name);
-    if (error !== null || known === undefined || own === null) return error;
-    const reply = await linkClients.ask(known, ['TGCACHE', 'LINK-READ', 'CLOSE', own]);
+    if (error !== null || link === undefined || own === null) return error;
+    const reply = await linkClients.ask(link, ['TGCACHE', 'LINK-READ', 'CLOSE', own]);
     if (!(reply instanceof Error)) return null;
     return (
       `ERR the link is removed, but the cluster '${name}' still records changes for it: remove ` +
@@ -625,7 +625,7 @@ export class Links {
     return Array.isArray(statuses) ? statuses : [];
   }
 
-  /** Computes the digest of the keys under a prefix. Returns null if `signal` aborts it. */
+  /** Like digestOf(), for a percent-encoded prefix. */
   digest(prefix: string, signal: AbortSignal): Promise<PrefixDigest | null> {
     return digestOf(this.parts, decodePrefix(prefix), signal);
   }

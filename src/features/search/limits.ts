@@ -43,10 +43,7 @@ export const searchLimits = {
   searchQueryTermsMax: 4096,
   /** Maximum number of parentheses, negations and field names around a part of a query. */
   searchQueryDepthMax: 64,
-  /**
-   * While an index is built, memory use may exceed maxmemory by an eighth, or by this much if that
-   * is more.
-   */
+  /** The least amount by which an index build may exceed maxmemory (index/reserved-memory.ts). */
   searchExcessBytesMin: 16 * MiB,
   /** Maximum number of VECTOR_RANGE in a query. */
   searchVectorRangesMax: 8,

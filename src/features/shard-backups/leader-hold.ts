@@ -25,7 +25,6 @@ interface Pause {
   cancelTimer: () => void;
 }
 
-/** Holds every write. */
 const allWrites: WriteGate = { holds: () => true, mayHold: true, isBrief: true };
 const lostLeader = 'TRYAGAIN the leader has changed';
 

@@ -40,7 +40,7 @@ declare module '../../group/peer-rpc.js' {
   interface RpcMethods {
     /** Asks the leader for the progress of slot migrations. Returns null without shards. */
     'slot-moves': { params: null; result: readonly MoveStatus[] | null };
-    /** Starts, renews or ends a `SHARD-CHECK`. Returns null if the node can't take part. */
+    /** Starts, renews or ends a `SHARD-CHECK` (see Checks.answer()). */
     'shard-check': { params: { id: string; isLast: boolean }; result: NodeFindings | null };
     /** Returns the node's `shard-name` setting. */
     'shard-name': { params: null; result: string };
@@ -148,8 +148,7 @@ function followState(
 ): void {
   const router = new Router(server);
   const chooseRouter = () => {
-    // An unassigned cluster serves no slots, so `shardName` is its router and refuses the keys. An
-    // ordinary cluster has no router.
+    // An ordinary cluster has no router.
     server.extensions.router = shardName.isUnassigned ? shardName : log.state && router;
   };
   chooseRouter();

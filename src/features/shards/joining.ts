@@ -165,7 +165,7 @@ async function askInviter({ peers, facts }: JoiningParts, invitation: string) {
   return { key, news, setup, scripts, inviter: data };
 }
 
-/** Returns what a joining shard copies from this one. */
+/** Answers the `setup` request. */
 export function setupOf({
   sharedSettings,
   report,

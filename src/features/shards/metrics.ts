@@ -55,26 +55,26 @@ export function shardMetrics(
   { log, mover, news, messages, shardName }: Parts,
 ): Metric[] {
   const { clock, group, live } = server;
-  const of = (state: ShardState | null, read: (state: ShardState) => number): Samples =>
+  const samplesOf = (state: ShardState | null, read: (state: ShardState) => number): Samples =>
     state && [[read(state), { shard: ownShard(state).name }]];
   const { state, asLeader } = log;
   return [
     gauge(
       'shard_slots',
       'Hash slots owned by this shard.',
-      of(state, (own) => countSlots(ownSlots(own))),
+      samplesOf(state, (own) => countSlots(ownSlots(own))),
     ),
     gauge(
       'shard_slots_to_move',
       'Hash slots still to be migrated to other shards.',
-      of(asLeader, ({ moves }) =>
+      samplesOf(asLeader, ({ moves }) =>
         countSlots(moves.flatMap(({ isOver, left }) => (isOver ? [] : left))),
       ),
     ),
     gauge(
       'shard_move_idle_seconds',
       'Time since migrations from this shard last made progress; 0 if none is running.',
-      of(asLeader, (own) => {
+      samplesOf(asLeader, (own) => {
         const moves = mover.statuses(own);
         if (!moves.some((move) => move.state === 'running')) return 0;
         const lastMs = Math.max(...moves.map(({ updatedMs }) => updatedMs));
@@ -86,17 +86,17 @@ export function shardMetrics(
       'Hash slots whose shard does not answer, has no leader, or needs a repair.',
       group.isLeader && shardName.isUnassigned
         ? [[HASH_SLOTS, { shard: live.shardName }]]
-        : of(asLeader, (known) => unservedSlots(known, news)),
+        : samplesOf(asLeader, (known) => unservedSlots(known, news)),
     ),
     gauge(
       'shard_contested_slots',
       'Hash slots that this shard has stopped serving, because another one claims them too.',
-      of(state, ({ contested = [] }) => countSlots(contested)),
+      samplesOf(state, ({ contested = [] }) => countSlots(contested)),
     ),
     gauge(
       'shards_with_other_users',
       "Other shards whose users differ from this shard's.",
-      of(
+      samplesOf(
         asLeader,
         (own) => otherShards(own).filter(({ users }) => users !== ownShard(own).users).length,
       ),
@@ -104,12 +104,12 @@ export function shardMetrics(
     gauge(
       'shards_with_other_setup',
       "Other shards whose functions or settings differ from this shard's.",
-      of(asLeader, () => countOthers(news.setupDigests, setupDigest(server))),
+      samplesOf(asLeader, () => countOthers(news.setupDigests, setupDigest(server))),
     ),
     counter(
       'shard_dropped_messages',
       'Published messages that another shard may have missed.',
-      of(state, () => messages.dropped),
+      samplesOf(state, () => messages.dropped),
     ),
   ];
 }

@@ -104,7 +104,9 @@ async function runCheck(
   client.reply.error('ERR no leader answers, so the result of the check is not known');
 }
 
-/** Builds the reply. */
+/**
+ * Returns the reply's rows. Only a repair of data that differed after log index `after` is shown.
+ */
 function rowsOf({ nodes, overwritten }: Verification, after: number): string[][] {
   return nodes.map((node) => {
     const { id, isOut, differedIndex, result, detail } = node;

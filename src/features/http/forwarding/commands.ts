@@ -41,7 +41,6 @@ interface Unit {
   readonly mayBlock?: boolean;
   /** The hash slot. It is negative if the unit has no keys, or keys in several slots. */
   readonly slot: number;
-  /** True if the command must run on every shard. */
   readonly isForAll: boolean;
 }
 
@@ -149,14 +148,14 @@ export class RoutedCommands {
 
   /** This shard goes first, so that a command that it refuses reaches no other. */
   private async everywhere(shards: OtherShards, unit: Unit): Promise<Reply> {
-    const [own] = await this.here([unit]);
-    if (isError(own!)) return own;
+    const [localReply] = await this.here([unit]);
+    if (isError(localReply!)) return localReply;
     const others = shards.names.filter((name) => name !== shards.own);
     const replies = await Promise.all(others.map((name) => this.there(shards, name, [unit])));
     const failures = replies.flatMap(([reply], at) =>
       isError(reply!) ? [`${others[at]} (${reply.message})`] : [],
     );
-    if (failures.length === 0) return own!;
+    if (failures.length === 0) return localReply!;
     return new Error(`UNCERTAIN it is done in all shards except ${failures.join(', ')}`);
   }
 
@@ -230,8 +229,8 @@ export class RoutedCommands {
   }
 
   /**
-   * Reserves memory for `bytes` more bytes of other shards' replies. It waits while the memory
-   * budget that all of this node's clients share has no space for them.
+   * Reserves memory for `bytes` more bytes of other shards' replies. It waits until that memory is
+   * available.
    */
   private async collect(bytes: number): Promise<void> {
     const { caller } = this.exchange;
@@ -248,7 +247,7 @@ export class RoutedCommands {
   }
 }
 
-/** Restores the command names that running on this shard may have overwritten, for a retry. */
+/** Restores the command names from `unit.names`. */
 function rebuilt(unit: Unit): Unit {
   const commands = unit.commands.map((command, at) =>
     commandOfAll([unit.names[at] || command.view(0), ...wordsOf(command).slice(1)]),

@@ -25,7 +25,7 @@ export class ForwardedSocket extends Duplex {
   private hasWritten = false;
   private written: Buffer[] = [];
   private writtenBytes = 0;
-  /** The last byte so far, which is withheld while a receipt is expected (see takeAnswer()). */
+  /** The byte that takeAnswer() has withheld, if any. */
   private readonly heldBack: Buffer[] = [];
   private resumeWriting: (() => void) | null = null;
 

@@ -70,8 +70,8 @@ async function pass(
 ): Promise<void> {
   const { bodies, request, response, server } = exchange;
   const method = request.method!;
-  const most = isRouted ? server.live.bulkBytesMax : limits.httpJsonBytesMax;
-  const body = bodies.readBefore(request) ?? (await bodies.read(exchange, most));
+  const bodyBytesMax = isRouted ? server.live.bulkBytesMax : limits.httpJsonBytesMax;
+  const body = bodies.readBefore(request) ?? (await bodies.read(exchange, bodyBytesMax));
   const passed = Object.entries(request.headers).filter(([name]) => passedHeaders.test(name));
   const headers = Object.fromEntries(passed.map(([name, value]) => [name, String(value)]));
   try {

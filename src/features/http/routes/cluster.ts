@@ -63,10 +63,13 @@ function distanceKm(
 
 type Coordinates = readonly [latitude: number, longitude: number];
 
-function degreesIn(text: string, most: number): number {
+function degreesIn(text: string, degreesMax: number): number {
   const value = /^-?\d+(\.\d+)?$/.test(text) ? Number(text) : Number.NaN;
-  if (Math.abs(value) <= most) return value;
-  throw new HttpError(400, `'${text.slice(0, 50)}' must be degrees from -${most} to ${most}`);
+  if (Math.abs(value) <= degreesMax) return value;
+  throw new HttpError(
+    400,
+    `'${text.slice(0, 50)}' must be degrees from -${degreesMax} to ${degreesMax}`,
+  );
 }
 
 function giveClosest(exchange: Exchange): void {

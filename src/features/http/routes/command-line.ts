@@ -52,8 +52,8 @@ function* jsonOf(reply: Reply): Generator<string> {
 }
 
 /**
- * Builds the JSON of a reply. Long replies take several event loop iterations, so that other
- * clients are served in between. Each value takes about two pieces, as commas are pieces too.
+ * Builds the JSON of a reply, and lets other clients be served in between. Each value takes about
+ * two pieces, as commas are pieces too.
  */
 async function wholeJson({ server }: Exchange, reply: Reply): Promise<string> {
   const pieces: string[] = [];

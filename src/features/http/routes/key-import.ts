@@ -25,7 +25,6 @@ async function cutShort(error: HttpError | FileError, sender: KeySender): Promis
   return new HttpError(status, text, headers);
 }
 
-/** Imports the file in the request's body. */
 async function importKeys(exchange: Exchange): Promise<void> {
   const { bodies, caller, query, response, server } = exchange;
   await select(exchange);

@@ -2,7 +2,6 @@
  * Serves /metrics for Prometheus. The node already keeps all these values up to date, so a scrape
  * does no work that grows with the number of keys. Other features add their own metrics.
  */
-// Import only the registry. The rest of prom-client is slow to load, and we don't need it.
 
 import Registry from 'prom-client/lib/registry.js';
 import { checkNames } from '../../../group/findings.js';

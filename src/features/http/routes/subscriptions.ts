@@ -1,7 +1,4 @@
-/**
- * Sends the messages of a channel as server-sent events, in the format of the Upstash SDKs. Such a
- * request has its own client, which is closed with the request.
- */
+/** Sends the messages of a channel as server-sent events, in the format of the Upstash SDKs. */
 import type { IncomingMessage } from 'node:http';
 import type { Reply } from '../../../resp/reply.js';
 import { ask } from '../ask.js';

@@ -37,7 +37,7 @@ export interface ClusterShape {
   readonly members: readonly ClusterMember[];
 }
 
-/** The response of GET /closest/{lat}/{lon}: the connected members, nearest first. */
+/** The connected members, nearest first. */
 export type ClosestMembers = readonly ClosestMember[];
 
 export interface ClosestMember

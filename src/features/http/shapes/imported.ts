@@ -7,7 +7,7 @@ export interface Refusal {
   readonly why: string;
 }
 
-/** The result of an import. */
+/** The keys in the file, counted by what happened to them. */
 export interface Imported {
   /** The number of keys that were imported. */
   readonly set: number;

@@ -40,7 +40,7 @@ export interface JobRequest {
   readonly match: Uint8Array;
   readonly type: string | null;
   readonly ttlMs: number | null;
-  /** The keyspace's change counter when the keys were counted. Keys changed later are skipped. */
+  /** The keyspace's change counter when the keys were counted. */
   readonly until: number;
 }
 
@@ -199,7 +199,6 @@ export class Job {
       await this.change(found, false);
       found = [];
       bytes = 0;
-      // Don't let keys with an unknown outcome pile up.
       if (this.open.length > inspectionLimits.jobKeysOpenMax) await this.changeOpen();
     }
   }

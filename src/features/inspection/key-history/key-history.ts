@@ -192,7 +192,6 @@ export class KeyHistory implements HandOutListener {
     };
   }
 
-  /** The log index of the newest change. */
   get newestIndex(): number {
     return this.newest.index;
   }

@@ -10,7 +10,7 @@ import type { KeyRow } from '../../http/shapes/keys.js';
 import { inspectionLimits } from '../limits.js';
 import { keyOf } from './key-stats.js';
 
-/** Collects rows, and hides the TTLs and sizes that the user isn't allowed to see. */
+/** Hides the TTLs and sizes that the user isn't allowed to see. */
 export class KeyRows {
   readonly all: NamedRow<Omit<KeyRow, 'key'>>[] = [];
   private nameBytes = 0;

@@ -18,7 +18,7 @@ import { inspectionLimits } from '../limits.js';
 
 /** Selects the keys to visit. */
 export interface KeyScanFilter {
-  /** The user who requested the scan. Keys that the user may not read are skipped. */
+  /** The user who requested the scan. */
   readonly user: User;
   readonly database: number;
   /** A pattern like that of KEYS; null for all keys. */

@@ -134,8 +134,8 @@ class Judge {
 
   /**
    * `quietMs` is how long jobs have had no worker, or null. If `isJudged` is false, the state is
-   * always `ok`. That applies to a stream, whose consumer groups are judged instead, and to a copy
-   * from another cluster, whose workers are in that cluster.
+   * always `ok`. That applies to a stream, whose consumer groups are judged instead, and to a queue
+   * with `isCopy`.
    */
   private stateOf(backlog: Backlog, quietMs: number | null, isJudged: boolean) {
     if (isJudged && quietMs !== null && quietMs >= this.stuckAfterMs) {

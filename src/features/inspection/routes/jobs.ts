@@ -52,8 +52,7 @@ async function countKeys(exchange: Exchange<Parts>): Promise<void> {
   await select(exchange);
   const fenced = exchange.query.flag('fence') ? { whyNotFenced: await fence(exchange) } : {};
   const figures = new KeyStats(server.random);
-  // The count also says how many of the keys this user couldn't export. An export reads every type
-  // except strings with DUMP, so it omits such keys if the user may not run DUMP on them.
+  // The count also says how many of the keys this user couldn't export.
   const isLeftOut = undumpable(exchange);
   let [until, notExportable]: [string | null, number] = [null, 0];
   const counted = await runKeyScan(exchange, (keyspace, record) => {
@@ -151,11 +150,11 @@ function workerFor({ caller, request, server }: Exchange): Worker {
   const refusal = server.connections.refusal(undefined);
   if (refusal !== null) throw busy(refusal);
   const { remoteAddress, remotePort, localAddress, localPort } = request.socket;
-  const own = new Caller(server, { remoteAddress, remotePort, localAddress, localPort });
+  const jobCaller = new Caller(server, { remoteAddress, remotePort, localAddress, localPort });
   const { login, isConfirmed } = caller.client.session;
-  server.acl.letIn(own.client, login, isConfirmed);
-  own.client.session.name = 'job';
-  return { client: own.client, ask: (...words) => own.ask(commandOfAll(words)) };
+  server.acl.letIn(jobCaller.client, login, isConfirmed);
+  jobCaller.client.session.name = 'job';
+  return { client: jobCaller.client, ask: (...words) => jobCaller.ask(commandOfAll(words)) };
 }
 
 function shapeOf(node: string, { match, ...report }: JobReport): Job {

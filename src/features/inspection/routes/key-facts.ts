@@ -25,7 +25,7 @@ interface Parts {
 
 const countIn = (answer: unknown) => (typeof answer === 'number' ? answer : null);
 
-/** Why a key is protected from eviction, as the response names it. */
+/** The name that the response gives to each kind of protection. */
 const reasons: Readonly<Record<number, KeyFacts['kept']>> = {
   [Protection.waitedFor]: 'waited-for',
   [Protection.byPrefix]: 'prefix',
@@ -44,10 +44,7 @@ async function countAll<Method extends 'holders-of-key' | 'waits-for-key'>(
   return [...byNode.values()].reduce((sum, count) => sum + count, 0);
 }
 
-/**
- * Returns the used fraction of `maxmemory` or `maxkeys`, whichever is greater, or null if neither
- * is set.
- */
+/** Computes `KeyFacts.limitUsed`. */
 function limitUsedAt({ group, sharedSettings, extensions }: Exchange['server']): number | null {
   const { maxkeys, size, usedBytes } = group.keyspace();
   const maxmemory = Number(sharedSettings.clusterSetting('maxmemory'));

@@ -70,9 +70,9 @@ function merge(all: readonly PastChanges[], count: number): PastChanges {
   const merged = new Map<string, PastChange>();
   for (const change of all.flatMap(({ changes }) => changes)) {
     const position = positionOf(change);
-    const known = merged.get(position);
-    const isMore = change.sender !== null && !known?.client;
-    if (known === undefined || isMore) merged.set(position, change);
+    const earlier = merged.get(position);
+    const isMore = change.sender !== null && !earlier?.client;
+    if (earlier === undefined || isMore) merged.set(position, change);
   }
   const newest = [...merged.values()].sort(
     (one, other) => other.index - one.index || other.place - one.place,
@@ -94,10 +94,10 @@ async function clientsOf(
   server: Exchange['server'],
   changes: readonly PastChange[],
 ): Promise<ReadonlyMap<string, PastClient>> {
-  const known = new Map<string, PastClient>();
+  const clients = new Map<string, PastClient>();
   const add = (node: string, number: number, sender: Sender) => {
     const user = Buffer.from(sender.user, 'latin1').toString();
-    known.set(`${node} ${number}`, { node, ...sender, user });
+    clients.set(`${node} ${number}`, { node, ...sender, user });
   };
   const numbers = new Map<string, Set<number>>();
   for (const { sender, client } of changes) {
@@ -116,7 +116,7 @@ async function clientsOf(
     }
   };
   await Promise.all([...numbers].map(ask));
-  return known;
+  return clients;
 }
 
 async function giveHistory(exchange: Exchange): Promise<void> {

@@ -65,10 +65,7 @@ export async function catchUp(caller: Caller): Promise<void> {
   await ask(caller, 'SCAN', '0', 'COUNT', '1', 'MATCH', '');
 }
 
-/**
- * Creates a scan of the keys that the query selects, starting at record `from`. Throws HttpError
- * while there is no leader.
- */
+/** Creates a scan of the keys that the query selects, starting at record `from`. */
 async function keyScanFor(
   { caller, query, parts }: Exchange<ScanParts>,
   visit: KeyVisitor,

@@ -48,7 +48,6 @@ type Seen = Omit<LogEntry, 'tookMs'>;
 interface Look {
   /** The newest entry comes first. */
   readonly entries: readonly Seen[];
-  /** The lowest index that the search covered. */
   readonly lookedTo: LogIndex;
 }
 

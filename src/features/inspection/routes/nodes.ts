@@ -32,7 +32,7 @@ async function giveNodes({ response, server }: Exchange): Promise<void> {
   const standings = [...said.values()].flatMap((facts) => facts?.standing ?? []);
   const leads = newest(standings.filter(({ role }) => role === 'leader'));
   const newestSaid = newest(standings);
-  const known = new Map(server.group.nodes().map((node) => [node.id, node]));
+  const nodesById = new Map(server.group.nodes().map((node) => [node.id, node]));
   const acceptsStale = true;
   const rows = server.membership.list(acceptsStale);
   const now = server.clock.wallMs();
@@ -42,7 +42,7 @@ async function giveNodes({ response, server }: Exchange): Promise<void> {
     term: newestSaid?.term ?? 0,
     voters: (leads ?? newestSaid)?.voters ?? [],
     nodes: (typeof rows === 'string' ? [] : rows).map((row) => {
-      const node = known.get(row.id);
+      const node = nodesById.get(row.id);
       const isHere = server.peerRpc.isConnected(row.id) || row.id === server.nodeId;
       const isSilent = isHere ? said.get(row.id) === undefined : node?.connected !== true;
       const silentSince = isSilent ? lastContact(row.id, node, standings, now) : null;
@@ -99,7 +99,7 @@ function rowOf(
   };
 }
 
-/** Returns `silentSince`, which is when any node last received something from this one. */
+/** Computes `NodeRow.silentSince` for a node that is not responding. */
 function lastContact(
   id: string,
   node: ClusterNode | undefined,

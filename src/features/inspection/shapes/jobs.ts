@@ -43,13 +43,13 @@ export interface JobOrder {
   /** The new TTL in milliseconds, for `expire`. */
   readonly ttlMs?: number;
   /**
-   * The `until` token from /v1/key-count. Keys that were set after that count are skipped. By
-   * default, keys that are set after the job starts are skipped.
+   * The `until` token from /v1/key-count. By default, keys that are set after the job starts are
+   * skipped.
    */
   readonly until?: string;
 }
 
-/** A job that deletes all keys that match a pattern, or changes their TTL. */
+/** A job that has been started, with its progress. */
 export interface Job {
   readonly id: string;
   readonly node: string;

@@ -26,7 +26,7 @@ export type FigureName =
  */
 export type FigureColumn = readonly (number | null)[];
 
-/** The recent history of the metrics, as columns of equal length with one row per five seconds. */
+/** A table with one row per five seconds, given as columns of equal length. */
 export interface MetricHistoryResponse {
   /** When each row's interval ended, as a Unix time in milliseconds, oldest first. */
   readonly times: readonly number[];

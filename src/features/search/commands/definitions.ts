@@ -38,8 +38,8 @@ export const ftCreate: SearchCommand = {
     call.checkRights('read', definition);
     call.checkShard(definition);
     if (indexes.find(name) !== null) throw new SearchError(indexExists);
-    const most = searchLimits.searchIndexesMax;
-    if (indexes.count >= most) throw unsupported(`more than ${most} indexes`);
+    const indexesMax = searchLimits.searchIndexesMax;
+    if (indexes.count >= indexesMax) throw unsupported(`more than ${indexesMax} indexes`);
     const level = Math.max(...[...definition.fields.values()].map((field) => field.level));
     if (!(await replace(call, '', storedText(words), level))) throw new SearchError(indexExists);
     return (reply) => reply.ok();

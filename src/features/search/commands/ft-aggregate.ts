@@ -134,7 +134,6 @@ class Pipeline implements Prepared<Table> {
       rows = yield* stage(rows);
     }
     const total = this.arranged === null ? rows.length : this.total;
-    // After GROUPBY, missing values are returned as null.
     return yield* new Table(rows, this.names, total, this.grouped !== null).measure();
   }
 

@@ -14,10 +14,11 @@ const COUNT_DEFAULT = 1000;
 export type CursorOptions = Pick<Cursor, 'count' | 'idleMsMax'>;
 
 export function readCursorOptions(args: Arguments): CursorOptions {
-  const most: number = searchLimits.searchCursorIdleMsMax;
-  for (let [count, idleMsMax] = [COUNT_DEFAULT, most]; ; ) {
+  const idleLimitMs: number = searchLimits.searchCursorIdleMsMax;
+  for (let [count, idleMsMax] = [COUNT_DEFAULT, idleLimitMs]; ; ) {
     if (args.takes('COUNT')) count = args.count('COUNT') || count;
-    else if (args.takes('MAXIDLE')) idleMsMax = Math.min(most, args.number('MAXIDLE') || most);
+    else if (args.takes('MAXIDLE'))
+      idleMsMax = Math.min(idleLimitMs, args.number('MAXIDLE') || idleLimitMs);
     else return { count, idleMsMax };
   }
 }

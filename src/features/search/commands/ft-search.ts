@@ -136,7 +136,7 @@ function* loaderOf(
   return (key, hit, charge) => copy(query, sources, returned === null, key, hit, charge);
 }
 
-/** Copies one hit's content. A numeric source selects a vector distance (`Query.nears`). */
+/** Copies one hit's content. A numeric source is an index into `Query.nears`. */
 function* copy(
   query: Query,
   sources: ReadonlyMap<string, Locator | number | 'key'>,

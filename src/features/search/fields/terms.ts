@@ -17,8 +17,7 @@ const LOOKUP_OVERHEAD_BYTES = 64;
 
 /**
  * Returns true if reading the terms of the candidate rows, `among`, is faster than reading this
- * many postings. Visiting a row is taken to cost `ROW_VISIT_WORK`, plus two for each term that an
- * average row has.
+ * many postings. Each term of an average row adds two to the cost of a visit.
  */
 export function isFewRows({ rows }: IndexView, among: RowSet, postings: number): boolean {
   return among.size * (ROW_VISIT_WORK + (2 * rows.postings.size) / rows.count) < postings;

@@ -118,14 +118,15 @@ export class TextScope {
     const stem = stemOf(word);
     const texts: string[] = [];
     for (const field of fields) {
-      const own = [field.mark + word];
+      const fieldTerms = [field.mark + word];
       if (match === 'stemmed' && !field.has('NOSTEM')) {
-        own.push(field.secondMark + stem);
+        fieldTerms.push(field.secondMark + stem);
         // A word that is its own stem is only indexed under `mark`, so search there too.
-        if (stem !== word) own.push(field.mark + stem);
+        if (stem !== word) fieldTerms.push(field.mark + stem);
       }
-      texts.push(...own);
-      for (const text of own) scanner.scored.push({ text, weight: field.weight, counts: true });
+      texts.push(...fieldTerms);
+      for (const text of fieldTerms)
+        scanner.scored.push({ text, weight: field.weight, counts: true });
     }
     return new Terms(texts);
   }

@@ -58,7 +58,7 @@ export class VectorField extends Field<Vector | 'none'> {
     settings.meter.add(this.buffer.numbers);
   }
 
-  /** Returns the field's attributes for FT.INFO. 16 and 200 are the HNSW options' defaults. */
+  /** 16 and 200 are the HNSW options' defaults. */
   override describe() {
     const { algorithm, buffer, tuning } = this;
     return {
@@ -73,7 +73,7 @@ export class VectorField extends Field<Vector | 'none'> {
     };
   }
 
-  /** Returns the key's vector, which the next call overwrites, or 'none' if it has no valid one. */
+  /** Returns 'none' if the key has no valid vector. */
   read(key: KeyReader): Vector | 'none' {
     return key.readVector(this.at, this.buffer) ? this.buffer.numbers : 'none';
   }

@@ -35,13 +35,13 @@ export class Cursors {
 
   /** Returns the cursor's ID, which is random so that it isn't valid on another node or process. */
   add(cursor: Cursor): number {
-    const most = Math.floor(this.bytesMax());
-    if (bytesOf(cursor) > most) {
+    const limitBytes = Math.floor(this.bytesMax());
+    if (bytesOf(cursor) > limitBytes) {
       throw new SearchError(
-        `ERR a cursor holds at most ${most} bytes: ask for fewer keys or fields`,
+        `ERR a cursor holds at most ${limitBytes} bytes: ask for fewer keys or fields`,
       );
     }
-    if (this.bytes + bytesOf(cursor) > most) {
+    if (this.bytes + bytesOf(cursor) > limitBytes) {
       throw new SearchError('TRYAGAIN too many cursors are open at this node: read or delete some');
     }
     let id = 1 + this.random.bytes(6).readUIntBE(0, 6);

@@ -48,7 +48,6 @@ export class Indexes implements KeyListener {
   timeouts = 0;
   /** Time that this node has spent on indexing and searching. */
   workedMs = 0;
-  /** Reserves the indexes' memory out of `maxmemory`, through the log. */
   private readonly reserved: ReservedMemory;
   private isScheduled = false;
   /** False while there is too little memory for index builds to add rows. */
@@ -69,7 +68,6 @@ export class Indexes implements KeyListener {
 
   constructor(private readonly parts: IndexesParts) {
     this.reserved = new ReservedMemory(parts.group, parts.sharedSettings, parts.report.memory);
-    // Cursors may use up to half of the memory for data that searches copy from keys.
     this.cursors = new Cursors(parts.clock, parts.random, () => this.bytesMax.copied / 2);
     parts.sharedSettings.onSettings((changed) => {
       if (changed === null) return this.followDefinitions();

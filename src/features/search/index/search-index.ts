@@ -31,7 +31,7 @@ export class SearchIndex {
    * FT.INFO normally waits until the index is current, but may reply before this walk has finished.
    */
   isFirstBuild = false;
-  /** The number of keys that aren't indexed because of an invalid value. */
+  /** The number of records whose row is FAILED. */
   failures = 0;
   /** Counts the walks that have started. A search restarts if this changes while it runs. */
   walks = 0;
@@ -111,7 +111,7 @@ export class SearchIndex {
     return false;
   }
 
-  /** Starts a full scan. Call it when keys may have changed without being marked. */
+  /** Starts a walk from the first record, even if one is already in progress. */
   beginWalk(): void {
     this.walkAt = 0;
     this.skippedAt = null;

@@ -12,10 +12,7 @@ import type { SearchIndex } from './search-index.js';
 
 export interface Work<Result> {
   readonly steps: Steps<Result>;
-  /**
-   * Estimates the cost, in units of the time that it takes to read one posting. If omitted, the
-   * work counts as cheap.
-   */
+  /** Estimates the cost, in the units of `Estimate.work`. If omitted, the work counts as cheap. */
   readonly estimate?: Steps<number> | undefined;
 }
 
@@ -37,7 +34,7 @@ export interface Task extends Work<unknown> {
 const LEAST_WORK = 5000;
 
 export class TaskQueue {
-  /** Approximate memory of the commands of all tasks. */
+  /** The sum of the tasks' `bytes`. */
   bytes = 0;
   private tasks: Task[] = [];
   /** The task that is currently running or being estimated. */

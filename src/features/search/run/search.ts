@@ -59,7 +59,7 @@ export interface Result<Loaded> {
 
 export function* search<Loaded>(index: SearchIndex, plan: Plan<Loaded>): Steps<Result<Loaded>> {
   const { searchSpareHits, searchHitsMax } = searchLimits;
-  // An attempt keeps `spare` extra matches in case its best ones change, and each retry keeps more.
+  // Each retry keeps more spare matches.
   for (let spare: number = searchSpareHits; ; spare = Math.min(8 * spare, searchHitsMax)) {
     yield* index.catchUp();
     const result = yield* new Attempt(index, plan, spare).run();
@@ -67,7 +67,7 @@ export function* search<Loaded>(index: SearchIndex, plan: Plan<Loaded>): Steps<R
   }
 }
 
-/** Predicts the cost of search(), in units of the time that it takes to read one posting. */
+/** Predicts the cost of search(), in the units of `Estimate.work`. */
 export function* estimateWork(index: SearchIndex, plan: Plan<unknown>): Steps<number> {
   const { query, limit } = plan;
   yield* index.catchUp();

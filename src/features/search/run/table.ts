@@ -10,8 +10,8 @@ export class Table {
   private readonly sizes = [0];
 
   /**
-   * `total` is the number of results before the final LIMIT. `showsNull` is set after GROUPBY, when
-   * missing values are returned as null instead of being omitted.
+   * `total` is the number of results before the final LIMIT. With `showsNull`, missing values are
+   * returned as null instead of being omitted.
    */
   constructor(
     readonly rows: readonly Row[],

@@ -1,6 +1,6 @@
 /** The JSON that GET /v1/indexes returns, which the console uses to list the search indexes. */
 
-/** A search index. Its name, prefixes and field names are percent-encoded. */
+/** A search index. Its prefixes and field names are percent-encoded. */
 export interface IndexRow {
   /** The index's name, percent-encoded. */
   readonly name: string;

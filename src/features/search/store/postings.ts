@@ -128,8 +128,8 @@ export class Postings {
     const { byTerm } = this;
     const last = byTerm.length(term) - 1;
     assert(position <= last, 'a row has a posting that its term lacks');
-    const own = byTerm.locate(term, position);
-    assert(byTerm.page[own] === owner, 'a row refers to the posting of another row');
+    const postingAt = byTerm.locate(term, position);
+    assert(byTerm.page[postingAt] === owner, 'a row refers to the posting of another row');
     if (position !== last) {
       const at = byTerm.locate(term, last);
       const row = byTerm.page[at]!;

@@ -32,7 +32,6 @@ export class PhraseStart {
 
   constructor(
     private readonly phrase: readonly string[],
-    /** The stop words that are ignored between the words of the phrase. */
     private readonly skipped: StopWords,
   ) {
     this.first = phrase.length > 1 && /^\w+$/.test(phrase[0]!) ? phrase[0]! : '';

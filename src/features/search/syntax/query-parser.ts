@@ -176,8 +176,8 @@ class QueryParser {
     const { scanner } = this;
     const field = this.field();
     if (scanner.take(/: *\[ *VECTOR_RANGE\b/iy)) return this.within(field);
-    const own = field.parse(scanner);
-    if (own !== null) return own;
+    const condition = field.parse(scanner);
+    if (condition !== null) return condition;
     if (scanner.take(/: *\{/y)) throw this.expected('TAG', field);
     if (scanner.take(/[=!]=|[<>]=?|: *\[/y)) throw this.expected('NUMERIC', field);
     const named = new Set([field]);

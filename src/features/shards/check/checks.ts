@@ -20,10 +20,10 @@ import { Traffic } from './traffic.js';
 const requestShape = z.object({ id: z.string(), isLast: z.boolean() });
 
 interface Check {
-  /** A random ID, by which the caller notices that the check has started over on this node. */
+  /** This is reported as `NodeFindings.run`. */
   readonly run: string;
   readonly traffic: Traffic;
-  /** The monotonic time at which the check expires unless it is renewed. */
+  /** The monotonic time at which the check expires. */
   untilMs: number;
 }
 
@@ -115,7 +115,7 @@ export class Checks {
     };
   }
 
-  /** Ends the checks that haven't been renewed in time. Call this periodically. */
+  /** Call this periodically. */
   endAbandoned(): void {
     for (const [id, { untilMs }] of this.running) {
       if (untilMs < this.server.clock.monotonicMs()) this.end(id);

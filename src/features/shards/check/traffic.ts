@@ -69,7 +69,7 @@ export class Traffic implements CommandObserver {
   commands = 0;
   isCut = false;
   readonly findings = new Map<string, Finding>();
-  /** The number of commands with keys, by client program (its host, user and client library). */
+  /** This is reported as `NodeFindings.programs`. */
   readonly programs = new Map<string, number>();
   /** The slot of the keys that each client is watching with WATCH. */
   private readonly watches = new WeakMap<Client, Used>();

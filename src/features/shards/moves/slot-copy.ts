@@ -146,9 +146,6 @@ export class SlotCopy implements KeyListener, CopyTools {
         const record = keyspace.find(key, 0, key.length, database);
         if (record === ABSENT) this.addGone(database, key);
         else {
-          // A value above the size limit is sent in pieces, and afterwards only its differences are
-          // sent. A tree that keeps changing gets a lower limit, so that it isn't resent in full
-          // each time, unless `changingTreesMax` values are already being sent that way.
           const isFollowed = isTree(keyspace.typeOf(record)) && large.size < changingTreesMax;
           this.add(record, isFollowed ? changingTreeBytesMin : wholeValueBytesMax);
         }

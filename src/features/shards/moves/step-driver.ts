@@ -120,7 +120,7 @@ export class StepDriver {
     try {
       await this.catchUp(copy);
       await this.awaitUnreadJobs(copy);
-      // A backup of all shards pauses handovers. Keep the copy up to date until it is over.
+      // Keep the copy up to date during the pause.
       while (this.handOvers.isPaused) {
         await log.nextChange(shardLimits.shardRetryMs);
         await this.catchUp(copy);

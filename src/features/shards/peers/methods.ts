@@ -104,7 +104,7 @@ export interface ShardMethods extends SharingMethods {
   readonly reachLevel: { params: number; result: true };
   /** Returns the space that would be free if every evictable key were evicted. Requires level 8. */
   readonly spaceAfterEviction: { params: null; result: Space };
-  /** Returns what a joining shard copies: the settings, the users and the function libraries. */
+  /** Returns what a joining shard copies. `settings` includes the users. */
   readonly setup: {
     /**
      * `canShare` says that the caller's release supports shared users. Older releases send null,

@@ -18,7 +18,6 @@ import type { PeerConnection, PeerConnections } from './peer-connections.js';
 interface ExchangeParts extends TaskParts {
   readonly clock: Clock;
   readonly peers: PeerConnections;
-  /** Syncs the shared users with the other shard. */
   readonly syncUsers: (other: PeerConnection) => Promise<unknown>;
 }
 
@@ -27,7 +26,7 @@ interface Contact {
   connection: PeerConnection | null;
   /** Monotonic time of the shard's last answer as a serving shard, or of our first attempt. */
   servedAtMs: number;
-  /** A digest of the shard's functions and settings. Older releases don't send one. */
+  /** The digest from the shard's last news. Older releases don't send one. */
   setupDigest?: string | undefined;
   /** The monotonic time at which the shared users are next due to be synced. */
   syncAtMs: number;
@@ -44,7 +43,6 @@ export class NewsExchange {
     return [...this.contacts].flatMap(([id, { servedAtMs }]) => (servedAtMs < sinceMs ? [id] : []));
   }
 
-  /** The latest digests of the other shards' functions and settings. */
   get setupDigests(): readonly string[] {
     return [...this.contacts.values()].flatMap(({ setupDigest }) => setupDigest ?? []);
   }

@@ -165,12 +165,12 @@ export class PeerConnections {
     try {
       const proof = this.proof(key, 'dialer');
       const answer = await send(proof.challenge);
-      const own = answer instanceof Uint8Array ? proof.conclude(answer) : null;
-      if (own === null) {
+      const ownProof = answer instanceof Uint8Array ? proof.conclude(answer) : null;
+      if (ownProof === null) {
         throw new ShardError('ERR it belongs to other shards, or has another cluster-secret');
       }
       // The node replies to our proof with its shard's ID.
-      const found = await send(own).then(String, (cause) => {
+      const found = await send(ownProof).then(String, (cause) => {
         throw new NotReady(expected(cause).message, { cause });
       });
       if (id !== null && found !== id) throw new ShardError('ERR another shard has this address');

@@ -38,7 +38,6 @@ export interface SharingPlan {
   }[];
 }
 
-/** What a shard reports before sharing starts. */
 type Unshared = ShardMethods['unshared']['result'];
 
 export function unsharedOf({ store, facts, group }: FirstSharingParts): Unshared {

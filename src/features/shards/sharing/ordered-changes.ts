@@ -74,11 +74,12 @@ export class OrderedChanges implements ChangeRoute {
     try {
       const stamp = await this.submit({ basis: stampOf(store.sharing), pairs: shared });
       if (stamp === null) return 'outdated';
-      const own = pairs.filter(([name]) => !isSharedByShards(name));
-      const outcome = own.length > 0 ? await sharedSettings.changeSettings(own) : null;
+      const localPairs = pairs.filter(([name]) => !isSharedByShards(name));
+      const outcome =
+        localPairs.length > 0 ? await sharedSettings.changeSettings(localPairs) : null;
       await this.confirm(stamp);
       if (outcome === null) return null;
-      const names = own.map(([name]) => name).join(', ');
+      const names = localPairs.map(([name]) => name).join(', ');
       return { error: `UNCERTAIN the shared settings were changed, but perhaps not ${names}` };
     } catch (error) {
       return { error: expected(error).message };
@@ -98,7 +99,6 @@ export class OrderedChanges implements ChangeRoute {
         const names = changes.map(([name]) => name);
         const next = ordered(own, basis, names);
         isOutdated = next === null;
-        // Return the state to store, followed by any settings to change along with it.
         return next === null ? [own.sharing] : [next, changes];
       });
       return { stamp: isOutdated ? null : stampOf(stamp) };

@@ -13,14 +13,15 @@ export function endOutdatedLogins(
   log: ShardLog,
   store: SharedStore,
 ): void {
-  let known = store.sharing;
+  let lastSharing = store.sharing;
   let wasOutdated = false;
   sharedSettings.onSettings(() => {
     const [{ state }, { sharing, isShared }] = [log, store];
-    const blocked = sharedSettings.settingsKnown === 'loading' ? [] : missedBlocks(known, sharing);
+    const blocked =
+      sharedSettings.settingsKnown === 'loading' ? [] : missedBlocks(lastSharing, sharing);
     // What to do with all other users' logins: check their credentials again, or keep them.
     const others = wasOutdated && isShared ? 'check' : 'keep';
-    known = sharing;
+    lastSharing = sharing;
     // A joining shard's users only count as stale if it owns no slots yet. A shard that was already
     // serving slots when sharing was turned on had accepted its logins with valid users.
     const isJoining =

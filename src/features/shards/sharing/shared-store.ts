@@ -160,8 +160,8 @@ export class SharedStore {
   }
 
   /**
-   * Logs what `make` computes from the current state. If another write wins, `make` is called
-   * again.
+   * Logs what `make` computes from the current state: the state to store, followed by any settings
+   * to change along with it. If another write wins, `make` is called again.
    */
   async write(make: (own: Standing) => Written): Promise<Stamp> {
     const { log, sharedSettings, group } = this.parts;

@@ -44,7 +44,7 @@ export interface OrderResult {
   readonly isAlone?: true;
 }
 
-/** The addresses at which the other shards answered the census, by shard ID. */
+/** The type of `CensusTaker.destinations`. */
 type Destinations = ReadonlyMap<string, Destination>;
 
 export class SharingOrders {
