@@ -38,7 +38,6 @@ interface PeerTransportOptions {
   readonly logger?: TransportLogger;
 }
 
-/** Returns a transport with the settings of this node for connections with peers. */
 export function peerTransport(
   config: NodeConfig,
   clock: Clock,

@@ -1,4 +1,4 @@
-/** Parses durations, which are numbers of milliseconds or strings with units, such as `'10m'`. */
+/** Parses the durations in the library's options. */
 
 /**
  * A number of milliseconds, or a string such as `'250ms'`, `'10m'` or `'1h 30m'`. The units are

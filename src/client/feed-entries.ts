@@ -76,17 +76,17 @@ export function unpack(
 /** Parses an answer of XREAD: `[[stream, entries]]`, or a map in RESP3. */
 export function parseFeedEntries(reply: Reply): FeedEntry[] {
   // In the initial state, many consecutive keys have the same ID, so parse it only once.
-  let known: Pick<FeedEntry, 'id' | 'position'> | null = null;
-  let knownBytes: Buffer = Buffer.alloc(0);
+  let previousId: Pick<FeedEntry, 'id' | 'position'> | null = null;
+  let previousBytes: Buffer = Buffer.alloc(0);
   return rawEntriesOf(reply).map((entry) => {
     const [bytes, fields] = Array.isArray(entry) ? entry : [];
     if (!Buffer.isBuffer(bytes) || !Array.isArray(fields)) throw unknownFormat(entry);
-    if (known === null || !bytes.equals(knownBytes)) {
+    if (previousId === null || !bytes.equals(previousBytes)) {
       const id = bytes.toString('latin1');
-      known = { id, position: parseLogPosition(id) };
-      knownBytes = bytes;
+      previousId = { id, position: parseLogPosition(id) };
+      previousBytes = bytes;
     }
-    return feedEntryOf(known, fields);
+    return feedEntryOf(previousId, fields);
   });
 }
 

@@ -34,15 +34,15 @@ export class FillSupport {
     const answer = this.sender.read(['TGCACHE', 'UNCHANGED', fullKey, '0']).then(
       () => true,
       (error: unknown) => {
-        known.untilMs = 0;
+        probe.untilMs = 0;
         if (!isPermissionDenied(error) && !isTooNew(error)) throw error;
-        known.untilMs =
+        probe.untilMs =
           elapsedMs() + (isPermissionDenied(error) ? askAgainMs.denied : askAgainMs.tooOld);
         return false;
       },
     );
-    const known: Known = { answer, untilMs: Number.POSITIVE_INFINITY };
-    this.byShard.set(shard, known);
+    const probe: Known = { answer, untilMs: Number.POSITIVE_INFINITY };
+    this.byShard.set(shard, probe);
     return answer;
   }
 

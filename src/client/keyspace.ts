@@ -42,16 +42,17 @@ export class Keyspace {
   readonly write = (command: Command): Promise<Reply> => this.sender.write(command);
 
   /**
-   * Returns the full name of a library key (`own`) that belongs to the application's `key`, such as
-   * the lease for loading that key. With shards, it gets a hash tag for the same slot as `key`,
-   * unless `key` has a hash tag itself, which `own` then shares because it contains the key's name.
+   * Returns the full name of a library key that belongs to the application's `key`, such as the
+   * lease for loading that key. With shards, it gets a hash tag for the same slot as `key`, unless
+   * `key` has a hash tag itself, which `libraryKey` then shares because it contains the key's name.
    */
-  beside(key: string, own: string): string {
+  beside(key: string, libraryKey: string): string {
     const { prefix, directory } = this;
-    if (!directory.isSharded || hashTagOf(Buffer.from(prefix + key)) !== null) return prefix + own;
+    if (!directory.isSharded || hashTagOf(Buffer.from(prefix + key)) !== null)
+      return prefix + libraryKey;
     const tag = `\0${hashTagFor(slotOf(prefix + key))}`;
     // Only a key's first brace can start a hash tag, so the tag must precede any other brace.
-    return own.includes('{') ? prefix + tag + own : prefix + own + tag;
+    return libraryKey.includes('{') ? prefix + tag + libraryKey : prefix + libraryKey + tag;
   }
 
   /**

@@ -59,10 +59,10 @@ function difference(a: string, b: string): number {
   return row.at(-1)!;
 }
 
-/** Throws unless an option has one of the `known` values. */
-export function refuseOther(value: unknown, known: readonly string[], name: string): void {
-  if (known.some((each) => each === value)) return;
-  const shown = known.map((each) => `'${each}'`).join(' or ');
+/** Throws unless an option has one of the `allowed` values. */
+export function refuseOther(value: unknown, allowed: readonly string[], name: string): void {
+  if (allowed.some((each) => each === value)) return;
+  const shown = allowed.map((each) => `'${each}'`).join(' or ');
   throw new TypeError(`${name} must be ${shown}: ${JSON.stringify(value) ?? typeof value}`);
 }
 

@@ -12,9 +12,12 @@ export class Script {
 
   /** Runs the script once. `keys` is a key followed by its library keys, all without the prefix. */
   run(keyspace: Keyspace, keys: readonly string[], args: readonly Argument[]): Promise<Reply> {
-    const [key, ...own] = keys;
+    const [key, ...libraryKeys] = keys;
     return keyspace.adapting(() => {
-      const fullKeys = [keyspace.fullKey(key!), ...own.map((each) => keyspace.beside(key!, each))];
+      const fullKeys = [
+        keyspace.fullKey(key!),
+        ...libraryKeys.map((each) => keyspace.beside(key!, each)),
+      ];
       return this.send(keyspace, [String(keys.length), ...fullKeys, ...args]);
     });
   }

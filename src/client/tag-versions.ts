@@ -50,12 +50,12 @@ export class TagVersions {
     const dueMs = ttlMs === null ? Number.POSITIVE_INFINITY : elapsedMs() + ttlMs;
     let isSure = true;
     const versions = tags.map(async (tag): Promise<[string, string]> => {
-      const known = this.known.get(tagKey(tag));
-      if (known === undefined || known.dueMs < dueMs) {
+      const cached = this.known.get(tagKey(tag));
+      if (cached === undefined || cached.dueMs < dueMs) {
         return [tag, await this.readOrCreate(tagKey(tag), ttlMs)];
       }
       isSure = false;
-      return [tag, known.version];
+      return [tag, cached.version];
     });
     return { versions: new Map(await Promise.all(versions)), isSure };
   }
@@ -94,9 +94,9 @@ export class TagVersions {
 
   /** Like extendAll(), for one version. It sets twice the TTL, so most calls send nothing. */
   async extend(key: string, version: string, ttlMs: number | null): Promise<void> {
-    const known = this.known.get(key);
+    const cached = this.known.get(key);
     const neededMs = elapsedMs() + (ttlMs ?? Number.POSITIVE_INFINITY);
-    if (known?.version === version && known.dueMs >= neededMs) return;
+    if (cached?.version === version && cached.dueMs >= neededMs) return;
     const fullKey = this.keyspace.fullKey(key);
     this.remember(key, version, elapsedMs(), ttlMs);
     try {

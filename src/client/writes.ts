@@ -204,12 +204,12 @@ export class Writes<T> {
     const { prefix, directory } = this.keyspace;
     const literal = (text: string) => text.replace(/[\\*?[\]]/g, '\\$&');
     const leases = literal(loadKey(start));
-    const own = [
+    const libraryStarts = [
       ...(isFenced ? [] : [guardKeys]),
       leases,
       ...(directory.isSharded ? [`\0{*}${leases}`] : []),
     ];
-    const starts = start === '' ? ['\0', ''] : [...own, literal(start)];
+    const starts = start === '' ? ['\0', ''] : [...libraryStarts, literal(start)];
     return starts.map((each) => `${literal(prefix)}${each}*`);
   }
 
@@ -279,8 +279,8 @@ function ttlOf<T>(ttl: EntryOptions<T>['ttl'], defaults: Ttl): Ttl {
   if (ttl === undefined) return defaults;
   if (typeof ttl !== 'function') return milliseconds(ttl, 'ttl');
   return (value) => {
-    const own = ttl(value as T);
-    return own === undefined ? ttlMsFor(defaults, value) : millisecondsLeft(own, 'ttl');
+    const computed = ttl(value as T);
+    return computed === undefined ? ttlMsFor(defaults, value) : millisecondsLeft(computed, 'ttl');
   };
 }
 

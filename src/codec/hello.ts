@@ -173,11 +173,11 @@ export function decodeHello(bytes: Uint8Array): ReceivedHello {
   }
   const purpose = purposes[reader.u8()] ?? damaged('an unknown purpose');
   const sequence = reader.u32();
-  const { extendedLocation, ...own } = fields.take(reader, {});
+  const { extendedLocation, ...fixedFields } = fields.take(reader, {});
   const configuration = takeConfiguration(reader.view(reader.u32()));
   const { joinsAsSpare: asSpare, usesTls, ...notes } = decodeExtensions(extendedLocation);
-  const joining = own.joining || asSpare || notes.joinsAsLearner === true;
-  const hello: PeerHello = { ...own, ...notes, joining, configuration };
+  const joining = fixedFields.joining || asSpare || notes.joinsAsLearner === true;
+  const hello: PeerHello = { ...fixedFields, ...notes, joining, configuration };
   if (hello.nodeId === '') damaged('an empty node id');
   return { hello, purpose, sequence, ...(usesTls ? { usesTls } : {}) };
 }

@@ -38,11 +38,11 @@ export function rememberCrc32(bytes: Uint8Array, checksum: number): void {
  * is the CRC of the data that precedes them.
  */
 export function sharedCrc32(bytes: Uint8Array, before: number): number {
-  const own = bytes.length < sharedBytesMin ? undefined : known.get(bytes);
-  return own === undefined ? crc32(bytes, before) : combineCrc32(before, own, bytes.length);
+  const cached = bytes.length < sharedBytesMin ? undefined : known.get(bytes);
+  return cached === undefined ? crc32(bytes, before) : combineCrc32(before, cached, bytes.length);
 }
 
-/** Multiplies modulo the CRC polynomial. Bits are reflected: the highest is x^0's coefficient. */
+/** Multiplies two polynomials in the format of `powers`, modulo the CRC polynomial. */
 function multiply(one: number, other: number): number {
   let product = 0;
   let shifted = other;

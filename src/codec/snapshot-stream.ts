@@ -28,7 +28,7 @@ const start = new Layout<Omit<SnapshotStart, 'meta'> & Omit<SnapshotMeta, 'confi
   lastIncludedIndex: 'integer',
   lastIncludedTerm: 'integer',
 });
-/** A chunk's position in the stream. These fields are followed by the bytes of the chunk. */
+/** These fields are followed by the bytes of the chunk. */
 const positionLayout = new Layout<SnapshotPosition>({ chunks: 'u32', bytes: 'integer' });
 /** The checksum is the CRC-32 of all chunks. */
 const end = new Layout<SnapshotEnd>({ chunks: 'u32', bytes: 'integer', checksum: 'u32' });
@@ -53,7 +53,6 @@ function takeConfiguration(bytes: Uint8Array): Configuration {
   }
 }
 
-/** Encodes the position of a chunk in the stream, which is sent before its bytes. */
 export function encodeChunkPosition(before: SnapshotPosition): Uint8Array {
   return positionLayout.encode(before);
 }

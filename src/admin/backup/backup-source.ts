@@ -25,7 +25,7 @@ export interface BackupSource {
   close(): void;
 }
 
-/** Starts a backup on the first member that accepts it, trying followers first. */
+/** Starts a backup on the first member that accepts it. */
 export async function openBackupSource(
   given: readonly HostPort[],
   login: Login,

@@ -66,15 +66,15 @@ export async function updateCertificates(
 ): Promise<CertificateState[]> {
   const before = readAuthority(dir);
   const authorities = before === null ? [] : [before.present.certificate, ...before.former];
-  const known = authorities.length === 0 ? [] : readIssued(dir, authorities);
-  const subjects = allSubjects(options.subjects, known);
-  const added = subjects.filter(({ name }) => !known.some((each) => each.name === name));
+  const stored = authorities.length === 0 ? [] : readIssued(dir, authorities);
+  const subjects = allSubjects(options.subjects, stored);
+  const added = subjects.filter(({ name }) => !stored.some((each) => each.name === name));
   for (const { name } of added) refuseOthers(dir, name);
   mkdirSync(dir, { recursive: true });
   const authority = await updateAuthority(dir, before, options.authority, now);
   const states = [stateOf(dir, authorityName, authority.change)];
   for (const subject of subjects) {
-    const found = known.find(({ name }) => name === subject.name) ?? null;
+    const found = stored.find(({ name }) => name === subject.name) ?? null;
     const existing = found === null ? null : existingOf(dir, found, authority.present);
     const due = reasonToIssue(subject, existing, now);
     const change = due ?? (options.renewsAll ? 'renewed' : null);
@@ -181,13 +181,13 @@ function existingOf(dir: string, certificate: IssuedCertificate, present: Creden
  * Combines the given subjects with those in the directory, nodes first. Adds a default client if
  * there isn't one.
  */
-function allSubjects(given: readonly Subject[], known: readonly IssuedCertificate[]): Subject[] {
+function allSubjects(given: readonly Subject[], stored: readonly IssuedCertificate[]): Subject[] {
   for (const { name, kind } of given) {
-    const other = known.find((each) => each.name === name);
+    const other = stored.find((each) => each.name === name);
     if (other === undefined || other.kind === kind) continue;
     throw new CommandError(`${name} is already the name of a ${other.kind}: choose another one`, 2);
   }
-  const others = known.filter(({ name }) => !given.some((each) => each.name === name));
+  const others = stored.filter(({ name }) => !given.some((each) => each.name === name));
   const all: Subject[] = [
     ...given,
     ...others.map(({ kind, name, hosts }) => ({ kind, name, hosts })),

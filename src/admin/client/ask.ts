@@ -45,7 +45,6 @@ export interface Conversation {
 /** Like ask(), but also reports how the node treated the connection before the login. */
 export async function converse(options: AskOptions): Promise<Conversation> {
   const { address, timeoutMs, tls = null } = options;
-  // There is one AUTH command per candidate password.
   const auth = authentication(options);
   const { extraTimeMs = auth.length === 0 ? 0 : loginMs } = options;
   const before = extraTimeMs === 0 ? [] : [['PING'], ...auth];
@@ -94,7 +93,6 @@ function answersIn(replies: readonly unknown[], first: number): unknown[] {
   return isWrong ? answers.map(() => logins[0]) : answers;
 }
 
-/** Returns whether the node requires a login, or null if its first reply doesn't show that. */
 function isLocked(firstReply: unknown): boolean | null {
   if (!(firstReply instanceof Error)) return false;
   return hasCode('NOAUTH')(firstReply) ? true : null;

@@ -31,21 +31,20 @@ function fromEnvironment(setting: 'requirepass' | 'tls-key-file-pass'): string {
   return new Settings(sources).get(setting);
 }
 
-/**
- * `known` is the password with which the nodes were started. A user may have changed it since, so
- * the one in the environment is tried too.
- */
-export function loginOf(options: LoginOptions, known?: string): Login {
+/** `startupPassword` is the password with which the nodes were started, if it is known. */
+export function loginOf(options: LoginOptions, startupPassword?: string): Login {
   const [first] = urlsIn(options.connect ?? '');
   const user = options.user ?? (first?.user || undefined);
   const given = options.password ?? (first?.password || undefined);
-  const own = fromEnvironment('requirepass');
+  const environmentPassword = fromEnvironment('requirepass');
   const tls = first?.url.protocol === 'rediss:' ? { tls: true } : {};
   const keyPass = options.keyPass ?? fromEnvironment('tls-key-file-pass');
   return {
     user,
-    password: given ?? known ?? own,
-    ...(given === undefined && own !== '' ? { otherPassword: own } : {}),
+    password: given ?? startupPassword ?? environmentPassword,
+    ...(given === undefined && environmentPassword !== ''
+      ? { otherPassword: environmentPassword }
+      : {}),
     tls: tlsOf({ ...options, ...tls, keyPass }),
   };
 }
@@ -58,7 +57,7 @@ export function urlsIn(text: string): RedisUrl[] {
   return urls.map((value) => parseRedisUrl(value, 'a URL in --connect'));
 }
 
-/** Returns the AUTH commands to send. The login succeeds if any of them does. */
+/** Returns one AUTH command per candidate password. The login succeeds if any of them does. */
 export function authentication({ user, password, otherPassword = password }: Login): string[][] {
   const passwords = [...new Set([otherPassword, password])];
   if (user !== undefined) return passwords.map((each) => ['AUTH', user, each]);

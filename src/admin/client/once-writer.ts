@@ -201,9 +201,9 @@ export class OnceWriter {
       const { connection } = this;
       try {
         const replies = await (await connection).send(commands, count, answerMs);
-        const open = replies.find((each) => each instanceof Error && isTransient(each));
-        if (open === undefined) return replies;
-        throw open;
+        const transientError = replies.find((each) => each instanceof Error && isTransient(each));
+        if (transientError === undefined) return replies;
+        throw transientError;
       } catch (error) {
         const { message } = error as Error;
         const isReply = error instanceof ErrorReply;

@@ -246,12 +246,11 @@ export async function clusterStatus(
   const statuses = answers.map(async ({ status, leftMs = 0 }, at): Promise<NodeStatus> => {
     const member = members.find((id) => redisIdOf(id, shardId) === endpoints[at]!.redisId);
     const node = status.term === null ? (member ?? status.node) : status.node;
-    // A node that didn't respond may still be starting, in which case its HTTP port reports that.
     const http = leftMs >= 1 ? httpAddressOf(endpoints[at]!, node, peerHttp) : null;
     const progress = http && (await askProgress(http, login.tls, Math.floor(leftMs)));
     if (progress) {
-      const { connectionError: _, ...known } = status;
-      return { ...known, ...progress, role: 'starting', http: formatHostPort(http) };
+      const { connectionError: _, ...statusWithoutError } = status;
+      return { ...statusWithoutError, ...progress, role: 'starting', http: formatHostPort(http) };
     }
     const isOut = status.role === 'down' && members.length > 0 && !members.includes(status.node);
     const lag = status.applied === null ? null : committed - status.applied;
@@ -272,8 +271,8 @@ function httpAddressOf(
   peerHttp: readonly string[],
 ): HostPort | null {
   if (http !== null) return http;
-  const known = peerHttp.find((each) => each.startsWith(`${node}=`));
-  if (known !== undefined) return readHostPort(known.slice(node.length + 1));
+  const announced = peerHttp.find((each) => each.startsWith(`${node}=`));
+  if (announced !== undefined) return readHostPort(announced.slice(node.length + 1));
   const { host, port } = address;
   return port === defaultClientPort ? { host, port: port + httpPortOffset } : null;
 }
@@ -281,10 +280,10 @@ function httpAddressOf(
 /** Returns the answer of the leader, or else of the node with the highest commit index. */
 function newestAnswer(answers: readonly Answer[]): Answer | undefined {
   const leader = leaderOf(answers.map(({ status }) => status));
-  const known = answers.filter(({ members }) => members.length > 0);
+  const withMembers = answers.filter(({ members }) => members.length > 0);
   const rank = ({ status }: Answer) =>
     status.node === leader?.node ? Number.POSITIVE_INFINITY : (status.commit ?? 0);
-  return known.sort((a, b) => rank(b) - rank(a))[0];
+  return withMembers.sort((a, b) => rank(b) - rank(a))[0];
 }
 
 /** If several nodes claim to be the leader, the one with the highest term counts. */
@@ -318,15 +317,15 @@ export async function statusOfMembers(
   given: readonly HostPort[],
   login: Login,
 ): Promise<NodeStatus[]> {
-  const known = await Promise.all(given.map((address) => membersOf(address, login)));
-  const shards = [...new Set(known.flatMap(({ shard }) => shard ?? []))];
+  const listings = await Promise.all(given.map((address) => membersOf(address, login)));
+  const shards = [...new Set(listings.flatMap(({ shard }) => shard ?? []))];
   if (shards.length > 1) {
     const names = shards.join(' and ');
     throw new CommandError(`this command works on one shard, but the nodes belong to ${names}`, 2);
   }
   const nodes = [
     ...given.map((address) => ({ address })),
-    ...known.flatMap(({ members }) => members),
+    ...listings.flatMap(({ members }) => members),
   ];
   const all = new Map(nodes.map((node) => [formatHostPort(node.address), node]));
   const endpoints = [...all].map(([id, node]) => ({ ...node, id, http: null, process: null }));
@@ -381,12 +380,12 @@ async function membersOf(address: HostPort, login: Login) {
     master: master === '-' ? id : master,
   }));
   const self = found.find(({ isSelf }) => isSelf);
-  const own = found.filter(({ master }) => self === undefined || master === self.master);
-  // `own` has this node's master and its replicas. Any other master belongs to another shard,
-  // unless the cluster has no shards and presents each of its members as a master.
-  const info = own.length < found.length ? await lastReply(['INFO', 'cluster']) : '';
+  const sameMaster = found.filter(({ master }) => self === undefined || master === self.master);
+  // `sameMaster` has this node's master and its replicas. Any other master belongs to another
+  // shard, unless the cluster has no shards and presents each of its members as a master.
+  const info = sameMaster.length < found.length ? await lastReply(['INFO', 'cluster']) : '';
   const shard = parseInfo(String(info)).get('shard_name') ?? null;
-  const members = typeof info === 'string' && shard === null ? found : own;
+  const members = typeof info === 'string' && shard === null ? found : sameMaster;
   const listedIds = typeof reply === 'string' ? (reply.match(/^\S+/gm) ?? []) : [];
   return {
     shard,

@@ -172,7 +172,8 @@ export function nodeArguments(
   const joins = cluster.hasGrown === true && others.length > 0;
   const members = locations.map(({ id, peer }) => `${id}=${formatHostPort(peer)}`);
   const seeds = others.map(({ peer }) => formatHostPort(peer));
-  const own = cluster.tls === true ? tlsSettings(path.dirname(location.dataDir), location) : [];
+  const settingsForTls =
+    cluster.tls === true ? tlsSettings(path.dirname(location.dataDir), location) : [];
   return [
     'start',
     ...['--id', location.id],
@@ -182,6 +183,6 @@ export function nodeArguments(
     ...['--http-listen', formatHostPort(location.http)],
     ...(joins ? ['--join', seeds.join(',')] : ['--initial-cluster', members.join(',')]),
     ...(cluster.config === null ? [] : ['--config', cluster.config]),
-    ...[...own, ...cluster.set].flatMap((text) => ['--set', text]),
+    ...[...settingsForTls, ...cluster.set].flatMap((text) => ['--set', text]),
   ];
 }

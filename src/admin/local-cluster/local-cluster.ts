@@ -60,7 +60,6 @@ export interface ClusterOptions {
   /** The program that the nodes run. Tests replace it. */
   readonly script?: string;
   readonly say: (line: string) => void;
-  /** Maximum time in ms without progress while waiting for a node. */
   readonly stillMsMax?: number;
   /**
    * The login for requests to the nodes. By default, we use the default user, with the password
@@ -97,12 +96,10 @@ export class LocalCluster {
     return new LocalCluster(dir, clusterIn(dir), options);
   }
 
-  /** Returns the nodes that were removed from the cluster or are being removed. */
   get removedLocations(): readonly NodeLocation[] {
     return allNodeLocations(this.dir, this.file).filter((location) => this.isRemoved(location));
   }
 
-  /** Returns whether `cluster scale` has removed the node or is removing it. */
   isRemoved({ id }: NodeLocation): boolean {
     return this.file.removed?.includes(id) === true;
   }
@@ -123,7 +120,7 @@ export class LocalCluster {
   private follow(file: ClusterFile): void {
     this.file = file;
     const locations = nodeLocations(this.dir, file);
-    const ids = (of: readonly NodeLocation[]) => of.map(({ id }) => id).join();
+    const ids = (list: readonly NodeLocation[]) => list.map(({ id }) => id).join();
     // Commands compare these objects by identity, so only replace them if the node list changed.
     if (ids(locations) !== ids(this.locations)) this.locations = locations;
   }
@@ -151,8 +148,8 @@ export class LocalCluster {
   }
 
   get login(): Login {
-    const own = this.usesTls ? clientTls(this.dir, this.givenLogin) : {};
-    this.knownLogin ??= loginOf({ ...this.givenLogin, ...own }, this.passwordForNodes());
+    const tlsOptions = this.usesTls ? clientTls(this.dir, this.givenLogin) : {};
+    this.knownLogin ??= loginOf({ ...this.givenLogin, ...tlsOptions }, this.passwordForNodes());
     return this.knownLogin;
   }
 
@@ -199,8 +196,8 @@ export class LocalCluster {
     const id = name === 'leader' ? await this.leaderId() : name;
     const location = this.locations.find((candidate) => candidate.id === id);
     if (location !== undefined) return location;
-    const known = this.locations.map((candidate) => candidate.id).join(', ');
-    throw new CommandError(`unknown node '${name}': use leader or one of ${known}`, 2);
+    const nodeIds = this.locations.map((candidate) => candidate.id).join(', ');
+    throw new CommandError(`unknown node '${name}': use leader or one of ${nodeIds}`, 2);
   }
 
   private async leaderId(): Promise<string> {

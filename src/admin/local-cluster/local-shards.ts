@@ -110,10 +110,10 @@ function areFolderNames(names: readonly string[]): boolean {
 
 /** Shards and their clients must trust one CA, so all use the certificates in DIR/tls. */
 function shareCertificates(dir: string): void {
-  const [own, shared] = [path.join(dir, 'tls'), path.join('..', 'tls')];
+  const [link, shared] = [path.join(dir, 'tls'), path.join('..', 'tls')];
   mkdirSync(dir, { recursive: true });
   mkdirSync(path.join(dir, shared), { recursive: true, mode: 0o700 });
-  if (!existsSync(own)) symlinkSync(shared, own, 'junction');
+  if (!existsSync(link)) symlinkSync(shared, link, 'junction');
 }
 
 /** Turns the running clusters into shards and divides the slots, unless that's already done. */
@@ -176,12 +176,12 @@ export async function connectShards(
 
 /** Deletes the files that remain after every shard has been wiped. */
 export function wipeShards(dir: string, keepsCertificates = false): void {
-  for (const own of readShardsFile(dir)!.names.map((name) => path.join(dir, name))) {
+  for (const shardDir of readShardsFile(dir)!.names.map((name) => path.join(dir, name))) {
     // A shard that has switched back to plain text still has its symlink to the certificates.
-    const link = path.join(own, 'tls');
+    const link = path.join(shardDir, 'tls');
     if (!lstatSync(link, { throwIfNoEntry: false })?.isSymbolicLink()) continue;
     rmSync(link);
-    if (readdirSync(own).length === 0) rmdirSync(own);
+    if (readdirSync(shardDir).length === 0) rmdirSync(shardDir);
   }
   if (!keepsCertificates) rmSync(path.join(dir, 'tls'), { recursive: true, force: true });
   rmSync(shardsFileIn(dir));

@@ -34,7 +34,6 @@ export class NamedNodes implements NodeFinder {
     return cluster.nodes.find();
   }
 
-  /** True if neither --connect nor --dir leads to a node, so that we try the default address. */
   get isGuess(): boolean {
     return this.options.connect === undefined && this.localCluster() === null;
   }

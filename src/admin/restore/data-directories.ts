@@ -81,12 +81,9 @@ export function directoryToRestore(
 
 /** The directory of a node whose cluster is lost. It stays locked until close(). */
 export interface OpenSurvivor extends Survivor {
-  /** A warning if a consistency check found this node's data to be wrong, or null. */
+  /** The result of outWarning() for this node's data. */
   readonly warning: string | null;
-  /**
-   * Returns a message for each other member that may still be running. `transport` is a single-use
-   * connector to the peers' ports, with this node's cluster secret and certificates.
-   */
+  /** Runs livingMembers() on behalf of this node. */
   living(transport: LoneTransport): Promise<string[]>;
   /** Makes this node the only member of a new cluster. */
   recover(): Promise<void>;

@@ -138,9 +138,8 @@ async function prepare(links: readonly ShardLink[], say: Operator['say']): Promi
 }
 
 /**
- * Opens a snapshot in every shard at the same moment. PAUSE keeps migrating slots from changing
- * owner, HOLD makes writes wait, FIX opens the snapshot on the node that produces the backup, and
- * RELEASE lets writes continue. The reply to FIX lists the other shards that this one `knows`.
+ * Opens a snapshot in every shard at the same moment. The reply to FIX lists the other shards that
+ * this one `knows`.
  */
 async function fixMoment(links: readonly ShardLink[]): Promise<Moment> {
   const atLeaders = (step: 'PAUSE' | 'HOLD' | 'RELEASE') =>

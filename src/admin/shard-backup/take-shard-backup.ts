@@ -14,7 +14,7 @@ export interface OutputDirectory {
 }
 
 export interface ShardBackup extends Manifest {
-  /** An upper bound on how long writes were paused for the backup. */
+  /** `Moment.heldMs`, rounded up. */
   readonly heldMs: number;
 }
 

@@ -95,7 +95,7 @@ export function planEmptying(shards: readonly MeasuredShard[], name: string): Pl
  * Sets the target loads, dividing the total in proportion to maxmemory, or equally if any shard has
  * no limit. No shard's target is less than `kept`, the load that it can't give away.
  */
-function setGoals(accounts: readonly Account[], total: number, kept: (of: Account) => number) {
+function setGoals(accounts: readonly Account[], total: number, kept: (account: Account) => number) {
   const hasLimits = accounts.every(({ shard }) => shard.maxmemory > 0);
   const shareOf = ({ shard }: Account) => (hasLimits ? shard.maxmemory : 1);
   const shares = sum(accounts.map(shareOf));

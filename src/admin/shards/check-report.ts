@@ -43,7 +43,7 @@ export interface CheckReport {
   readonly clusterClients: readonly string[];
   /** The members that weren't observed for the whole check. */
   readonly missedNodes: readonly string[];
-  /** True if a node had to drop some findings or clients because it reached its limit. */
+  /** True if `NodeFindings.isCut` was set for any node. */
   readonly isCut: boolean;
 }
 
@@ -89,8 +89,8 @@ function added(findings: readonly Finding[]): Finding[] {
   const byId = new Map<string, Finding>();
   for (const finding of findings) {
     const id = JSON.stringify([finding.kind, finding.what, finding.client]);
-    const known = byId.get(id);
-    byId.set(id, { ...(known ?? finding), count: (known?.count ?? 0) + finding.count });
+    const earlier = byId.get(id);
+    byId.set(id, { ...(earlier ?? finding), count: (earlier?.count ?? 0) + finding.count });
   }
   return [...byId.values()].sort((one, other) => other.count - one.count);
 }

@@ -86,7 +86,7 @@ export async function findShards(
 async function visit(candidates: Candidate[]) {
   const statuses = new Map<string, ShardsReport>();
   const outsiders: (Candidate & NameReport)[] = [];
-  const known = new Set<string>();
+  const seenIds = new Set<string>();
   for (const { nodes, servers } of candidates) {
     const status = await shardStatus(nodes).catch((error: Error) => error);
     if (status instanceof Error) {
@@ -97,9 +97,9 @@ async function visit(candidates: Candidate[]) {
       continue;
     }
     if (!statuses.has(status.self)) statuses.set(status.self, status);
-    known.add(status.self);
-    for (const shard of status.shards.filter(({ id, report }) => report && !known.has(id))) {
-      known.add(shard.id);
+    seenIds.add(status.self);
+    for (const shard of status.shards.filter(({ id, report }) => report && !seenIds.has(id))) {
+      seenIds.add(shard.id);
       candidates.push({ nodes: nodesOfShards(nodes, shard), servers: '' });
     }
   }

@@ -21,8 +21,8 @@ export async function outsiderOrder(
 ): Promise<string> {
   const { addresses, tls = null } = nodes.find();
   const [url] = urlsIn(servers);
-  const own = url?.password ? [{ user: url.user || undefined, password: url.password }] : [];
-  for (const login of [...own, nodes.find(), { password: '' }]) {
+  const urlLogins = url?.password ? [{ user: url.user || undefined, password: url.password }] : [];
+  for (const login of [...urlLogins, nodes.find(), { password: '' }]) {
     try {
       return await shardOrder(
         { isGuess: false, find: () => ({ ...login, addresses, tls }) },

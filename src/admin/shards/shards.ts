@@ -8,7 +8,10 @@ import type { NodeFinder } from '../client/nodes.js';
 import { CommandError } from '../command-error.js';
 import { slotsText } from './slot-lists.js';
 
-/** This and the next two types describe the parts of TGCACHE SHARD STATUS's reply that we use. */
+/**
+ * This and the next two types describe the parts of TGCACHE SHARD STATUS's reply that we use. Older
+ * releases omit the optional fields.
+ */
 export interface MoveRow {
   readonly name: string;
   readonly from: string;
@@ -40,7 +43,6 @@ export interface ShardRow {
     readonly usedBytes: number;
     readonly maxmemory: number;
     readonly isRestored: boolean;
-    /** Older releases omit the optional fields. */
     readonly freeBytes?: number | null;
     /** The memory reserved for search indexes, which has been subtracted from `maxmemory`. */
     readonly indexBytes?: number;
@@ -63,7 +65,6 @@ export interface ShardRow {
 export interface ShardsReport {
   /** The ID of the shard that answered. */
   readonly self: string;
-  /** Older releases omit the optional fields in this type. */
   readonly sharesUsers?: boolean;
   /**
    * The name of the shard that logs each change to the shared users first, and so decides the order

@@ -70,10 +70,7 @@ export async function shareUsers(
   return plan;
 }
 
-/**
- * Makes the named shard the ordering shard, which logs every change to shared users first, so that
- * all shards apply the changes in the same sequence.
- */
+/** Makes the named shard the `ShardsReport.orderingShard`. */
 export async function appointShard(nodes: NodeFinder, name: string): Promise<Missing> {
   return JSON.parse(await sharingOrder(await nodesOfNamed(nodes, name), 'APPOINT')).missing;
 }

@@ -61,9 +61,7 @@ export class ClusterMap {
   /** Called when the cluster turns out to be a shard. */
   onShards: (shards: readonly KnownShard[]) => void = () => {};
   private nodes: readonly KnownNode[] = [];
-  /**
-   * The monotonic time until which each failed node is ranked behind the others, by `host:port`.
-   */
+  /** The monotonic time at which each failed node's `failedMs` ends, by `host:port`. */
   private readonly failedUntil = new Map<string, number>();
   /**
    * The read latency in milliseconds of nodes with equal preference, by `host:port`. Empty if the
@@ -111,8 +109,8 @@ export class ClusterMap {
     this.responseTimes = new Map();
     const name = nameOf(leader);
     const others = this.nodes.filter(({ address }) => nameOf(address) !== name);
-    const known = this.nodes.find(({ address }) => nameOf(address) === name);
-    const found = known ?? { ...unknown, address: leader };
+    const listed = this.nodes.find(({ address }) => nameOf(address) === name);
+    const found = listed ?? { ...unknown, address: leader };
     this.nodes = [
       ...others.map((node) => ({ ...node, isLeader: false })),
       { ...found, isLeader: true },

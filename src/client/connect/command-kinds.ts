@@ -116,9 +116,9 @@ export class CommandKinds {
     }
     const isContainer = name === 'tgcache' || this.containers.has(name);
     const fullName = isContainer ? `${name}|${String(args[1]).toLowerCase()}` : name;
-    const known = this.kinds.get(fullName) ?? kindForCaches(fullName) ?? this.kinds.get(name);
+    const listed = this.kinds.get(fullName) ?? kindForCaches(fullName) ?? this.kinds.get(name);
     const mayBlock = blocking.has(name) || blockingWrites.has(name);
-    return known ?? { name, repeat: this.guess(name), mayBlock };
+    return listed ?? { name, repeat: this.guess(name), mayBlock };
   }
 
   /**

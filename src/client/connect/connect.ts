@@ -123,8 +123,8 @@ function createClientFactory(
   { createClient }: typeof redis,
   { RESP = 3, modules, functions, scripts }: ConnectOptions,
 ): NewClient {
-  const known = { RESP, modules, functions, scripts, maintNotifications: 'disabled' };
-  const seed = createClient(known as redis.RedisClientOptions);
+  const seedOptions = { RESP, modules, functions, scripts, maintNotifications: 'disabled' };
+  const seed = createClient(seedOptions as redis.RedisClientOptions);
   discard(seed);
   return (options) => seed.duplicate(options) as unknown as AnyClient;
 }

@@ -69,8 +69,8 @@ export class Connection {
   /** The identity that the server reported when the connection was opened. */
   node!: NodeIdentity;
   /**
-   * The ID from TGCACHE INPUT (`inputCommand`), with which another connection can ask the node
-   * about this one (see upload-check.ts). Null if the node doesn't support that.
+   * The result of parseConnectionId(), with which another connection can ask the node about this
+   * one.
    */
   handle: string | null = null;
   /** True once the connection is lost or closed, at which point its unanswered commands reject. */

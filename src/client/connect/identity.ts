@@ -123,13 +123,13 @@ export class ClusterIdentity {
     if (cluster === null) return;
     this.clusters.add(cluster);
     if (!shards?.length) return;
-    const own = shards[0]!;
-    const before = this.shards.get(own) ?? cluster;
+    const nodeShard = shards[0]!;
+    const before = this.shards.get(nodeShard) ?? cluster;
     this.addShards(shards);
-    this.shards.set(own, cluster);
+    this.shards.set(nodeShard, cluster);
     if (before === cluster) return;
     this.clusters.delete(before);
-    this.reportReplaced(own);
+    this.reportReplaced(nodeShard);
   }
 
   /** Asks the given addresses, without waiting for a hung node's whole connection timeout. */

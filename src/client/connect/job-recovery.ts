@@ -27,7 +27,6 @@ export interface Pop {
   readonly name: string;
   readonly args: CommandArguments;
   readonly database: number;
-  /** How the caller wants the reply to be decoded. */
   readonly reading: DecodeOptions;
   readonly blockTime: BlockTime | null;
 }
@@ -144,7 +143,7 @@ export class JobRecovery {
   }
 }
 
-/** Fetches the reply that is stored under a pop's number, by sending `noOp` under that number. */
+/** Builds the step that fetches a pop's stored reply. Its result is null if there is no job. */
 function lookUp({ args, blockTime, reading }: Pop, { noOp }: JobCommand): Send {
   return async (connection, attempt): Promise<Found | null> => {
     const ask = (decoding: DecodeOptions) =>

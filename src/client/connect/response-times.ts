@@ -74,8 +74,10 @@ export class ResponseTimes {
     const opened = await Promise.all(rest.map(({ address }) => this.connect(address)));
     const connections = [leader, ...opened].filter((each) => each !== null);
     const times = await Promise.all(connections.map((each) => this.timeOf(each)));
-    const known = connections.map(({ address }, at) => [nameOf(address), times[at]!] as const);
-    this.map.responseTimes = new Map(known.filter(([, timeMs]) => Number.isFinite(timeMs)));
+    const timesByName = connections.map(
+      ({ address }, at) => [nameOf(address), times[at]!] as const,
+    );
+    this.map.responseTimes = new Map(timesByName.filter(([, timeMs]) => Number.isFinite(timeMs)));
   }
 
   /** Resolves to null if the node does not answer. */

@@ -61,7 +61,6 @@ export class Route {
   isClosed = false;
   readonly prober: Prober;
   private isMoving = false;
-  /** True if the connection keeps the Node.js process alive. */
   private isProcessKept = true;
   private readonly refresher: Timer;
   private readonly responseTimes: ResponseTimes;
@@ -161,10 +160,7 @@ export class Route {
     if (!isBest && this.connection === connection) await this.move(false);
   }
 
-  /**
-   * Returns the best node, which may be the current one. An equally preferred node only wins if it
-   * is clearly faster.
-   */
+  /** Returns the best node, which may be the current one. */
   private bestInsteadOf({ address }: Connection): Address {
     return this.map.inOrder(address)[0]!;
   }

@@ -74,8 +74,7 @@ export class SharedProbe {
   }
 
   /**
-   * Asks the node whether a large command is still arriving on the connection with the ID `handle`.
-   * Resolves with true if it has stalled and should be sent again.
+   * Runs shouldRestart() for an upload on another connection, with the spare one to ask the node.
    */
   confirmsStall({ handle }: Connection, upload: Upload): Promise<boolean> {
     return shouldRestart(upload, async (...options) => {

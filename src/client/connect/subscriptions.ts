@@ -98,7 +98,6 @@ export class Subscriptions implements Traffic {
     this.waiting.delete(wake);
   }
 
-  /** Called by the route when there is a new connection. */
   flow(): void {
     const { connection } = this.route;
     if (connection !== null) void this.resume(connection);

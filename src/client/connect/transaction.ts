@@ -8,7 +8,6 @@ import { isRejectedBeforeLookup, movedIn, outcomeOf, UncertainError } from './ou
 
 export interface TransactionParts {
   readonly commands: readonly CommandArguments[];
-  /** How the caller wants the replies to be decoded. */
   readonly reading: DecodeOptions;
   /**
    * False if a command, such as PUBLISH, can't be deduplicated with `TGCACHE ONCE`. The transaction

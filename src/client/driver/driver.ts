@@ -64,8 +64,8 @@ export interface Driver extends Sender {
 }
 
 /**
- * Marks clients that fail over by themselves and never execute a write twice, so that near caches
- * and replicas don't have to take care of that.
+ * The property that marks a client for `Driver.isSafe`. Near caches and replicas leave failover and
+ * retries to such a client.
  */
 export const isSafe = Symbol.for('tgcache.isSafe');
 /** The property under which such a client exposes the object for `Driver.identity`. */

@@ -81,10 +81,6 @@ function sender(client: Commander): Pick<Driver, 'keyPrefix' | 'send' | 'timeout
   };
 }
 
-/**
- * Creates a client like `pattern`, but one that does not reconnect and sends no commands of its
- * own.
- */
 function singleConnection(
   pattern: Redis,
   address: Address,

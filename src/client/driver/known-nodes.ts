@@ -13,13 +13,13 @@ export class KnownNodes {
    * The addresses that the application's client uses. They define which cluster is the right one.
    */
   get configuredAddresses(): readonly Address[] {
-    const known = this.driver.addresses();
-    return known.length > 0 ? known : [ownNode];
+    const clientAddresses = this.driver.addresses();
+    return clientAddresses.length > 0 ? clientAddresses : [ownNode];
   }
 
   get addresses(): readonly Address[] {
-    const known = this.driver.addresses();
-    return known.length > 0 ? known : [ownNode, ...this.learned];
+    const clientAddresses = this.driver.addresses();
+    return clientAddresses.length > 0 ? clientAddresses : [ownNode, ...this.learned];
   }
 
   /** Asks a node for the other nodes. Does nothing if the user may not run CLUSTER SLOTS. */

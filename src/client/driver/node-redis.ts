@@ -124,8 +124,7 @@ export function nodeRedisSentinel(sentinel: Sentinel): Driver {
 
 /**
  * Creates a driver. `find` returns any client with a single connection, from which others are
- * duplicated. `database` returns the client's selected database, or `undefined` for the one in its
- * options.
+ * duplicated. `database` has the same result as selectedBy().
  */
 function driver(
   client: HasPrivateFields & { readonly isOpen: boolean; readonly [isSafe]?: true },
@@ -161,10 +160,6 @@ function driver(
   };
 }
 
-/**
- * Creates a client like `pattern`, but one that does not reconnect and sends no commands of its
- * own.
- */
 function singleConnection(
   pattern: Client,
   database: number | undefined,

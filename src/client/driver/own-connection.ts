@@ -5,7 +5,10 @@
 import type { ByteCount } from './byte-count.js';
 import type { Command, OwnConnection, Reply } from './driver.js';
 
-/** The common interface through which we use a client from `redis` or `ioredis`. */
+/**
+ * The common interface through which we use a client from `redis` or `ioredis`. It has the settings
+ * of the application's client, but sends no commands of its own.
+ */
 export interface SingleConnectionClient {
   connect(): Promise<unknown>;
   send(command: Command): Promise<Reply>;

@@ -18,7 +18,6 @@ export interface Access {
 const missedMax = 10_000;
 
 export class PlainAccess implements Access {
-  /** The near cache's internal parts, which aren't in its public API. */
   readonly inner: CacheInternals<string>;
   /** The keys whose next `set` is probably a fill. */
   private readonly missed = new Set<string>();
@@ -49,7 +48,8 @@ export class PlainAccess implements Access {
 
   /**
    * Waits for a write, unless there is a known outage. What looks like a fill may be a real write,
-   * so it is still sent during an outage, but the caller doesn't wait for it.
+   * so it is still sent during an outage, but the caller gets an `UNCERTAIN` error instead of
+   * waiting for it.
    */
   async awaitUnlessDown(written: Promise<unknown>): Promise<void> {
     written.catch(() => {});

@@ -129,10 +129,6 @@ export class GuardedAccess implements Access {
     return false;
   }
 
-  /**
-   * Deletes the key. During a known outage, it still sends the deletion, but rejects with
-   * `UNCERTAIN` instead of waiting for the reply.
-   */
   private delete(key: string): Promise<void> {
     return this.plain.awaitUnlessDown(this.plain.cache.delete(key));
   }

@@ -98,7 +98,6 @@ export class KeyvStore extends EventEmitter {
   private isShared = false;
   /** Null if Keyv decides whether `has` throws. */
   private readonly throwsInHas: boolean | null;
-  /** Hides `has` and `hasMany` from Keyv 5, so that it applies its own `throwOnErrors`. */
   private readonly hider: HasHider | null;
   /** True if the options allow deleting a key whose `set` has failed. */
   private readonly canDropValues: boolean;

@@ -29,7 +29,6 @@ export class Misses {
     return monotonicMs() - this.missedAtMs;
   }
 
-  /** True once their `set` calls are no longer expected. */
   get areOld(): boolean {
     return this.ageMs >= missMsMax;
   }

@@ -285,8 +285,8 @@ export class Locks implements AsyncDisposable {
       ...listener,
       replaced: (shard) => {
         // `takenAt` is the shard on which the lock was acquired, if the cluster had shards then.
-        const own = takenAt ?? directory.ownerOf(slotOf(fullKey(name))) ?? shard;
-        if (shard === undefined || shard === own) listener.replaced(shard);
+        const lockShard = takenAt ?? directory.ownerOf(slotOf(fullKey(name))) ?? shard;
+        if (shard === undefined || shard === lockShard) listener.replaced(shard);
       },
     };
     identity.listeners.add(filtered);

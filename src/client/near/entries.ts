@@ -25,12 +25,8 @@ export class Entries {
   private readonly byKey = new Map<string, Entry>();
   private readonly main = new Queue();
   private readonly probation = new Queue();
-  /**
-   * Remembers evicted keys. Null while there is so much free space that this is not worth its
-   * memory.
-   */
+  /** Null while there is so much free space that ghosts are not worth their memory. */
   private ghosts: Ghosts | null = null;
-  /** Detects keys being read in a loop that is too large for the cache. */
   private readonly duel = new LoopDetector();
 
   constructor(

@@ -45,10 +45,7 @@ export class Entry {
    * may then skip validating theirs, which takes longer than the hit itself.
    */
   hasCheckedCaller = false;
-  /**
-   * The cache has two eviction queues. New entries start in a probation queue, and those that prove
-   * useful move to the main queue, where this is true.
-   */
+  /** True in the main queue, and false in the probation queue (see entries.ts). */
   isMain = false;
   /** The next newer and the next older entry of the queue. */
   newer: Entry | null = null;

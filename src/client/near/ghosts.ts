@@ -52,8 +52,8 @@ export class Ghosts {
   }
 
   add(hash: number, isHot: boolean): void {
-    const known = this.find(hash);
-    const at = known < 0 ? this.oldest(hash) : known;
+    const existingAt = this.find(hash);
+    const at = existingAt < 0 ? this.oldest(hash) : existingAt;
     this.fingerprints[at] = printOf(hash) | (isHot ? 1 : 0);
     this.evictedAt[at] = this.evictions;
   }

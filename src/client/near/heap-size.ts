@@ -46,8 +46,8 @@ export class HeapSizes {
     };
     add(value);
     for (const object of objects) {
-      const own = this.ofObject(object, add);
-      bytes += own;
+      const objectBytes = this.ofObject(object, add);
+      bytes += objectBytes;
     }
     return bytes;
   }

@@ -122,7 +122,7 @@ export interface CacheInternals<T> {
   readonly settings: CacheSettings<T>;
   readonly counts: { hits: number; misses: number };
   readonly writes: Pick<Writes<T>, 'encode' | 'mayClear'>;
-  /** Returns a stale entry if there is an outage and `whenDisconnected` allows it, or null. */
+  /** Calls the cache's private method of the same name. */
   readonly staleWhileDisconnected: (key: string) => Entry | null;
 }
 

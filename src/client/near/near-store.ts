@@ -92,7 +92,6 @@ export interface NearStoreParts<T> {
   readonly entriesMax: number;
   readonly bytesMax: number;
   readonly maxStalenessMs: number;
-  /** The invalidations that have failed and are waiting for a retry. */
   readonly pending: Pick<PendingInvalidations, 'covers' | 'acknowledged'>;
   readonly source: InvalidationSource | null;
   readonly maxLagMs: number;
@@ -109,7 +108,7 @@ export interface NearStoreListener {
   /** Called when a change in the cluster has removed an entry. */
   invalidated(key: string): void;
   evicted(key: string): void;
-  /** Called with null once the cache is proven to match its source, and with the cause if not. */
+  /** Serves as `AgreementParts.onChange` if the cache has a source. */
   readonly onProof: (error: Error | null) => void;
   onError(error: Error): void;
 }
@@ -142,12 +141,10 @@ export class NearStore<T> implements FeedsUser {
   readonly tags: TagVersions;
   readonly watches = new Watches();
   readonly reads: Pick<Reads, 'read'>;
-  /** Tracks whether the cache is proven to match its database. Null if the cache has no source. */
+  /** Null if the cache has no source. */
   readonly agreement: Agreement | null = null;
-  /** Keeps a full cluster from evicting the tags and leases of running loads. */
   readonly shield: EvictionShield;
   private readonly sizes = new HeapSizes();
-  /** Reports hits to the cluster, so that it doesn't evict keys that are only read from memory. */
   private readonly touches: Touches;
   /** The start time of the latest successful `caughtUp` call. */
   caughtUpAtMs = Number.NEGATIVE_INFINITY;
@@ -234,7 +231,6 @@ export class NearStore<T> implements FeedsUser {
     return this.entries.bytes;
   }
 
-  /** The cached values reflect every change that was acknowledged more than this long ago. */
   get stalenessMs(): number {
     return elapsedMs() - this.feeds.provenAtMs;
   }
@@ -378,7 +374,7 @@ export class NearStore<T> implements FeedsUser {
   ): Promise<void> {
     const seen = this.entries.get(key)?.position ?? logStart;
     // The reply to a write does not say which shard's feed will report it.
-    const own = this.keyspace.directory.isSharded ? null : this.own.begin(key, seen);
+    const ownWrite = this.keyspace.directory.isSharded ? null : this.own.begin(key, seen);
     try {
       await write();
     } catch (error) {
@@ -387,13 +383,19 @@ export class NearStore<T> implements FeedsUser {
     }
     this.watches.written(key);
     this.forget(key);
-    if (own === null || bytes.length > ownBytesMax) return this.own.forget(key);
+    if (ownWrite === null || bytes.length > ownBytesMax) return this.own.forget(key);
     // The write has succeeded even if the codec cannot read it. The next read reports that.
     const { value, unreadable } = this.tryDecode(key, bytes);
     const charge = this.chargeOf(key, value, withTags(bytes, noTags), []);
-    const entry = new Entry({ key, value, position: logStart, readAtMs: own.sentAtMs, charge });
-    entry.dueMs = own.sentAtMs + (ttlMs ?? Number.POSITIVE_INFINITY);
-    if (unreadable === null && this.own.done(own, entry)) this.entries.put(entry);
+    const entry = new Entry({
+      key,
+      value,
+      position: logStart,
+      readAtMs: ownWrite.sentAtMs,
+      charge,
+    });
+    entry.dueMs = ownWrite.sentAtMs + (ttlMs ?? Number.POSITIVE_INFINITY);
+    if (unreadable === null && this.own.done(ownWrite, entry)) this.entries.put(entry);
     else this.own.forget(key);
   }
 
@@ -557,8 +559,8 @@ export class NearStore<T> implements FeedsUser {
   /** Handles a mark: all changes that were acknowledged by `sentAtMs` have been reported. */
   private settle(position: LogPosition, sentAtMs: number): void {
     if (!this.feedStarts.has(position.shard)) this.feedStarted(position);
-    for (const { entry, position: known } of this.own.settle(sentAtMs)) {
-      if (known !== null) entry.position = known;
+    for (const { entry, position: reportedPosition } of this.own.settle(sentAtMs)) {
+      if (reportedPosition !== null) entry.position = reportedPosition;
       else if (this.entries.get(entry.key) === entry) this.entries.delete(entry);
     }
   }

@@ -53,7 +53,7 @@ export class Updates<T> {
     key: string,
     change: Change<T>,
     settings: UpdateSettings,
-    // Lets the next write to this key begin before this update has finished.
+    // This is the update's `Turn.pass` (../write-order.ts).
     pass: () => void,
   ): Promise<T | undefined> {
     // If the value keeps its TTL but gets new tags, read that TTL too, because the keys that hold

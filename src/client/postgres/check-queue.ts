@@ -8,7 +8,7 @@ import type { Finding } from '../source/source.js';
 import { bounded, timedOut } from '../waiting.js';
 import { type Connection, explain, type Queryable } from './connection.js';
 
-/** Finds out which database `target` leads to, and whether the requested triggers are there. */
+/** One cache's check, which sends its queries to `target`. */
 export type Check = (target: Queryable) => Promise<Finding>;
 
 /** How long a check may take when it has to fall back on the application's pool. */

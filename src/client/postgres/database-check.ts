@@ -21,7 +21,6 @@ interface Parts {
 export class PostgresCheck implements DatabaseCheck {
   constructor(private readonly parts: Parts) {}
 
-  /** Increases whenever this process changes the watches that affect the prefix. */
   get revision(): number {
     return this.parts.requested.countChanges(this.parts.prefix);
   }

@@ -222,10 +222,16 @@ ${handler}
 END $install$;
 `;
 
-/** Fails if anything is left undone, so that the caller can report why. */
+/**
+ * The statement that `install()` runs. It fails if anything is left undone, so that the caller can
+ * report why.
+ */
 export const strictInstallSql = installWith('', '');
 
-/** Builds the statement that `install()` runs. */
+/**
+ * The statement for migrations (`postgresSql.install`). If it can't change an existing
+ * installation, it only warns.
+ */
 export const installSql = installWith(
   warnAboutPublications,
   `EXCEPTION WHEN OTHERS THEN

@@ -49,9 +49,7 @@ const watchOptions = new Set(['prefix', 'keys', 'tags'] satisfies (keyof WatchOp
 
 interface PoolState {
   readonly newClient: () => PostgresClient;
-  /** The watches that this process has asked for with `watch()`. */
   readonly requested: RequestedWatches;
-  /** Runs the queries that check a relay's proofs against this pool's database, one at a time. */
   readonly checks: CheckQueue;
   /** Each topic gets one process warning. */
   readonly warned: Set<'schema' | 'publications'>;

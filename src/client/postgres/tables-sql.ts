@@ -25,9 +25,8 @@ export const areTablesComplete = havePrimaryKeys(tableNames);
 
 /**
  * A failed restore can leave a table with duplicate rows and no primary key, so this removes the
- * duplicates and adds the key. It doesn't matter which duplicate is kept, because this also deletes
- * the random ID in the `incarnation` table. When that ID changes, the relays assume that they have
- * missed invalidations, and clear every prefix.
+ * duplicates and adds the key. It doesn't matter which duplicate is kept, because this also empties
+ * the `incarnation` table (see `createTables`).
  */
 const addPrimaryKeys = Object.entries(primaryKeys).map(
   ([table, key]) => `
@@ -42,14 +41,12 @@ END IF;`,
 /**
  * Creates the tables, and the helper functions and view that go with them.
  *
- * `tgcache.incarnation` is unlogged on purpose. PostgreSQL empties it after a crash, a promotion or
- * a recovery, any of which may have lost transactions. The relays then notice that its random ID
- * has changed, and clear their prefixes.
+ * `tgcache.incarnation` is unlogged on purpose, because each event that empties it may have lost
+ * transactions. The relays then notice that its random ID has changed, and clear their prefixes.
  *
  * `tgcache.check_restored()` is called before a relay claims a prefix, and before a watch is added
  * or repaired. It raises an error while primary keys are missing, which usually means that a dump
- * is still being restored. A row of ours could duplicate one from the dump, and the restore would
- * then fail to add the primary key.
+ * is still being restored. A row of ours could then duplicate one from the dump.
  *
  * An outbox row's `kind` is `key`, `tag` or `clear`. Its `name` is the key, the prefix that the tag
  * belongs to, or the prefix to clear. In `prefixes`, `holder` describes the cluster that has

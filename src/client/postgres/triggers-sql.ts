@@ -8,8 +8,8 @@ import { newRowId } from './tables-sql.js';
 
 /**
  * `array_code` generates the SQL expression that computes a changed row's keys or tags, which the
- * comments call its names. `start` is the text to put before each name, and `sides` has two format
- * strings that read a column, one from the new row and one from the old: `NEW.%s` and `OLD.%s`.
+ * comments call its names. `start` is the text to put before each name, and an example of `sides`
+ * is `['NEW.%s', 'OLD.%s']`.
  *
  * `trigger_code` generates the trigger function, which computes the names in two ways. The *static*
  * expressions are compiled once per connection. If they fail, the *dynamic* query is run with
@@ -17,9 +17,8 @@ import { newRowId } from './tables-sql.js';
  * temporary table, unless the watched table is temporary too. That keeps a read-only role from
  * writing to the outbox by attaching the function to a table of its own.
  *
- * `templates_of` reads the templates from the first line of that code. Triggers from schema version
- * 1 lack that line, so `tgcache.recover_templates` reconstructs their templates from the code
- * itself.
+ * For triggers from schema version 1, `templates_of` falls back on `tgcache.recover_templates`
+ * (upgrade-sql.ts).
  */
 export const triggerFunctions = `
 -- Returns the type of a column, if its text is the same in JavaScript and on every connection.

@@ -60,7 +60,6 @@ interface Waiting {
 }
 
 export class ReplicaState<T> {
-  /** The keys and values in memory. Each value's bytes are stored as a latin1 string. */
   private readonly copy: Copy<T>;
   /**
    * True if the state is complete: it has all keys of one point in time and all changes after it.

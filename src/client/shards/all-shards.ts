@@ -47,8 +47,8 @@ async function scan([name, text, ...options]: Command, shards: readonly SendToSh
   const cursor = BigInt(String(text));
   const nth = Math.min(Number(cursor % cursorBase), shards.length - 1);
   const reply = await shards[nth]!([name!, String(cursor / cursorBase), ...options]);
-  const [own, keys] = reply as readonly unknown[];
-  const nextShard = String(own) === '0' ? (nth + 1) % shards.length : nth;
-  const next = String(BigInt(String(own)) * cursorBase + BigInt(nextShard));
-  return [Buffer.isBuffer(own) ? Buffer.from(next) : next, keys];
+  const [shardCursor, keys] = reply as readonly unknown[];
+  const nextShard = String(shardCursor) === '0' ? (nth + 1) % shards.length : nth;
+  const next = String(BigInt(String(shardCursor)) * cursorBase + BigInt(nextShard));
+  return [Buffer.isBuffer(shardCursor) ? Buffer.from(next) : next, keys];
 }

@@ -150,7 +150,7 @@ export class Router {
     }
   }
 
-  /** Creates the lanes, which keep each slot's operations in order while the slot migrates. */
+  /** Creates the lanes, and registers the operations that were submitted before then. */
   private beginLanes(): SlotLanes {
     const lanes = new SlotLanes(this.pipelineFor);
     const { defaultPipeline } = this.pipelines;

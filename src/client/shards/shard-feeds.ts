@@ -13,7 +13,7 @@ import type { ShardDirectory } from './shard-directory.js';
 export type ShardId = LogPosition['shard'];
 
 export interface FeedsUser extends Pick<FeedUser, 'stats'> {
-  /** Receives one shard's entries in log order. `sentAtMs` is when their request was sent. */
+  /** Like FeedUser.take(), with the shard that the entries come from. */
   take(received: readonly FeedEntry[], sentAtMs: number, shard: ShardId): void;
   /** Like FeedUser.restart(), for one shard's feed. It is also called when the shard is removed. */
   restart(shard: ShardId, mayBeOtherLog: boolean): void;

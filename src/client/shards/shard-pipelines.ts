@@ -53,7 +53,7 @@ export class ShardPipelines {
     for (const { route } of this.all) route.keepProcess(isKept);
   }
 
-  /** Sets whether the pipelines stay on their current nodes even if better ones are available. */
+  /** Sets `staysAtNode` on all pipelines, including future ones. */
   stayAtNodes(stays: boolean): void {
     this.stays = stays;
     for (const pipeline of this.all) pipeline.staysAtNode = stays;
@@ -94,11 +94,11 @@ export class ShardPipelines {
     this.parts.identity.addShards(directory.shards.map(({ id }) => id));
     if (byShard.size === 0) byShard.set(defaultPipeline.route.map.shard, defaultPipeline);
     for (const shard of directory.shards) {
-      const known = byShard.get(shard.id);
-      const pipeline = known ?? this.create();
+      const existing = byShard.get(shard.id);
+      const pipeline = existing ?? this.create();
       byShard.set(shard.id, pipeline);
       if (pipeline.route.connection === null) pipeline.route.map.bind(shard);
-      if (known === undefined) void pipeline.route.connect();
+      if (existing === undefined) void pipeline.route.connect();
     }
     if (!directory.isSharded) defaultPipeline.route.map.shard = null;
     else if (!directory.find(defaultPipeline.route.map.shard))
@@ -163,8 +163,8 @@ export class ShardPipelines {
    */
   private async askOnNewConnections(asked: readonly KnownShard[]) {
     const { newMap } = this.parts;
-    const known = asked.flatMap(({ nodes }) => nodes.map(({ address }) => address));
-    for (const address of [...known, ...newMap().inOrder()]) {
+    const shardAddresses = asked.flatMap(({ nodes }) => nodes.map(({ address }) => address));
+    for (const address of [...shardAddresses, ...newMap().inOrder()]) {
       if (this.isClosed) break;
       const opened = await Connection.open(this.parts, address, answerMs).catch(() => null);
       const shards = opened && (await askAt(opened));

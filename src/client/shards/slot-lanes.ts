@@ -89,8 +89,8 @@ export class SlotLanes {
   }
 
   private laneOf(slot: number): Lane {
-    const known = this.lanes.get(slot);
-    if (known !== undefined) return known;
+    const existing = this.lanes.get(slot);
+    if (existing !== undefined) return existing;
     const lane: Lane = {
       slot,
       pipeline: null,

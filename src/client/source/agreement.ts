@@ -53,7 +53,7 @@ export class Agreement {
   private readonly proofs: Proofs;
   private readonly records: Records;
   private readonly outbox: Outbox;
-  /** Undefined for a source from 0.10.0, which can't check proofs, so all of them are accepted. */
+  /** Undefined if the outbox has no `check`. */
   private readonly verifier: Verifier | undefined;
   private readonly renewMs: number;
   private readonly tickMs: number;

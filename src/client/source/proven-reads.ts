@@ -34,10 +34,13 @@ export class ProvenReads {
     const answer = await reads.read(keys);
     const shards = new Set(keys.map((key) => String(answer.positionOf(key).shard)));
     const checks = Array.from(shards, async (shard) => {
-      const own = proof.get(shard);
-      if (own === undefined) return false;
-      const later = await reads.read([own.key]);
-      return later.positionOf(own.key).shard === shard && hasProof(later.value(own.key), own.text);
+      const shardProof = proof.get(shard);
+      if (shardProof === undefined) return false;
+      const later = await reads.read([shardProof.key]);
+      return (
+        later.positionOf(shardProof.key).shard === shard &&
+        hasProof(later.value(shardProof.key), shardProof.text)
+      );
     });
     if ((await Promise.all(checks)).includes(false)) throw unproven;
     return answer;

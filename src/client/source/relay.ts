@@ -30,9 +30,7 @@ const pollMs = 100;
 const stepMsMin = 40;
 /** Maximum time in ms for which the relay waits for its own message in the feeds. */
 export const echoMsMax = 5000;
-/**
- * If the outbox has more distinct keys and tags to invalidate, the whole prefix is cleared instead.
- */
+/** The `ReadRequest.rowsMax` of every read. */
 const rowsMax = 50_000;
 const keysPerDeletion = 2000;
 /**

@@ -18,8 +18,8 @@ export async function openBackupDirectory(
 ): Promise<void> {
   const file = path.join(dataDir, 'backup-place');
   // The file holds the directory's path, and whether it was on the system disk.
-  const known = await readSealedFile(file);
-  const isKnown = known?.[0] === dir;
+  const recorded = await readSealedFile(file);
+  const isKnown = recorded?.[0] === dir;
   if (!isKnown) await mkdir(dir, { recursive: true, mode: 0o700 });
   const found = await stat(dir).catch((error: NodeJS.ErrnoException) => {
     if (error.code !== 'ENOENT') throw error;
@@ -28,12 +28,12 @@ export async function openBackupDirectory(
     );
   });
   const isOnRoot = found.dev === (await stat(root)).dev;
-  if (isKnown && known[1] === false && isOnRoot) {
+  if (isKnown && recorded[1] === false && isOnRoot) {
     throw new Error(
       `${dir} was on a disk of its own, and is now on that of the system: mount its disk, or ` +
         `delete ${file} if the change is intended`,
     );
   }
-  if (!isKnown || known[1] !== isOnRoot)
+  if (!isKnown || recorded[1] !== isOnRoot)
     await writeSealedFile(file, [dir, isOnRoot], { sync: true });
 }

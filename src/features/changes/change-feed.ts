@@ -483,10 +483,7 @@ export class ChangeFeed implements KeyListener {
     this.ring!.markAsFill();
   }
 
-  /**
-   * The absent key may have been evicted, and a reader whose evictions are delayed (DELAYFILLS) may
-   * still cache it. So any delayed changes under its prefix are sent now.
-   */
+  /** The header of feed-followers.ts explains why an absent key matters to readers. */
   invalidated(bytes: Uint8Array, start: number, end: number, database: number): void {
     this.followers!.releaseFor(bytes, start, end, database);
     this.deliverSoon();

@@ -93,7 +93,7 @@ function recordBytes(heldBytes: number): number {
 
 export interface RingOptions {
   readonly pieceBytes: number;
-  /** The ring holds all changes after this position. */
+  /** The ring's initial `floor`. */
   readonly from: Position;
 }
 
@@ -249,8 +249,8 @@ export class ChangeRing {
   }
 
   private numberOf(event: string): number {
-    const known = this.events.indexOf(event);
-    return known >= 0 ? known : this.events.push(event) - 1;
+    const index = this.events.indexOf(event);
+    return index >= 0 ? index : this.events.push(event) - 1;
   }
 
   /**
@@ -445,6 +445,7 @@ export class Cursor {
   }
 }
 
+/** Decodes a stored TTL or length. */
 function known(value: number): number | null {
   return value === none ? null : value;
 }

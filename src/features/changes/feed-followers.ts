@@ -140,10 +140,10 @@ export class FeedFollowers {
     this.databases[database] ??= new PrefixIndex();
     const index = this.databases[database];
     const name = Buffer.from(prefix).toString('latin1');
-    const known = index.get(name);
-    if (known !== undefined) {
-      known.isUsed = true;
-      return known;
+    const existing = index.get(name);
+    if (existing !== undefined) {
+      existing.isUsed = true;
+      return existing;
     }
     if (this.watchedCount >= changeLimits.feedPrefixesMax) this.forgetUnused();
     if (this.watchedCount >= changeLimits.feedPrefixesMax) return null;

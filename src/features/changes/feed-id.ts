@@ -44,7 +44,6 @@ const lowDigits = 10;
 export const fromBegin: FeedPosition = { index: 0, ordinal: 0, scanCursor: 1 };
 
 export function feedId({ index, ordinal, scanCursor }: FeedPosition, log: number): string {
-  // The number that identifies the log takes the last three digits.
   const low = String(ordinal * logs + log);
   return `${index}-${scanCursor === 0 ? low : scanCursor + low.padStart(lowDigits, '0')}`;
 }

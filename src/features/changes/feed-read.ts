@@ -369,10 +369,7 @@ export class FeedRead implements Reader {
 
   // End of the read
 
-  /**
-   * Ends a complete answer with a mark. It contains everything that was acknowledged before the
-   * request.
-   */
+  /** Ends a complete answer with a mark. */
   private endComplete(): void {
     this.hasAll = true;
     this.givePacked();

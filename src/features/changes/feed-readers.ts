@@ -161,8 +161,8 @@ export class FeedReaders {
 
   /** Returns the record of the client, and creates it if necessary. */
   of(client: Client): FeedReader {
-    const known = this.byClient.get(client);
-    if (known !== undefined) return known;
+    const existing = this.byClient.get(client);
+    if (existing !== undefined) return existing;
     const reader = new FeedReader(this.clock);
     // The record of a closed client would never be deleted.
     if (!client.closed) this.byClient.set(client, reader);

@@ -49,10 +49,7 @@ function shown({ position, key, type, ...change }: Change): ShownChange {
   };
 }
 
-/**
- * Sends changes to one reader: at once, or a few times a second if it asked only for the newest
- * ones.
- */
+/** Sends changes to one reader. */
 class EventStream implements ChangeConsumer {
   private reader: ChangeReader | null = null;
   /** With `newest`: the changes for the next batch. */

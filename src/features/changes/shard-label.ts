@@ -13,9 +13,10 @@ export class ShardLabel {
 
   /** The id that CLUSTER MYSHARDID returns, or null unless the cluster is a shard. */
   get id(): string | null {
-    const own = this.group.state.shards.state?.id;
-    if (own === undefined) return null;
-    if (own !== this.known.own) this.known = { own, shown: redisShardId(own) };
+    const internalId = this.group.state.shards.state?.id;
+    if (internalId === undefined) return null;
+    if (internalId !== this.known.own)
+      this.known = { own: internalId, shown: redisShardId(internalId) };
     return this.known.shown;
   }
 

@@ -22,7 +22,7 @@ const protectedShareMax = 0.05;
 const countEveryMs = 10_000;
 
 export class EvictionShield {
-  /** True once the feed has reported an eviction. */
+  /** Whether the cluster is known to be full. */
   private isFull = false;
   /** The longest TTL that a `ttl` function has returned recently. */
   private computedMs = 0;

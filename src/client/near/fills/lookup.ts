@@ -89,8 +89,8 @@ export class Lookup<T> {
       this.options.stop?.throwIfStopped();
       if (step === 'failed') return unavailable;
       if (step === 'ready') return { kind: 'ticket', ticket: this.ticketFor(read, isGuarded) };
-      // If this process has written the key or one of its tags since the read began, the value in
-      // `found` may be invalid. Drop it, so that the caller can't use it during the next read.
+      // A write may have made the value in `found` invalid. Drop it, so that the caller can't use
+      // it during the next read.
       if (this.watch.isWritten) this.found = null;
       this.watch.close();
       this.watch = this.newWatch();

@@ -52,9 +52,7 @@ export class BatchSource<T> implements LoaderSource<T> {
     if (this.expected.delete(load)) this.schedule();
   }
 
-  /**
-   * Adds a key to the next batch. `onCall` runs just before the loader is called for that batch.
-   */
+  /** Adds a key to the next batch. */
   load(key: string, stop: Stop, onCall: () => void): Promise<T | undefined> {
     const batch = this.next;
     this.schedule();

@@ -63,8 +63,7 @@ export interface Call<T> {
   readonly sinceMs: number;
   /**
    * Replaces `sinceMs` for a load that calls its loader without having read from the cluster, as in
-   * an outage. It may be earlier: while the source database's proof is older than `maxLag`, the
-   * call can share any loader that began within `maxLag`.
+   * an outage. It may be earlier (see `Agreement.sharedSinceMs`).
    */
   readonly directSinceMs: number;
   /** True for a background refresh, which continues after the call has returned a stale value. */
@@ -345,7 +344,7 @@ export class Load<T> {
     return missMs === null && this.loaded?.value === undefined;
   }
 
-  /** Records that a loader is running, here or in another process, and starts `hardTimeout`. */
+  /** Reaches `begun`. The first call also starts the timer that aborts a late load. */
   private begin(): void {
     const { hardTimeoutMs } = this.settings;
     if (!this.begun.isReached && hardTimeoutMs !== null) {

@@ -149,16 +149,16 @@ export class Loads<T> {
 
   /**
    * Implements `staleFor`. Returns the new value, or the stale one after `timeout` or if loading
-   * fails. A loader's error is emitted as an event instead of being thrown. `known` is the load
+   * fails. A loader's error is emitted as an event instead of being thrown. `foundBy` is the load
    * that found the stale value, or null if it came from memory.
    */
   private async refreshOrServeStale(
     call: Call<T>,
     old: T,
-    known: Load<T> | null,
+    foundBy: Load<T> | null,
   ): Promise<T | undefined> {
     const { timeoutMs, signal } = call.settings;
-    const load = this.hasJustFailed(call.key) ? null : (known ?? this.loadFor(call));
+    const load = this.hasJustFailed(call.key) ? null : (foundBy ?? this.loadFor(call));
     if (load !== null && timeoutMs > 0) {
       const value = await bounded(this.refresh(call, load), { ms: timeoutMs, signal });
       if (value !== timedOut) return value;
