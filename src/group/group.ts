@@ -499,7 +499,6 @@ export interface OwnHealth {
   readonly space: { readonly isFull: boolean; readonly isMajorityFull: boolean };
 }
 
-/** The replicated keyspace, as the server and the features use it. */
 export interface Group extends Operations, Applied, Leadership {
   readonly hooks: GroupHooks;
   readonly health: OwnHealth;
@@ -507,7 +506,6 @@ export interface Group extends Operations, Applied, Leadership {
    * The memory into which large commands should be read, so that the log doesn't have to copy them.
    */
   readonly commandMemory: CommandMemory;
-  /** What this node may do now, and why not. */
   readonly status: NodeStatus;
 }
 
@@ -585,7 +583,6 @@ export interface GroupReport {
    * rest can't form a majority. Otherwise, the result is empty.
    */
   emptiedMajority(): readonly string[];
-  /** Counts the writes whose outcome this node couldn't tell its clients after losing a leader. */
   uncertainWrites(): UncertainWrites;
   /** Null until the node has a log. */
   readonly raftTimes: RaftTimes | null;
@@ -636,7 +633,6 @@ export interface GroupReport {
 
 /** The parts of the node's memory plan (node/memory) that the server needs. */
 export interface MemoryReport {
-  /** Returns the node's memory limit, and how the node plans to use it. */
   facts(): MemoryFacts;
   /** The value of `maxmemory` in bytes, even if it is set to `auto`. */
   readonly maxmemory: number;

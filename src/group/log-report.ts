@@ -70,7 +70,6 @@ export interface LogDisk {
   readonly answers: boolean;
 }
 
-/** The part of the report that only the leader knows. */
 export interface LeadersLog {
   readonly commitIndex: LogIndex;
   readonly lastIndex: LogIndex;

@@ -54,9 +54,8 @@ export class LogWriter implements Origin {
   }
 
   /**
-   * Logs a decision that this node made as the leader. It is only valid in the current term, so it
-   * is never forwarded or retried. Returns false if it is refused, and otherwise calls `done`
-   * later.
+   * Submits a command through Operations.writeAsLeader(), without retrying it. Returns false if it
+   * is refused, and otherwise calls `done` later.
    */
   writeAsLeader(
     spec: KeyspaceSpec,

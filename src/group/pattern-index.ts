@@ -56,9 +56,9 @@ export class PatternIndex<Value> {
   }
 
   set(pattern: string, value: Value): void {
-    const known = this.all.get(pattern);
-    if (known !== undefined) {
-      known.value = value;
+    const existing = this.all.get(pattern);
+    if (existing !== undefined) {
+      existing.value = value;
       return;
     }
     const indexed = { pattern, value, order: this.added++, needle: needleOf(pattern), bytes: null };

@@ -14,7 +14,6 @@ import type { CheckAnswer, CheckRequest } from './verification.js';
  * anything that another release might send in a different shape.
  */
 export interface RpcMethods {
-  /** Reports the writes whose outcome the node couldn't tell its clients. */
   'lost-writes': { params: null; result: UncertainWrites };
   /** Asks the leader how many replicas have stored the log up to an index, for WAIT. */
   'replicas-with': { params: number; result: number };

@@ -93,8 +93,8 @@ export function isNodeOut(
   incarnation: string,
   wrongIndex: number,
 ): boolean {
-  const own = last?.nodes.find((each) => each.incarnation === incarnation);
-  return own?.isOut === true || wrongIndex > (last?.index ?? 0);
+  const ownVerdict = last?.nodes.find((each) => each.incarnation === incarnation);
+  return ownVerdict?.isOut === true || wrongIndex > (last?.index ?? 0);
 }
 
 /** Returns the index of the check that put the node in an unresolved dispute, or 0 for none. */

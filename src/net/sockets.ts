@@ -187,7 +187,7 @@ export class Listener {
     await Promise.all([this.portClosing, ...gone]);
   }
 
-  /** `first` contains bytes that were already read, or null. */
+  /** See `OnReady` for `first`. */
   private accept(accepted: Socket, first: Buffer | null): void {
     const refusal = this.options.refusal(accepted);
     if (refusal === null) this.take(accepted, first);

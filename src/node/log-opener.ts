@@ -35,7 +35,7 @@ export interface LogOpenerOptions extends RestorerOptions {
   readonly onFormed: (recovered: Recovered) => void;
   /** Called when `isFilling` changes, so that the peers can be sent a new hello. */
   readonly onFilling: () => void;
-  /** Receives the sizes of the stored snapshot and log at startup, before they are loaded. */
+  /** Only called at startup. */
   readonly onSizes: OnSizes;
   readonly onFailed: (error: TgError) => void;
 }

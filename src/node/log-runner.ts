@@ -75,9 +75,6 @@ export interface LogRunnerOptions
   /** Returns the feature level (levels.ts) that a peer last reported, or null. */
   readonly levelOf: (peer: NodeId) => number | null;
   readonly snapshotThresholdBytes: () => number;
-  /**
-   * Returns true if clients may read stale data here, so the old keys stay while a snapshot loads.
-   */
   readonly servesLocalReads: () => boolean;
   readonly readsLocallyAsLeader: () => boolean;
   readonly onConfiguration: (configuration: Configuration, index: LogIndex) => void;
@@ -183,15 +180,15 @@ export class LogRunner {
   private knownTo(peer: NodeId, messages: readonly Message[]): readonly Message[] {
     const level = this.options.levelOf(peer) ?? Level.readLeases;
     if (level >= Level.majorityInHeartbeats) return messages;
-    const known = messages.map((each) => {
+    const withoutMajority = messages.map((each) => {
       if (each.kind !== 'heartbeat-request') return each;
       const { majorityAnswered: _, ...older } = each;
       return older;
     });
-    if (level >= Level.readLeases) return known;
+    if (level >= Level.readLeases) return withoutMajority;
     // A node that has just started sets `leaseMs`, in case it promised leases before its restart.
     // We can drop it, because a cluster with such an old member has never used leases.
-    return known.map((each) => ('leaseMs' in each ? { ...each, leaseMs: 0 } : each));
+    return withoutMajority.map((each) => ('leaseMs' in each ? { ...each, leaseMs: 0 } : each));
   }
 
   private makeSnapshotter(): Snapshotter {
@@ -371,10 +368,7 @@ export class LogRunner {
     return Math.min(ticksMax, this.driver.core.nextWork, this.pulse.nextWork());
   }
 
-  /**
-   * Passes a peer's Raft messages to the core. Its votes and acknowledgements are filtered out if
-   * its incarnation differs from the one in the configuration.
-   */
+  /** Passes a peer's Raft messages to the core. */
   step(from: NodeId, messages: readonly Message[]): void {
     this.driver.step(
       this.options.reconciler.filterMessages(this.driver.core.configuration, from, messages),
@@ -415,9 +409,6 @@ export class LogRunner {
     this.driver.act((core) => core.peerConnectionLost(peer));
   }
 
-  /**
-   * Called when a peer shows signs of life while a large message may be delaying its other ones.
-   */
   peerAlive(peer: NodeId): void {
     this.driver.act((core) => core.peerAlive(peer));
   }
@@ -489,11 +480,11 @@ export class LogRunner {
   /** Sends the peers a new hello whenever the cluster's level changes, and logs upgrades. */
   private announceLevels(replayThrough: LogIndex): void {
     const { parts, transport, logger } = this.options;
-    let known = parts.group.level;
+    let announced = parts.group.level;
     parts.sharedSettings.onSettings(() => {
-      const [from, to] = [known, parts.group.level];
+      const [from, to] = [announced, parts.group.level];
       if (to === from) return;
-      known = to;
+      announced = to;
       transport.refreshHello();
       if (to < from || parts.state.machine.appliedIndex <= replayThrough) return;
       // A new cluster starts at the level at which it was formed, which is not an upgrade.

@@ -122,8 +122,8 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     const clusterId = () => directory.identity.clusterId;
     this.reconciler = new MemberReconciler({
       self: id,
-      ownAddress: (known) =>
-        isConfiguredAddress(config, known) ? null : formatHostPort(peerAdvertise),
+      ownAddress: (configured) =>
+        isConfiguredAddress(config, configured) ? null : formatHostPort(peerAdvertise),
       moved: new MovedMembers({ introduce: (address) => this.transport.introduce(address), clock }),
       wasReplaced: (peer) => this.spares.wasReplaced(peer),
       storing: this.storing,
@@ -209,7 +209,6 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     });
   }
 
-  /** Returns the members that answer this leader and can store entries. */
   private readonly storing = (core: RaftCore): ReadonlySet<NodeId> => {
     const { health } = this.parts;
     const healthOf = (id: NodeId) => (id === core.id ? health : health.of(id));
@@ -271,10 +270,12 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
 
   private createRpcEndpoint(send: (to: NodeId, payload: Uint8Array) => boolean): RpcEndpoint {
     const handle = (method: string, params: unknown) => {
-      const own = this.runner
+      const verifierResult = this.runner
         ? dispatchRpc(this.runner.verifier.rpcHandlers, method, params)
         : undefined;
-      return own === undefined ? this.server.handleRpc(method, params) : Promise.resolve(own);
+      return verifierResult === undefined
+        ? this.server.handleRpc(method, params)
+        : Promise.resolve(verifierResult);
     };
     const leader = () => this.parts.consensus.leader;
     return new RpcEndpoint({ self: this.config.id, clock: this.clock, leader, send, handle });

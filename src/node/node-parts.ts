@@ -48,9 +48,7 @@ export interface NodePartsOptions {
   readonly logClock: LogClock;
   readonly randomU32: () => number;
   readonly settings: Settings;
-  /** The memory that the container or the machine has for this node. */
   readonly detectedMemory: DetectedMemory;
-  /** Which nodes exist, where they are, and whether they are connected. */
   readonly view: ClusterView;
   readonly level: ClusterLevel;
   readonly sendApplication: SendToPeer;
@@ -75,18 +73,14 @@ const operationTimeoutElections = 3;
 const silentHeartbeats = 3;
 
 export class NodeParts {
-  /** Wakes waiting work when something changes, such as this node's role or its leader. */
   readonly signal = new ChangeSignal();
   readonly users = new CurrentUsers();
-  /** Counts the writes whose outcome became unknown when a leader was lost. */
   readonly lost = new UncertainCounts();
-  /** Remembers when this node last had a leader, even across a restart. */
   readonly lastLeader = new LastLeader();
   readonly entryMemory = new EntryMemory();
   readonly state: AppliedState;
   readonly hooks: Hooks;
   readonly consensus: Consensus;
-  /** Records facts about entries for operators, such as how long they took to commit. */
   readonly entryRecorder: EntryRecorder;
   readonly readTime: ReadTime;
   readonly leaseReads: LeaseReads;
@@ -107,7 +101,7 @@ export class NodeParts {
   readonly report: StateReport;
   /** Null until the node has a log. */
   snapshotter: Snapshotter | null = null;
-  /** Slowly rereads the snapshot and the log to find damage. Null until the node has a log. */
+  /** Null until the node has a log. */
   scrubber: Scrubber | null = null;
 
   /** Each part uses only those that are created before it, except in callbacks. */

@@ -70,7 +70,7 @@ export interface ClientServer {
 export interface NodeAdapters<Server extends ClientServer = ClientServer> {
   readonly clock: Clock;
   readonly random: Random;
-  /** The default of `memory-limit`: what the container or the machine has for this node. */
+  /** Provides the default of `memory-limit`. */
   readonly detectedMemory: DetectedMemory;
   /** Feature level of the build (levels.ts). */
   readonly level: number;
@@ -100,7 +100,7 @@ export interface NodeAdapters<Server extends ClientServer = ClientServer> {
     readonly plainTextPeers?: number;
     /** The peers that use `second-cluster-secret`. Absent if the network is simulated. */
     readonly secondSecretPeers?: readonly string[];
-    /** Connects to an address and returns the hello of the node there. */
+    /** See `Introduce` in members/callbacks.ts. */
     introduce(address: string): Promise<PeerHello>;
   };
   readonly loadBackup: BackupLoader;

@@ -276,9 +276,11 @@ export class WaitQueue implements HandOutListener, WriteTrigger {
     const { group, clock } = this.parts;
     const { wait, words, attempt, database, waitedMs, usersMark, isNew } = begun;
     const name = nameOf(owner, wait);
-    const known = this.waits.get(name);
-    if (known !== undefined) Object.assign(known, { usersMark, isWithdrawn: false });
-    if (known !== undefined || group.state.handedOut.find(owner, wait) !== null) return true;
+    const alreadyQueued = this.waits.get(name);
+    if (alreadyQueued !== undefined)
+      Object.assign(alreadyQueued, { usersMark, isWithdrawn: false });
+    if (alreadyQueued !== undefined || group.state.handedOut.find(owner, wait) !== null)
+      return true;
     const args = commandOfLatin1(words, this.reusedArgs);
     const spec = specByName(words[0]!) as WriteSpec;
     const positions = waitedPositions(spec, args);
@@ -378,8 +380,8 @@ export class WaitQueue implements HandOutListener, WriteTrigger {
 
   private keyOf(name: string, kind: KindOfWait): WaitedKey {
     const variants = this.keys.get(name) ?? new Map<string, WaitedKey>();
-    const known = variants.get(kind.variant);
-    if (known !== undefined) return known;
+    const existing = variants.get(kind.variant);
+    if (existing !== undefined) return existing;
     const { variant, database, type, group, claimMs } = kind;
     const key: WaitedKey = {
       name,
@@ -523,13 +525,13 @@ export class WaitQueue implements HandOutListener, WriteTrigger {
     if (targetAt !== undefined) {
       return { key, count: 1, target: this.keys.get(words[targetAt]!)?.get(key.variant) };
     }
-    const most = countIn?.(commandOfLatin1(words)) ?? 1;
+    const countMax = countIn?.(commandOfLatin1(words)) ?? 1;
     for (const earlier of key.group === null ? keys : []) {
       if (earlier === key) break;
-      const count = Math.min(most, this.unclaimed(earlier));
+      const count = Math.min(countMax, this.unclaimed(earlier));
       if (count > 0) return { key: earlier, count };
     }
-    return { key, count: Math.min(most, left) };
+    return { key, count: Math.min(countMax, left) };
   }
 
   private isServable({ claim, owner }: QueuedWait): boolean {

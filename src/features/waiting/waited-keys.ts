@@ -116,8 +116,8 @@ export class WaitedKeys {
   }
 
   private waitersOf(db: number, key: string): Waiters {
-    const known = this.databases[db]?.get(key);
-    if (known !== undefined) return known;
+    const existing = this.databases[db]?.get(key);
+    if (existing !== undefined) return existing;
     const waiters = { db, key, clients: 0, groups: null, lastWait: 0 };
     this.databases[db] ??= new Map();
     this.databases[db].set(key, waiters);
@@ -172,9 +172,7 @@ export class WaitedKeys {
     return { keys, total };
   }
 
-  /**
-   * Logs the names of the command's keys that aren't recorded yet, to protect them from eviction.
-   */
+  /** Logs the names of the command's keys, except for recorded ones and evictable queues. */
   private remember(spec: Pick<SpecBase, 'keys'>, args: Args, words: readonly string[]): void {
     const { names } = this.parts.group.keyspace();
     const { unsent } = this;

@@ -73,7 +73,7 @@ interface WaitingClient {
   isNew: boolean;
   /** Number of messages about the wait that were sent to a leader. */
   messages: number;
-  /** The version of the users that the client's permissions were checked against. */
+  /** See `BegunWait.usersMark`. */
   usersMark: number;
   /** True if the command must take nothing any more, even if there are elements. */
   isWithdrawn: boolean;
@@ -186,8 +186,8 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
   }
 
   blocking(spec: WriteSpec): LocalSpec {
-    const known = this.specs.get(spec);
-    if (known !== undefined) return known;
+    const cached = this.specs.get(spec);
+    if (cached !== undefined) return cached;
     const { kind: _kind, opcode: _opcode, check: _check, apply: _apply, ...described } = spec;
     const run: LocalSpec['run'] = (client, args) => this.wait(client, spec, args);
     // Time spent blocked doesn't belong in the slow log. usage.served() reports the command
@@ -380,7 +380,7 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
     this.answer(waiting, answer);
   }
 
-  /** Called when the client is closed, perhaps after its time-out. */
+  /** Called when the client is closed, perhaps after its timeout. */
   forget(client: Client): void {
     const waiting = this.byClient.get(client);
     if (waiting !== undefined) this.withdraw(waiting);
@@ -432,9 +432,6 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
     return !this.isKnown || this.abandoned.size > 0;
   }
 
-  /**
-   * Contacts the leader if it doesn't know this process yet, or may still queue abandoned waits.
-   */
   private introduce(): void {
     if (this.hasNews && this.parts.group.level >= Level.blockingCommands) this.sendSoon();
   }

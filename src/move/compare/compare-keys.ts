@@ -56,14 +56,14 @@ export async function compareKeys(given: Source, options: ImportOptions): Promis
 }
 
 async function compareFunctions(source: SourceReader, cluster: SourceReader, verdict: Verdict) {
-  const [theirs, own] = await Promise.all([librariesOf(source), librariesOf(cluster)]);
-  if (theirs instanceof Error || own instanceof Error) {
-    const { message } = theirs instanceof Error ? theirs : (own as Error);
+  const [theirs, ours] = await Promise.all([librariesOf(source), librariesOf(cluster)]);
+  if (theirs instanceof Error || ours instanceof Error) {
+    const { message } = theirs instanceof Error ? theirs : (ours as Error);
     return verdict.lose({ kind: 'functions' }, `the functions cannot be compared: ${message}`);
   }
-  for (const name of new Set([...theirs.keys(), ...own.keys()])) {
-    if (theirs.get(name) === own.get(name)) continue;
-    const reason = own.has(name) ? 'has different code' : 'is missing from the cluster';
+  for (const name of new Set([...theirs.keys(), ...ours.keys()])) {
+    if (theirs.get(name) === ours.get(name)) continue;
+    const reason = ours.has(name) ? 'has different code' : 'is missing from the cluster';
     const line = `the library ${name} ${theirs.has(name) ? reason : 'exists only in the cluster'}`;
     verdict.lose({ kind: 'functions', name }, line);
   }

@@ -39,7 +39,6 @@ export interface ComparisonOptions {
   readonly scope: Scope;
   /** The pattern of --match, or null to compare all keys. */
   readonly match: string | null;
-  /** Whether the source knows PEXPIRETIME. */
   readonly hasExpireTime: boolean;
   readonly verdict: Verdict;
   /** The delay before keys that differ are compared again. */
@@ -102,8 +101,8 @@ export class Comparison {
     this.differences.set(database, reasons);
     const compareKey = async (name: string) => {
       const key = Buffer.from(name, 'latin1');
-      const [theirs, own] = await Promise.all(sides.map((ask) => this.read(ask, key)));
-      const reason = this.differenceOf(theirs!, own!);
+      const [theirs, ours] = await Promise.all(sides.map((ask) => this.read(ask, key)));
+      const reason = this.differenceOf(theirs!, ours!);
       if (reason !== null) reasons.set(name, reason);
     };
     for (let at = 0; at < names.length; at += keysAtOnce) {
@@ -111,19 +110,19 @@ export class Comparison {
     }
   }
 
-  private differenceOf(theirs: Found, own: Found): string | null {
-    if (theirs.type !== own.type) {
-      if (own.type === 'none') return `is missing from the cluster: ${one(theirs.type)}`;
+  private differenceOf(theirs: Found, ours: Found): string | null {
+    if (theirs.type !== ours.type) {
+      if (ours.type === 'none') return `is missing from the cluster: ${aOrAn(theirs.type)}`;
       if (theirs.type === 'none') return 'exists only in the cluster';
-      return `is ${one(own.type)} in the cluster, and ${one(theirs.type)} at the source`;
+      return `is ${aOrAn(ours.type)} in the cluster, and ${aOrAn(theirs.type)} at the source`;
     }
-    const failure = [theirs.parts, own.parts].find((parts) => parts instanceof Error);
+    const failure = [theirs.parts, ours.parts].find((parts) => parts instanceof Error);
     if (failure !== undefined) return `cannot be compared: ${failure.message}`;
-    const ownParts = own.parts as Parts;
-    const [reason] = Object.entries(theirs.parts).find(([at, text]) => text !== ownParts[at]) ?? [];
+    const ourParts = ours.parts as Parts;
+    const [reason] = Object.entries(theirs.parts).find(([at, text]) => text !== ourParts[at]) ?? [];
     if (reason !== undefined) return reason;
-    const differenceMs = Math.abs(theirs.dueMs - own.dueMs);
-    const hasSameExpiry = theirs.dueMs < 0 === own.dueMs < 0;
+    const differenceMs = Math.abs(theirs.dueMs - ours.dueMs);
+    const hasSameExpiry = theirs.dueMs < 0 === ours.dueMs < 0;
     const isNear = differenceMs <= (this.options.hasExpireTime ? 0 : toleranceMs);
     return hasSameExpiry && isNear ? null : 'expires at a different time';
   }
@@ -151,7 +150,7 @@ export class Comparison {
   }
 }
 
-const one = (type: string) => `${/^[aeiou]/.test(type) ? 'an' : 'a'} ${type}`;
+const aOrAn = (type: string) => `${/^[aeiou]/.test(type) ? 'an' : 'a'} ${type}`;
 
 /** Returns an `Ask` that pipelines all commands from the same event loop iteration. */
 function askerOf(side: Side, database: number): Ask {

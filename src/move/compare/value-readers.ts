@@ -21,15 +21,15 @@ export type Parts = Readonly<Record<string, string>>;
 
 type ValueReader = (ask: Ask, key: Buffer) => Promise<Parts>;
 
-const value = 'has a different value';
+const valueDiffers = 'has a different value';
 /** The number of hash fields whose expiry times one command asks for. */
 const atOnce = 1000;
 
 const readers = new Map<string, ValueReader>([
   ['none', async () => ({})],
-  ['string', async (ask, key) => ({ [value]: stringText(await ask('GET', key)) })],
-  ['list', async (ask, key) => ({ [value]: textOf(await ask('LRANGE', key, '0', '-1')) })],
-  ['set', async (ask, key) => ({ [value]: sorted(listOf(await ask('SMEMBERS', key))) })],
+  ['string', async (ask, key) => ({ [valueDiffers]: stringText(await ask('GET', key)) })],
+  ['list', async (ask, key) => ({ [valueDiffers]: textOf(await ask('LRANGE', key, '0', '-1')) })],
+  ['set', async (ask, key) => ({ [valueDiffers]: sorted(listOf(await ask('SMEMBERS', key))) })],
   ['hash', readHash],
   ['zset', readSortedSet],
   ['stream', readStream],
@@ -64,14 +64,17 @@ async function readHash(ask: Ask, key: Buffer): Promise<Parts> {
       if (Number(time) >= 0) expiries.push([fields[nth]!, time]);
     }
   }
-  return { [value]: sorted(pairs), 'has fields that expire at different times': sorted(expiries) };
+  return {
+    [valueDiffers]: sorted(pairs),
+    'has fields that expire at different times': sorted(expiries),
+  };
 }
 
 async function readSortedSet(ask: Ask, key: Buffer): Promise<Parts> {
   const pairs = pairsOf(await ask('ZRANGE', key, '0', '-1', 'WITHSCORES'));
   // Servers format the same number differently, so scores are normalized.
   const score = (text: Reply) => String(Number(String(text).replace('inf', 'Infinity')) + 0);
-  return { [value]: sorted(pairs.map(([member, text]) => [member, score(text)])) };
+  return { [valueDiffers]: sorted(pairs.map(([member, text]) => [member, score(text)])) };
 }
 
 /**
@@ -97,7 +100,7 @@ async function readStream(ask: Ask, key: Buffer): Promise<Parts> {
     }
   }
   return {
-    [value]: textOf(entries),
+    [valueDiffers]: textOf(entries),
     'has a different last ID': textOf(fieldsOf(info).get('last-generated-id')!),
     'has different consumer groups': sorted(progress),
     'has different pending entries': sorted(pending),
@@ -119,7 +122,7 @@ async function readDocument(ask: Ask, key: Buffer): Promise<Parts> {
     (payload) => (Buffer.isBuffer(payload) ? jsonOfDump(payload) : null),
     () => ask('JSON.GET', key),
   );
-  return { [value]: documentText(String(text)) };
+  return { [valueDiffers]: documentText(String(text)) };
 }
 
 /**
@@ -146,7 +149,7 @@ async function readBloomFilter(ask: Ask, key: Buffer): Promise<Parts> {
   for (let cursor = '0'; ; ) {
     const [next, bytes] = listOf(await ask('BF.SCANDUMP', key, cursor));
     cursor = String(next);
-    if (cursor === '0') return { [value]: digest.digest('hex') };
+    if (cursor === '0') return { [valueDiffers]: digest.digest('hex') };
     digest.update(bytes as Buffer);
   }
 }

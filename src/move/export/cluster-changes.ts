@@ -55,7 +55,7 @@ interface Opened {
 
 export class ClusterChanges implements KeysAndChanges {
   private sink: ChangeSink | null = null;
-  /** Turns changes into commands that the followers can run. Null until admit() is called. */
+  /** Null until admit() is called. */
   private commands: TargetCommands | null = null;
   /** Where the last batch ended. Null before the first batch and after changes were lost. */
   private last: Pick<EditBatch, 'position' | 'index'> | null = null;
@@ -89,7 +89,7 @@ export class ClusterChanges implements KeysAndChanges {
     session.close();
   }
 
-  /** Chooses the format to send keys in. `reads` has the format that each follower can read. */
+  /** Chooses the format to send keys in. */
   admit(reads: readonly TargetName[]): void {
     const before = this.commands?.target;
     const [first = before ?? 'redis7.0'] = reads;
@@ -123,9 +123,8 @@ export class ClusterChanges implements KeysAndChanges {
     };
     try {
       const { index, indexes } = await readRdb({ ...this.options, target }, { lose }, save);
-      // An export can't carry search indexes. Tell the operator, but don't record them as losses.
-      // That would block the switch to the target server, where they can't be created while it is a
-      // replica.
+      // Tell the operator about the search indexes, but don't record them as losses. That would
+      // block the switch to the target server, where they can't be created while it is a replica.
       for (const line of indexes) this.options.operator.say(line);
       while ((this.last?.index ?? -1) < index && held.failure === null) await sleep(checkMs);
       if (held.failure !== null) throw new Error(held.failure);

@@ -57,7 +57,7 @@ export function lostKeysText(verdict: Verdict): string {
 /**
  * Passes the cluster's keys and functions to `save` as an RDB file. If the node fails meanwhile,
  * `save` is called again and must start over. Keys that the target can't read are recorded in the
- * verdict. The file can't contain search indexes, so `indexes` has a message for each one.
+ * verdict. `indexes` is the result of indexLines().
  */
 export async function readRdb(
   { nodes, operator, target }: ExportOptions,

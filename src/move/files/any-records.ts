@@ -32,7 +32,6 @@ export class AnyRecords implements RecordReader {
    */
   private readonly above: FileRecord[] = [];
 
-  /** `base64` decodes values as they arrive, since they may be too long for a string. */
   constructor(base64: Base64Value) {
     this.json = new JsonRecords(base64);
   }

@@ -10,11 +10,9 @@ export class Base64Value {
   private rest = '';
   private isValid = true;
 
-  /**
-   * `most` is the maximum decoded size. `onGrow` is told how many bytes are about to be allocated.
-   */
-  constructor(most: number, onGrow: (bytes: number) => void) {
-    this.bytes = new RecordBytes(most, onGrow);
+  /** `bytesMax` and `onGrow` configure the RecordBytes that holds the decoded value. */
+  constructor(bytesMax: number, onGrow: (bytes: number) => void) {
+    this.bytes = new RecordBytes(bytesMax, onGrow);
   }
 
   clear(): void {

@@ -42,7 +42,7 @@ export class CsvRows {
   private readonly text: RegExp;
   private hadLongRow = false;
   private line = 1;
-  /** The line on which the row begins. */
+  /** The value that `line` had at the start of the current row. */
   private startLine = 1;
   /** The last byte of the previous piece, to recognize a CRLF that spans two pieces. */
   private before = 0;

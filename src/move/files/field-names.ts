@@ -40,12 +40,12 @@ export const otherExpiry = (name: string) =>
  * like an expiry.
  */
 export function withKnownNames(fields: Fields): Fields {
-  const known: Record<string, unknown> = {};
+  const renamed: Record<string, unknown> = {};
   for (const [name, value] of Object.entries(fields)) {
     const to = knownName(name);
     if (to === null && value !== null && isOtherExpiry(name)) throw new Error(otherExpiry(name));
     // A field with the exact canonical name takes precedence over other spellings.
-    if (to !== null && (to === name || !Object.hasOwn(fields, to))) known[to] = value;
+    if (to !== null && (to === name || !Object.hasOwn(fields, to))) renamed[to] = value;
   }
-  return known;
+  return renamed;
 }

@@ -58,7 +58,7 @@ export class JsonRecords implements RecordReader {
   /** The last byte of the previous piece. */
   private before = 0;
   private line = 1;
-  /** The line on which the object begins. */
+  /** The value that `line` had at the start of the current object. */
   private startLine = 1;
   /** Number of braces and brackets that are open. */
   private depth = 0;
@@ -69,7 +69,7 @@ export class JsonRecords implements RecordReader {
   /** Whether the object begins a line, as in an export. */
   private beginsLine = false;
 
-  /** `base64` decodes an object's "base64" field as it arrives, so its text isn't buffered. */
+  /** `base64` is the decoder for an object's "base64" field. */
   constructor(private readonly base64: Base64Value) {}
 
   *read(piece: Buffer): Generator<FileRecord> {

@@ -21,7 +21,7 @@ export class RdbImport implements FileImport {
   /** The file's database whose keys are being sent. `refusal` is the error if SELECT failed. */
   private database = -1;
   private refusal: string | null = null;
-  /** Counts the keys read so far. An RDB file has no lines, so this serves as the line number. */
+  /** The number of keys read so far, for `Source.line`. */
   private line = 0;
 
   constructor(
@@ -72,8 +72,8 @@ export class RdbImport implements FileImport {
   }
 
   /**
-   * Handles a record that isn't a key. A `field` is metadata, such as `redis-ver`. Without
-   * `takesFunctions`, the other records are ignored too, including module data.
+   * Always ignores a `field`. Without `takesFunctions`, it ignores the other records too, including
+   * module data.
    */
   private async takeOther({ type, name, content }: RdbOther): Promise<void> {
     const { line, options, sender } = this;

@@ -15,7 +15,6 @@ import { commandIn } from './record-commands.js';
 
 export class TextImport implements FileImport {
   private readonly records: AnyRecords;
-  /** Converts the next part to UTF-8. It is called without a part at the end of the file. */
   private readonly decode: (part?: Buffer) => Buffer;
 
   /**

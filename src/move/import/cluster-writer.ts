@@ -11,18 +11,18 @@ import type { Destination } from './destination.js';
 export class ClusterWriter {
   private constructor(
     readonly destination: Destination,
-    /** One writer per entry in `destination.shards`. An unsharded cluster has a single writer. */
+    /** One writer per entry in `destination.shards`. */
     readonly shards: readonly OnceWriter[],
   ) {}
 
   /** Throws CommandError unless each shard lets the user write. */
   static async open(destination: Destination, options: WriterOptions = {}): Promise<ClusterWriter> {
     const shards: OnceWriter[] = [];
-    const own = { ...options, onMoved: destination.checkUnchanged };
+    const shardOptions = { ...options, onMoved: destination.checkUnchanged };
     try {
       for (const { nodes } of destination.shards) {
         const { addresses, ...login } = nodes.find();
-        shards.push(await OnceWriter.open(addresses, login, own));
+        shards.push(await OnceWriter.open(addresses, login, shardOptions));
       }
     } catch (error) {
       for (const shard of shards) shard.close();

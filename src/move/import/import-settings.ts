@@ -46,10 +46,10 @@ async function changesIn(writer: OnceWriter, content: RdbContent | null, share: 
         'of maxmemory is free, so keys would be evicted or refused.',
     );
   }
-  const known = keysIn(info);
-  if (maxkeys > 0 && content !== null && keys + known > maxkeys) {
+  const existingKeys = keysIn(info);
+  if (maxkeys > 0 && content !== null && keys + existingKeys > maxkeys) {
     found.push(
-      `maxkeys is ${maxkeys}, but the cluster has ${known} keys and the file has ${keys}, ` +
+      `maxkeys is ${maxkeys}, but the cluster has ${existingKeys} keys and the file has ${keys}, ` +
         'so keys would be evicted or refused.',
     );
   }

@@ -14,7 +14,7 @@ export class RdbContent {
   /** The number of keys to import per database. `types` has the number per type. */
   readonly keysIn = new Map<number, number>();
   readonly types = new Map<string, number>();
-  /** Fields that describe the file, such as `redis-ver`. */
+  /** The content of each `field` record, by name. */
   readonly fields = new Map<string, string>();
   /** The modules that have stored something that is not a key. */
   readonly modules = new Set<string>();

@@ -31,16 +31,16 @@ export async function differentSettings(
       sources.map(async (each) => valueIn((await each.ask(0, [get]))[0])),
     );
     for (const [at, shard] of shards.entries()) {
-      const own = valueIn(await shard.ask(get).catch((error: Error) => error));
+      const ours = valueIn(await shard.ask(get).catch((error: Error) => error));
       const where = destination.isSharded
         ? `the shard ${destination.shards[at]!.name}`
         : 'the cluster';
       for (const value of theirs) {
-        if (value === null || own === null) {
+        if (value === null || ours === null) {
           lines.add(`Compare ${name} on both sides yourself: CONFIG GET does not show it.`);
-        } else if (effectOf(value) !== effectOf(own)) {
+        } else if (effectOf(value) !== effectOf(ours)) {
           lines.add(
-            `Warning: ${name} is '${value}' at the source and '${own}' in ${where}: ${risk}. ` +
+            `Warning: ${name} is '${value}' at the source and '${ours}' in ${where}: ${risk}. ` +
               `To match the source, run this on ${where}: CONFIG SET ${name} '${value}'`,
           );
         }

@@ -44,16 +44,13 @@ const valueBytesMax = 512 * 1024 * 1024;
 export interface FollowerOptions {
   readonly source: Source;
   readonly scope: Scope;
-  /** Determines which keys a replicated command changes. */
   readonly keys: CommandKeys;
   readonly copier: KeyCopier;
   readonly large: LargeValues;
   /** Sends one of the commands that load the full copy into the cluster. */
   readonly send: Send;
   readonly progress: SavedProgress;
-  /**
-   * The cluster's fingerprint, which is saved with the progress so that a later run recognizes it.
-   */
+  /** The value for `Saved.cluster`. */
   readonly cluster: string;
   /** The position up to which the cluster has all changes. Null if all keys must be copied. */
   readonly from: Position | null;
@@ -66,7 +63,6 @@ export interface FollowerOptions {
   readonly latestOffset: () => Promise<number>;
   /** Throws CommandError if the source may have lost changes before this position. */
   readonly checkHistory: (known: Position | null) => Promise<void>;
-  /** Finds the changes that trigger no keyspace events. */
   readonly unreported: UnreportedChanges;
   /** Maximum number of bytes per second at which the snapshot is loaded. */
   readonly rate: number;
@@ -82,7 +78,6 @@ export interface FollowerOptions {
 }
 
 interface FullCopy {
-  /** The temporary file that holds the snapshot. */
   readonly spool: Spool;
   readonly content: RdbContent;
   /** The replication offset at which the snapshot was taken. */
@@ -97,7 +92,7 @@ export class Follower {
   private copy: FullCopy | null = null;
   private link: ReplicaLink | EventLink | null = null;
   private isStreaming = false;
-  /** The position up to which the cluster has all of the source's changes. */
+  /** Starts as `options.from`, and advances with each round that is copied. */
   private applied: Position | null;
   private savedAtMs = 0;
   private copied = 0;
@@ -281,12 +276,12 @@ export class Follower {
 
   private async connect(): Promise<ReplicaLink | EventLink> {
     const { announce, checkHistory, from, latestOffset, source, unreported } = this.options;
-    // We don't need the offset, but this throws if the source has become a replica.
+    // We only call this for its check, and don't need the offset.
     await latestOffset();
     if (announce === null) return EventLink.open(source, unreported);
-    const known = this.changes?.position ?? from;
-    await checkHistory(known);
-    return ReplicaLink.open(source, known, async (local) => {
+    const receivedThrough = this.changes?.position ?? from;
+    await checkHistory(receivedThrough);
+    return ReplicaLink.open(source, receivedThrough, async (local) => {
       this.address = await announce(local);
       return this.address;
     });

@@ -158,7 +158,6 @@ export class KeyCopier {
     const { large, onWarning, verdict, writer } = this.options;
     // Until the write succeeds, it isn't known which changes the cluster's value includes.
     large.forget(database, name);
-    // The key belongs to another master of the source's Redis Cluster.
     if (state === 'elsewhere') return;
     const key = Buffer.from(name, 'latin1');
     const command: readonly Word[] =

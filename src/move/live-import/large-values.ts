@@ -14,7 +14,7 @@ import { differentInValkey, smallValueBytesMax } from '../repeatable-commands.js
 import type { KeyState, SourceReader } from '../source/source-reader.js';
 import type { Offsets, Step } from '../source/steps.js';
 
-/** A large value in the cluster. It was read at some point between the two replication offsets. */
+/** A large value in the cluster. */
 interface Copied {
   readonly offsets: Offsets;
   hasExpiringFields: boolean;

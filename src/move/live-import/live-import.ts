@@ -70,12 +70,10 @@ export async function importLive(
 class LiveImport {
   /** One import per source. */
   private readonly parts: SourceImport[] = [];
-  /** The port that the old server replicates from after the switch. */
+  /** Null until nextMaster() is first called. */
   private master: NextMaster | null = null;
   private failover: Failover | null = null;
-  /** Detects client writes to the cluster. */
   private foreign: AllForeignChanges | null = null;
-  /** The lock that keeps a second import from copying the same keys. */
   private readonly only: OnlyImport;
   private readonly readers: readonly SourceReader[];
   private readonly verdict: Verdict;
@@ -190,8 +188,8 @@ class LiveImport {
         }),
       );
     }
-    const known = await Promise.all(this.parts.map((part) => part.resume()));
-    const isKnown = known.includes(true);
+    const haveResumed = await Promise.all(this.parts.map((part) => part.resume()));
+    const isKnown = haveResumed.includes(true);
     if (isKnown) this.say(`Continuing the import from ${this.name}`);
     const hasOthers = isKnown || (await this.hasKeys(scope));
     if (hasOthers && !isKnown && options.replace !== true) {
@@ -218,7 +216,7 @@ class LiveImport {
     }
   }
 
-  /** Rejects when clients write to the cluster. */
+  /** Repeats checkClients() and renews the import's lock, until the import stops. */
   private async watchClients(): Promise<never> {
     for (;;) {
       await sleep(watchEveryMs);
@@ -247,7 +245,6 @@ class LiveImport {
     );
   }
 
-  /** Saves how far the cluster's change feed is known to be free of client writes. */
   private noteSeen(): void {
     try {
       for (const { progress } of this.parts) progress.seen(this.foreign!.since);

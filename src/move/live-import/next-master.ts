@@ -26,9 +26,8 @@ export interface NextMasterOptions extends ExportOptions {
   readonly address: HostPort | null;
   readonly listenPassword: string | undefined;
   /**
-   * Resolves once the cluster has all of the source's changes up to a given replication offset, and
-   * the import has stopped copying. Null if the old server can't become the cluster's replica: the
-   * import only covers some keys, the cluster has shards, or the server lacks FAILOVER.
+   * Also makes the import stop copying. Null if the old server can't become the cluster's replica:
+   * the import only covers some keys, the cluster has shards, or the server lacks FAILOVER.
    */
   readonly takeOver: TakeOver | null;
 }
@@ -79,7 +78,6 @@ export class NextMaster {
     );
   }
 
-  /** Throws CommandError if the old server lacks keys that were written since the switch. */
   checkVerdict(): void {
     this.changes.checkVerdict();
   }

@@ -85,7 +85,7 @@ export class SavedProgress {
     this.saved = next;
   }
 
-  /** Saves the change feed ID up to which only the import has written to the cluster. */
+  /** Updates `Saved.lastChange`, and rewrites the file if this run has already written it. */
   seen(lastChange: string | null): void {
     this.lastChange = lastChange;
     if (this.saved !== null) this.write(this.saved.cluster, this.saved.position);

@@ -13,19 +13,18 @@ export class SourceHistory {
   constructor(
     private readonly reader: Pick<SourceReader, 'must'>,
     private readonly name: string,
-    /** Stores the `run_id` of the source process that was followed last. */
     private readonly progress: Pick<SavedProgress, 'source'>,
   ) {}
 
   /**
-   * Call this before resuming replication from `known`, the position up to which changes have been
-   * received. Throws CommandError if the source may have lost some of those changes.
+   * Call this before resuming replication from `received`, the position up to which changes have
+   * been received. Throws CommandError if the source may have lost some of those changes.
    */
-  async check(known: Position | null): Promise<void> {
+  async check(received: Position | null): Promise<void> {
     const process = (await this.info('server')).get('run_id') ?? null;
     const { source: last } = this.progress;
     const hasRestarted = last !== null && process !== last;
-    if (hasRestarted && known !== null && !(await this.includes(known))) {
+    if (hasRestarted && received !== null && !(await this.includes(received))) {
       throw new CommandError(
         `${this.name} has restarted, and may be missing changes that the cluster has. The ` +
           "cluster's keys were kept. To replace them with the source's keys, run the same " +

@@ -34,7 +34,7 @@ export interface SourceImportOptions {
   readonly isOnlySource: boolean;
   /** True with `--replace`, which makes the cluster a copy of the source whatever either holds. */
   readonly replaces: boolean;
-  /** Returns true if the import can resume, because no client has changed the cluster's keys. */
+  /** Calls mayContinue() in foreign-changes.ts. */
   readonly mayContinue: (saved: Saved) => Promise<boolean>;
   readonly verdict: Verdict;
   readonly audit: Audit;
@@ -48,9 +48,7 @@ export class SourceImport {
   readonly reader: SourceReader;
   readonly progress: SavedProgress;
   follower: Follower | null = null;
-  /**
-   * The cluster's fingerprint (ClusterWriter.newSessions()), by which a later run recognizes it.
-   */
+  /** The value for `Saved.cluster`. */
   private cluster = '';
   private position: Position | null = null;
 

@@ -71,8 +71,8 @@ export class UserCopier {
     return [];
   }
 
-  /** Applies the sources' users (`wanted`) to the cluster, whose current users are `known`. */
-  private async change(wanted: Users, known: Users, lost: Map<string, Loss>): Promise<string[]> {
+  /** Applies the sources' users (`wanted`) to the cluster, whose current users are `existing`. */
+  private async change(wanted: Users, existing: Users, lost: Map<string, Loss>): Promise<string[]> {
     const { copied } = this;
     const names: string[] = [];
     for (const name of copied.keys()) {
@@ -83,7 +83,7 @@ export class UserCopier {
         lost.set(name, { line: `the user ${name} was not deleted: ${reply.message}`, advice: '' });
     }
     for (const [name, rules] of wanted) {
-      const present = known.get(name);
+      const present = existing.get(name);
       const digest = createHash('sha256').update(rules.join(' ')).digest('base64url');
       if (present === undefined || (copied.get(name) ?? digest) !== digest) {
         const refusal = await this.set(name, rules);

@@ -55,7 +55,7 @@ export class ChangeLog {
     for (const command of commands) this.append(encodeCommand(command));
   }
 
-  /** Writes a command that concerns no database. */
+  /** Writes a command that belongs to no database, and so needs no SELECT. */
   writeAlone(command: Command): void {
     this.append(encodeCommand(command));
   }

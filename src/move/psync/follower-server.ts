@@ -29,8 +29,8 @@ export interface FollowerServerOptions {
   /** Receives messages about the followers, for the operator. */
   readonly note: (line: string) => void;
   /**
-   * Called when a Redis that this program follows hands over with FAILOVER. That Redis then
-   * continues as a follower without a copy of the keys. If absent, such requests are refused.
+   * If absent, FAILOVER is refused. Otherwise, the old master continues as a follower without
+   * needing a copy of the keys.
    */
   readonly takeOver?: TakeOver;
   /**
@@ -123,7 +123,7 @@ export class FollowerServer {
     if (this.ticks % pingEveryTicks === 0 && this.status().length > 0) this.writeAlone(['PING']);
   }
 
-  /** Tells the source which formats the replicas can read, including this new one. */
+  /** `follower` is passed explicitly, because it has no `status` yet. */
   private admit(follower: Follower): void {
     const all = [...this.followers].filter((each) => each === follower || each.status !== null);
     this.options.source.admit(all.flatMap(({ reads }) => reads ?? []));
@@ -184,7 +184,6 @@ export class FollowerServer {
     this.takenOverAt = position;
   }
 
-  /** Sends all followers a command that belongs to no database, and so needs no SELECT. */
   private writeAlone(command: Command): void {
     this.log.writeAlone(command);
     this.send();
@@ -207,8 +206,8 @@ export class FollowerServer {
     let end = Number.POSITIVE_INFINITY;
     let id = '';
     let lacking: string | null = null;
-    const known = this.begun?.then(() => this.options.source.caughtUp());
-    known?.then(
+    const catchingUp = this.begun?.then(() => this.options.source.caughtUp());
+    catchingUp?.then(
       (missing) => {
         [end, id, lacking] = [this.log.end, this.log.id, missing];
         this.writeAlone(['REPLCONF', 'GETACK', '*']);

@@ -43,7 +43,7 @@ export interface FollowerParts {
   readonly login: FollowerLogin;
   /** The connection is closed if the other side neither reads nor sends for this long. */
   readonly silenceMsMax: number;
-  /** Called before anything is sent to a follower, to tell the source which format it `reads`. */
+  /** Passes this follower's `reads` on to KeysAndChanges.admit(). */
   readonly admit: () => void;
   readonly copy: () => Promise<FullCopy>;
   readonly takeOver: (id: string, offset: number) => Promise<void>;

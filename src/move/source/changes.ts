@@ -150,8 +150,8 @@ export class Changes {
   }
 
   private of(database: number): DatabaseChanges {
-    const known = this.databases.get(database);
-    if (known !== undefined) return known;
+    const existing = this.databases.get(database);
+    if (existing !== undefined) return existing;
     const added = {
       isEmptied: false,
       isUnknown: false,
@@ -181,7 +181,6 @@ export class Changes {
     return steps.get(key);
   }
 
-  /** Any key of the database may have changed. */
   private suspect(database: number): void {
     if (this.scope.databaseOf(database) === null) return;
     const changes = this.of(database);

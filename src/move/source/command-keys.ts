@@ -24,7 +24,7 @@ interface Rule {
 
 const subcommandLengthMax = 50;
 /** The descriptions (specs) of the commands that tgcache implements, by name. */
-const own: ReadonlyMap<string, KeyspaceSpec> = new Map(
+const implementedSpecs: ReadonlyMap<string, KeyspaceSpec> = new Map(
   [...keyspaceSpecs, ...keyspaceSubcommands].map((spec) => [fullName(spec), spec]),
 );
 
@@ -61,14 +61,14 @@ export class CommandKeys {
    * Returns true for a write command that belongs to a module or that tgcache doesn't implement.
    */
   isForeignWrite(name: string): boolean {
-    return this.isWrite(name) && (name.includes('.') || !own.has(name));
+    return this.isWrite(name) && (name.includes('.') || !implementedSpecs.has(name));
   }
 
   /** Returns the names of the keys, or null if any key may have changed. */
   changedBy(args: Args, name: string): string[] | null {
     const hasWord = args.count > 1 && args.length(1) <= subcommandLengthMax;
     const inner = hasWord ? `${name}|${args.text(1).toLowerCase()}` : name;
-    const spec = own.get(inner) ?? own.get(name);
+    const spec = implementedSpecs.get(inner) ?? implementedSpecs.get(name);
     if (spec !== undefined) {
       // A read command such as PFCOUNT is only replicated if it has modified its key.
       const isRead = spec.flags.includes('readonly');

@@ -15,7 +15,6 @@ export interface KeyState {
   readonly payload: Buffer;
   /** The expiry time in unix ms as a decimal string, or '0' if the key doesn't expire. */
   readonly due: string;
-  /** The source's replication offsets just before and just after the key was read. */
   readonly offsets: Offsets;
 }
 

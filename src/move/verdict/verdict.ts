@@ -74,15 +74,15 @@ export class Verdict {
   lose({ kind, database = 0, name = '' }: Thing, line: string, advice = ''): void {
     const group = this.groupOf(kind, database);
     const id = idOf(name);
-    const known = group.named.get(id);
+    const earlierLoss = group.named.get(id);
     const isOfKey = kind === 'key' || kind === 'part';
-    if (known === undefined && this.names >= moveLimits.verdictNamesMax && isOfKey) {
+    if (earlierLoss === undefined && this.names >= moveLimits.verdictNamesMax && isOfKey) {
       group.unnamed++;
     } else {
-      if (known === undefined) this.names++;
+      if (earlierLoss === undefined) this.names++;
       group.named.set(id, { line: line.slice(0, moveLimits.verdictLineLengthMax), advice });
     }
-    if (known === undefined) this.onLoss(line);
+    if (earlierLoss === undefined) this.onLoss(line);
   }
 
   /** Clears a loss, if it was recorded, because the item has since been copied or deleted. */

@@ -193,7 +193,7 @@ export class IoProcesses {
       accepted.destroy();
       return true;
     }
-    // After the handshake, the process first sends one line of JSON with the client's certificate.
+    // Collect the `TlsFacts`, which may arrive in several pieces.
     let line = '';
     const receive = (bytes: Buffer) => {
       line += bytes.toString('latin1');

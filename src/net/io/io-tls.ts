@@ -13,7 +13,6 @@ import {
 import type { TlsFacts } from './messages.js';
 
 export class IoTls {
-  /** Whether clients must present a certificate: 'yes', 'optional' or 'no'. */
   private clientCertificates: ClientCertificates = 'yes';
   private server: SecureContextOptions = {};
   private version = 0;
@@ -35,18 +34,18 @@ export class IoTls {
   }
 
   private credentials(): ServerTlsOptions['credentials'] {
-    const own = this;
+    const ioTls = this;
     return {
       get server() {
-        return own.server;
+        return ioTls.server;
       },
       get version() {
-        return own.version;
+        return ioTls.version;
       },
       onChange: (run) => {
-        own.onChange = run;
+        ioTls.onChange = run;
       },
-      guard: (socket, version) => own.certified.add(socket, version),
+      guard: (socket, version) => ioTls.certified.add(socket, version),
     };
   }
 

@@ -18,7 +18,7 @@ export interface Alive {
 /** The node sends this together with a client's socket, to hand that connection to the process. */
 export interface NewConnection {
   readonly id: number;
-  /** Whether the client must present a certificate. Absent if the connection doesn't use TLS. */
+  /** Absent if the connection doesn't use TLS. */
   readonly clientCertificates?: ClientCertificates;
 }
 
@@ -41,7 +41,7 @@ export interface Warning {
  * client's own bytes.
  */
 export interface TlsFacts {
-  /** Whether the client has shown a certificate of a trusted authority. */
+  /** Copied from the client's TLSSocket. */
   readonly authorized: boolean;
   readonly certificate: {
     readonly subject?: PeerCertificate['subject'] | undefined;

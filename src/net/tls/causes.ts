@@ -50,8 +50,8 @@ const handshakeProblems: readonly (readonly [RegExp, string])[] = [
 
 /** Returns why a handshake failed. */
 export function handshakeProblem({ code = '', message }: NodeJS.ErrnoException): string {
-  const known = handshakeProblems.find(([pattern]) => pattern.test(code));
-  return known?.[1] ?? `the TLS handshake failed: ${code || message}`;
+  const matching = handshakeProblems.find(([pattern]) => pattern.test(code));
+  return matching?.[1] ?? `the TLS handshake failed: ${code || message}`;
 }
 
 /**

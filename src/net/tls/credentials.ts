@@ -178,7 +178,6 @@ export class Credentials {
     return null;
   }
 
-  /** Closes the connection if its certificate ever stops being trusted. */
   guard(socket: TLSSocket, version: number): void {
     this.certified.add(socket, version);
   }
@@ -250,10 +249,11 @@ function parseReadable(text: string): X509Certificate[] {
 
 /** Node.js expects the suites of TLS 1.3 and the ciphers of TLS 1.2 in one list. */
 function ciphersOf(settings: TlsSettings): string {
-  const known = DEFAULT_CIPHERS.split(':');
+  const defaults = DEFAULT_CIPHERS.split(':');
   const isSuite = (name: string) => name.startsWith('TLS_');
-  const suites = settings.get('tls-ciphersuites') || known.filter(isSuite).join(':');
-  const ciphers = settings.get('tls-ciphers') || known.filter((name) => !isSuite(name)).join(':');
+  const suites = settings.get('tls-ciphersuites') || defaults.filter(isSuite).join(':');
+  const ciphers =
+    settings.get('tls-ciphers') || defaults.filter((name) => !isSuite(name)).join(':');
   return `${suites}:${ciphers}`;
 }
 

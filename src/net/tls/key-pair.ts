@@ -72,8 +72,8 @@ export function readKeyPair(
   }
   const text = textOf(files, setting, file);
   const chain = (text.match(certificatePattern) ?? []).join('\n');
-  const ownKey = key.export({ type: 'pkcs8', format: 'pem' }) as string;
-  return { setting, file, certificate: certificate!, chain, key: ownKey };
+  const unlockedKey = key.export({ type: 'pkcs8', format: 'pem' }) as string;
+  return { setting, file, certificate: certificate!, chain, key: unlockedKey };
 }
 
 function parseKey(text: string, settings: TlsSettings, setting: string): KeyObject {

@@ -25,23 +25,23 @@ export class RefusalLog {
   /** `address` is that of the other side, without its port. */
   refused(reason: string, address: string | undefined): void {
     const from = address ?? 'unknown';
-    let known = this.reasons.get(reason);
-    const omitted = known?.omitted ?? 0;
-    if (known === undefined || performance.now() - known.sinceMs > minuteMs) {
+    let recent = this.reasons.get(reason);
+    const omitted = recent?.omitted ?? 0;
+    if (recent === undefined || performance.now() - recent.sinceMs > minuteMs) {
       if (this.reasons.size >= netLimits.refusalReasonsMax) this.reasons.clear();
-      known = { sinceMs: performance.now(), addresses: new Set(), omitted: 0 };
-      this.reasons.set(reason, known);
-      return this.write(reason, from, known, omitted);
+      recent = { sinceMs: performance.now(), addresses: new Set(), omitted: 0 };
+      this.reasons.set(reason, recent);
+      return this.write(reason, from, recent, omitted);
     }
-    if (known.addresses.has(from) || known.addresses.size >= netLimits.refusalAddressesMax) {
-      known.omitted++;
+    if (recent.addresses.has(from) || recent.addresses.size >= netLimits.refusalAddressesMax) {
+      recent.omitted++;
       return;
     }
-    this.write(reason, from, known, 0);
+    this.write(reason, from, recent, 0);
   }
 
-  private write(reason: string, address: string, known: Reason, omitted: number): void {
-    known.addresses.add(address);
+  private write(reason: string, address: string, recent: Reason, omitted: number): void {
+    recent.addresses.add(address);
     const more = omitted === 0 ? {} : { alsoRefused: omitted };
     this.logger.warn({ address, reason, ...more }, `a connection to the ${this.port} failed`);
   }

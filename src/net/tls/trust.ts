@@ -33,13 +33,13 @@ export function isTrusted(
  */
 export function soonestIssuer(
   certificate: X509Certificate,
-  known: readonly X509Certificate[],
+  candidates: readonly X509Certificate[],
 ): X509Certificate | null {
   const expiry = ({ validTo }: X509Certificate) => Date.parse(validTo);
   let soonest: X509Certificate | null = null;
   let subject = certificate;
   for (let at = 0; at < chainMax && !subject.checkIssued(subject); at++) {
-    const issuers = known.filter((each) => hasIssued(each, subject));
+    const issuers = candidates.filter((each) => hasIssued(each, subject));
     if (issuers.length === 0) break;
     subject = issuers.reduce((best, each) => (expiry(each) > expiry(best) ? each : best));
     if (soonest === null || expiry(subject) < expiry(soonest)) soonest = subject;

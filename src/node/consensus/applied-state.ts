@@ -24,7 +24,6 @@ export class AppliedState {
    * True after a consistency check has found this state wrong, until a later one finds it correct.
    */
   isWrong = false;
-  /** How much of its data a starting node has loaded, for INFO and for clients that are waiting. */
   readonly loadingProgress: Loading;
   /** Bytes received of a snapshot from the leader, or null if none is being received. */
   receivedBytes: number | null = null;

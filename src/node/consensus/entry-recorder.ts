@@ -185,8 +185,8 @@ export class EntryRecorder implements LogReport {
   private timeMilestones(): void {
     const stampMs = this.stampMs ?? 0;
     for (let at = 0; at < this.untimed; at++) {
-      const known = this.known[at]!;
-      this.known[at] = { ...known, atMs: Math.min(known.atMs ?? stampMs, stampMs) };
+      const recorded = this.known[at]!;
+      this.known[at] = { ...recorded, atMs: Math.min(recorded.atMs ?? stampMs, stampMs) };
     }
     this.untimed = 0;
   }

@@ -22,7 +22,7 @@ export interface LogWritesOptions {
 }
 
 export class LogWrites {
-  /** The number of writes in progress. Only appends may overlap, up to limits.logWritesMax. */
+  /** The number of writes in progress, up to limits.logWritesMax. */
   private inFlight = 0;
   /** True if the write in flight does more than append. */
   private isAlone = false;

@@ -95,7 +95,6 @@ const restCheckMs = 1;
 
 export class RaftDriver {
   readonly core: RaftCore;
-  /** Measures latencies, and counts leader changes. */
   readonly times: RaftStopwatch;
   /** The size of the entries that this process has added to its log. */
   loggedBytes = 0;

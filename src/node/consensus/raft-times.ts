@@ -85,9 +85,9 @@ export class RaftStopwatch implements RaftTimes {
     const heartbeat = this.heartbeats.get(from);
     if (heartbeat === undefined || round < heartbeat.round) return;
     this.heartbeats.delete(from);
-    const known = this.roundTrips.get(from) ?? new LatencyHistogram();
-    this.roundTrips.set(from, known);
-    this.newestRoundTripMs.set(from, this.note(known, heartbeat.atMs));
+    const ofPeer = this.roundTrips.get(from) ?? new LatencyHistogram();
+    this.roundTrips.set(from, ofPeer);
+    this.newestRoundTripMs.set(from, this.note(ofPeer, heartbeat.atMs));
   }
 
   /** Records the time since `begunMs`, and returns it in ms. */

@@ -175,7 +175,6 @@ export class Health implements OwnHealth {
     this.options.onChange();
   }
 
-  /** The sustained write latency: nearly all recent periods were at least this slow. */
   get lastingDiskMs(): number {
     return this.disk.lastingMs;
   }
@@ -230,7 +229,7 @@ export class Health implements OwnHealth {
     return this.sent.has(peer);
   }
 
-  /** Returns a peer's last health report. */
+  /** Returns `unknown` for a peer that has no entry in `reports`. */
   of(peer: NodeId): NodeHealth {
     return this.reports.get(peer) ?? unknown;
   }
@@ -354,8 +353,11 @@ export class Health implements OwnHealth {
    */
   private judgeSpeed(core: RaftCore): Ailment | null {
     const { disk, pauses, slowness, reports } = this;
-    const isFarAbove = (own: number, name: keyof typeof slowFactors) =>
-      isMajority(core, (id) => reports.has(id) && slowFactors[name] * this.of(id)[name] <= own);
+    const isFarAbove = (ownValue: number, name: keyof typeof slowFactors) =>
+      isMajority(
+        core,
+        (id) => reports.has(id) && slowFactors[name] * this.of(id)[name] <= ownValue,
+      );
     const percent = pauses.lastingPercent;
     if (percent >= pausedPercentMin && isFarAbove(percent, 'pausedPercent')) return 'pauses';
     const wasSlow = slowness === 'slow-disk';

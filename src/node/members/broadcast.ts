@@ -35,7 +35,6 @@ const confirmEveryMs = 100;
 const warnEveryMs = 10_000;
 
 export class Broadcast implements MessageBroadcast {
-  /** Exchanges subscriptions with the peers. */
   readonly exchange: SubscriberExchange;
   isCongested = false;
   dropped = 0;
@@ -45,7 +44,7 @@ export class Broadcast implements MessageBroadcast {
   private readonly unlogged = new Map<NodeId, number>();
   private warnedMs = Number.NEGATIVE_INFINITY;
   private confirmedMs = 0;
-  /** Tells waiting publishers that they may be able to continue. */
+  /** The callback that was passed to onRelief(). */
   private relieve = () => {};
   /** The peer list, cached for this event loop iteration, or null until it is needed. */
   private peers: readonly NodeId[] | null = null;
@@ -142,7 +141,7 @@ export class Broadcast implements MessageBroadcast {
     return isFull && isResponsive && !this.options.isPausing(peer);
   }
 
-  /** Recomputes `isCongested`, which is true while publishers may have to wait for some peer. */
+  /** Recomputes `isCongested`, and wakes the publishers if any may have been waiting. */
   private review(): void {
     const wasCongested = this.isCongested;
     this.isCongested = false;

@@ -12,6 +12,7 @@ import type { Configuration, NodeId } from '../../raft/types.js';
 import { type NodeConfig, parseHostPort } from '../../settings/node-config.js';
 import { memberOf, reachable } from './configuration-changes.js';
 
+/** What this node remembers about a peer that has connected to it. */
 interface Known {
   readonly hello: PeerHello;
   /** The hello's client addresses, parsed on first use. */
@@ -37,10 +38,10 @@ export class ClusterView {
   }
 
   peerDown(id: NodeId, nowMs: number): void {
-    const known = this.peers.get(id);
-    if (known !== undefined) {
-      known.connected = false;
-      known.lostAt = nowMs;
+    const peer = this.peers.get(id);
+    if (peer !== undefined) {
+      peer.connected = false;
+      peer.lostAt = nowMs;
     }
     if (!this.configuration.members.some((member) => member.id === id)) this.peers.delete(id);
   }
@@ -49,7 +50,6 @@ export class ClusterView {
     return id === this.config.id || (this.peers.get(id)?.connected ?? false);
   }
 
-  /** Returns this leader and the connected peers that it has heard from recently. */
   reachable(core: RaftCore): ReadonlySet<NodeId> {
     return reachable(core, (peer) => this.isConnected(peer));
   }
@@ -57,16 +57,16 @@ export class ClusterView {
   emptiedMajority(): readonly NodeId[] {
     const peers = this.connectedPeers();
     const all = [this.configuration, ...peers.map(({ configuration }) => configuration)];
-    const known = all.find((each) => each !== null && each.voters.length > 0);
-    if (!known) return [];
+    const withVoters = all.find((each) => each !== null && each.voters.length > 0);
+    if (!withVoters) return [];
     const running = [...peers, { nodeId: this.config.id, incarnation: this.incarnation }];
     // A peer may know of a later change, which has accepted the new directory.
     const isAccepted = (id: NodeId, incarnation: string) =>
       all.some((each) => each !== null && memberOf(each, id)?.incarnation === incarnation);
-    const emptied = known.voters.filter((id) =>
+    const emptied = withVoters.voters.filter((id) =>
       running.some(({ nodeId, incarnation }) => nodeId === id && !isAccepted(id, incarnation)),
     );
-    return 2 * emptied.length >= known.voters.length ? emptied : [];
+    return 2 * emptied.length >= withVoters.voters.length ? emptied : [];
   }
 
   connectedPeers(): PeerHello[] {
@@ -86,13 +86,13 @@ export class ClusterView {
   address(id: NodeId): NodeAddress | null {
     const { clientAdvertise, clientTlsAdvertise } = this.config;
     if (id === this.config.id) return { id, ...clientAdvertise, tls: clientTlsAdvertise };
-    const known = this.peers.get(id);
-    if (known === undefined) return null;
-    if (known.address !== undefined) return known.address;
-    const { clientAddress, clientTlsAddress } = known.hello;
+    const peer = this.peers.get(id);
+    if (peer === undefined) return null;
+    if (peer.address !== undefined) return peer.address;
+    const { clientAddress, clientTlsAddress } = peer.hello;
     const tls = clientTlsAddress === undefined ? null : parse(clientTlsAddress);
-    known.address = { id, ...parse(clientAddress), tls };
-    return known.address;
+    peer.address = { id, ...parse(clientAddress), tls };
+    return peer.address;
   }
 
   /** Returns the last reported zone of a node, even if it is disconnected. */

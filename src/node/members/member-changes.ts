@@ -120,15 +120,15 @@ export class MemberChanges implements Membership {
       const wrong = invalid(id, address);
       if (wrong !== null) return failed(`ERR ${wrong}`);
       const { configuration } = core;
-      const known = memberOf(configuration, id);
-      if (known?.peerAddress === address) return done(`${id} is a ${roleIn(configuration, id)}`);
+      const existing = memberOf(configuration, id);
+      if (existing?.peerAddress === address) return done(`${id} is a ${roleIn(configuration, id)}`);
       const other = configuration.members.find(({ peerAddress }) => peerAddress === address);
       if (other !== undefined)
         return failed(`ERR can't add ${id}: ${address} is already used by ${other.id}`);
-      if (known !== undefined) {
+      if (existing !== undefined) {
         if (this.options.view.isConnected(id)) {
           return failed(
-            `ERR can't add ${id}: it is already running at ${known.peerAddress}, so remove ` +
+            `ERR can't add ${id}: it is already running at ${existing.peerAddress}, so remove ` +
               'it first',
           );
         }
@@ -295,8 +295,8 @@ export class MemberChanges implements Membership {
         : pending;
     }
     const { index, term } = proposal;
-    const known = await until(this.options.clock, commitMs, () => core.commitIndex >= index);
-    if (!known) return uncertain;
+    const isCommitted = await until(this.options.clock, commitMs, () => core.commitIndex >= index);
+    if (!isCommitted) return uncertain;
     // Some entry at `index` is committed. If this node still leads in the same term, it must be
     // ours, because a leader never discards its own entries. Check that first, since termAt()
     // returns null for an entry that is no longer in memory.

@@ -35,10 +35,10 @@ const promises: ReadonlySet<Message['kind']> = new Set([
 export interface MemberReconcilerOptions {
   readonly self: NodeId;
   /**
-   * Returns the peer address that this node advertises, given `known`, its address in the
-   * configuration. Returns null if the operator chose `known`, which then must not be changed.
+   * Returns the peer address that this node advertises, given `configured`, its address in the
+   * configuration. Returns null if the operator chose `configured`, which then must not be changed.
    */
-  readonly ownAddress: (known: string) => string | null;
+  readonly ownAddress: (configured: string) => string | null;
   readonly moved: Pick<MovedMembers, 'hasMoved'>;
   /** Returns true if a spare has replaced this node. It becomes a spare when it returns. */
   readonly wasReplaced: (id: NodeId) => boolean;

@@ -59,9 +59,8 @@ export class MovedMembers {
     if (same && now - asked.askedAtMs < askAgainMs) return asked.moved;
     // Other machines can't use a loopback address, even if the member still answers there.
     const isUseless = isLoopback(old) && !isLoopback(other);
-    // True if an IP address would replace a host name, which is meant to be permanent.
-    const lasts = isIP(old) === 0 && !isLoopback(old) && isIP(other) !== 0;
-    const keptUntilMs = same ? asked.keptUntilMs : now + (lasts ? outageMsMax : 0);
+    const replacesHostName = isIP(old) === 0 && !isLoopback(old) && isIP(other) !== 0;
+    const keptUntilMs = same ? asked.keptUntilMs : now + (replacesHostName ? outageMsMax : 0);
     const question: Question = { before, advertised, askedAtMs: now, keptUntilMs, moved: false };
     this.questions.set(id, question);
     void Promise.all([this.answers(member, before), this.answers(member, advertised)]).then(

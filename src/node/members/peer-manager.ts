@@ -31,7 +31,6 @@ export interface PeerManagerOptions {
   readonly isAlive: (id: NodeId) => boolean;
   /** This build's feature level, and the level that the log has reached (levels.ts). */
   readonly level: { readonly own: number; readonly logged: number };
-  /** The oldest release that this build accepts as a peer. */
   readonly oldestPeer: Release;
   readonly introduce: Introduce;
   readonly clock: Clock;
@@ -181,9 +180,9 @@ export class PeerManager {
   peers(): PeerAddresses[] {
     const { core, config } = this.options;
     const members = core()?.configuration.members ?? [];
-    const known = new Map<NodeId, string>();
+    const addresses = new Map<NodeId, string>();
     const add = (peers: readonly Peer[]) => {
-      for (const peer of peers) known.set(peer.id, peer.peerAddress);
+      for (const peer of peers) addresses.set(peer.id, peer.peerAddress);
     };
     if (members.length === 0) add(config.initialCluster);
     if (this.joiner.active) add(this.hosts);
@@ -194,9 +193,9 @@ export class PeerManager {
     // A spare may have replaced this node. The leader then makes it a spare in turn, but that
     // leader may be missing from this node's own configuration.
     if (newest !== null && memberOf(newest, config.id) === undefined) {
-      add(newest.members.filter(({ id }) => !known.has(id)));
+      add(newest.members.filter(({ id }) => !addresses.has(id)));
     }
-    return [...known].map(([id, peerAddress]) => {
+    return [...addresses].map(([id, peerAddress]) => {
       const others = [
         newest && memberOf(newest, id)?.peerAddress,
         this.configuredAddresses.get(id),
@@ -238,9 +237,9 @@ export class PeerManager {
   /** Returns the reason to refuse the peer's connection, or null to accept it. */
   refusal(peer: PeerHello): string | null {
     const { nodeId, clusterId, incarnation, peerAddress, joining } = peer;
-    const own = this.options.identity().clusterId;
-    if (own !== null && clusterId !== null && own !== clusterId) {
-      return `this is cluster ${own}, not ${clusterId}`;
+    const ownClusterId = this.options.identity().clusterId;
+    if (ownClusterId !== null && clusterId !== null && ownClusterId !== clusterId) {
+      return `this is cluster ${ownClusterId}, not ${clusterId}`;
     }
     const { config, oldestPeer } = this.options;
     if (peer.level < oldestPeer.level) {
@@ -252,7 +251,7 @@ export class PeerManager {
     }
     // An older release would take this node for an empty one, and form a cluster without the data.
     if (
-      own === null &&
+      ownClusterId === null &&
       clusterId === null &&
       peer.level < Level.restoreFrom &&
       hasRestoreFrom(config)

@@ -10,6 +10,7 @@ import type { Configuration, LogIndex, Member } from '../../raft/types.js';
 import type { ConnectedPeers } from './callbacks.js';
 import { memberOf } from './configuration-changes.js';
 
+/** A configuration, with the index of the log entry that introduced it. */
 interface Known {
   readonly index: LogIndex;
   readonly configuration: Configuration;
@@ -39,14 +40,14 @@ export class RemovalDetector {
   }
 
   private isOut(core: RaftCore): boolean {
-    const own = { index: core.configurationIndex, configuration: core.configuration };
+    const inOwnLog = { index: core.configurationIndex, configuration: core.configuration };
     const heard = [...this.peers()].map(committedOf);
     this.wasAdmitted ||= heard.some((each) => this.incarnationIn(each) === this.self.incarnation);
     // A node that was never a member is still waiting to join.
     if (!core.wasMember && !this.wasAdmitted) return false;
-    const newest = heard.reduce((best, each) => (each.index >= best.index ? each : best), own);
+    const newest = heard.reduce((best, each) => (each.index >= best.index ? each : best), inOwnLog);
     if (this.isNamed(newest)) return false;
-    if (newest === own && own.index > core.commitIndex) return false;
+    if (newest === inOwnLog && inOwnLog.index > core.commitIndex) return false;
     return !core.recentLeaderContact || this.leaderExcludes(core);
   }
 
@@ -58,8 +59,8 @@ export class RemovalDetector {
   private leaderExcludes(core: RaftCore): boolean {
     for (const hello of this.peers()) {
       if (hello.nodeId !== core.leader) continue;
-      const known = committedOf(hello);
-      return known.index >= core.configurationIndex && !this.isNamed(known);
+      const ofLeader = committedOf(hello);
+      return ofLeader.index >= core.configurationIndex && !this.isNamed(ofLeader);
     }
     return false;
   }

@@ -51,15 +51,15 @@ export function isBinding({ isSet }: MemoryLimit, shared: Shared): boolean {
 }
 
 /**
- * Returns the shared settings for a value of `maxmemory`. `known` has the limits that voters have
- * reported. Here and below, an empty value deletes a setting.
+ * Returns the shared settings for a value of `maxmemory`. `reported` has the limits that voters
+ * have reported. Here and below, an empty value deletes a setting.
  */
 export function maxmemorySettings(
   value: string,
-  known: readonly MemoryLimit[],
+  reported: readonly MemoryLimit[],
   shared: Shared,
 ): SettingPairs {
-  const bytes = value === 'auto' ? String(Math.min(...known.map(autoMaxmemory))) : value;
+  const bytes = value === 'auto' ? String(Math.min(...reported.map(autoMaxmemory))) : value;
   const pair = ['maxmemory', bytes] as const;
   if (value === 'auto') return [pair, [autoSetting, bytes]];
   return shared(autoSetting) === null ? [pair] : [pair, [autoSetting, '']];
@@ -67,15 +67,15 @@ export function maxmemorySettings(
 
 /** Returns the shared settings that must change to match these voters' limits. */
 export function dueSettings(voters: Voters, shared: Shared, level: number): SettingPairs {
-  const known = voters.filter((each) => each !== null);
-  const areAllKnown = known.length === voters.length;
-  const binding = known.filter((each) => isBinding(each, shared));
+  const reported = voters.filter((each) => each !== null);
+  const areAllKnown = reported.length === voters.length;
+  const binding = reported.filter((each) => isBinding(each, shared));
   const least = (
     name: string,
     bytesOf: (limit: MemoryLimit) => number,
-    of = binding,
+    considered = binding,
   ): [string, string] => {
-    const sizes = of.map(bytesOf);
+    const sizes = considered.map(bytesOf);
     // Don't raise the value while a voter's limit is unknown, because it may be the smallest.
     if (!areAllKnown && shared(name) !== null) sizes.push(Number(shared(name)));
     return [name, sizes.length === 0 ? '' : String(Math.min(...sizes))];
@@ -83,14 +83,14 @@ export function dueSettings(voters: Voters, shared: Shared, level: number): Sett
   const maxmemory = Number(shared('maxmemory'));
   // `maxmemory auto` only grows. A voter that is too small warns until an operator steps in.
   const grows =
-    isAuto(shared) && areAllKnown && known.every((each) => autoMaxmemory(each) > maxmemory);
+    isAuto(shared) && areAllKnown && reported.every((each) => autoMaxmemory(each) > maxmemory);
   return [
     least(memoryCapacitySetting, (each) => capacityBytes(each, maxmemory, isAuto(shared))),
     least(memoryHeadroomSetting, lendableBytes),
     // This setting doesn't refuse anything by itself, so it includes limits that aren't binding.
     ...(level < Level.commandBudgets
       ? []
-      : [least(plannedMemorySetting, (each) => commandBytes(withHardLimit(each)), known)]),
-    ...(grows ? maxmemorySettings('auto', known, shared) : []),
+      : [least(plannedMemorySetting, (each) => commandBytes(withHardLimit(each)), reported)]),
+    ...(grows ? maxmemorySettings('auto', reported, shared) : []),
   ].filter(([name, value]) => (shared(name) ?? '') !== value);
 }

@@ -86,12 +86,16 @@ export class GrowthLimit {
     this.heldMost = Math.max(this.heldMost, heldBytes);
     if (bytes <= this.leastBytes) this.measureFrom(bytes);
     const growth = bytes - this.leastBytes;
-    const most = Math.min(bytesMax, Math.max(growthBytesMin, this.leastBytes * growthFraction));
-    const hasGrown = growth > most * earlyShare;
+    const growthLimit = Math.min(
+      bytesMax,
+      Math.max(growthBytesMin, this.leastBytes * growthFraction),
+    );
+    const hasGrown = growth > growthLimit * earlyShare;
     if (hasGrown) this.idleChecks = 0;
-    const hasSurvived = this.hasCollectedYoung && growth > most * earlyShare * survivingShare;
+    const hasSurvived =
+      this.hasCollectedYoung && growth > growthLimit * earlyShare * survivingShare;
     this.hasCollectedYoung = false;
-    if (growth > most + Math.max(0, this.heldMost - this.heldThen)) {
+    if (growth > growthLimit + Math.max(0, this.heldMost - this.heldThen)) {
       this.collect();
       this.measureFrom(this.used());
     } else if (isIdle && !this.isCollecting) {

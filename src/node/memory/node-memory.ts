@@ -115,8 +115,8 @@ export class NodeMemory implements MemoryReport {
    * introduced them (`commandBudgets`).
    */
   settingsFor(maxmemory: string, level = this.options.state.machine.level): SettingPairs {
-    const known = this.voters.filter((each) => each !== null);
-    const limits = known.length > 0 ? known : [this.limit];
+    const voterLimits = this.voters.filter((each) => each !== null);
+    const limits = voterLimits.length > 0 ? voterLimits : [this.limit];
     if (maxmemory !== 'auto' || level < Level.commandBudgets) {
       return maxmemorySettings(maxmemory, limits, this.shared);
     }

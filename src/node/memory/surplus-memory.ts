@@ -56,10 +56,10 @@ export class SurplusMemory {
    */
   check(): void {
     const keyspace = this.keyspace();
-    const most = this.allocatedBytesMax();
+    const bytesMax = this.allocatedBytesMax();
     const bytes = keyspace.stats.allocatedBytes;
-    this.allowedBytes = Math.max(most, Math.min(this.allowedBytes, bytes));
-    if (this.isStopped || this.isHurried || bytes <= most || !keyspace.hasSurplusMemory) return;
+    this.allowedBytes = Math.max(bytesMax, Math.min(this.allowedBytes, bytes));
+    if (this.isStopped || this.isHurried || bytes <= bytesMax || !keyspace.hasSurplusMemory) return;
     this.isHurried = bytes > this.allowedBytes;
     if (!this.isWaiting && !this.isHurried) return;
     this.isWaiting = false;

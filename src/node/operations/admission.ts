@@ -81,8 +81,8 @@ export class Admission {
     // Only decode a transaction if a command in it can create a value larger than its arguments.
     if (!hasQueued(args, (opcode) => mayExceedArguments(specByOpcode(opcode)))) return true;
     let fits = true;
-    forEachQueued(args, (opcode, queued, of) => {
-      fits &&= resultFits(machine.presentContext(of), specByOpcode(opcode), queued);
+    forEachQueued(args, (opcode, queued, queuedDatabase) => {
+      fits &&= resultFits(machine.presentContext(queuedDatabase), specByOpcode(opcode), queued);
     });
     return fits;
   }

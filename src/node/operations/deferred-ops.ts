@@ -104,8 +104,8 @@ export class DeferredOps {
   }
 
   /**
-   * Runs up to about `most` of the operations that are ready, given that batch number `applied` has
-   * been applied. Returns true if none are left. Operations run in groups of `AHEAD_MAX`, and
+   * Runs up to about `countMax` of the operations that are ready, given that batch number `applied`
+   * has been applied. Returns true if none are left. Operations run in groups of `AHEAD_MAX`, and
    * `prefetch` receives each group's keys just before it runs. Without `postpone`, even resting
    * origins' operations run.
    */
@@ -113,11 +113,11 @@ export class DeferredOps {
     applied: number,
     execute: (ops: DeferredOps, at: number) => void,
     prefetch: Prefetch = () => {},
-    most = Number.POSITIVE_INFINITY,
+    countMax = Number.POSITIVE_INFINITY,
     postpone?: Postpone,
   ): boolean {
     if (this.held.length > 0) this.runHeld(applied, execute, postpone);
-    for (let left = most; this.next < this.count && left > 0; ) {
+    for (let left = countMax; this.next < this.count && left > 0; ) {
       if (this.next % AHEAD_MAX === 0) {
         prefetch(this.keysAhead(), this.originAt(this.next).database);
       }

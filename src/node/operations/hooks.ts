@@ -57,10 +57,7 @@ export class Hooks implements GroupHooks {
     this.electionWatchers.push(run);
   }
 
-  /**
-   * Called when this node leads and no other node has led since it started. `lastIndex` is the end
-   * of its log at the election.
-   */
+  /** Runs the callbacks that were passed to onFirstElection(). */
   electedFirst(lastIndex: LogIndex): void {
     for (const run of this.electionWatchers) run(lastIndex);
   }

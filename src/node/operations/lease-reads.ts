@@ -41,7 +41,6 @@ const askedAgainShare = 1 / 10;
 const fastestLogClock = 1.03;
 
 export class LeaseReads {
-  /** Tracks which keys the unapplied entries affect. */
   private readonly unapplied = new UnappliedKeys();
   private askedMs = Number.NEGATIVE_INFINITY;
   /** How far the wall clock was ahead of the elapsed time after its last jump. */

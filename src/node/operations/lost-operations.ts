@@ -30,8 +30,8 @@ export function asError(text: string): Uint8Array {
  */
 export class UncertainCounts {
   /**
-   * The node's term when this process started. The counts are only kept in memory, so they are only
-   * complete for later terms.
+   * See `UncertainWrites.afterTerm`. Earlier counts are missing, because they are only kept in
+   * memory.
    */
   afterTerm: Term = 0;
   private readonly counts = new Map<Term, number>();

@@ -649,10 +649,10 @@ export class OperationQueue {
     return true;
   }
 
-  /** Runs up to about `most` operations and returns their number. */
-  private runSome(ops: DeferredOps, most: number): number {
+  /** Runs up to about `countMax` operations and returns their number. */
+  private runSome(ops: DeferredOps, countMax: number): number {
     const before = ops.size;
-    ops.run(this.settled, this.executeLoaded, this.prefetch, most, this.postpone);
+    ops.run(this.settled, this.executeLoaded, this.prefetch, countMax, this.postpone);
     return before - ops.size;
   }
 

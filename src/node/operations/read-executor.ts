@@ -105,7 +105,6 @@ export class ReadExecutor {
     return this.iterationMs;
   }
 
-  /** Prefetches the keys of reads that are about to run. */
   readonly prefetch = (keys: Args, database: number): void => {
     const { keyspace } = this.options.state.machine;
     if (!keyspace.isReleased) keyspace.prefetch(keys, database);

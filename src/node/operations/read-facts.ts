@@ -21,7 +21,6 @@ export interface CurrentReadFactsOptions {
   readonly queue: Pick<OperationQueue, 'isFull'>;
   readonly readBatch: Pick<ReadBatch, 'isBehind'>;
   readonly status: CurrentStatus;
-  /** Returns true if this node forwards the origin's writes to the leader. */
   readonly forwards: (origin: Origin) => boolean;
   readonly leaseReads: Pick<LeaseReads, 'mayRun'>;
   readonly readConsistency: () => ReadConsistency;

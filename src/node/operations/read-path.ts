@@ -28,6 +28,7 @@ export interface ReadFacts {
   readonly isFresh: boolean;
   /** True for WATCH, because a write that depends on it will follow. */
   readonly precedesWrite: boolean;
+  /** True if this node forwards the client's writes to the leader. */
   readonly forwards: boolean;
   /** The refusal if some member's release may be too old for the command, and otherwise null. */
   readonly levelRefusal: Refusal | null;

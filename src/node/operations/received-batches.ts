@@ -38,9 +38,8 @@ export interface ReceivedBatchesOptions {
   readonly level: Pick<ClusterLevel, 'writeRefusal'>;
   readonly state: Pick<AppliedState, 'machine'>;
   readonly users: Pick<CurrentUsers, 'mark'>;
-  /** Returns true while batches must wait, such as on a new leader or during a transfer. */
   readonly isHeld: () => boolean;
-  /** Returns the reason why this node can't log commands now, or null. */
+  /** Returns ReplicatedGroup.batchRefusal. */
   readonly refusal: () => Refusal | null;
   readonly send: (to: NodeId, payload: Uint8Array) => boolean;
 }
@@ -67,7 +66,7 @@ export class ReceivedBatches {
     this.held.received(from, reader);
   }
 
-  /** Executes the held batches once they may be logged or have timed out. Call it regularly. */
+  /** Call it regularly. */
   resume(): void {
     this.held.resume();
   }

@@ -74,7 +74,7 @@ export class ReplicatedGroup implements Group {
   private readonly facts: CurrentReadFacts;
   private readonly afterPause: PauseGuard;
   private readonly memoryRefusals: MemoryRefusals;
-  /** After this long without contact, another node may have become the leader. */
+  /** The threshold for both the PauseGuard and a follower's `isCurrent`. */
   private readonly pauseMsMax: number;
   private readonly followerWrites: () => string;
   private readonly readConsistency: () => ReadConsistency;
@@ -194,7 +194,6 @@ export class ReplicatedGroup implements Group {
     }
   }
 
-  /** Returns true if writes are forwarded to the leader by this node. */
   private forwards(origin?: Origin): boolean {
     return this.followerWrites() === 'forward' || origin?.forwardsToLeader?.() === true;
   }

@@ -8,7 +8,7 @@
  *
  * A token confirms every read that arrived before it was requested, whichever node is the leader by
  * then. So if a message or the leader is lost, we just request another token, and clients only
- * notice a short failover as a pause. After `timeoutTicks`, a follower fails the reads instead.
+ * notice a short failover as a pause.
  */
 
 import type { Origin, SessionReadSpec } from '../../group/group.js';
@@ -46,7 +46,6 @@ const tokensPerMs = 1000;
 const nothing = new Uint8Array(0);
 
 export class WaitingReads {
-  /** Reads that run before this iteration ends. */
   readonly readBatch: ReadBatch;
   /**
    * Starts above any token that an earlier process on this node used. A late response to such a

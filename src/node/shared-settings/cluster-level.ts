@@ -32,7 +32,6 @@ export interface ClusterLevelOptions {
 const downgradeMs = 60 * 60 * 1000;
 
 export class ClusterLevel {
-  /** Level of this build. */
   readonly own: number;
   /** The last value of `lowest`, and since when it has had that value. */
   private lowestSeen = 0;

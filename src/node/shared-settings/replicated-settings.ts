@@ -32,12 +32,11 @@ export interface ReplicatedSettingsOptions {
   readonly proposeFormingBatch: () => void;
   readonly catchUp: CatchUp;
   readonly sendApplication: SendToPeer;
-  /** How many ticks a request to the leader may take before its outcome is `unknown`. */
+  /** See `SharedChangesOptions.timeoutTicks`. */
   readonly timeoutTicks: number;
 }
 
 export class ReplicatedSettings implements SharedSettings {
-  /** Routes changes to the leader, whichever node their client is connected to. */
   readonly changes: SharedChanges;
   /** A callback for each change that has been proposed but not yet applied. */
   private readonly waiting = new Set<(outcome: SettingOutcome) => void>();

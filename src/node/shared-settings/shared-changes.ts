@@ -21,10 +21,7 @@ import type { Consensus } from '../consensus/consensus.js';
 import type { Holds } from '../members/hold.js';
 import type { CurrentUsers } from './current-users.js';
 
-/**
- * Resolves to true once everything that was acknowledged before the call is applied here, or to
- * false on a timeout.
- */
+/** The type of Operations.catchUp(). */
 export type CatchUp = () => Promise<boolean>;
 
 export interface SharedChangesOptions {
@@ -65,11 +62,7 @@ export class SharedChanges {
 
   constructor(private readonly options: SharedChangesOptions) {}
 
-  /**
-   * Changes settings. With `fromKnown`, this is a compare-and-set: it returns `outdated` unless the
-   * settings still have the values that this node sees now. If `pairs` is empty, it just waits
-   * until this node has applied everything that was logged before the call.
-   */
+  /** Implements SharedSettings.changeSettings(). */
   async change(pairs: SettingPairs, fromKnown: boolean): Promise<SettingOutcome> {
     const { clock } = this.options;
     const basis = fromKnown ? pairs.map(([name]) => this.textOf(name)) : null;
@@ -132,9 +125,10 @@ export class SharedChanges {
     // until no other change is waiting to be applied.
     if (pairs.length === 0 || basis !== null || usersMark !== null) {
       do {
-        const known = await options.propose([]);
+        const barrierOutcome = await options.propose([]);
         // That entry was only a barrier, so the change itself definitely hasn't happened.
-        if (known !== null) return known === 'unknown' ? 'overloaded' : known;
+        if (barrierOutcome !== null)
+          return barrierOutcome === 'unknown' ? 'overloaded' : barrierOutcome;
       } while (this.proposedCount > 0);
       const isSame = basis?.every((text, at) => text === this.textOf(pairs[at]![0])) ?? true;
       if (!isSame || (usersMark ?? options.users.mark) !== options.users.mark) return 'outdated';

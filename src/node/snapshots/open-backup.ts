@@ -25,7 +25,6 @@ export async function openBackup(
   return backupOf(await snapshotter.open(), node);
 }
 
-/** `fix` captures the state for the backup (Snapshotter.fix). */
 export function reserveBackup(snapshotter: Snapshotter, node: BackedUpNode): BackupReservation {
   snapshotter.reservations++;
   return {
