@@ -26,16 +26,19 @@ const builtOn: Readonly<Record<string, readonly KeyspaceSpec[]>> = {
  * Returns a type's commands. Each must require at least the type's level, because a node that
  * doesn't know the type would exit when it reached the command in the log.
  */
-function commandsOf({ name, level, commands: own }: ValueType): readonly KeyspaceSpec[] {
-  const commands = [...own, ...(builtOn[name] ?? [])];
-  const known = commands.every((spec) => (spec.level ?? firstLevel) >= level);
-  assert(known, `a command of the type ${name} needs no level, or a lower one than its type`);
+function commandsOf({ name, level, commands: ownCommands }: ValueType): readonly KeyspaceSpec[] {
+  const commands = [...ownCommands, ...(builtOn[name] ?? [])];
+  const haveTypeLevel = commands.every((spec) => (spec.level ?? firstLevel) >= level);
+  assert(
+    haveTypeLevel,
+    `a command of the type ${name} needs no level, or a lower one than its type`,
+  );
   return commands;
 }
 
 const typeCommands = valueTypes.flatMap(commandsOf);
 
-/** The commands that clients can send. */
+/** The commands that aren't subcommands. */
 export const keyspaceSpecs: readonly KeyspaceSpec[] = [
   ...typeCommands.filter(({ container }) => container === undefined),
   ...keyCommands,

@@ -160,7 +160,6 @@ interface Entry {
 function entryOf(keyspace: ApplyContext['keyspace'], record: number): Entry {
   const type = keyspace.typeOf(record);
   const value = isTree(type) ? copyValue(keyspace, record) : steadyValue(keyspace, record);
-  // The old and the new key share the tree's nodes until one of them changes.
   if (isTree(type)) keyspace.shareTree(value);
   keyspace.budget.visited(value.length / copiedBytesPerStep);
   return {
@@ -227,9 +226,9 @@ function randomKey(context: ReadContext, _args: Args, reply: ReplySink): void {
 }
 
 function checkFlush(args: Args): string | null {
-  const known =
+  const isValid =
     args.count === 1 || (args.count === 2 && (args.is(1, 'ASYNC') || args.is(1, 'SYNC')));
-  return known ? null : syntaxError;
+  return isValid ? null : syntaxError;
 }
 
 function flush(

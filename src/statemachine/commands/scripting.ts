@@ -287,9 +287,9 @@ function changing(
 ): WriteSpec {
   // Redis treats scripts as a cache and libraries as data.
   const changesData = spec.container === 'function';
-  const own = changesData ? ({ acl: ['write', ...spec.acl] } as const) : {};
+  const aclOverride = changesData ? ({ acl: ['write', ...spec.acl] } as const) : {};
   const allFlags = changesData ? (['write', ...spec.flags] as const) : spec.flags;
-  return { kind: 'write', opcode, ...spec, ...own, flags: allFlags, check, apply };
+  return { kind: 'write', opcode, ...spec, ...aclOverride, flags: allFlags, check, apply };
 }
 
 /** Checks the arguments of FLUSH [ASYNC | SYNC]. */
@@ -461,11 +461,11 @@ function listLibraries(context: ReadContext, args: Args, reply: ReplySink): void
   writeValue(reply, libraries);
 }
 
-function fieldsOfFunction({ name, description, flags: own }: FunctionInfo): FieldValue {
+function fieldsOfFunction({ name, description, flags: functionFlags }: FunctionInfo): FieldValue {
   return fieldsOf({
     name,
     description: description ?? ((reply) => reply.nil()),
-    flags: setOf(own.map((flag) => (reply) => reply.simple(flag))),
+    flags: setOf(functionFlags.map((flag) => (reply) => reply.simple(flag))),
   });
 }
 

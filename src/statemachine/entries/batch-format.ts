@@ -92,7 +92,6 @@ export interface BatchMark {
   readonly first: number;
 }
 
-/** The sender and the message as f64, and `first` as u32. */
 const markBytes = 20;
 
 const initialBytes = 64 * 1024;
@@ -394,7 +393,7 @@ export class PayloadReader {
     this.at = payloadHeaderBytes;
   }
 
-  /** Points `args` at the next command's arguments; argument 0 is empty. Returns its code. */
+  /** Points `args` at the next command's arguments, and returns its code. */
   next(args: Args): number {
     const code = this.varint();
     const count = this.varint();
@@ -574,12 +573,12 @@ function payload(
   return bytes;
 }
 
-/** Encodes an entry that only advances the log's time, for when there are no commands. */
+/** A pulse is logged when there are no commands. */
 export function encodePulse(stampMs: number, seed: number): Uint8Array {
   return payload(PayloadKind.pulse, stampMs, seed, 0, new Uint8Array(0));
 }
 
-/** Encodes a pulse that also makes each node compute a digest of its state. Requires level 9. */
+/** A check advances the log's time, as a pulse does. It requires level 9. */
 export function encodeCheck(stampMs: number, seed: number): Uint8Array {
   return payload(PayloadKind.check, stampMs, seed, 0, new Uint8Array(0));
 }
@@ -595,7 +594,7 @@ export function isCheck(payload: Uint8Array): boolean {
   return payload[1] === PayloadKind.check;
 }
 
-/** Encodes an entry that reports which keys have been read recently, in touches.ts's format. */
+/** `touches` must be in the format of touches.ts. */
 export function encodeTouchEntry(stampMs: number, seed: number, touches: Uint8Array): Uint8Array {
   return payload(PayloadKind.touches, stampMs, seed, 0, touches);
 }

@@ -76,7 +76,6 @@ export interface KeyspaceView {
   /** Like isLive(), but the key must also be in this database. */
   isLiveIn(record: number, database: number): boolean;
   databaseOf(record: number): number;
-  /** Receives what happens to keys; null if there is no listener. */
   readonly listener: KeyListener | null;
   /** Number of keys in one database, counted as in `size`. */
   sizeOf(database: number): number;
@@ -87,7 +86,6 @@ export interface StreamedView extends KeyspaceView {
   /** True once a snapshot has replaced this keyspace. Only its counters can still be read. */
   readonly isReleased: boolean;
   readonly stats: Readonly<KeyspaceStats>;
-  /** The hash slots that this cluster serves. */
   readonly slots: ServedSlots;
   /** Length of a string, or what the items of a tree count towards maxmemory. */
   valueSize(record: number): number;
@@ -113,25 +111,16 @@ export interface StreamedView extends KeyspaceView {
   readonly maxkeys: number;
   readonly policy: PolicyName;
   readonly capacity: Capacity;
-  /**
-   * `spareBytes` is the part of the memory capacity that is still free, after subtracting both
-   * the data and the copies that were made for rolling back a script or transaction.
-   */
   readonly savepoints: Pick<Savepoints, 'spareBytes'>;
-  /** The work and memory that the running command may still use. */
   readonly budget: Budget;
   /** Returns true if a limit is set, and the policy has a key that it may evict. */
   canEvict(): boolean;
-  /** A preview of the next evictions, valid until the next change. */
+  /** The preview is only valid until the next change. */
   readonly evictionPreview: EvictionPreview;
-  /**
-   * Is told about reads of missing keys, so that the eviction policy can adapt if it evicted keys
-   * that were still needed. Null if the current policy doesn't use that information.
-   */
+  /** Null if the current eviction policy has no use for misses. */
   readonly misses: MissObserver | null;
   /** Returns the hash by which `misses` knows the key in argument `index`. */
   hashOf(args: Args, index: number, database: number): number;
-  /** The names of keys that are never evicted. */
   readonly names: ProtectedNames;
   /** The number of keys that no policy may evict, and their total charge. */
   readonly protectedKeys: number;
@@ -162,7 +151,6 @@ export interface MutableTrees {
   shareTree(handle: Uint8Array): void;
   /** Frees the tree of a handle that isn't stored under any key. */
   dropTree(handle: Uint8Array): void;
-  /** Removes a part that was cut from a tree. */
   readonly dropNodes: DropNodes;
   /** Call after each write. Frees removed trees in proportion to what the write allocated. */
   keepPace(): void;

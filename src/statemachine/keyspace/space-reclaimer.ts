@@ -41,7 +41,6 @@ export class SpaceReclaimer {
 
   constructor(
     private readonly state: KeyspaceState,
-    /** Changes and removes keys with their values. */
     private readonly entries: Entries,
     private readonly policy: EvictionPolicy,
     private readonly names: ProtectedNames,
@@ -66,10 +65,7 @@ export class SpaceReclaimer {
     if (!this.areEvictionsOwed) this.state.ownKeys.releaseAll();
   }
 
-  /**
-   * Spares the starting write's keys from eviction, until the cache is within its limits again.
-   * `named` holds the keys in the write's arguments.
-   */
+  /** Spares the starting write's keys from eviction, until the cache is within its limits again. */
   beginWrite(named: NamedRecords): void {
     const { header, level, ownKeys } = this.state;
     if (level < Level.evictionSparesOwnKeys || !isLimited(header)) return;
@@ -165,22 +161,23 @@ export class SpaceReclaimer {
   }
 
   /**
-   * Makes space for `bytes` more bytes and `keys` more keys, by removing at most `most` keys. It
-   * never evicts `protectedRecord`, the key that needs the space, and stops early if nothing else
-   * may be evicted.
+   * Makes space for `bytes` more bytes and `keys` more keys, by removing at most `removalsMax`
+   * keys. It never evicts `protectedRecord`, the key that needs the space, and stops early if
+   * nothing else may be evicted.
    */
   makeSpace(
     bytes: number,
     keys: number,
     protectedRecord: number,
-    most: number = agreedLimits.evictPerWriteMax,
+    removalsMax: number = agreedLimits.evictPerWriteMax,
   ): void {
-    for (let evicted = 0, postponed = 0; evicted < most; ) {
+    for (let evicted = 0, postponed = 0; evicted < removalsMax; ) {
       const shortage = this.shortage(bytes, keys);
       if (shortage === null) return;
       const step = this.evictOne(protectedRecord, shortage);
       if (step === Step.removed) evicted++;
-      else if (step === Step.stuck || ++postponed >= Math.max(most, POSTPONED_PER_CALL)) return;
+      else if (step === Step.stuck || ++postponed >= Math.max(removalsMax, POSTPONED_PER_CALL))
+        return;
     }
   }
 
@@ -192,13 +189,13 @@ export class SpaceReclaimer {
   }
 
   /**
-   * Removes the key with this record, or at most `most` expired members if it is a timer. Returns
-   * how many were removed, or 1 if the timer was only moved.
+   * Removes the key with this record, or at most `membersMax` expired members if it is a timer.
+   * Returns how many were removed, or 1 if the timer was only moved.
    */
-  private expireDue(record: number, most: number): number {
+  private expireDue(record: number, membersMax: number): number {
     const { records, timers } = this.state;
     if (this.freeIfFlushed(record)) return 1;
-    if (records.isTimer(record)) return this.expireMembers(timers.ownerOf(record), most) || 1;
+    if (records.isTimer(record)) return this.expireMembers(timers.ownerOf(record), membersMax) || 1;
     this.expireRecord(record);
     return 1;
   }
@@ -208,12 +205,13 @@ export class SpaceReclaimer {
     return records.isTimer(timer) && timers.ownerOf(timer) === owner;
   }
 
-  private expireMembers(record: number, most: number): number {
+  private expireMembers(record: number, membersMax: number): number {
     const { expiring, capacity, level } = this.state;
-    const allowed = level < Level.nodeCapacities ? most : Math.min(most, capacity.removableMembers);
+    const allowed =
+      level < Level.nodeCapacities ? membersMax : Math.min(membersMax, capacity.removableMembers);
     if (allowed === 0) {
-      // Removing members can need memory, because nodes that are shared with a COPY must be copied
-      // first. No page is free, so try again later. Until then, reads hide the expired members.
+      // No page is free for copying the nodes that are shared with a COPY, so try again later.
+      // Until then, reads hide the expired members.
       this.entries.setMemberDue(record, this.state.postponeTimers());
       return 0;
     }
@@ -294,11 +292,11 @@ export class SpaceReclaimer {
     if (!this.entries.isShared(record)) nums[Num.evictedUnlinked] = nums[Num.evictedUnlinked]! + 1;
   }
 
-  private expire(most: number = agreedLimits.expirePerEntryMax): void {
+  private expire(removalsMax: number = agreedLimits.expirePerEntryMax): void {
     const { wheel } = this.state;
     const nowMs = this.nums[Num.nowMs]!;
-    let moves = Math.max(most, agreedLimits.cascadePerEntryMax);
-    for (let left = most; left > 0; ) {
+    let moves = Math.max(removalsMax, agreedLimits.cascadePerEntryMax);
+    for (let left = removalsMax; left > 0; ) {
       const record = wheel.nextDue(nowMs, moves);
       moves -= wheel.stepsTaken;
       if (record === ABSENT) break;

@@ -31,7 +31,6 @@ export interface Layer {
 
 export interface Shape {
   readonly options: number;
-  /** Each layer has this many times the capacity of the one before. */
   readonly expansion: number;
   readonly layers: readonly Layer[];
 }

@@ -87,13 +87,13 @@ export class GeoSearch {
 
   private *find(): Generator<void, void> {
     const { count, takesAny, area } = this.options;
-    const most = takesAny ? count : Number.POSITIVE_INFINITY;
+    const matchesMax = takesAny ? count : Number.POSITIVE_INFINITY;
     const item = new MemberItem();
     const vertices = area!.polygon?.vertices.length ?? 0;
     const inStep = Math.ceil(stepMembers / (1 + vertices / verticesPerDistance));
     let left = inStep;
     for (const cell of this.cells) {
-      for (; cell.exists() && this.members.count < most; cell.next()) {
+      for (; cell.exists() && this.members.count < matchesMax; cell.next()) {
         this.allowance.work(distanceSteps * (1 + vertices / verticesPerDistance));
         cell.read();
         item.read(cell.bytes, cell.start, cell.end);
@@ -107,9 +107,9 @@ export class GeoSearch {
   }
 
   private add(bytes: Uint8Array, { start, end, score }: MemberItem, distance: number): void {
-    const most = agreedLimits.foundPositionsMax;
-    if (this.members.count === most) {
-      const refusal = capacityText(`a search finds at most ${most} positions`);
+    const positionsMax = agreedLimits.foundPositionsMax;
+    if (this.members.count === positionsMax) {
+      const refusal = capacityText(`a search finds at most ${positionsMax} positions`);
       throw new CapacityError(this.allowance.budget.noteLimit(refusal));
     }
     this.members.add(bytes, start, end);

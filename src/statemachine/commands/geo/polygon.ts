@@ -31,8 +31,8 @@ export function verticesAt(args: Args, index: number): readonly Position[] | str
 }
 
 /**
- * Returns the search area for a polygon. Besides the polygon itself, it has a circle that gives its
- * approximate size, and reaches from its center to the farthest corner of its bounding box.
+ * Returns the search area for a polygon. Its circle reaches from the polygon's center to the
+ * farthest corner of its bounding box.
  */
 export function areaOfPolygon(vertices: readonly Position[]): Area {
   const longitudes = vertices.map(({ longitude }) => longitude);

@@ -57,7 +57,6 @@ class OptionReader {
   /** The position of the current option. The options start after the fixed arguments. */
   private at: number;
 
-  /** `set` is null if there is no key to search. */
   constructor(
     private readonly args: Args,
     private readonly form: SearchForm,
@@ -215,9 +214,7 @@ function areaOf(center: Position, { width, height, isCircle, unit }: Size): Area
   return { center, halfWidth, halfHeight, isCircle };
 }
 
-/**
- * Returns an error text if the arguments are invalid. `set` is null if there is no key to search.
- */
+/** Returns an error text if the arguments are invalid. `set` is null if the key is missing. */
 export function searchOptions(
   args: Args,
   form: SearchForm,

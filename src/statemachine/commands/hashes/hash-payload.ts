@@ -79,10 +79,10 @@ class TimedStrings implements ItemStrings {
   readonly count = 3;
   readonly isPaired = false;
   readonly isExpired: ExpiredTest | null;
-  /** The encoded deadline if locate() was asked for it. It is sent instead of `start`..`end`. */
+  /** The encoded deadline, which is string number 0 of each item. */
   encoded: Uint8Array | undefined;
   private readonly strings: HashStrings;
-  /** The number of bytes in each item before the field. */
+  /** A copy of MemberItems.skipped. */
   private readonly skipped: number;
 
   constructor(

@@ -141,7 +141,7 @@ export class HashStrings implements ItemStrings {
   end = 0;
   readonly count: number;
   readonly isExpired: ExpiredTest | null;
-  /** The number of bytes in each item before the field. */
+  /** A copy of MemberItems.skipped. */
   private readonly skipped: number;
 
   constructor(

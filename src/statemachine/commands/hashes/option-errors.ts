@@ -67,8 +67,8 @@ export function conditionsError(args: Args, form: OptionForm): string | null {
 }
 
 /**
- * Checks HGETEX's or HSETEX's arguments, and returns an error text or null. `context` supplies the
- * current time. Without it, a TTL that only overflows when added to that time is accepted.
+ * Checks HGETEX's or HSETEX's arguments, and returns an error text or null. `context` is passed on
+ * to timeError().
  */
 export function optionsError(
   args: Args,

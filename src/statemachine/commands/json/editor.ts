@@ -100,15 +100,15 @@ export class Editor extends Reader {
   }
 
   /**
-   * Removes a member or element, and the elements that follow it in the same page, up to `most` in
-   * total. Returns how many were removed.
+   * Removes a member or element, and the elements that follow it in the same page, up to `countMax`
+   * in total. Returns how many were removed.
    */
-  remove(first: JsonLocation, most = 1): number {
+  remove(first: JsonLocation, countMax = 1): number {
     this.listener?.editing('-', first);
     const { parent, page, entryAt, rank } = first;
     const isPacked = !isStub(parent!.tag);
     let [last, count] = [first, 1];
-    for (; count < most && last.end < page.end; count++) last = this.nextElement(last);
+    for (; count < countMax && last.end < page.end; count++) last = this.nextElement(last);
     const to = last.end;
     this.dropPages(rank, last.rank + last.weight - rank);
     entries.clear();

@@ -34,7 +34,7 @@ interface Edit<Result> {
   readonly path: Path;
   /** Returns whether the command applies to this value, such as an array for JSON.ARRPOP. */
   readonly fits: (location: JsonLocation) => boolean;
-  /** The length of the packed values that it adds at each location. */
+  /** This becomes ChangeOptions.addedBytes. */
   readonly addedBytes?: number;
   /** True if the edit shifts array elements, so nested values must be edited first. */
   readonly moves?: boolean;
@@ -189,7 +189,6 @@ export function appendToString(call: WriteCall): Answer {
   let suffix: Uint8Array | undefined;
   return answerFor(call, 'not a string', {
     event: 'json.strappend',
-    // A position beyond the last argument gives the default path, which is the root.
     path: call.path(at === 3 ? 2 : args.count),
     fits: ({ kind }) => kind === 'string',
     addedBytes: args.length(at),
@@ -280,7 +279,7 @@ export function pop(call: WriteCall): Answer {
   });
 }
 
-/** In a packed container, the tag is followed by the content's length and the entry count. */
+/** These packed containers have 0 bytes of content and 0 entries. */
 const emptyArray = Uint8Array.of(Tag.array, 0, 0);
 const emptyObject = Uint8Array.of(Tag.object, 0, 0);
 

@@ -100,7 +100,7 @@ class ChangeCommands {
 
   constructor(
     private readonly reader: Reader,
-    /** Collects further changes that these commands cover, so that they aren't sent again. */
+    /** See MemberCommands.commandsFor(). */
     private readonly sent: Set<string>,
   ) {}
 

@@ -23,7 +23,7 @@ export function checkDepth(levels: number): void {
 }
 
 const deepest = (locations: readonly JsonLocation[]) =>
-  locations.reduce((most, { depth }) => Math.max(most, depth), 0);
+  locations.reduce((depthMax, { depth }) => Math.max(depthMax, depth), 0);
 
 /** The values to replace or, if `name` is set, the object that gets a new member. */
 interface Setting {

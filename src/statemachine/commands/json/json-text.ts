@@ -103,10 +103,7 @@ export class TextWriter {
     yield element;
   }
 
-  /**
-   * Writes an array or an object. A null in `locations` is not an entry, but a request to pause,
-   * which the reader makes while it sorts a large object's members.
-   */
+  /** Writes an array or an object. It pauses at each null in `locations` (see Reader.inOrder()). */
   private *entries(
     opening: number,
     locations: Iterable<JsonLocation | null>,

@@ -109,7 +109,10 @@ export function countOf(bytes: Uint8Array, at: number): number {
   return readLength(bytes, tag === Tag.string ? at + 1 : at + 1 + lengthBytes(bytes[at + 1]!));
 }
 
-/** Returns a value's weight: the number of pages that it and its nested values occupy. */
+/**
+ * Returns a value's weight: the number of pages that it and its nested values occupy, or 0 if it is
+ * packed.
+ */
 export function weightOf(bytes: Uint8Array, at: number): number {
   return isStub(bytes[at]!) ? wordAt(bytes, at + 5) : 0;
 }

@@ -82,7 +82,6 @@ export class JsonLocation {
     return countOf(this.page.bytes, this.at);
   }
 
-  /** The number of pages that the value and its nested values occupy, or 0 if it is packed. */
   get weight(): number {
     return weightOf(this.page.bytes, this.at);
   }

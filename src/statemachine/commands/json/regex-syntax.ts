@@ -198,8 +198,8 @@ class RegexParser {
   private group(): Pattern {
     const { flags } = this;
     this.deeper();
-    const own = this.match(/\?(?:([a-zA-Z-]*):|P?<[a-zA-Z_][\w.[\]]*>)/y)?.[1];
-    if (own !== undefined) this.setFlags(own);
+    const groupFlags = this.match(/\?(?:([a-zA-Z-]*):|P?<[a-zA-Z_][\w.[\]]*>)/y)?.[1];
+    if (groupFlags !== undefined) this.setFlags(groupFlags);
     const pattern = this.choice();
     if (!this.takes(')')) throw new WrongSyntax();
     this.flags = flags;

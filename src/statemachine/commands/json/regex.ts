@@ -149,8 +149,8 @@ export class Regex {
 }
 
 function tooLong(): Refusal {
-  const most = agreedLimits.jsonRegexSizeMax;
+  const partsMax = agreedLimits.jsonRegexSizeMax;
   return new LimitRefusal(
-    `ERR a regular expression has at most ${most} parts, with its repetitions`,
+    `ERR a regular expression has at most ${partsMax} parts, with its repetitions`,
   );
 }

@@ -142,13 +142,13 @@ function removeEqual(
   const { tree } = list;
   const { nodes } = tree;
   const step = wanted < 0 ? -1 : 1;
-  const most = Math.abs(wanted) || list.count;
+  const matchesMax = Math.abs(wanted) || list.count;
   let removed = 0;
   let equal = 0;
   let compared = 0;
   let index = wanted < 0 ? list.count - 1 : 0;
   tree.seekAt(index);
-  while (removed + equal < most && index >= 0 && index < list.count) {
+  while (removed + equal < matchesMax && index >= 0 && index < list.count) {
     tree.read();
     if (isElement(element, nodes.bytes, nodes.start, nodes.end)) equal++;
     else if (equal > 0) {

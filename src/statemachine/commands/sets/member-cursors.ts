@@ -43,12 +43,12 @@ export class MemberKey extends Member {
     const needed = 1 + HASH_BYTES + lengthBytesMax + end - start;
     if (needed > this.bytes.length)
       this.bytes = new Uint8Array(Math.max(64, needed + (needed >>> 2)));
-    const own = this.bytes;
-    for (let at = 0; at < HASH_BYTES; at++) own[1 + at] = hash >>> (24 - 8 * at);
+    const keyBytes = this.bytes;
+    for (let at = 0; at < HASH_BYTES; at++) keyBytes[1 + at] = hash >>> (24 - 8 * at);
     this.hash = hash;
-    this.start = writeLength(own, 1 + HASH_BYTES, end - start);
+    this.start = writeLength(keyBytes, 1 + HASH_BYTES, end - start);
     this.end = this.start + end - start;
-    copyBytes(own, this.start, bytes, start, end);
+    copyBytes(keyBytes, this.start, bytes, start, end);
   }
 }
 

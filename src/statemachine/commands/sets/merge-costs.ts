@@ -65,8 +65,8 @@ function estimate(
 ): readonly [steps: number, bytes: number] {
   const main = isCopied ? mainPart(operation, sets) : null;
   const held = sets.filter((set) => set !== null);
-  const sum = (of: (set: Operand) => number) =>
-    held.reduce((total, set) => (set === main ? total : total + of(set)), 0);
+  const sum = (measure: (set: Operand) => number) =>
+    held.reduce((total, set) => (set === main ? total : total + measure(set)), 0);
   // Reading a set costs a step per member, plus a quarter of the steps for comparing its bytes.
   const stepsOf = (set: Operand | null) =>
     set === null ? 0 : set.count + set.charge / comparedBytesPerStep / 4;

@@ -175,8 +175,7 @@ function createMerged(
   const refusal =
     merge.visitAll(({ bytes, start, end }) => {
       const isLarge = result.isSorted && result.encoding === SetEncoding.hashtable;
-      // `bytes` holds a zero byte, followed by the member's item exactly as a large set stores it.
-      // Members arrive in hash order, so no search is needed.
+      // Members arrive in hash order, so no search is needed. Byte 0 of a MemberKey is skipped.
       if (isLarge) result.addLast(bytes, 1, end);
       else addMember(result, bytes, start, end);
       return result.count <= countMax;

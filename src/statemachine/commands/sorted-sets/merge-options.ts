@@ -11,7 +11,6 @@ import { parseScore } from './scores.js';
 const numberOr = (value: number, otherwise: number) => (Number.isNaN(value) ? otherwise : value);
 
 const aggregates: Readonly<Record<string, Aggregate>> = {
-  // A sum that is NaN, such as infinity minus infinity, becomes 0.
   SUM: (one, other) => one + other || 0,
   MIN: (one, other) => Math.min(one, numberOr(other, one)),
   MAX: (one, other) => Math.max(one, numberOr(other, one)),
@@ -24,7 +23,7 @@ export interface MergeOptions {
   /** Factor for the scores of each key. */
   readonly weights: readonly number[];
   readonly aggregate: Aggregate;
-  /** True if each member counts as if it had the score 1 (AGGREGATE COUNT). */
+  /** True with AGGREGATE COUNT, which becomes SetMergeOptions.isCounted. */
   readonly isCounted: boolean;
   readonly hasScores: boolean;
   /** Maximum number of members to count; 0 means no limit. */

@@ -64,7 +64,6 @@ function useBy(found: SortOptions, args: Args, at: number): void {
   else found.isSorted = false;
 }
 
-/** Returns the position of the key to which SORT writes its result, or 0. */
 export function storedAt(args: Args): number {
   const options = sortOptions(args, 'sort');
   return typeof options === 'string' ? 0 : options.storeAt;

@@ -132,7 +132,6 @@ export class SortReply implements StreamedReply {
     this.steps = sorting.sorted.sort();
   }
 
-  /** False if the reply must be finished before any other command runs. */
   get mayWait(): boolean {
     return !this.sorting.readsKeys;
   }

@@ -153,7 +153,6 @@ function claimAndDeliver(
   const ids = within(context.answerBytes, stream, all);
   if (ids.length === 0) return null;
   const entries = stream.pick(ids).map((entry, nth): RepliedEntry => {
-    // With CLAIM, the reply adds two numbers to each entry: its idle time and its delivery count.
     if (nth >= idle.length) return { ...entry, numbers: [0, 0n] };
     const held = groups.findPending(group, entry.id)!;
     const deliveries = incrementDeliveries(context, held.deliveries);
@@ -171,19 +170,24 @@ function claimAndDeliver(
   };
 }
 
-/** Returns up to `most` idle entries. Deleted ones stay pending, but leave the time index. */
-function idleEntries(stream: StreamItems, group: Group, untilMs: number, most: number): StreamId[] {
+/** Returns up to `countMax` idle entries. Deleted ones stay pending, but leave the time index. */
+function idleEntries(
+  stream: StreamItems,
+  group: Group,
+  untilMs: number,
+  countMax: number,
+): StreamId[] {
   const { groups } = stream;
   groups.sortByTime(group);
   // If deleted entries leave us with too few, try again and read extra IDs: as many as we
   // have skipped so far, but at least a batch of `pieceEntries`.
   for (let [skipped, more] = [0, 0]; ; more = Math.max(skipped, pieceEntries)) {
-    const found = stream.pick(groups.idleIds(group, untilMs, most + more));
+    const found = stream.pick(groups.idleIds(group, untilMs, countMax + more));
     const deleted = found.filter(({ block }) => block < 0);
     for (const { id } of deleted) groups.removeTime(group, groups.findPending(group, id)!);
     skipped += deleted.length;
-    const ids = found.flatMap(({ id, block }) => (block < 0 ? [] : [id])).slice(0, most);
-    if (deleted.length === 0 || ids.length === most || skipped >= entriesMax) return ids;
+    const ids = found.flatMap(({ id, block }) => (block < 0 ? [] : [id])).slice(0, countMax);
+    if (deleted.length === 0 || ids.length === countMax || skipped >= entriesMax) return ids;
   }
 }
 
@@ -246,22 +250,18 @@ const reads: WaitingRead = {
     return args.text((readOptionsIn(args, 'xreadgroup') as ReadOptions).groupAt);
   },
   claimMsIn: (args) => (readOptionsIn(args, 'xreadgroup') as ReadOptions).claimMs,
-  unread(keyspace, record, name, most, idleSinceMs) {
+  unread(keyspace, record, name, countMax, idleSinceMs) {
     const stream = keyspace.collection(StreamItems);
     keyspace.openTree(record, stream);
     const group = stream.groups.find(name);
     if (group === null) return null;
-    const fresh = stream.lastId > group.lastId ? stream.ids(group.lastId + 1n, most).length : 0;
+    const fresh = stream.lastId > group.lastId ? stream.ids(group.lastId + 1n, countMax).length : 0;
     if (idleSinceMs === null || group.pending === 0) return fresh;
     // If the group has no time index yet, report one entry so that the command runs and builds it.
-    const idle = group.isTimed ? stream.groups.idleIds(group, idleSinceMs, most).length : 1;
-    return Math.min(most, fresh + idle);
+    const idle = group.isTimed ? stream.groups.idleIds(group, idleSinceMs, countMax).length : 1;
+    return Math.min(countMax, fresh + idle);
   },
-  /**
-   * Returns true if the command must run even without new entries: it would reply immediately, or
-   * its consumer is new or was last seen before the log time `seenMs`. Running it then creates the
-   * consumer, or resets its `idle` time in XINFO CONSUMERS.
-   */
+  /** Running the command creates a new consumer, or resets the `idle` time in XINFO CONSUMERS. */
   actsAtOnce(keyspace, args, database, seenMs) {
     const { keysAt, keyCount, groupAt } = readOptionsIn(args, 'xreadgroup') as ReadOptions;
     const stream = keyspace.collection(StreamItems);

@@ -138,7 +138,7 @@ abstract class EntriesReply extends SteppedReply {
 class RangeReply extends EntriesReply {
   constructor(
     held: HeldTree,
-    /** A second view of the blocks, for counting the range. Null if it covers the whole stream. */
+    /** Null if the range covers the whole stream, so that nothing needs to be counted. */
     counted: HeldTree | null,
     private readonly range: EntryRange,
     /** The number of entries in the whole stream. */
@@ -163,9 +163,9 @@ class RangeReply extends EntriesReply {
   }
 
   private *countEntries(counted: HeldTree): Generator<undefined, number> {
-    const most = this.range.most ?? Number.POSITIVE_INFINITY;
+    const countMax = this.range.most ?? Number.POSITIVE_INFINITY;
     let found = 0;
-    for (let nth = 1; found < most && counted.exists(); nth++) {
+    for (let nth = 1; found < countMax && counted.exists(); nth++) {
       counted.read();
       const { bytes, start, left } = counted;
       // The range can only begin or end within the first and the last block.

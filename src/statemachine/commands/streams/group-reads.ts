@@ -184,10 +184,7 @@ interface WantedPending {
 /** Skipping this number of entries takes as long as writing one. */
 const skippedPerWritten = 16;
 
-/**
- * Streams XPENDING's reply. `counted` and `held` are two views of the same pending entries. The
- * reply starts with its length, so we count the matches in one, and then write them from the other.
- */
+/** Streams XPENDING's reply. */
 class PendingReply extends SteppedReply {
   constructor(
     held: HeldTree,
@@ -310,7 +307,7 @@ const fullEntries = 10;
 function replyFull(
   context: ReadContext,
   stream: StreamItems,
-  most: number,
+  countMax: number,
   reply: ReplySink,
 ): void {
   const { groups, firstId } = stream;
@@ -318,12 +315,12 @@ function replyFull(
   const replyTime = (storedMs: number) =>
     reply.integer(storedMs === 0 ? -1 : Math.floor(storedMs + ahead));
   reply.text('entries');
-  replyEntries(context.keyspace, stream, { first: 0n, last: ID_MAX, most }, reply);
+  replyEntries(context.keyspace, stream, { first: 0n, last: ID_MAX, most: countMax }, reply);
   reply.text('groups');
   reply.array(groups.count);
   // Whatever COUNT says, the lists of pending entries have at most `entriesMax` elements in total.
   let left = entriesMax;
-  const atMost = () => Math.min(most, left);
+  const atMost = () => Math.min(countMax, left);
   for (const group of groups.all()) {
     const consumers = groups.consumers(group);
     const names = new Map(consumers.map(({ name, number }) => [number, name]));

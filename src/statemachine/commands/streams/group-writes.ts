@@ -77,9 +77,9 @@ function create(context: ApplyContext, args: Args, reply: ReplySink): void {
       reply.error('BUSYGROUP Consumer Group name already exists');
       return null;
     }
-    const most = agreedLimits.streamNumberMax;
-    if (context.level >= Level.nodeCapacities && stream.groups.next > most) {
-      const refusal = capacityText(`at most ${most} groups are ever created in one stream`);
+    const groupsMax = agreedLimits.streamNumberMax;
+    if (context.level >= Level.nodeCapacities && stream.groups.next > groupsMax) {
+      const refusal = capacityText(`at most ${groupsMax} groups are ever created in one stream`);
       reply.error(context.keyspace.budget.noteLimit(refusal));
       return null;
     }

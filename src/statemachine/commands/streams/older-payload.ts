@@ -66,8 +66,10 @@ function olderConsumers(payload: DumpReader, onLost: (part: string) => void): Ui
   });
   const released = readIds();
   if (released.length > 0) onLost(newerParts.xnack);
-  const known = consumers.find(({ name }) => latin1Text(name) === latin1Text(releasedConsumer));
-  if (known !== undefined) known.ids = joined([known.ids, released]);
+  const placeholder = consumers.find(
+    ({ name }) => latin1Text(name) === latin1Text(releasedConsumer),
+  );
+  if (placeholder !== undefined) placeholder.ids = joined([placeholder.ids, released]);
   else if (released.length > 0) {
     consumers.push({ name: releasedConsumer, seen: dumpedTime(0), ids: released });
   }

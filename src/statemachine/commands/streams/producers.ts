@@ -71,14 +71,14 @@ function xidmprecord(context: ApplyContext, args: Args, reply: ReplySink): void 
   if (context.peek(args, 1) === ABSENT) return reply.error(noKey);
   const message = { producer: args.view(2), name: args.view(3), id: idAt(args, 4)! };
   changeStream(context, args, reply, growing, (stream) => {
-    const known = knownId(context, stream, message);
+    const rememberedId = knownId(context, stream, message);
     if (!stream.has(message.id)) reply.error('ERR No such message in stream');
-    else if (known !== null && known !== message.id) {
+    else if (rememberedId !== null && rememberedId !== message.id) {
       reply.error('ERR IID already exists for this producer with a different stream ID');
     } else {
-      if (known === null) remember(context, stream, message);
+      if (rememberedId === null) remember(context, stream, message);
       reply.ok();
-      return known === null ? 'xidmprecord' : null;
+      return rememberedId === null ? 'xidmprecord' : null;
     }
     return null;
   });
@@ -99,9 +99,10 @@ function changesIn(args: Args): Changes | string {
     if (option === undefined || at + 1 === args.count) return syntaxError;
     const { word, setting, unit } = option;
     if (setting in changes) return `ERR ${word} specified multiple times`;
-    const [value, most] = [integerAt(args, at + 1), settingsMax[setting]];
+    const [value, valueMax] = [integerAt(args, at + 1), settingsMax[setting]];
     if (value === null) return notAnInteger;
-    if (value < 1 || value > most) return `ERR ${word} must be between 1 and ${most} ${unit}`;
+    if (value < 1 || value > valueMax)
+      return `ERR ${word} must be between 1 and ${valueMax} ${unit}`;
     changes[setting] = value;
   }
   return changes;

@@ -9,7 +9,6 @@ export abstract class SteppedReply implements StreamedReply {
   readonly length = 0;
   /** The sink for the current piece, which next() sets before it resumes the generator. */
   protected reply: ReplySink | null = null;
-  /** The paused generator. Each of its steps writes one piece. */
   private readonly steps = this.write();
 
   constructor(

@@ -68,9 +68,9 @@ function xadd(context: ApplyContext, args: Args, reply: ReplySink): void {
   if (options.noMakeStream && context.peek(args, 1) === ABSENT) return reply.nil();
   changeStream(context, args, reply, growing, (stream) => {
     const message = messageIn(args, options);
-    const known = message && duplicateOf(context, stream, message);
-    if (known !== null) {
-      reply.text(textOfId(known));
+    const duplicateId = message && duplicateOf(context, stream, message);
+    if (duplicateId !== null) {
+      reply.text(textOfId(duplicateId));
       // The duplicate count has changed, so save the stream, but don't report any event.
       return [];
     }
@@ -270,8 +270,6 @@ export const streamWrites: readonly WriteSpec[] = [
       since: '5.0.0',
       complexity: 'O(N) with N removed entries.',
       summary: 'Removes the oldest entries of a stream.',
-      // With `~`, the number of entries to remove is normally limited, and only whole blocks are
-      // removed, which is fast.
       isQuick: (args) => {
         const options = trimOptionsIn(args, 'xtrim');
         return typeof options === 'string' || options.most < Number.POSITIVE_INFINITY;

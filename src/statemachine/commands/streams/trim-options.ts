@@ -25,12 +25,12 @@ export interface TrimOptions {
   /** Position of IDMP or IDMPAUTO, or 0. */
   readonly producerAt: number;
   readonly references: References;
-  /** Entries before this ID are removed. */
+  /** The thresholds of MINID and MAXLEN. At most one of them is set. */
   readonly minId: StreamId | undefined;
-  /** The oldest entries are removed until at most this many remain. */
   readonly maxLength: number | undefined;
-  /** True with `~`: only whole blocks are removed. */
+  /** True with `~`, which trims by whole blocks. As in Redis, it only does so under KEEPREF. */
   readonly isCoarse: boolean;
+  /** The value of LIMIT or its default, or Infinity if there is no limit. */
   readonly most: number;
 }
 
@@ -130,8 +130,8 @@ function faultOf({ minId, maxLength, limit, isCoarse }: Found, isAdd: boolean): 
 }
 
 function mostOf({ limit, isCoarse }: Found): number {
-  const most = limit ?? (isCoarse ? coarseEntriesMax : 0);
-  return most === 0 ? Number.POSITIVE_INFINITY : most;
+  const countMax = limit ?? (isCoarse ? coarseEntriesMax : 0);
+  return countMax === 0 ? Number.POSITIVE_INFINITY : countMax;
 }
 
 /** Removes the oldest entries of an open stream. Returns their number. */
@@ -143,7 +143,6 @@ export function trim(context: ApplyContext, stream: StreamItems, options: TrimOp
   if (references !== 'keep') budget.visited(groupSteps * stream.groups.count);
   if (references === 'acked') return trimAcknowledged(stream, options, drop, budget);
   const first = references === 'delete' ? stream.firstId : 0n;
-  // As in Redis, `~` only trims by whole blocks under KEEPREF.
   const isCoarse = options.isCoarse && references === 'keep';
   const removed = stream.trim({ minId, maxLength, isCoarse, most }, drop);
   if (references === 'delete' && removed > 0) {

@@ -177,7 +177,7 @@ function bitField(context: ApplyContext, args: Args, reply: ReplySink): void {
 /** Runs one BITFIELD's operations. The value is only made writable once something changes. */
 class Fields {
   changed = false;
-  /** The first byte that is written, and the value length that the writes need. */
+  /** These two fields are copied from Operations. */
   private readonly first: number;
   private readonly bytes: number;
   private readonly grows: boolean;
@@ -217,9 +217,6 @@ class Fields {
     reply.integer(name === 'INCRBY' ? after : before);
   }
 
-  /**
-   * Creates or pads the string as needed, so that all bytes to be written can be changed in place.
-   */
   private makeWritable(): void {
     const { context, args, record, first, bytes } = this;
     if (!this.writable) this.record = extended(context, args, 1, record, first, bytes);

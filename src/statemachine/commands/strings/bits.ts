@@ -274,8 +274,12 @@ function combined(
   if (operation === 'ONE') return inExactlyOne(context, result, records.slice(1));
   if (operation === 'DIFF' || operation === 'DIFF1' || operation === 'ANDOR') {
     const others = combined(context, 'OR', records.slice(1), length);
-    const [own, other] = [operation === 'DIFF1' ? 0xff : 0, operation === 'DIFF' ? 0xff : 0];
-    for (let at = 0; at < length; at++) result[at] = (result[at]! ^ own) & (others[at]! ^ other);
+    const [firstMask, othersMask] = [
+      operation === 'DIFF1' ? 0xff : 0,
+      operation === 'DIFF' ? 0xff : 0,
+    ];
+    for (let at = 0; at < length; at++)
+      result[at] = (result[at]! ^ firstMask) & (others[at]! ^ othersMask);
     return result;
   }
   if (operation === 'NOT') for (let at = 0; at < length; at++) result[at] = ~result[at]!;

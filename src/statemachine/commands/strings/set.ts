@@ -114,7 +114,6 @@ function checkSet(args: Args, level: number): string | null {
     : checkExpire(args, options.expireAt, options.unit, 'set', 'positive');
 }
 
-/** Applies SET. With WITHPOSITION, a successful one replies with its log position instead of OK. */
 function applySet(context: ApplyContext, args: Args, reply: ReplySink): void {
   if (args.count === 3) {
     setPair(context, args, 1, 2, 0);

@@ -43,15 +43,10 @@ export class EvictionPreview {
     private readonly policy: EvictionPolicy,
   ) {}
 
-  /** Number of evicted keys that were set again while their ghost existed. A flush resets it. */
   get returned(): number {
     return this.state.ghosts.returned;
   }
 
-  /**
-   * True if clients appear to loop over more keys than fit (rule 6 in README.md). One new key in 32
-   * then reaches the main queue without having been used, so that part of the loop stays cached.
-   */
   get seesLoop(): boolean {
     return this.state.duel.seesLoop;
   }

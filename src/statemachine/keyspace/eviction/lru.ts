@@ -11,7 +11,6 @@ import { TlruPolicy } from './tlru.js';
 import { evictableCapacity, isNew } from './tlru-rules.js';
 
 export class LruPolicy extends TlruPolicy {
-  /** Unlike TLRU, this policy doesn't learn from reads that miss evicted keys. */
   override get misses(): null {
     return null;
   }

@@ -23,7 +23,6 @@ export function createPolicy(name: PolicyName, state: KeyspaceState): EvictionPo
     case 'volatile-ttl':
       return new VolatileTtlPolicy(state);
     case 'noeviction':
-      // The inner policy only maintains the queues, so that a later switch to it has their history.
       return new NoEvictionPolicy(new TlruPolicy(state, 'allkeys'));
   }
 }

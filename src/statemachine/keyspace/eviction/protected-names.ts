@@ -102,11 +102,11 @@ export class ProtectedNames {
     if (this.isEvictableQueue(name, 0, name.length)) return false;
     if (name.length > agreedLimits.waitedNameBytesMax) return true;
     const text = latin1Text(name);
-    const known = this.waitedFor.get(text);
-    const hash = known ?? hashBytes(name, 0, name.length);
+    const storedHash = this.waitedFor.get(text);
+    const hash = storedHash ?? hashBytes(name, 0, name.length);
     this.waitedFor.delete(text);
     this.waitedFor.set(text, hash);
-    if (known !== undefined) return false;
+    if (storedHash !== undefined) return false;
     this.count(hash, 1);
     if (this.waitedFor.size > agreedLimits.waitedNamesMax) {
       const [oldest] = this.waitedFor;

@@ -113,10 +113,7 @@ export class ProtectingPolicy implements EvictionPolicy {
     return this.state.records.protection(record) !== Protection.none;
   }
 
-  /**
-   * Returns true if the key matches a pattern in `evictable-queues`. A key's name is stored just
-   * before its value.
-   */
+  /** A key's name is stored just before its value. */
   private isEvictableQueue(record: number): boolean {
     if (!this.names.hasPatterns) return false;
     const { bytes, start } = this.state.valueAt(record);
@@ -129,7 +126,6 @@ export class ProtectingPolicy implements EvictionPolicy {
     if (names.size > 0) {
       const { bytes, start } = state.valueAt(record);
       const from = start - records.keyLength(record);
-      // A protected name applies to all databases.
       const seed = state.databases.seed(records.database(record));
       const hash = hashOfName(records.get(record, Field.hash), seed);
       if (names.isWaitedFor(bytes, from, start, hash)) return Protection.waitedFor;

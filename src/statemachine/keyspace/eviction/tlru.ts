@@ -67,7 +67,7 @@ export class TlruPolicy implements EvictionPolicy, MissObserver {
     state.share.countInsert();
   }
 
-  /** Removes the key's ghost entry, and returns its kind. */
+  /** Like GhostTable.takeAny(), but also reports an evicted key's return to ProbationShare. */
   private takeGhost(hash: number): number {
     const { ghosts, share } = this.state;
     const ghost = ghosts.takeAny(hash);
@@ -151,7 +151,6 @@ export class TlruPolicy implements EvictionPolicy, MissObserver {
     return record === ABSENT || this.isPersistent(record) ? ABSENT : record;
   }
 
-  /** Moves a victim that rule 7 protects to the head of a queue. */
   postpone(record: number, inRow: number): void {
     const { state } = this;
     const queue = state.records.queue(record) === Queue.main ? state.main : state.probation;
@@ -215,8 +214,8 @@ export class TlruPolicy implements EvictionPolicy, MissObserver {
     const { state } = this;
     const isBytes = shortage === 'bytes';
     const held = isBytes ? state.header.nums[Num.probationBytes]! : state.probation.count;
-    const own = isBytes ? state.chargeOf(oldest) : 1;
-    return isProbationNext(state, shortage, held, own, search);
+    const oldestSize = isBytes ? state.chargeOf(oldest) : 1;
+    return isProbationNext(state, shortage, held, oldestSize, search);
   }
 
   /** Moves the key to the main queue and returns true, or returns false if it must be evicted. */

@@ -102,9 +102,8 @@ export const Num = {
   /** How much of eviction's reserve of steps is used up (eviction/tlru-rules.ts). */
   spentEvictionSteps: 41,
   /**
-   * Writes to a new key don't count as uses during its short creation period
-   * (orders/creation-period.ts). These are the newest version when the current period began, and
-   * when the previous one did.
+   * The newest version when the current creation period (orders/creation-period.ts) began, and when
+   * the previous one did.
    */
   creationAfter: 42,
   lastCreationAfter: 43,
@@ -180,11 +179,9 @@ export const Int = {
   ghostTickLeft: 17,
   ghostScrub: 18,
   /**
-   * These detect clients that loop over more keys than fit in memory (orders/thrash-duel.ts). Two
-   * small samples of the keys use different strategies: A is inserted normally, while B favors one
-   * new key in 32, so that part of a loop stays cached. `duelA` and `duelB` grow with each sample's
-   * inserts, so the lower one had fewer misses. `duelInserts` counts the inserts since both were
-   * last halved, and `thrashInserts` picks that one key in 32.
+   * The counters of orders/thrash-duel.ts. `duelA` and `duelB` grow with the inserts in its two
+   * samples. `duelInserts` counts the inserts since both were last halved, and `thrashInserts`
+   * picks the new keys that thrash mode favors.
    */
   duelA: 19,
   duelB: 20,

@@ -170,8 +170,8 @@ export class PageMemory {
   /** True if so many pages of arenas are unused that some should be returned. */
   get hasSurplus(): boolean {
     const unused = this.allocatedBytes - this.usedBytes - this.spare.length * this.pageBytes;
-    const most = Math.max(machineLimits.sparePagesBytes, this.usedBytes * spareShare);
-    return this.leaving !== null || unused > (this.taken === 0 ? 0 : most);
+    const unusedMax = Math.max(machineLimits.sparePagesBytes, this.usedBytes * spareShare);
+    return this.leaving !== null || unused > (this.taken === 0 ? 0 : unusedMax);
   }
 
   /**

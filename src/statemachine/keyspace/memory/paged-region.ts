@@ -200,7 +200,6 @@ export class PagedRegion {
   /** The epoch in which each granule of each page was last saved or created. */
   private readonly epochs: Int32Array[] = [];
   memory: PageMemory;
-  /** Allocates variable-length pages. `ready` holds the ones that were prepared in advance. */
   private readonly long: LongMemory;
   readonly ready: PrefaultedMemory;
   /** Number of pages that are longer than the normal page size. */

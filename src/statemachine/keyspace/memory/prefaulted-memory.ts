@@ -50,8 +50,8 @@ export class PrefaultedMemory {
 
   /** Returns memory filled with zeros, or null if no buffer of about this length is prepared. */
   take(length: number): Uint8Array | null {
-    const most = length + machineLimits.readySlackBytes;
-    const fits = ({ bytes }: Ready) => bytes.length >= length && bytes.length <= most;
+    const lengthMax = length + machineLimits.readySlackBytes;
+    const fits = ({ bytes }: Ready) => bytes.length >= length && bytes.length <= lengthMax;
     const at = this.buffers.findIndex(fits);
     if (at < 0) return null;
     const [{ bytes }] = this.buffers.splice(at, 1) as [Ready];

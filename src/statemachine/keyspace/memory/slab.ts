@@ -152,9 +152,8 @@ export class BlockStore {
   }
 
   /**
-   * Call before changing bytes from..to of the block. If a snapshot view or the undo log keeps a
-   * large value's buffer, the value gets a new buffer with a copy of its bytes. Pass `writesAll` if
-   * you will overwrite the entire range, so that it is left out of that copy.
+   * Does what PagedRegion.guard() does, for bytes from..to of a block. A large value may have a new
+   * buffer afterwards.
    */
   guard(address: number, large: boolean, from: number, to: number, writesAll = false): void {
     if (large) {

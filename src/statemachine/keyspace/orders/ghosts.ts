@@ -35,7 +35,7 @@ export class GhostTable {
   private readonly ints: Int32Array;
   /**
    * Number of evicted keys that were set again while their ghost existed. It is not part of the
-   * state.
+   * state, and a flush resets it.
    */
   returned = 0;
 

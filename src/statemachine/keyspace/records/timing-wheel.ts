@@ -95,7 +95,7 @@ export class TimingWheel {
     return bucket !== NO_BUCKET && this.bucketStart(bucket) <= nowMs;
   }
 
-  /** Returns a time before which no key is due, or 0 if no key has a due time. */
+  /** Returns a log time before which no key is due, or 0 if no key has a due time. */
   lowerBoundMs(): number {
     const bucket = this.firstBucket();
     return bucket === NO_BUCKET ? 0 : Math.max(1, this.bucketStart(bucket));

@@ -21,10 +21,6 @@ interface FlushedState {
   readonly timers: MemberTimers;
 }
 
-/**
- * For flushed keys, the header has all measures in order: overall from `Num.flushedKeys` on, and
- * per database from `Num.flushedByDatabase` on.
- */
 const measures = Object.values(Measure);
 
 function positionOf(measure: Measure, internal: number): number {

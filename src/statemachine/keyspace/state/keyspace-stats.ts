@@ -89,19 +89,16 @@ export class KeyspaceStats {
     return this.total('untouchedBytes');
   }
 
-  /**
-   * Local: the bytes copied because they changed under an open view, since the state was loaded.
-   */
+  /** This and the next two statistics are local. This one counts from when the state was loaded. */
   get cowBytesTotal(): number {
     return this.state().views.cowBytesTotal;
   }
 
-  /** Local: the memory that those copies currently occupy. */
   get cowBytesInUse(): number {
     return this.state().views.cowBytesInUse;
   }
 
-  /** Local: the memory of flushed keys that open views still read, on top of `allocatedBytes`. */
+  /** This memory comes on top of `allocatedBytes`. */
   get flushedBytes(): number {
     return this.state().views.flushedBytes;
   }
