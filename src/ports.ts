@@ -172,8 +172,8 @@ export interface Trust {
   /** The index of the last snapshot that it received from another node. */
   readonly copiedIndex: LogIndex;
   /**
-   * That node's incarnation, the random ID of its data directory. Null until the snapshot is
-   * loaded, or if it is not known.
+   * That node's incarnation (see PeerHello). Null until the snapshot is loaded, or if it is not
+   * known.
    */
   readonly copiedFrom: string | null;
   /**

@@ -36,7 +36,7 @@ export class Candidate {
     if (this.preVote) this.count(this.state.id, true);
   }
 
-  /** Called after a write. The node's own vote counts once it is durable. */
+  /** Called when a log write has become durable. */
   written(): void {
     const { state, votes, preVote } = this;
     if (preVote || !state.voteIsDurable || votes.has(state.id)) return;

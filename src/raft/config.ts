@@ -18,7 +18,7 @@ export interface RaftConfig {
   readonly logMs: () => number;
   /** Asked when a pre-vote is won. If it returns false, no election follows in this attempt. */
   readonly mayLead: () => boolean;
-  /** Minimum election timeout. Each timeout is chosen from [electionTicks, 2 * electionTicks). */
+  /** Minimum election timeout (see election-timer.ts). */
   readonly electionTicks: number;
   readonly heartbeatTicks: number;
   /** Returns an integer in [0, bound). This is the only source of randomness. */

@@ -83,9 +83,9 @@ function voterDifference(current: readonly NodeId[], wanted: readonly NodeId[]):
 }
 
 function missingMembers(current: Configuration, wanted: Configuration): Member[] {
-  const known = new Set(wanted.members.map((member) => member.id));
+  const wantedIds = new Set(wanted.members.map((member) => member.id));
   return current.members.filter(
-    (member) => current.voters.includes(member.id) && !known.has(member.id),
+    (member) => current.voters.includes(member.id) && !wantedIds.has(member.id),
   );
 }
 

@@ -24,7 +24,6 @@ interface InFlight {
   readonly hardState: HardState | null;
   readonly lastIndex: LogIndex;
   readonly lastTerm: Term;
-  /** True if the write only adds entries, and possibly a new commit index as a hint. */
   readonly appends: boolean;
 }
 
@@ -75,7 +74,7 @@ export class Durability {
     this.hardStateChanged = true;
   }
 
-  /** Saves the commit index as a hint for a restart, without a sync of its own. */
+  /** Requests a write that advances `commitWritten`, without a sync of its own. */
   saveCommit(): void {
     if (this.log.committed > this.commitWritten) this.commitWanted = true;
   }
@@ -164,7 +163,7 @@ export class Durability {
     this.log.stableTo(write.lastIndex, write.lastTerm);
   }
 
-  /** True if there are only new entries, and term, vote and stored entries stay as they are. */
+  /** The value of `LogWrite.appends` for the next write. */
   private get appends(): boolean {
     return !this.hardStateChanged && this.truncateFrom === null;
   }

@@ -21,7 +21,7 @@ export interface LogWrite {
    * changed, because no message depends on that being durable.
    */
   readonly sync: boolean;
-  /** True if term, vote and stored entries stay as they are. Such writes may run concurrently. */
+  /** True if term, vote and stored entries stay as they are. */
   readonly appends: boolean;
   /** Votes and acknowledgements that promise what this write makes durable. */
   readonly afterwards: readonly Message[];

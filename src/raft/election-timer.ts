@@ -17,7 +17,8 @@ const storeShare = 3;
 
 /**
  * While a large message from the leader is still arriving, this node postpones its election, but
- * only for this many election timeouts after the leader's last complete heartbeat or append.
+ * only for this many election timeouts after `leaderMessageAt`, because the sender may have been
+ * deposed.
  */
 const longMessageTimeouts = 10;
 
@@ -40,10 +41,7 @@ export class ElectionTimer {
    * refuses votes for one election timeout afterwards.
    */
   private leaderContactAt = Number.NEGATIVE_INFINITY;
-  /**
-   * When the leader's last complete heartbeat or append arrived. It limits how long partial
-   * messages can postpone an election, because a deposed leader may still be sending them.
-   */
+  /** When the leader's last complete heartbeat or append arrived. */
   leaderMessageAt = Number.NEGATIVE_INFINITY;
   /** The ticks since the leader's last sign of life that this node was too busy to count. */
   private missedTicks = 0;
@@ -143,10 +141,7 @@ export class ElectionTimer {
     this.reset();
   }
 
-  /**
-   * Records that the leader is sending a long message. This counts only for a limited time, because
-   * the node may no longer be the leader.
-   */
+  /** Records that the leader is sending a long message. */
   leaderSends(): void {
     if (this.now - this.leaderMessageAt >= longMessageTimeouts * this.config.electionTicks) return;
     this.leaderContactAt = this.now;
@@ -171,9 +166,12 @@ export class ElectionTimer {
    * Call this after an entry has blocked the node for `ticks` ticks, which `now` doesn't include.
    */
   startGracePeriod(ticks: number): void {
-    const most = graceTimeoutsMax * this.config.electionTicks;
+    const ticksMax = graceTimeoutsMax * this.config.electionTicks;
     this.graceStartTick = this.now;
-    this.graceEndTick = Math.max(this.graceEndTick, this.now + Math.min(graceFactor * ticks, most));
+    this.graceEndTick = Math.max(
+      this.graceEndTick,
+      this.now + Math.min(graceFactor * ticks, ticksMax),
+    );
   }
 
   get isInGracePeriod(): boolean {

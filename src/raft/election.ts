@@ -21,7 +21,7 @@ interface LastLeader {
 }
 
 export class Election {
-  /** The previous leader, or null if this node has known none. */
+  /** Reported as `ElectionStatus.before`. */
   private readonly before: NodeId | null;
   private readonly lastContactTick: number;
   private readyTick: number | null = null;

@@ -92,10 +92,6 @@ export class Follower {
     this.failReads(this.reads.takeSentBefore(Number.POSITIVE_INFINITY));
   }
 
-  /**
-   * The connection to the leader broke, most likely because its process ended. Starts an election
-   * earlier than after the election timeout.
-   */
   leaderConnectionLost(): void {
     this.state.timer.forgetLeader();
     this.shortenTimeoutByRank(0);

@@ -262,10 +262,7 @@ export class Leader {
     this.replicator.sendCommitToAll();
   }
 
-  /**
-   * Sends the commit index up to `index` to followers now, even if there is no other message for
-   * them.
-   */
+  /** Raises `commitDue` to `index`. */
   private announceCommit(index: LogIndex): void {
     if (index <= this.commitDue) return;
     this.commitDue = index;
@@ -467,7 +464,6 @@ export class Leader {
     return areMajority(this.state.configurations.latest, this.state.id, other);
   }
 
-  /** What this leader knows about the commit index. */
   get contact(): Omit<Contact, 'term'> {
     const { log } = this.state;
     const committed = this.readyToServe ? log.committed : log.lastIndex;

@@ -13,7 +13,7 @@ export interface Lease {
   readonly index: LogIndex;
   /** The time of the request, from which the lease counts. */
   readonly askedMs: number;
-  /** The time of the log when the leader granted it. */
+  /** Copied from the LeaseGrant. */
   readonly logMs: number;
 }
 
@@ -51,7 +51,7 @@ export class Leases {
     return this.holderNumber !== 0;
   }
 
-  /** For how long leases that this node may have helped to confirm can still be valid. */
+  /** The time that is left until `boundUntilMs`, or 0. */
   get boundMs(): number {
     if (this.boundUntilMs === Number.NEGATIVE_INFINITY) return 0;
     const leftMs = Math.ceil(this.boundUntilMs - this.config.nowMs());
@@ -59,7 +59,7 @@ export class Leases {
     return Math.max(0, leftMs);
   }
 
-  /** Records that a lease that this node may have helped to confirm can last for `ms` more. */
+  /** Extends `boundUntilMs` to at least `ms` from now. */
   bind(ms: number): void {
     if (ms > 0) this.boundUntilMs = Math.max(this.boundUntilMs, this.config.nowMs() + ms);
   }

@@ -79,7 +79,6 @@ export class RaftCore {
     return this.state.leader;
   }
 
-  /** The last leader that this node knew, even if it has lost contact with it since. */
   get lastLeader(): NodeId | null {
     return this.state.lastLeader;
   }
@@ -95,7 +94,6 @@ export class RaftCore {
     return !isOver && timer.awaitsElection;
   }
 
-  /** True if a candidate has shown that it lacks entries, so that this node may have to lead. */
   get hasSeenShorterLog(): boolean {
     return this.state.hasSeenShorterLog;
   }
@@ -168,7 +166,6 @@ export class RaftCore {
     return this.roles.leader?.readyToServe ?? false;
   }
 
-  /** True if any configuration in the log named this node, committed or not. */
   get wasMember(): boolean {
     return this.state.wasMember;
   }
@@ -179,17 +176,12 @@ export class RaftCore {
     return this.state.wasMember && !isMember(configurations.at(log.committed), id);
   }
 
-  /**
-   * True after contact with a leader within the minimum election timeout. Votes are then refused.
-   */
+  /** True on a leader, and while the election timer `hasRecentLeaderContact`. */
   get recentLeaderContact(): boolean {
     return this.state.role === 'leader' || this.state.timer.hasRecentLeaderContact;
   }
 
-  /**
-   * Returns what this node knows about the cluster's commit index, or null if it hasn't heard from
-   * a leader within the minimum election timeout.
-   */
+  /** Null if this node hasn't heard from a leader within the minimum election timeout. */
   get contact(): Contact | null {
     const { leader } = this.roles;
     const { id, term, leaderStatus, answeredRound, confirmedAnswers, configurations } = this.state;
@@ -236,10 +228,7 @@ export class RaftCore {
     return this.state.leases.waitedMs;
   }
 
-  /**
-   * True while other nodes may be busy with the same long entry as this node was. Their silence
-   * does not yet mean that they are down.
-   */
+  /** True during the grace period that applyTook() starts. */
   get peersMayBeBusy(): boolean {
     return this.state.timer.isInGracePeriod;
   }
@@ -288,10 +277,7 @@ export class RaftCore {
     this.roles.step(message);
   }
 
-  /**
-   * Appends a command if this node leads. After a refusal nothing was appended. `room` becomes
-   * `Entry.room`.
-   */
+  /** Appends a command if this node leads. `room` becomes `Entry.room`. */
   propose(data: Uint8Array, room = 0): Proposal {
     return this.roles.leader?.propose(data, room) ?? { ok: false, reason: 'not-leader' };
   }

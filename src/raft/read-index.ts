@@ -10,11 +10,10 @@
  */
 import type { LogIndex, NodeId } from './types.js';
 
-/** The details of a lease request that the leader sends back with its grant. */
+/** The details of a lease request that the leader sends back in its LeaseGrant. */
 export interface AskedLease {
   readonly holder: number;
   readonly askedMs: number;
-  /** The log time at which the request reached the leader. */
   readonly logMs: number;
 }
 

@@ -142,9 +142,6 @@ export class Replicator {
     progress.awaited = index;
   }
 
-  /**
-   * Chooses again which followers get entries at once, because a commit may now need other ones.
-   */
   resetEagerFollowers(): void {
     this.eager.forget();
   }
@@ -210,14 +207,10 @@ export class Replicator {
    * memory, or be the last one that was read from disk for this peer.
    */
   private termAt(progress: Progress, index: LogIndex): Term | null {
-    const known = progress.lastOldEntry;
-    return this.state.log.termAt(index) ?? (known?.index === index ? known.term : null);
+    const oldEntry = progress.lastOldEntry;
+    return this.state.log.termAt(index) ?? (oldEntry?.index === index ? oldEntry.term : null);
   }
 
-  /**
-   * Continues after a read from disk. `entries` is null if they were compacted away in the
-   * meantime.
-   */
   oldEntriesRead(progress: Progress, entries: readonly Entry[] | null): void {
     if (!progress.oldEntriesWanted) return;
     progress.oldEntriesWanted = false;

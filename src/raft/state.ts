@@ -35,7 +35,7 @@ export class CoreState {
   term: Term;
   votedFor: NodeId | null;
   leader: NodeId | null = null;
-  /** The last known leader. It is kept when contact to the leader is lost. */
+  /** The last known leader, even after contact is lost. Null if there was none since the start. */
   lastLeader: NodeId | null = null;
   /**
    * Tick at which a majority was last in contact with this node as leader. Used after it steps
@@ -61,7 +61,10 @@ export class CoreState {
    * notice later that the leader has been silent, and answers the request then.
    */
   ignoredPreVote: VoteRequest | null = null;
-  /** True if a candidate with a shorter log has asked for a vote since the last leader. */
+  /**
+   * True if a candidate with a shorter log has asked for a vote since the last leader. This node
+   * may then have to lead.
+   */
   hasSeenShorterLog = false;
   readonly log: RaftLog;
   readonly configurations: ConfigurationHistory;
@@ -72,10 +75,7 @@ export class CoreState {
   restoring: SnapshotMeta | null = null;
   /** Sender of that snapshot. It gets the acknowledgement if no leader is known. */
   restoringFrom: NodeId | null = null;
-  /**
-   * True while the node applies no entries, because its data was found to be wrong and it is
-   * waiting for a snapshot to replace it.
-   */
+  /** Set through RaftCore.awaitRepair(). */
   awaitsRepair = false;
   /**
    * The minimum index for new reads, which wait until it is committed. Infinity refuses them. Keys
@@ -87,7 +87,7 @@ export class CoreState {
   reads: ReadReady[] = [];
   oldEntries: OldEntriesRequest[] = [];
   snapshots: NodeId[] = [];
-  /** True if any configuration in the log named this node. */
+  /** True if any configuration in the log named this node, committed or not. */
   wasMember: boolean;
   /**
    * The newest acknowledgement that hasn't been sent. It stays here until takeWrite() knows which
@@ -109,8 +109,8 @@ export class CoreState {
     this.timer = new ElectionTimer(config);
     this.leases = new Leases(config, this.term === 0);
     this.role = this.restingRole;
-    const known = [restored.snapshot, ...restored.configurations];
-    this.wasMember = known.some((one) => isNamed(one?.configuration, config.id));
+    const sources = [restored.snapshot, ...restored.configurations];
+    this.wasMember = sources.some((one) => isNamed(one?.configuration, config.id));
   }
 
   /** Tick of the last contact with a leader or, if this node was the leader, with a majority. */
@@ -182,18 +182,12 @@ export class CoreState {
     else this.durability.hold(message);
   }
 
-  /**
-   * Acknowledges the log up to `index`. Only the newest acknowledgement of an iteration is sent.
-   */
+  /** Acknowledges the log up to `index`. */
   acknowledge(to: NodeId, index: LogIndex): void {
     if (this.ack !== null && this.ack.to === to && this.ack.index >= index) return;
     this.ack = this.appendResponse(to, true, index, 0, 0);
   }
 
-  /**
-   * Builds a response. On success, `index` is the last matching entry. In a rejection, it is the
-   * rejected prevLogIndex, and the hint tells the leader where to look for a match next.
-   */
   appendResponse(
     to: NodeId,
     success: boolean,

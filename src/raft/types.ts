@@ -169,23 +169,18 @@ export interface RaftStatus {
   readonly lastLogIndex: LogIndex;
   readonly firstLogIndex: LogIndex;
   readonly snapshotIndex: LogIndex;
-  /** Size of the entries that were proposed here and are not committed. */
   readonly uncommittedBytes: number;
   /** Average size of the entries in memory. */
   readonly entryBytes: number;
   readonly configuration: Configuration;
   /** The latest configuration that is known to be committed. */
   readonly committedConfiguration: Configuration;
-  /** True on a leader that has committed an entry of its own term. */
+  /** `Leader.readyToServe` on a leader, and false on other nodes. */
   readonly readyToServe: boolean;
   readonly transferTarget: NodeId | null;
-  /**
-   * The last known leader, even if it is disconnected, or null if there was none since this node's
-   * start.
-   */
   readonly lastLeader: NodeId | null;
   /**
-   * Ticks since the last contact with that leader, or null without any contact or if this node
+   * Ticks since the last contact with `lastLeader`, or null without any contact or if this node
    * leads.
    */
   readonly leaderContactTicksAgo: number | null;

@@ -49,7 +49,7 @@ function textOfManyBytes(bytes: Uint8Array, start: number, end: number): string 
 export class Args {
   bytes: Uint8Array = new Uint8Array(0);
   count = 0;
-  /** The owner of `bytes`, which can hand them over. Null if they are only borrowed. */
+  /** Null if `bytes` are only borrowed. */
   owner: ArgsOwner | null = null;
   /**
    * The two extra arguments of TGCACHE ONCE, which makes a command safe to retry: the session, and

@@ -20,10 +20,10 @@ export function writeValue(reply: ReplySink, value: FieldValue): void {
 }
 
 export function writeFields(reply: ReplySink, fields: Fields): void {
-  const known = Object.entries(fields).flatMap(([name, value]) =>
+  const present = Object.entries(fields).flatMap(([name, value]) =>
     value === undefined ? [] : [[name, value] as const],
   );
-  writeValue(reply, mapOf(known));
+  writeValue(reply, mapOf(present));
 }
 
 export function fieldsOf(fields: Fields): Write {

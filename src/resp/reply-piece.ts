@@ -10,7 +10,6 @@ export class ReplyPiece extends ReplyBuffer {
   /** The keyspace's buffers that the parts refer to. */
   private readonly views = new Set<ArrayBufferLike>();
 
-  /** Adds encoded bytes to the output as a separate part, without copying them. */
   rawView(bytes: Uint8Array): void {
     this.views.add(bytes.buffer);
     this.addPart(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length));

@@ -209,17 +209,17 @@ export class RequestParser implements ArgsOwner {
   private roomFor(needed: number): number {
     const { announced } = this;
     const behind = limits.clientReadBytes;
-    const most = needed * growthMax;
+    const grownBytesMax = needed * growthMax;
     if (needed < limits.wholeRoomFromBytes) {
       return announced > needed
-        ? Math.min(Math.max(announced + behind, needed * 2), most)
+        ? Math.min(Math.max(announced + behind, needed * 2), grownBytesMax)
         : needed + Math.min(needed, Math.max(2 * this.held, spareBytesMin));
     }
     // The command is huge, so allocate generously: copying it again would be slow, and pages that
     // are never written take no memory.
     // If the command has already outgrown one such buffer, allocate the maximum size.
     const isSecond = this.buffer.length >= limits.wholeRoomFromBytes * growthMax;
-    return (isSecond ? this.queryBytesMax : Math.max(announced, most)) + behind;
+    return (isSecond ? this.queryBytesMax : Math.max(announced, grownBytesMax)) + behind;
   }
 
   private readHeader(): ParseStep {

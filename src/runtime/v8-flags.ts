@@ -47,10 +47,10 @@ export function freezeYoungSpace(): void {
 }
 
 /**
- * Returns a function that lets buffers grow without triggering collections. Node.js 24's V8 marks
- * the heap whenever buffers, including the keyspace's, have grown by 64 MiB. A flag that older
- * versions lack lets them grow in proportion to the heap instead. We turn it off well before
- * buffers reach twice the heap limit, beyond which it causes even more collections.
+ * Creates Heap.letBuffersGrow(). Node.js 24's V8 marks the heap whenever buffers, including the
+ * keyspace's, have grown by 64 MiB. A flag that older versions lack lets them grow in proportion to
+ * the heap instead. We turn it off well before buffers reach twice the heap limit, beyond which it
+ * causes even more collections.
  */
 export function createBufferGrowthSwitch(): (mayGrow: boolean) => void {
   if (!process.versions.v8.startsWith('13.')) return () => {};

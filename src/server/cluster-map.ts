@@ -43,7 +43,6 @@ export interface Shard {
 }
 
 export class ClusterMap {
-  /** Remembers which programs have asked for the slot map, and so run in cluster mode. */
   readonly readers = new MapReaders();
   /** The id of the current or last leader; null if none was known since this node started. */
   private lastLeader: string | null = null;
@@ -57,9 +56,9 @@ export class ClusterMap {
   }
 
   /**
-   * Normally null. Otherwise, it is the error that tells clients why the map has no slots or other
-   * shards. For example, this cluster may be waiting to become a shard, or may need a repair after
-   * being restored from a backup.
+   * The router's `mapRefusal`. While it is set, the map has no slots or other shards. For example,
+   * this cluster may be waiting to become a shard, or may need a repair after being restored from a
+   * backup.
    */
   get refusal(): string | null {
     return this.extensions.router?.mapRefusal ?? null;
@@ -141,20 +140,20 @@ function allShards(
         connected: node.connected && !silent.includes(id),
       }),
     );
-  const own = [leader, ...members.filter((node) => node !== leader)];
+  const ownNodes = [leader, ...members.filter((node) => node !== leader)];
   // A shard that was restored from a backup may just be a test copy, so its clients must not be
   // sent to the live shards.
-  if (mapRefusalOf(state) !== null) return [described(state.id, [], own)];
+  if (mapRefusalOf(state) !== null) return [described(state.id, [], ownNodes)];
   return [
-    described(state.id, ownSlots(state), own),
+    described(state.id, ownSlots(state), ownNodes),
     ...otherShards(state).map((shard) =>
       described(shard.id, slotsOf(state.owners, shard.id), nodesOf(shard)),
     ),
   ];
 }
 
-function masterOf(master: ClusterNode, of: Shard['slots']): Shard {
-  return { master, slots: of, replicas: [] };
+function masterOf(master: ClusterNode, ranges: Shard['slots']): Shard {
+  return { master, slots: ranges, replicas: [] };
 }
 
 /**

@@ -48,10 +48,10 @@ export class ClusterRpc {
     params: RpcParams<Method>,
     timeoutMs?: number,
   ): Promise<RpcResults<Method>> {
-    const [own, others] = await Promise.all([
+    const [ownResult, others] = await Promise.all([
       this.call(this.nodeId, method, params),
       this.peerRpc.callAll(method, params, timeoutMs),
     ]);
-    return new Map([[this.nodeId, own], ...others]);
+    return new Map([[this.nodeId, ownResult], ...others]);
   }
 }

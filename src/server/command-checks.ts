@@ -15,9 +15,7 @@ export function wrongArity(name: string): string {
   return `ERR wrong number of arguments for '${name}' command`;
 }
 
-/**
- * Returns the error for an unknown command. As in Redis, it shows up to 128 bytes of the arguments.
- */
+/** Returns the error for an unknown command. */
 export function unknownCommand(args: Args): string {
   let shown = '';
   for (let index = 1; index < args.count && shown.length < shownMax; index++) {

@@ -1,7 +1,6 @@
 /**
- * A *variant* is a feature's way to run an existing command for certain arguments, such as XREAD
- * with BLOCK. This file combines a keyspace command and its variants into a single local command,
- * which chooses between them based on the arguments.
+ * Combines a keyspace command and its variants (CommandVariant), such as XREAD with BLOCK, into a
+ * single local command, which chooses between them based on the arguments.
  */
 import { firstLevel } from '../levels.js';
 import type { Args } from '../resp/args.js';

@@ -3,10 +3,7 @@ import { assert } from '../errors.js';
 import { KiB, MiB } from '../limits.js';
 
 export const serverLimits = {
-  /**
-   * A node remembers which client programs have asked for the slot map, as with CLUSTER SLOTS, to
-   * tell which of them run in cluster mode. It remembers at most this many.
-   */
+  /** Maximum number of programs that MapReaders remembers. */
   mapReadersMax: 2000,
   /** Maximum number and size of one client's unanswered commands. Above it, its input is paused. */
   connectionPendingMax: 4096,
@@ -65,11 +62,7 @@ export const serverLimits = {
    * invalidates everything.
    */
   namedInvalidationsMax: 100_000,
-  /**
-   * With `cluster-enabled no`, followers call themselves masters, but Sentinel clients must see
-   * their real role. So nodes tell each other about clients that have just asked for the list of
-   * replicas (shown-role.ts). A node remembers at most this many of those announcements.
-   */
+  /** Maximum number of announced client marks that ShownRole remembers. */
   replicaReadersMax: 10_000,
   /**
    * Maximum total size of the field names in one command's keyspace notifications. Each name counts
@@ -89,7 +82,7 @@ export const serverLimits = {
    * replies. Above it, its socket is paused.
    */
   connectionHeldBytesMax: 64 * KiB,
-  /** The console shows which client changed a key. A node remembers this many clients for that. */
+  /** Maximum number of clients that Senders remembers, both for this node and for other nodes. */
   sendersMax: 20_000,
   /** Maximum length of a client's name, and of a key or channel in ACL LOG. */
   clientNameBytesMax: 4 * KiB,
@@ -112,23 +105,17 @@ export const serverLimits = {
    */
   shortLivedMsMax: 10_000,
   /**
-   * The `listen-when-ready` setting keeps the client port closed until the node can serve. The port
-   * opens anyway after `closedLeaderlessMsMax` if the node has loaded its data but finds no leader,
-   * and after `closedStuckMsMax` if it makes no progress for any other reason.
+   * With `listen-when-ready`, a node that is not ready opens its client port anyway after
+   * `closedLeaderlessMsMax` if it has loaded its data but finds no leader, and after
+   * `closedStuckMsMax` if it makes no progress for any other reason.
    */
   closedLeaderlessMsMax: 10_000,
   closedStuckMsMax: 60_000,
   /** Maximum number of API tokens in the cluster. Each of them is part of every snapshot. */
   tokensMax: 1000,
-  /**
-   * The cluster lists the console logins that have logged out, until their cookies expire. Beyond
-   * this many, it discards the key that signs the cookies, so all browsers have to log in again.
-   */
+  /** Maximum number of stored console logouts. Logouts.add() explains what happens beyond it. */
   logoutsMax: 1000,
-  /**
-   * The cluster stores the times of this many recent changes to each ACL user, so that a node that
-   * has missed some can tell which logins to end.
-   */
+  /** Maximum number of changes whose times a UserHistory keeps. */
   userChangesMax: 16,
   /**
    * If a change to an ACL user takes at least this long to reach a shard, the logins that the shard

@@ -64,7 +64,7 @@ export class LiveSettings {
   stalenessMsMax!: number;
   /** Maximum number of entries in ACL LOG. */
   aclLogMax!: number;
-  /** If true and no password is set, only clients on the same machine are accepted. */
+  /** The value of protected-mode (see clients/protected-mode.ts). */
   protectedMode!: boolean;
   /** The part of a client certificate that names the user. */
   certificateUserPart!: 'off' | 'CN' | 'URI';
@@ -80,10 +80,7 @@ export class LiveSettings {
    * Whether a follower answers writes with MOVED, forwards them, or decides per client (`auto`).
    */
   followerWrites!: 'auto' | 'redirect' | 'forward';
-  /**
-   * True for `cluster-masters all`: each node presents itself as the master of a share of the
-   * slots.
-   */
+  /** True for `cluster-masters all` (see cluster-map.ts). */
   spreadsMasters!: boolean;
   /** True for `cluster-enabled no`: each node presents itself as a master without replicas. */
   isStandalone!: boolean;
@@ -120,7 +117,6 @@ export class LiveSettings {
     this.followers.push(run);
   }
 
-  /** Reads all settings again. Called periodically, and when settings have changed. */
   refresh(): void {
     const requirepass = bytesOfSetting(this.text('requirepass'));
     this.requirepassHash = requirepass === '' ? null : hashPassword(requirepass);

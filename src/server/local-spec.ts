@@ -123,24 +123,25 @@ export function container(
 ): LocalSpec {
   const refuse: LocalSpec['run'] = (_client, args, reply) =>
     reply.error(wrongSubcommand(name, args));
-  const own = local(name, alone === undefined ? -2 : -1, described, alone ?? refuse);
-  const helpAcl = own.acl.filter((category) => helpCategories.includes(category));
-  const shared = { acl: helpAcl, flags: helpFlags, group: own.group, since: own.since };
+  const parent = local(name, alone === undefined ? -2 : -1, described, alone ?? refuse);
+  const helpAcl = parent.acl.filter((category) => helpCategories.includes(category));
+  const shared = { acl: helpAcl, flags: helpFlags, group: parent.group, since: parent.since };
   // A keyspace subcommand must not be copied, because its opcode in the log resolves to the
   // original object, and the server has to use the same one.
-  const parts = subcommands.map((sub) => (sub.kind === 'local' ? partOf(own, sub) : sub));
+  const parts = subcommands.map((sub) => (sub.kind === 'local' ? partOf(parent, sub) : sub));
   const help = { ...helpOf(name, shared, parts), container: name };
   const subs = new Map([...parts, help].map((spec) => [spec.name, spec]));
-  const acl: LocalSpec['acl'] = alone === undefined && own.oneCommand !== true ? ['slow'] : own.acl;
-  return { ...own, acl, subcommands: subs };
+  const acl: LocalSpec['acl'] =
+    alone === undefined && parent.oneCommand !== true ? ['slow'] : parent.acl;
+  return { ...parent, acl, subcommands: subs };
 }
 
 /** Returns a copy of a local subcommand that knows its container. */
-function partOf(own: LocalSpec, sub: LocalSpec): LocalSpec {
-  const whole = own.oneCommand === true ? ({ unnamed: true } as const) : {};
-  const named = { ...sub, ...whole, container: own.name };
-  const acl = sub.acl === fastConnection ? own.acl : sub.acl;
-  return { ...named, acl, flags: sub.flags === fastFlags ? own.flags : sub.flags };
+function partOf(parent: LocalSpec, sub: LocalSpec): LocalSpec {
+  const whole = parent.oneCommand === true ? ({ unnamed: true } as const) : {};
+  const named = { ...sub, ...whole, container: parent.name };
+  const acl = sub.acl === fastConnection ? parent.acl : sub.acl;
+  return { ...named, acl, flags: sub.flags === fastFlags ? parent.flags : sub.flags };
 }
 
 function helpOf(

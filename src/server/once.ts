@@ -44,8 +44,8 @@ export function noWrite(name: string): string {
 const marks = new WeakMap<User, string>();
 
 function markOf(user: User): string {
-  const known = marks.get(user);
-  if (known !== undefined) return known;
+  const cached = marks.get(user);
+  if (cached !== undefined) return cached;
   const hash = createHash('sha256').update(`session of ${user.name}`, 'latin1');
   const mark = hash.digest('base64url').slice(0, markLength);
   marks.set(user, mark);

@@ -151,15 +151,15 @@ function extend(server: Server, extensions: readonly Extension[]): void {
 
 async function start(
   server: Server,
-  own: readonly ClientListener[],
+  respListeners: readonly ClientListener[],
   onLateError: (error: Error) => void,
 ): Promise<void> {
   const { extensions, connections } = server;
   for (const extension of extensions.all) extension.start?.();
   const others = extensions.all.flatMap(({ listeners = [] }) => listeners);
-  connections.listeners = [...own, ...others];
+  connections.listeners = [...respListeners, ...others];
   const isDeferred = server.settings.redisValue('listen-when-ready') === 'yes';
-  if (isDeferred) server.deferredListeners.openWhenReady(own, onLateError);
+  if (isDeferred) server.deferredListeners.openWhenReady(respListeners, onLateError);
   await Promise.all((isDeferred ? others : connections.listeners).map((each) => each.open()));
   server.checks.start([
     ...ownChecks(server),

@@ -35,7 +35,7 @@ const askEveryMsMax = 100;
  */
 const quickChecksMax = 8;
 
-/** Counts the replicas that have the log up to `index`. Only the leader knows. */
+/** Counts the replicas that have the log up to `index`. Returns undefined on a follower. */
 export function countReplicas(group: Group, index: number): number | undefined {
   if (!group.isLeader) return undefined;
   return replicaNodes(group).filter(({ offset }) => offset >= index).length;

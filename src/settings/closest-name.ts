@@ -1,14 +1,12 @@
 /** Suggests the correct name for a misspelled one. */
 
-/**
- * Returns the name in `known` that is most similar to `name`, or null if none is similar enough.
- */
-export function closestName(name: string, known: readonly string[]): string | null {
+/** Returns the candidate that is most similar to `name`, or null if none is similar enough. */
+export function closestName(name: string, candidates: readonly string[]): string | null {
   const wanted = plain(name);
-  const distances = known.map((each) => distance(wanted, plain(each)));
+  const distances = candidates.map((each) => distance(wanted, plain(each)));
   const least = Math.min(...distances);
   return least <= Math.min(2, Math.floor(wanted.length / 3))
-    ? known[distances.indexOf(least)]!
+    ? candidates[distances.indexOf(least)]!
     : null;
 }
 

@@ -6,6 +6,6 @@ import type { Settings } from './settings.js';
  * is set. '' stands for having no secret, which `second-cluster-secret none` accepts from peers.
  */
 export function clusterSecrets(settings: Pick<Settings, 'get'>): readonly string[] {
-  const [own, second] = [settings.get('cluster-secret'), settings.get('second-cluster-secret')];
-  return second === '' ? [own] : [own, second === 'none' ? '' : second];
+  const [first, second] = [settings.get('cluster-secret'), settings.get('second-cluster-secret')];
+  return second === '' ? [first] : [first, second === 'none' ? '' : second];
 }

@@ -30,10 +30,10 @@ export function checkSettingName(name: string, from: string): void {
   checkAmong(settingNames, name, from);
 }
 
-function checkAmong(known: readonly string[], name: string, from: string): void {
-  if (known.includes(name)) return;
-  const meant = namesInRedis.get(name) ?? closestName(name, known);
-  const hint = meant === null || !known.includes(meant) ? '' : `; did you mean '${meant}'?`;
+function checkAmong(validNames: readonly string[], name: string, from: string): void {
+  if (validNames.includes(name)) return;
+  const meant = namesInRedis.get(name) ?? closestName(name, validNames);
+  const hint = meant === null || !validNames.includes(meant) ? '' : `; did you mean '${meant}'?`;
   throw badConfig(from, `unknown setting '${visible(name)}'${hint}`);
 }
 

@@ -1,8 +1,7 @@
 /**
- * The configuration of one node. Flags take precedence over the environment, the environment over
- * the file, and the file over the defaults. The result is a frozen object. Unknown names and
- * invalid values are refused with one line that names their source (TgError BAD_CONFIG, exit code
- * 2).
+ * Builds one node's configuration from the defaults and the values that sources.ts collects. The
+ * result is a frozen object. Unknown names and invalid values are refused with one line that names
+ * their source (TgError BAD_CONFIG, exit code 2).
  */
 
 import path from 'node:path';
@@ -164,8 +163,8 @@ export const peerPortOffset = 10_000;
 export const httpPortOffset = 1000;
 
 /**
- * Builds a node's configuration. `given` is ordered by precedence, highest first, and `machine`
- * lists this machine's addresses. Throws TgError BAD_CONFIG.
+ * `given` is ordered by precedence, highest first, and `machine` lists this machine's addresses.
+ * Throws TgError BAD_CONFIG.
  */
 export function nodeConfig(given: readonly Given[], machine: readonly string[] = []): NodeConfig {
   const option = (name: NodeOption) => given.find((candidate) => candidate.name === name);

@@ -30,20 +30,20 @@ const yesOrNo: MetSetting['refusal'] = (value) =>
   value === 'yes' || value === 'no' ? null : "argument must be 'yes' or 'no'";
 
 /** A whole number in this range. */
-function whole(preset: number, least: number, most = int32Max): MetSetting {
+function whole(preset: number, min: number, max = int32Max): MetSetting {
   const refusal = (value: string) => {
     const number = /^-?\d{1,15}$/.test(value) ? Number(value) : Number.NaN;
-    const isInRange = number >= least && number <= most;
-    return isInRange ? null : `argument must be between ${least} and ${most} inclusive`;
+    const isInRange = number >= min && number <= max;
+    return isInRange ? null : `argument must be between ${min} and ${max} inclusive`;
   };
   return { default: String(preset), refusal };
 }
 
 /** A number of bytes, which may have a unit. */
-function size(preset: number, least: number): MetSetting {
+function size(preset: number, min: number): MetSetting {
   return {
     default: String(preset),
-    refusal: (value) => (parseBytes(value) >= least ? null : 'argument must be a memory value'),
+    refusal: (value) => (parseBytes(value) >= min ? null : 'argument must be a memory value'),
     print: (value) => String(parseBytes(value)),
   };
 }

@@ -19,9 +19,7 @@ export interface Setting {
   readonly schema: Schema;
   /** Whether CONFIG SET can change the setting at runtime. */
   readonly live: boolean;
-  /**
-   * Whether the setting is in the log. It is then the same on all nodes, and the leader changes it.
-   */
+  /** See SettingsAccess.isClusterWide(). */
   readonly clusterWide: boolean;
   /** False if the setting exists only to give a clear error. */
   readonly isSupported: boolean;
@@ -30,7 +28,7 @@ export interface Setting {
    * Keeps the value out of error messages and logs, and with `from-clients` also out of CONFIG GET.
    */
   readonly secret?: 'from-logs' | 'from-clients';
-  /** True if the value is a file or directory path. Setting it again reloads the contents. */
+  /** See SettingsAccess.isFile(). */
   readonly isFile?: true;
   /** Merges a partial new value into the previous value. */
   readonly merge?: (previous: string, given: string) => string;
@@ -255,8 +253,10 @@ function prefixRemark(given: string): string | null {
 
 function policyRemark(given: string): string | null {
   const name = given.trim().toLowerCase();
-  const own = policyAliases.get(name);
-  return own === undefined ? null : `${name} is replaced by ${own}, the closest available policy`;
+  const replacement = policyAliases.get(name);
+  return replacement === undefined
+    ? null
+    : `${name} is replaced by ${replacement}, the closest available policy`;
 }
 
 /**

@@ -38,7 +38,7 @@ function shown(name: string, value: string): string {
 
 export class Settings implements SettingsAccess {
   private readonly values = new Map<string, string>();
-  /** The text that each setting was last given, before it was normalized. */
+  /** The texts that requested() returns. */
   private readonly requests = new Map<string, string>();
   readonly configured: ReadonlyMap<string, string>;
   private readonly setWhileRunning = new Set<string>();
@@ -112,9 +112,9 @@ export class Settings implements SettingsAccess {
     if (!setting.live) return "can't set immutable config";
     const parsed = this.parse(setting, value);
     if ('error' in parsed) return `argument ${parsed.error}`;
-    const most = this.ceilings.get(name);
-    if (most !== undefined && Number(parsed.value) > most) {
-      return `this process's limits allow at most ${most}`;
+    const ceiling = this.ceilings.get(name);
+    if (ceiling !== undefined && Number(parsed.value) > ceiling) {
+      return `this process's limits allow at most ${ceiling}`;
     }
     const changed = parsed.value !== this.values.get(name);
     this.values.set(name, parsed.value);
@@ -129,10 +129,10 @@ export class Settings implements SettingsAccess {
    * Caps a setting at what the machine allows, including for later CONFIG SET calls. Returns true
    * if the current value had to be lowered.
    */
-  hold(name: string, most: number): boolean {
-    this.ceilings.set(name, most);
-    if (this.number(name) <= most) return false;
-    this.values.set(name, String(most));
+  hold(name: string, ceiling: number): boolean {
+    this.ceilings.set(name, ceiling);
+    if (this.number(name) <= ceiling) return false;
+    this.values.set(name, String(ceiling));
     return true;
   }
 

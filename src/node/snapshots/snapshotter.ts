@@ -129,10 +129,7 @@ export class Snapshotter {
   private view: SpooledView | null = null;
   private saved: Promise<void> = Promise.resolve();
   private readonly sendingTo = new Set<NodeId>();
-  /**
-   * Followers that were sent a snapshot, with its index and the value of `appliedBytes` at that
-   * time.
-   */
+  /** For each follower that was sent a snapshot, a mark from the start of that transfer. */
   private readonly holds = new Map<NodeId, Mark>();
   /** Index of the newest snapshot that was received from a leader. */
   private receivedIndex: LogIndex = 0;
@@ -286,7 +283,7 @@ export class Snapshotter {
     this.copiedAtSnapshot = this.options.undo.copiedBytes;
   }
 
-  /** Size of the log at which a snapshot is due. At least half the size of the last snapshot. */
+  /** The larger of `thresholdBytes` and half the size of the last snapshot. */
   private get due(): number {
     return Math.max(this.options.thresholdBytes(), this.lastSnapshotBytes / 2);
   }
@@ -296,8 +293,8 @@ export class Snapshotter {
    */
   private get weightedLogBytes(): number {
     const { longValueWeight, uncountedLogBytesMax } = nodeLimits;
-    const most = Math.min(2 * this.lastSnapshotBytes, uncountedLogBytesMax);
-    const uncounted = Math.min(most, this.longValueBytes * (1 - longValueWeight));
+    const uncountedMax = Math.min(2 * this.lastSnapshotBytes, uncountedLogBytesMax);
+    const uncounted = Math.min(uncountedMax, this.longValueBytes * (1 - longValueWeight));
     return this.appliedBytes - this.bytesAtSnapshot - uncounted;
   }
 
@@ -643,9 +640,9 @@ export class Snapshotter {
     for (const [to, hold] of this.holds) {
       const peer = status.peers.find(({ id }) => id === to);
       const reached = Math.max(hold.index, peer?.matchIndex ?? 0);
-      const there = reached >= status.commitIndex && !this.sendingTo.has(to);
+      const hasCaughtUp = reached >= status.commitIndex && !this.sendingTo.has(to);
       const overdue = this.appliedBytes - hold.bytes > heldBytesMax;
-      if (there || overdue || peer?.recentlyActive !== true) this.holds.delete(to);
+      if (hasCaughtUp || overdue || peer?.recentlyActive !== true) this.holds.delete(to);
       // The term of the follower's last entry is needed too.
       else from = Math.min(from, reached - 1);
     }

@@ -39,10 +39,11 @@ export class SpooledView {
   private spoolingFrom = { readBytes: 0, changedBytes: 0 };
 
   constructor(private readonly options: SpooledViewOptions) {
-    const { changedBytesMax: most, viewBytes } = options;
+    const { changedBytesMax: limitBytes, viewBytes } = options;
     // This is how much data may change while the spool is being filled.
-    const meanwhile = Math.min(most / 2, viewBytes / nodeLimits.spoolSpeedMin);
-    this.spoolFromBytes = viewBytes > most ? most - meanwhile : Number.POSITIVE_INFINITY;
+    const meanwhile = Math.min(limitBytes / 2, viewBytes / nodeLimits.spoolSpeedMin);
+    this.spoolFromBytes =
+      viewBytes > limitBytes ? limitBytes - meanwhile : Number.POSITIVE_INFINITY;
   }
 
   /** True while data has changed faster than the spool could follow. */

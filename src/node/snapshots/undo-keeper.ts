@@ -60,11 +60,11 @@ const isDisputed = ({ replaced }: Loss) => replaced === 'disputed';
 export class UndoKeeper {
   /** Size of all copies since this process started. */
   copiedBytes = 0;
-  /** The copies on disk. Each covers a span of the log: a snapshot and the entries after it. */
+  /** The copies on disk. */
   private spans: readonly UndoSpan[] = [];
   /** The index and time of the newest snapshot, at which the next copy would begin. */
   private base = { index: 0, unixMs: 0, wallAheadMs: 0 };
-  /** The newest entry that has removed most keys, until it is copied. */
+  /** The newest loss, until it is copied. */
   private loss: Loss | null = null;
   /**
    * A loss whose copy has failed. If the new snapshot isn't committed either, the old data still

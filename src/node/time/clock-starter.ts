@@ -207,8 +207,8 @@ export class ClockStarter {
 
   /** Returns the voters' known clocks, with the latest wall clock first. */
   private readings(): Reading[] {
-    const known = this.options.voters().flatMap((id) => this.readingOf(id) ?? []);
-    return known.sort((a, b) => b.wall - a.wall);
+    const unsorted = this.options.voters().flatMap((id) => this.readingOf(id) ?? []);
+    return unsorted.sort((a, b) => b.wall - a.wall);
   }
 
   private readingOf(id: NodeId): Reading | null {

@@ -77,7 +77,6 @@ export class SystemClock implements Clock {
     return (user + system) / 1000;
   }
 
-  /** True if this process has recently been short of CPU time. */
   get isBusy(): boolean {
     return this.load.isHigh;
   }

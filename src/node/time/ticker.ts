@@ -54,8 +54,8 @@ export class Ticker {
   }
 
   /**
-   * Runs the ticks that this node has slept through. Call it before handling an event that depends
-   * on ticks or gives them work.
+   * Implements RunSkippedTicks. Call it before handling an event that depends on ticks or gives
+   * them work.
    */
   wake(): void {
     if (this.planned === 1 || this.willCheck || this.isTicking || !this.isOn) return;

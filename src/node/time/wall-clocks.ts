@@ -73,9 +73,9 @@ export class WallClocks {
 
   /** How far this node's clock is ahead of the majority's, or of the median if they disagree. */
   get aheadMs(): number {
-    const own = this.ownOffset;
-    const known = this.offsets();
-    return Math.round(own - (this.find(known) ?? known[Math.floor(known.length / 2)]!));
+    const ownOffset = this.ownOffset;
+    const offsets = this.offsets();
+    return Math.round(ownOffset - (this.find(offsets) ?? offsets[Math.floor(offsets.length / 2)]!));
   }
 
   private checkOwn(nowMs: number): void {
@@ -111,7 +111,7 @@ export class WallClocks {
     this.foundAtMs = Number.NEGATIVE_INFINITY;
   }
 
-  /** Returns the Unix time in ms, or null if no majority of clocks agrees. */
+  /** Implements AgreedWallMs. */
   nowMs(elapsedMs = this.options.clock.elapsedMs()): number | null {
     if (elapsedMs - this.foundAtMs > foundMsMax) {
       this.found = this.find(this.offsets());
@@ -125,9 +125,7 @@ export class WallClocks {
     return clock.wallMs() - clock.elapsedMs();
   }
 
-  /**
-   * Returns a node's wall clock minus this node's elapsed time, or null without a recent report.
-   */
+  /** Returns a node's offset (see Report), or null for a peer without a recent report. */
   offsetOf(id: NodeId): number | null {
     const { self, clock } = this.options;
     if (id === self) return this.ownOffset;
@@ -146,21 +144,21 @@ export class WallClocks {
    * returns only this node's offset.
    */
   private offsets(): readonly number[] {
-    const known = this.options.voters().flatMap((id) => this.offsetOf(id) ?? []);
-    return known.length < this.needed ? [this.ownOffset] : known.sort((a, b) => a - b);
+    const offsets = this.options.voters().flatMap((id) => this.offsetOf(id) ?? []);
+    return offsets.length < this.needed ? [this.ownOffset] : offsets.sort((a, b) => a - b);
   }
 
   /**
    * Finds the majority whose offsets are closest together, and returns its median. Returns null if
-   * even those offsets differ by more than the tolerance. `known` must be sorted.
+   * even those offsets differ by more than the tolerance. `offsets` must be sorted.
    */
-  private find(known: readonly number[]): number | null {
-    const needed = Math.min(this.needed, known.length);
+  private find(offsets: readonly number[]): number | null {
+    const needed = Math.min(this.needed, offsets.length);
     let best = 0;
-    const spread = (from: number) => known[from + needed - 1]! - known[from]!;
-    for (let from = 1; from + needed <= known.length; from++) {
+    const spread = (from: number) => offsets[from + needed - 1]! - offsets[from]!;
+    for (let from = 1; from + needed <= offsets.length; from++) {
       if (spread(from) < spread(best)) best = from;
     }
-    return spread(best) > clockToleranceMs ? null : known[best + Math.floor(needed / 2)]!;
+    return spread(best) > clockToleranceMs ? null : offsets[best + Math.floor(needed / 2)]!;
   }
 }

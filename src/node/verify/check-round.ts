@@ -14,7 +14,7 @@ export interface DigestAnswer {
   readonly version: string;
   readonly incarnation: string;
   readonly appliedIndex: LogIndex;
-  /** The digest, a string that explains why there won't be one, or null if it isn't ready yet. */
+  /** Like `MemberReport.found`, or null if the digest isn't ready yet. */
   readonly found: Digest | string | null;
 }
 

@@ -42,10 +42,7 @@ function createGmac() {
 }
 
 export class OwnDigest {
-  /**
-   * The newest check that this process has applied. `found` is the digest, the reason why there is
-   * none, or null while it is computed.
-   */
+  /** The newest check that this process has applied. `found` is as in DigestAnswer. */
   last: { readonly index: LogIndex; found: Digest | string | null } | null = null;
   view: SpooledView | null = null;
   private endReservation: (() => void) | null = null;
@@ -77,10 +74,7 @@ export class OwnDigest {
     return this.view === null && this.hasMemory;
   }
 
-  /**
-   * Starts computing the digest. Call it immediately after applying a check's entry. The arguments
-   * identify the last snapshot that this node received, and its sender.
-   */
+  /** Starts computing the digest. Call it immediately after applying a check's entry. */
   begin({ copiedIndex, copiedFrom }: Trust): void {
     const check: OwnDigest['last'] = {
       index: this.options.state.machine.appliedIndex,

@@ -41,7 +41,6 @@ export interface SummaryComparerOptions {
 }
 
 export class SummaryComparer {
-  /** The summaries of recent entries. */
   private readonly ring = new SummaryRing();
   private comparedThrough: LogIndex = 0;
   /** Infinite while a comparison is running. */
@@ -89,24 +88,24 @@ export class SummaryComparer {
     const answer = await peerRpc.call(leader, 'entry-summary', { after, through });
     if (answer === undefined) return;
     this.comparedThrough = Math.max(this.comparedThrough, answer.through);
-    const own = this.ring.summarize(answer);
-    if (isComparable(own, answer) && own.sum !== answer.sum)
-      await this.reportMismatch(own, leader, answer.sum);
+    const ownSummary = this.ring.summarize(answer);
+    if (isComparable(ownSummary, answer) && ownSummary.sum !== answer.sum)
+      await this.reportMismatch(ownSummary, leader, answer.sum);
   }
 
   private async reportMismatch(
-    own: RangeSummary,
+    ownSummary: RangeSummary,
     leader: NodeId,
     leaderSum: number | null,
   ): Promise<void> {
     const { id, peerRpc, clock, logger } = this.options;
-    const { after, through } = own;
+    const { after, through } = ownSummary;
     const sums = new Map([
-      [id, own.sum],
+      [id, ownSummary.sum],
       [leader, leaderSum],
     ]);
     for (const [peer, answer] of await peerRpc.callAll('entry-summary', { after, through }))
-      if (answer !== undefined && isComparable(own, answer)) sums.set(peer, answer.sum);
+      if (answer !== undefined && isComparable(ownSummary, answer)) sums.set(peer, answer.sum);
     const suspects = findSuspects(sums);
     this.onMismatch({ through, suspects });
     if (clock.monotonicMs() - this.loggedMs < nodeLimits.checkGapMs) return;
@@ -115,7 +114,7 @@ export class SummaryComparer {
   }
 }
 
-function isComparable(own: RangeSummary, answer: SummaryAnswer): boolean {
-  const isSameRange = own.after === answer.after && own.through === answer.through;
-  return answer.version === version && isSameRange && own.sum !== null;
+function isComparable(ownSummary: RangeSummary, answer: SummaryAnswer): boolean {
+  const isSameRange = ownSummary.after === answer.after && ownSummary.through === answer.through;
+  return answer.version === version && isSameRange && ownSummary.sum !== null;
 }

@@ -12,9 +12,8 @@ import type { Configuration, LogIndex } from '../../raft/types.js';
 
 export interface Digest {
   readonly digest: string;
-  /** The index of the last snapshot that the node received from a peer, or 0 if there was none. */
+  /** These two fields come from the node's `Trust` at the time of the check. */
   readonly copiedIndex: LogIndex;
-  /** That peer's incarnation, or null if it is unknown. */
   readonly copiedFrom: string | null;
 }
 
@@ -51,8 +50,8 @@ const unchecked = {
 export function judge(check: Check, last: Verification | null): Verification {
   const { reports, configuration, ...about } = check;
   const all = reports.map(({ id, incarnation, found }) => {
-    const known = last?.nodes.find((each) => each.id === id && each.incarnation === incarnation);
-    return { found, before: known ?? { id, incarnation, ...unchecked } };
+    const previous = last?.nodes.find((each) => each.id === id && each.incarnation === incarnation);
+    return { found, before: previous ?? { id, incarnation, ...unchecked } };
   });
   const checked = all.flatMap(({ found, before }) =>
     typeof found === 'string' ? [] : { ...found, before },

@@ -152,8 +152,8 @@ export class Verifier {
     const newest = parseVerification(received.clusterSetting(verificationSetting), clusterId());
     const { copiedIndex, wrongIndex } = this.trust;
     const isDisputed = (result: Verification | null) => {
-      const own = result?.nodes.find((each) => each.incarnation === incarnation);
-      return own !== undefined && openDisputeOf(result!, own) > copiedIndex;
+      const ownVerdict = result?.nodes.find((each) => each.incarnation === incarnation);
+      return ownVerdict !== undefined && openDisputeOf(result!, ownVerdict) > copiedIndex;
     };
     if (!state.machine.settingsInitialised) return;
     if (isDisputed(this.result) || isDisputed(newest)) await undo.keepReplaced('disputed');
@@ -223,8 +223,8 @@ export class Verifier {
   }
 
   /**
-   * Returns whether this node is ready for a check. A node with a hung disk claims to be ready,
-   * because its snapshot may never finish and mustn't hold up the check for the others.
+   * A node with a hung disk claims to be ready, because its snapshot may never finish and mustn't
+   * hold up the check for the others.
    */
   private prepare(): boolean {
     const { health, electionTimeoutMs } = this.options;
@@ -232,6 +232,7 @@ export class Verifier {
     return isReady || health.ailment === 'hung-disk';
   }
 
+  /** This node's verdict in the latest check. */
   private get own(): NodeVerdict | undefined {
     const { id, incarnation } = this.options;
     return this.result?.nodes.find((each) => each.id === id && each.incarnation === incarnation);

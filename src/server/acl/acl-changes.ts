@@ -55,8 +55,8 @@ export class AclChanges {
 
   private async applyChange(make: Make, route: ChangeRoute | null): Promise<AclOutcome> {
     for (let tries = 0; tries < triesMax; tries++) {
-      const known = await this.sharedSettings.changeSettings([]);
-      if (known !== null) return known;
+      const catchUpFailure = await this.sharedSettings.changeSettings([]);
+      if (catchUpFailure !== null) return catchUpFailure;
       const pairs = make();
       if ('error' in pairs) return pairs;
       if (route === null && pairs.length === 0) return null;

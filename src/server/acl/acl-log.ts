@@ -37,8 +37,8 @@ export class AclLog {
     const at = this.entries.findIndex(
       (entry, position) => position < groupingEntries && isLike(entry, event, nowMs),
     );
-    const [known] = at < 0 ? [] : this.entries.splice(at, 1);
-    const { id = this.nextId++, count = 0, createdMs = nowMs } = known ?? {};
+    const [similar] = at < 0 ? [] : this.entries.splice(at, 1);
+    const { id = this.nextId++, count = 0, createdMs = nowMs } = similar ?? {};
     this.entries.unshift({ ...event, id, count: count + 1, createdMs, updatedMs: nowMs });
     // Lowering the limit only trims the log at the next event.
     if (this.entries.length > this.entriesMax()) this.entries.length = this.entriesMax();

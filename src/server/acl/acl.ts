@@ -63,7 +63,6 @@ export interface AclParts {
   readonly sharedSettings: SharedSettings;
   readonly live: {
     readonly requirepassHash: string | null;
-    /** The part of a client certificate that names the user (`tls-auth-clients-user`). */
     readonly certificateUserPart: string;
     readonly aclLogMax: number;
     onRefresh(run: () => void): void;
@@ -89,7 +88,6 @@ export class Acl {
   readonly commands: AclCommands;
   readonly defaultUser: User;
   readonly tokens: Tokens;
-  /** The browser logins that were ended early, whose cookies no node may accept any more. */
   readonly logouts: Logouts;
   /** The login of clients that haven't authenticated. It holds while no password is required. */
   readonly openLogin: Login;
@@ -97,7 +95,7 @@ export class Acl {
   readonly lateLogins: LateLogins;
   /** Set by the feature that propagates changes to other shards. */
   route: ChangeRoute | null = null;
-  /** The names of the users that an operator has locked out of all shards. */
+  /** The parsed shared setting from which `User.isBlocked` is set. */
   private blocked: readonly string[] = [];
   private readonly users = new Map<string, User>();
   /** The text from which each user was parsed, by the name of its setting. */
@@ -218,10 +216,7 @@ export class Acl {
     return settingsKnown === 'loading' ? 'loading' : 'no-leader';
   }
 
-  /**
-   * `isConfirmed` means that the login was checked against users that are as current as a
-   * linearizable read.
-   */
+  /** Pass true for `isConfirmed` if the login needs no further confirmation (confirmations.ts). */
   letIn(client: AclClient, login: Login, isConfirmed: boolean): void {
     const { session } = client;
     session.begin(login);
@@ -423,11 +418,7 @@ export class Acl {
     this.log.note({ reason, context, object, userName, client: described }, now);
   }
 
-  /**
-   * Changes shared settings without a permission check, for example during a login. `make` computes
-   * the change once this node has applied everything that was logged, and may be called several
-   * times.
-   */
+  /** Changes shared settings without a permission check, for example during a login. */
   share(make: () => SettingPairs): Promise<AclOutcome> {
     return this.changes.run(make);
   }
@@ -458,14 +449,14 @@ export class Acl {
     rules: readonly string[],
   ): Promise<AclOutcome> {
     return this.change(client, args, () => {
-      const known = this.users.get(name);
+      const existing = this.users.get(name);
       // Cluster clients may send the same ACL SETUSER to every shard, although the first has
       // already changed them all. This digest of the user's last change reveals such a repeat.
       const last = this.parts.sharedSettings.clusterSetting(lastRulesSetting(name));
       const isShared = this.reachesOtherShards;
-      if (isShared && known && last === digestOfRules(rules, storedRules(known))) return [];
+      if (isShared && existing && last === digestOfRules(rules, storedRules(existing))) return [];
       const sharesPassword = name === 'default' && rules.some(isAboutPasswords);
-      const user = this.beforeChange(name, known, sharesPassword);
+      const user = this.beforeChange(name, existing, sharesPassword);
       for (const rule of rules) {
         const fault = user.change(rule);
         if (fault === null) continue;
@@ -482,12 +473,12 @@ export class Acl {
   }
 
   /**
-   * Returns a copy of the user to modify. With `withOwn`, the copy includes this node's
+   * Returns a copy of the user to modify. With `withRequirepass`, the copy includes this node's
    * `requirepass`, because the change will share the passwords with all nodes.
    */
-  private beforeChange(name: string, known: User | undefined, withOwn: boolean): User {
-    if (known === undefined) return new User(name, this.commands);
-    return withOwn ? this.effective(known) : this.copyOf(known);
+  private beforeChange(name: string, existing: User | undefined, withRequirepass: boolean): User {
+    if (existing === undefined) return new User(name, this.commands);
+    return withRequirepass ? this.effective(existing) : this.copyOf(existing);
   }
 
   /**

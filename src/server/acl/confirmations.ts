@@ -58,10 +58,7 @@ export class Confirmations {
     });
   }
 
-  /**
-   * Confirms the login in the background. Once it is confirmed, the client stays connected even if
-   * its password changes, as in Redis.
-   */
+  /** Confirms the login in the background. */
   confirmLater(client: AclClient): void {
     if (this.parts.group.hasLeasedSettings) return client.session.confirmed();
     this.waiting.set(client, client.session.login);

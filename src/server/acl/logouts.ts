@@ -52,11 +52,11 @@ export class Logouts {
    */
   addOfShard(logouts: SettingPairs, nowMs: number): SettingPairs {
     const added = logouts.filter(([id, until]) => Number(until) >= nowMs && !this.has(id));
-    const known = [...this.settings.clusterSettings(shardPrefix)].sort(
+    const recorded = [...this.settings.clusterSettings(shardPrefix)].sort(
       (a, b) => Number(b[1]) - Number(a[1]),
     );
     const space = serverLimits.logoutsMax - added.length;
-    const gone = known.filter(([, until], nth) => nth >= space || Number(until) < nowMs);
+    const gone = recorded.filter(([, until], nth) => nth >= space || Number(until) < nowMs);
     return [
       ...gone.map(([name]) => [name, ''] as const),
       ...added.map(([id, until]) => [shardPrefix + id, until] as const),
@@ -69,10 +69,10 @@ export class Logouts {
    * the name of the shared setting that holds that key, and `untilMs` is when the cookie expires.
    */
   add(seal: string, untilMs: number, nowMs: number, keySetting: string): SettingPairs {
-    const known = this.settings.clusterSettings(prefix);
+    const recorded = this.settings.clusterSettings(prefix);
     const isFull =
-      known.filter(([, until]) => Number(until) >= nowMs).length >= serverLimits.logoutsMax;
-    const gone = known.filter(([, until]) => isFull || Number(until) < nowMs);
+      recorded.filter(([, until]) => Number(until) >= nowMs).length >= serverLimits.logoutsMax;
+    const gone = recorded.filter(([, until]) => isFull || Number(until) < nowMs);
     const forgotten = gone.map(([name]) => [name, ''] as const);
     if (!isFull) return [...forgotten, [prefix + logoutId(seal), String(untilMs)]];
     // Record the key itself as logged out, which is how other shards learn that all of its logins

@@ -32,12 +32,12 @@ export class KeyPatterns {
     if (rights === undefined || hasSpaces(text!)) return 'syntax';
     const read = rights === '~' || /r/i.test(rights);
     const write = rights === '~' || /w/i.test(rights);
-    const known = this.patterns.find((pattern) => pattern.text === text);
-    if (known === undefined) {
+    const existing = this.patterns.find((pattern) => pattern.text === text);
+    if (existing === undefined) {
       this.patterns.push({ text: text!, bytes: Buffer.from(text!, 'latin1'), read, write });
     } else {
-      known.read ||= read;
-      known.write ||= write;
+      existing.read ||= read;
+      existing.write ||= write;
     }
     return null;
   }

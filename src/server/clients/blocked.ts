@@ -20,7 +20,7 @@ export const timerMsMax = 2 ** 31 - 1;
 
 export interface WaitOptions {
   readonly clock: Pick<Clock, 'after'>;
-  /** Maximum time to wait in milliseconds; 0 means no limit. */
+  /** Maximum time to wait in milliseconds, or `noTimeout`. */
   readonly ms: number;
   /**
    * True if replying before the timeout would be wrong, as for WAIT, whose client would mistake the

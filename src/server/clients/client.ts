@@ -186,7 +186,7 @@ export class Client implements Origin, Subscriber, Recipient {
   awaitsDelivery = false;
   /** The size of the messages that pushInTurn() has queued since the last flush. */
   undeliveredBytes = 0;
-  /** True while the client is in ActiveClients, the non-idle clients that INFO looks at. */
+  /** True while the client is in ActiveClients. */
   isListedActive = false;
   closed = false;
   /** True if the client was closed before all replies were sent. */
@@ -525,7 +525,7 @@ export class Client implements Origin, Subscriber, Recipient {
 
   // Replies
 
-  /** The sink for the next reply. answered() or done() completes the reply. */
+  /** After writing a reply here, call answered() or done() to complete it. */
   get reply(): ReplySink {
     const sink = this.replies.next;
     return this.awaited ?? sink;
@@ -547,7 +547,6 @@ export class Client implements Origin, Subscriber, Recipient {
     return isUnchecked ? budget.bytesMax : Number.POSITIVE_INFINITY;
   }
 
-  /** What the link sends. */
   get output(): ReplyBuffer {
     return this.replies.output;
   }
@@ -657,7 +656,6 @@ export class Client implements Origin, Subscriber, Recipient {
     return this.replies.heldBytes;
   }
 
-  /** Size, in bytes, of the replies that the link has taken and the client has not read. */
   get unreadBytes(): number {
     return this.link.unsentBytes;
   }
@@ -701,9 +699,8 @@ export class Client implements Origin, Subscriber, Recipient {
   }
 
   /**
-   * This client if the node is waiting for it to send more, and null if it waits for the node. When
-   * memory is short, this tells whether an unfinished command is the client's own fault, in which
-   * case the client may be closed.
+   * When memory is short, this tells whether an unfinished command is the client's own fault, in
+   * which case the client may be closed.
    */
   get uploader(): Client | null {
     return this.stall === 'busy' || this.isWaitingForNode ? null : this;

@@ -243,7 +243,6 @@ export class Maintenance {
     this.leaving.delete(client);
   }
 
-  /** Sends MOVING. */
   private pushMoving(client: Client, mode: MaintenanceMode, to: NodeAddress): void {
     client.push(
       encodePush(3, 4, (message) => {

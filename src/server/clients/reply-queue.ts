@@ -41,7 +41,6 @@ export class ReplyQueue {
   skips: 'next' | 'this' | null = null;
   private isClosed = false;
 
-  /** `noteError` is called with the text of each error reply. */
   constructor(
     noteError: (text: string) => void,
     private readonly link: ReplyTaker,

@@ -19,10 +19,7 @@ export interface LocalCommand extends SpecBase {
    */
   readonly anytime?: boolean;
   readonly allowsProvisional?: (args: Args) => boolean;
-  /**
-   * A node closes its clients if a consistency check finds that its data differs from the
-   * majority's. If this is true, a client that is running this command stays to get its reply.
-   */
+  /** True if a client that is running this command is exempt from Connections.closeMisled(). */
   readonly outlastsWrongData?: boolean;
   run(client: Origin, args: Args, reply: ReplySink): unknown;
 }

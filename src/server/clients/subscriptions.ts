@@ -16,7 +16,7 @@ export interface Subscriber {
 }
 
 /**
- * The subscriptions of a client, each with the user who made it. The client may have logged in as
+ * Stores each subscription with the user who made it, because the client may have logged in as
  * another user since.
  */
 export class Subscriptions {
@@ -42,7 +42,6 @@ export class Subscriptions {
     this.any = this.count > 0 || this.shards.size > 0;
   }
 
-  /** Returns whether the users that made the subscriptions still have the right to them. */
   areAllowed(changed: ReadonlySet<User>): boolean {
     if (!this.any) return true;
     const { channels, patterns, shards } = this;

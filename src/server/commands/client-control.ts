@@ -83,16 +83,16 @@ export function clientControlCommands(parts: ClientControlParts): LocalSpec[] {
   ];
 }
 
-function kill(parts: ClientControlParts, own: Client, args: Args, reply: ReplySink): Outcome {
+function kill(parts: ClientControlParts, caller: Client, args: Args, reply: ReplySink): Outcome {
   if (args.count === 3) {
     const address = args.text(2);
     const found = [...parts.clients.values()].find((c) => c.address === address);
     if (found === undefined) return reply.error('ERR No such client');
-    return close(parts, own, [found], reply, (sink) => sink.ok());
+    return close(parts, caller, [found], reply, (sink) => sink.ok());
   }
-  const doomed = filteredClients(parts, own, args, 'kill');
+  const doomed = filteredClients(parts, caller, args, 'kill');
   if (typeof doomed === 'string') return reply.error(doomed);
-  return close(parts, own, doomed, reply, (sink) => sink.integer(doomed.length));
+  return close(parts, caller, doomed, reply, (sink) => sink.integer(doomed.length));
 }
 
 type Answer = (reply: ReplySink) => void;
@@ -100,15 +100,15 @@ type Answer = (reply: ReplySink) => void;
 /** A client that closes its own connection still receives the reply. */
 function close(
   parts: ClientControlParts,
-  own: Client,
+  caller: Client,
   doomed: readonly Client[],
   reply: ReplySink,
   answer: Answer,
 ): Outcome {
-  for (const client of doomed) if (client !== own) client.close();
-  return answerAfterWaits(parts, own, doomed, reply, (sink) => {
+  for (const client of doomed) if (client !== caller) client.close();
+  return answerAfterWaits(parts, caller, doomed, reply, (sink) => {
     answer(sink);
-    if (doomed.includes(own)) own.finish();
+    if (doomed.includes(caller)) caller.finish();
   });
 }
 
@@ -119,14 +119,14 @@ function close(
  */
 function answerAfterWaits(
   { extensions }: ClientControlParts,
-  own: Client,
+  caller: Client,
   ended: readonly Client[],
   reply: ReplySink,
   answer: Answer,
 ): Outcome {
-  const blocking = own.session.queued === null ? extensions.blockingWrites : null;
+  const blocking = caller.session.queued === null ? extensions.blockingWrites : null;
   const dequeued = blocking?.whenDequeued(ended) ?? null;
-  return dequeued === null ? answer(reply) : dequeued.then(() => answer(own.reply));
+  return dequeued === null ? answer(reply) : dequeued.then(() => answer(caller.reply));
 }
 
 function pause({ pause: paused }: ClientControlParts, args: Args, reply: ReplySink): void {
@@ -158,7 +158,7 @@ function setReplies(client: Client, args: Args, reply: ReplySink): void {
   else reply.error(syntaxError);
 }
 
-function unblock(parts: ClientControlParts, own: Client, args: Args, reply: ReplySink): Outcome {
+function unblock(parts: ClientControlParts, caller: Client, args: Args, reply: ReplySink): Outcome {
   if (args.count > 4) return reply.error(syntaxError);
   const byError = args.count === 4 && args.is(3, 'ERROR');
   if (args.count === 4 && !byError && !args.is(3, 'TIMEOUT')) {
@@ -170,5 +170,5 @@ function unblock(parts: ClientControlParts, own: Client, args: Args, reply: Repl
   const client = parts.clients.get(Number(args.text(2)));
   if (client === undefined || client.session.blocked === null) return reply.integer(0);
   client.session.blocked.unblock(byError ? 'error' : 'timeout');
-  return answerAfterWaits(parts, own, [client], reply, (sink) => sink.integer(1));
+  return answerAfterWaits(parts, caller, [client], reply, (sink) => sink.integer(1));
 }

@@ -108,7 +108,7 @@ const rulesOf = {
 /** Returns the clients that match all filters from argument 2 on, or an error text. */
 export function filteredClients(
   parts: ClientFilterParts,
-  own: Client,
+  caller: Client,
   args: Args,
   command: keyof typeof rulesOf,
 ): readonly Client[] | string {
@@ -141,7 +141,7 @@ export function filteredClients(
   const all = [...filters];
   return [...parts.clients.values()].filter(
     (client) =>
-      !(skipsOwn && client === own) &&
+      !(skipsOwn && client === caller) &&
       all.every(([word, matches]) => matches(client) !== word.startsWith('NOT-')),
   );
 }

@@ -127,8 +127,8 @@ function onOff(
   });
 }
 
-function list(parts: ClientCommandParts, own: Client, args: Args, reply: ReplySink): void {
-  const chosen = filteredClients(parts, own, args, 'list');
+function list(parts: ClientCommandParts, caller: Client, args: Args, reply: ReplySink): void {
+  const chosen = filteredClients(parts, caller, args, 'list');
   if (typeof chosen === 'string') return reply.error(chosen);
   reply.verbatim(
     'txt',

@@ -151,9 +151,9 @@ function info(parts: ClusterCommandParts, reply: ReplySink): void {
   const all = parts.clusterMap.shards();
   const assigned = hasMap ? HASH_SLOTS : 0;
   // With shards, this node's own shard comes first in the list.
-  const own = state === null ? assigned : countSlots(all[0]!.slots);
+  const ownSlotCount = state === null ? assigned : countSlots(all[0]!.slots);
   const elsewhere = countSlots(all.flatMap(({ isDown, slots }) => (isDown ? slots : [])));
-  const failed = elsewhere + (serves ? countSlots(state?.contested ?? []) : own);
+  const failed = elsewhere + (serves ? countSlots(state?.contested ?? []) : ownSlotCount);
   const fields: [string, string | number][] = [
     ['cluster_enabled', 1],
     ['cluster_state', serves ? 'ok' : 'fail'],

@@ -77,7 +77,9 @@ const immutables: ReadonlyMap<string, string> = new Map([
   ['port', 'Unable to listen on this port: a node keeps the one that it was started with'],
 ]);
 
-/** Settings of Redis that have a fixed value here. redis-benchmark and other programs read them. */
+/**
+ * Adds the listen address to `fixedFacts`. redis-benchmark and other programs read these settings.
+ */
 function factsOf({ listensAt }: ConfigCommandParts): ReadonlyMap<string, string> {
   return new Map([...fixedFacts, ['bind', listensAt.host], ['port', String(listensAt.port)]]);
 }

@@ -21,8 +21,7 @@ export function inputCommand({ clients, senders, clock }: InputCommandParts): Lo
     {
       group: 'server',
       acl: ['connection', 'fast'],
-      // `no_auth` skips the ACL check, so that existing users need no new permission. The handler
-      // still requires a login.
+      // See identity.ts for why this has `no_auth`.
       flags: ['fast', 'loading', 'stale', 'noscript', 'no_multi', 'no_auth'],
       since: '7.2.4',
       summary: "Returns this connection's handle, or the state of another connection's input.",

@@ -207,8 +207,10 @@ function role(parts: ServerCommandParts, client: Client, reply: ReplySink): void
 /** Stops the node. As in Redis, the connection is closed without a reply. */
 function shutdown(parts: ServerCommandParts, client: Client, args: Args, reply: ReplySink): void {
   for (let index = 1; index < args.count; index++) {
-    const known = ['NOSAVE', 'SAVE', 'NOW', 'FORCE', 'ABORT'].some((word) => args.is(index, word));
-    if (!known) return reply.error('ERR syntax error');
+    const isOption = ['NOSAVE', 'SAVE', 'NOW', 'FORCE', 'ABORT'].some((word) =>
+      args.is(index, word),
+    );
+    if (!isOption) return reply.error('ERR syntax error');
     if (args.is(index, 'ABORT')) return reply.error('ERR No shutdown in progress.');
   }
   client.finish();

@@ -74,8 +74,8 @@ async function revoke(parts: TokenCommandParts, client: Client, args: Args): Pro
   const { acl, group } = parts;
   let revoked = 0;
   const outcome = await acl.change(client, args, () => {
-    const known = acl.tokens.all.find(({ id }) => id === args.text(3));
-    const isOwn = known === undefined || known.user === client.user.name;
+    const existing = acl.tokens.all.find(({ id }) => id === args.text(3));
+    const isOwn = existing === undefined || existing.user === client.user.name;
     const error = isOwn ? null : refusalOfOthers(parts, client);
     if (error !== null) return { error };
     const pairs = acl.tokens.revoke(args.text(3));

@@ -162,7 +162,7 @@ function overlap(current: TrackingMode | null, { prefixes }: Request): string | 
       : new Set(prefixes);
   for (const [at, prefix] of prefixes.entries()) {
     if (!suspects.has(prefix)) continue;
-    const old = current?.prefixes.find((known) => overlaps(known, prefix));
+    const old = current?.prefixes.find((existing) => overlaps(existing, prefix));
     if (old !== undefined) {
       return `ERR Prefix '${prefix}' overlaps with an existing prefix '${old}'. ${tail}`;
     }

@@ -96,8 +96,6 @@ function answerWhenStored(
   if (replicas >= wanted) return answer(reply, replicas);
   const ms = Number(args.text(wantedAt + 1));
   const untilMs = ms === 0 ? Number.POSITIVE_INFINITY : parts.clock.monotonicMs() + ms;
-  // Other blocking commands end early if the client should move to another node. This one must not,
-  // because the client would take the count so far as the result of its full timeout.
   const options = { clock: parts.clock, ms, isUninterruptible: true };
   return whileWaiting(client, options, async (wait) => {
     let isKnown = true;

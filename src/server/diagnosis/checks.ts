@@ -80,10 +80,10 @@ function leadership({ nodeId, group, report }: CheckedParts): Finding[] {
 
 function followers({ group, report, clock }: CheckedParts): Finding[] {
   if (!group.isLeader) return [];
-  const known = report.memberStatus()?.followers ?? [];
+  const statuses = report.memberStatus()?.followers ?? [];
   return group.nodes().flatMap(({ id, connected, lostAt }) => {
     if (!connected) return unreachable(id, lostAt === null ? null : clock.wallMs() - lostAt);
-    const silentMs = known.find(({ node }) => node === id)?.heardMsAgo ?? 0;
+    const silentMs = statuses.find(({ node }) => node === id)?.heardMsAgo ?? 0;
     return silentMs > silentMsMax ? unreachable(id, silentMs) : [];
   });
 }

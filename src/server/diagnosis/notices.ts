@@ -46,8 +46,8 @@ function* ignoredSettings(parts: NoticeParts): Iterable<Notice> {
 /** Reports a Redis policy that tgcache lacks, or that needs a higher cluster level. */
 function* replacedPolicy({ nodeId, settings, sharedSettings }: NoticeParts): Iterable<Notice> {
   const requested = settings.requested(policySetting)?.trim().toLowerCase();
-  const known = settings.redisValue(policySetting)!;
-  const used = effectiveValue(sharedSettings, policySetting, known);
+  const normalized = settings.redisValue(policySetting)!;
+  const used = effectiveValue(sharedSettings, policySetting, normalized);
   if (requested === undefined || requested === used) return;
   // Someone may have chosen another policy since, at any node.
   if (used !== sharedValue(sharedSettings, policySetting)) return;
@@ -56,7 +56,7 @@ function* replacedPolicy({ nodeId, settings, sharedSettings }: NoticeParts): Ite
     nodes: [nodeId],
     cause: `The ${policySetting} '${requested}' isn't available, so the cluster uses '${used}'.`,
     remedy:
-      requested === known
+      requested === normalized
         ? `Raise the cluster level, then run CONFIG SET ${policySetting} ${requested}.`
         : `Choose '${used}' or another policy on this node, both with CONFIG SET and in its ` +
           'configuration.',

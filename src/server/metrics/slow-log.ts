@@ -19,10 +19,7 @@ export interface SlowCommand {
   readonly args: readonly string[];
   readonly address: string;
   readonly clientName: string;
-  /**
-   * Facts that may explain why the command was slow, such as its number of arguments and the size
-   * of its value. They describe the whole command, even if `args` was shortened.
-   */
+  /** This describes the whole command, even if `args` was shortened. */
   readonly cause: SlowCause;
 }
 

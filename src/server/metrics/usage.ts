@@ -1,8 +1,8 @@
 /**
  * Measures the cost of commands at this node: how often each one ran, how long it took, and how
  * often it failed (INFO commandstats, latencystats). Reading the clock twice takes about a
- * twentieth of the time of a small command. So of short commands that run often, only one in
- * sixteen is measured and represents the others.
+ * twentieth of the time of a small command. So of short commands that run often, only a sample is
+ * measured and represents the others.
  */
 
 import type { ExecutionMeter, Group, Origin } from '../../group/group.js';
@@ -21,7 +21,7 @@ import { slowCauseOf } from './slow-cause.js';
 import type { SlowLog } from './slow-log.js';
 import type { ServerStats } from './stats.js';
 
-/** Up to this number of calls of a command, each one is measured. */
+/** The initial value of `CommandUsage.exactThrough`. */
 const exactCalls = 1000;
 /** After `exactCalls` calls, only one call in this many is measured. It must be a power of two. */
 const sampleEvery = 16;
@@ -56,10 +56,7 @@ export class CommandUsage {
   private timedMs = 0;
   private weight = 0;
 
-  /**
-   * `isLong` means that the duration depends on the arguments or the keyspace, so every call is
-   * measured.
-   */
+  /** `isLong` is the result of mayBeSlow(). Every call of such a command is measured. */
   constructor(
     readonly isLong: boolean,
     readonly use: CommandUse,
@@ -128,8 +125,8 @@ export class UsageMeter implements ExecutionMeter {
   }
 
   private find(spec: SpecBase): CommandUsage {
-    const known = this.bySpec.get(spec);
-    if (known !== undefined) return known;
+    const cached = this.bySpec.get(spec);
+    if (cached !== undefined) return cached;
     const name = fullName(spec);
     const isLong = mayBeSlow(spec);
     const usage = this.byName.get(name) ?? new CommandUsage(isLong, useOf(spec));

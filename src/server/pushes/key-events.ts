@@ -60,10 +60,7 @@ export class KeyEvents implements KeyListener {
    * Events about an overwritten key. They wait for the command's own event, to get the order right.
    */
   private held: KeyEvent[] = [];
-  /**
-   * The size of the hash field names in the current command's events. Beyond
-   * `serverLimits.eventFieldBytesMax`, further events aren't sent to the hash field channels.
-   */
+  /** How much of `serverLimits.eventFieldBytesMax` the current command's events have used. */
   private fieldBytes = 0;
   /** Number of waiting events before each savepoint. */
   private readonly undoableFrom: number[] = [];

@@ -50,9 +50,16 @@ export class MissingWatches implements KeyListener {
     session.endMissingWatches();
   }
 
-  event(kind: string, _name: string, bytes: Uint8Array, start: number, end: number, of: number) {
+  event(
+    kind: string,
+    _name: string,
+    bytes: Uint8Array,
+    start: number,
+    end: number,
+    database: number,
+  ) {
     if (kind !== 'n') return;
-    const missing = this.keys.get(watchName(bytes.subarray(start, end), of));
+    const missing = this.keys.get(watchName(bytes.subarray(start, end), database));
     if (missing !== undefined) this.created.add(missing);
   }
 

@@ -18,7 +18,7 @@ import type { Subscriber } from '../clients/subscriptions.js';
 import { serverLimits } from '../limits.js';
 
 export class PubSub {
-  /** Collects published messages instead of sending them, during withholding(). Otherwise null. */
+  /** Null outside of withholding(). */
   private withheld: PublishedMessage[] | null = null;
   private readonly tables = {
     channels: new Map<string, Set<Subscriber>>(),

@@ -111,7 +111,7 @@ export class TrackingTable {
     this.items = 0;
   }
 
-  /** Called when a client has stopped tracking. Its entries are removed gradually. */
+  /** Called when a client has stopped tracking. */
   left(): void {
     this.needsSweep = true;
   }

@@ -164,12 +164,12 @@ export class Tracking implements KeyListener {
       this.heldSinceMs = this.parts.clock.monotonicMs();
       this.parts.listeners.add(this);
     }
-    const known = this.modeOf(client)?.prefixes.length ?? 0;
+    const oldPrefixCount = this.modeOf(client)?.prefixes.length ?? 0;
     this.tracked.set(client.id, new TrackingState(mode));
-    if (mode.broadcast && (known === 0 || mode.prefixes.length > known)) {
+    if (mode.broadcast && (oldPrefixCount === 0 || mode.prefixes.length > oldPrefixCount)) {
       // The first prefixes of a client replace its interest in all keys.
-      if (known === 0) this.broadcasts.remove(client.id, []);
-      this.broadcasts.add(client.id, mode.prefixes.slice(known));
+      if (oldPrefixCount === 0) this.broadcasts.remove(client.id, []);
+      this.broadcasts.add(client.id, mode.prefixes.slice(oldPrefixCount));
     }
     client.tracker = mode.broadcast ? null : new ClientTracker(this, client);
   }
@@ -303,10 +303,10 @@ export class Tracking implements KeyListener {
   }
 
   private broadcast(to: Iterable<number>, keys: readonly string[]): void {
-    const own = this.parts.group.hooks.applyingOrigin;
+    const writer = this.parts.group.hooks.applyingOrigin;
     for (const client of this.clientsOf(to)) {
       const { noLoop } = this.tracked.get(client.id)!.mode;
-      if (client !== own || !noLoop || this.hasExpiredOrEvicted) this.notify(client, keys, null);
+      if (client !== writer || !noLoop || this.hasExpiredOrEvicted) this.notify(client, keys, null);
     }
   }
 
@@ -324,13 +324,13 @@ export class Tracking implements KeyListener {
 
   private notifyHolders(key: string, holders: Iterable<number>, why: InvalidationReason): void {
     const { hooks, state } = this.parts.group;
-    const own = hooks.applyingOrigin;
+    const writer = hooks.applyingOrigin;
     for (const client of this.clientsOf(holders)) {
       const { broadcast, noLoop } = this.tracked.get(client.id)!.mode;
       // The client has changed to BCAST since it read the key, and is notified with all others of
       // the prefix.
       if (broadcast) continue;
-      if (client !== own || !noLoop || !isWritten(why)) this.notify(client, [key], why);
+      if (client !== writer || !noLoop || !isWritten(why)) this.notify(client, [key], why);
       // A transaction's reads are registered up front, so keep the key for reads after this write.
       else if (isExec(state.command!)) this.table.add(key, client.id);
     }

@@ -315,8 +315,8 @@ export class RespConnection implements ClientLink {
     const reportsLater = this.remote !== null || client.isEncrypted;
     // If memory is short, the limit drops so far that we stop as soon as the kernel leaves any
     // bytes unsent.
-    const most = reportsLater ? pieceBytesOf(output, pushBurstBytesMax) : 1;
-    while (output.nextLate instanceof WaitingPushes && socket.writableLength < most) {
+    const bytesMax = reportsLater ? pieceBytesOf(output, pushBurstBytesMax) : 1;
+    while (output.nextLate instanceof WaitingPushes && socket.writableLength < bytesMax) {
       this.makePiece();
     }
   }
@@ -354,10 +354,10 @@ export class RespConnection implements ClientLink {
     const { piece } = this;
     piece.protocol = client.protocol;
     piece.allowedBytes = output.allowedBytes;
-    const most = pieceBytesOf(piece, agreedLimits.streamedPieceBytes);
+    const bytesMax = pieceBytesOf(piece, agreedLimits.streamedPieceBytes);
     const made: Buffer[] = [];
     let bytes = 0;
-    while (bytes < most) {
+    while (bytes < bytesMax) {
       const late = output.nextLate;
       if (late === null) break;
       const isWhole = late.next(piece);

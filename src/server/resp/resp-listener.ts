@@ -100,8 +100,8 @@ export class RespListener implements ClientListener {
     const { host, port, tls, ioProcesses } = this.options;
     await ioProcesses?.start();
     await this.listener.start(host, port);
-    const own = tls === undefined ? { port: this.port } : { tlsPort: this.port };
-    Object.assign(this.server.listensAt, { host, ...own });
+    const boundPort = tls === undefined ? { port: this.port } : { tlsPort: this.port };
+    Object.assign(this.server.listensAt, { host, ...boundPort });
   }
 
   /**

@@ -42,13 +42,13 @@ export class PackedStrings {
     if (this.allowance !== null) this.charge(this.allowance, start, end);
     if (end > this.bytes.length) {
       // This limit is just below the maximum length of a Uint8Array.
-      const most = agreedLimits.collectedBytesMax;
-      if (end > most) {
-        const refusal = capacityText(`a result has at most ${most} bytes`);
+      const bytesMax = agreedLimits.collectedBytesMax;
+      if (end > bytesMax) {
+        const refusal = capacityText(`a result has at most ${bytesMax} bytes`);
         this.allowance?.budget.noteLimit(refusal);
         throw new CapacityError(refusal);
       }
-      const length = Math.min(Math.max(end, 2 * this.bytes.length), most);
+      const length = Math.min(Math.max(end, 2 * this.bytes.length), bytesMax);
       this.bytes = new Uint8Array(widened(this.bytes.subarray(0, start), length), 0, length);
     }
     if (this.count === this.ends.length) {

@@ -11,8 +11,7 @@ import { Account, type AccountOwner, type Pool } from './pool.js';
 /** Approximate memory of a pending command in addition to its bytes. */
 const pendingOverheadBytes = 64;
 /**
- * Small commands are only charged to the pools once they add up to this share of the allowance,
- * which is what each client may hold even if a pool is full.
+ * Small commands are only charged to the pools once they add up to this share of `allowanceBytes`.
  */
 const unchargedShare = 1 / 8;
 /** One round's average reply size is trusted for up to this many times as many commands. */
@@ -132,12 +131,12 @@ export class ClientMemory {
    * just waiting behind those of earlier commands.
    */
   submitted(bytes: number, pending: number, spec: SpecKind | null): void {
-    const own = bytes + pendingOverheadBytes;
+    const commandBytes = bytes + pendingOverheadBytes;
     const expected = pending > this.predictedMax ? this.expectBeyond(spec) : this.replyBytes;
-    this.newerBytes += own;
+    this.newerBytes += commandBytes;
     this.newerCount++;
     this.expectedBytes += expected;
-    this.unchargedBytes += own + expected;
+    this.unchargedBytes += commandBytes + expected;
     if (this.unchargedBytes > budgetLimits.allowanceBytes * unchargedShare) this.charge();
   }
 

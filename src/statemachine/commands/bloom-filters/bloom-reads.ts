@@ -69,7 +69,7 @@ function info(context: ReadContext, args: Args, reply: ReplySink): void {
   });
 }
 
-/** Implements BF.DEBUG. general() formats the error rate like `%g` in C. */
+/** Implements BF.DEBUG. */
 function debug(context: ReadContext, args: Args, reply: ReplySink): void {
   const filter = openFilter(context, args, reply);
   if (filter === undefined) return;
