@@ -110,10 +110,7 @@ export class StateMachine {
   private readonly namedKeys: NamedKeys;
   /** Records the reply to a write of TGCACHE ONCE, so that a retry can get the same one. */
   private readonly recorder = new AnswerRecorder();
-  /**
-   * Records the replies of commands such as LPOP, which may be the only copy of a job once it has
-   * left its queue. Those are held until the client confirms them, and have their own size limit.
-   */
+  /** Like `recorder`, for the commands that isHeld() selects. Their size limit differs. */
   private readonly heldRecorder = new AnswerRecorder(agreedLimits.onceHeldAnswerBytesMax);
   /** The last command of the current entry that was applied, or is being applied. */
   command: KeyspaceSpec | null = null;
@@ -131,8 +128,8 @@ export class StateMachine {
     this.appliedIndex = appliedIndex;
     this.scripts = new Scripts(specByName, keyspace.budget);
     const { store } = this.scripts;
-    const own = settings.filter(([name, value]) => !store.restore(name, value));
-    this.settings = new SharedSettingsMap(own);
+    const ordinarySettings = settings.filter(([name, value]) => !store.restore(name, value));
+    this.settings = new SharedSettingsMap(ordinarySettings);
     this.parts = new Parts({ keyspace, settings: this.settings }, partSource);
     this.sessions = this.parts.get(Sessions);
     this.handedOut = this.parts.get(HandedOut);
@@ -214,8 +211,8 @@ export class StateMachine {
   }
 
   /**
-   * Increases whenever shared settings, indexes or shards change, but not when a link merely
-   * records how far it has copied another cluster's changes.
+   * Increases when shared settings, links, indexes or shards change. See the `version` fields for
+   * the changes that don't count.
    */
   get settingsVersion(): number {
     return this.settingsEntries + this.links.version + this.indexes.version + this.shards.version;
@@ -316,8 +313,8 @@ export class StateMachine {
     watcher: TransactionWatcher | null,
   ): void {
     const { sessions, nowMs } = this;
-    const known = sessions.find(attempt);
-    if (known !== null) return replayAnswer(known, reply);
+    const storedAnswer = sessions.find(attempt);
+    if (storedAnswer !== null) return replayAnswer(storedAnswer, reply);
     const holds = isHeld(spec, this.level);
     if (holds && !sessions.makeRoomToHold(nowMs)) return reply.error(noSpaceToHold);
     const recorder = holds ? this.heldRecorder : this.recorder;
@@ -544,9 +541,9 @@ export class StateMachine {
 /** @throws TgError UNKNOWN_FORMAT if this build does not know the level. */
 function levelIn(setting: string | null | undefined): number {
   const level = Number(setting ?? firstLevel);
-  const known = newestLevel();
-  if (level <= known) return level;
-  const text = `the cluster works at level ${level}, and this version knows ${known} at most`;
+  const newest = newestLevel();
+  if (level <= newest) return level;
+  const text = `the cluster works at level ${level}, and this version knows ${newest} at most`;
   throw new TgError('UNKNOWN_FORMAT', text);
 }
 

@@ -135,8 +135,8 @@ export class BackupReader {
 
   private cutOff(): TgError {
     const has = this.position + this.partsBytes;
-    const most = Math.max(this.expectedBytes, has);
-    return this.wrong(`is cut off after ${has} bytes of about ${most}`);
+    const totalBytes = Math.max(this.expectedBytes, has);
+    return this.wrong(`is cut off after ${has} bytes of about ${totalBytes}`);
   }
 
   private wrong(how: string): TgError {

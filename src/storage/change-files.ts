@@ -1,4 +1,4 @@
-/** Stores the changes that links to other clusters haven't read yet, in the `changes` directory. */
+/** Manages the files in a node's `changes` directory. */
 import { appendFile, mkdir, open, readdir, readFile, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { lengthOf, readAt } from './files.js';

@@ -68,10 +68,6 @@ export class JournaledLogStore implements LogStore {
     this.isBuffer = options.layout === 'leveldb';
   }
 
-  /**
-   * Reads the log, keeping about `windowBytesMax` of the newest entries in memory. `look` receives
-   * the index and size of what has been scanned.
-   */
   async load(
     windowBytesMax: number,
     look?: (index: LogIndex, bytes: number) => void,
@@ -81,10 +77,6 @@ export class JournaledLogStore implements LogStore {
     return restored;
   }
 
-  /**
-   * Like load(), but doesn't change the log. LevelDB is scanned first, and `laterThan` then
-   * supplies the journal's entries that follow LevelDB's last one.
-   */
   async inspect(
     windowBytesMax: number,
     look?: (index: LogIndex, bytes: number) => void,
@@ -111,7 +103,7 @@ export class JournaledLogStore implements LogStore {
     }
   }
 
-  /** Prepares an inspected log for writes, and cleans up after the previous process. */
+  /** Also cleans up after the previous process. */
   async accept(): Promise<void> {
     if (this.isAccepted) return;
     await this.options.database.endTrial();
@@ -199,12 +191,10 @@ export class JournaledLogStore implements LogStore {
     });
   }
 
-  /** Frees the disk space of compacted entries now, however few they are. */
   reclaim(): Promise<void> {
     return this.log.reclaim();
   }
 
-  /** Verifies LevelDB's tables, and awaits `rest` after each one so that the caller can pause. */
   async checkFiles(rest: OnChecked): Promise<void> {
     await checkTables(this.options.database.path, rest);
   }

@@ -135,18 +135,18 @@ export interface Owner {
  * through its group, so in that case the owner of the `log` database is used.
  */
 export async function ownerOf(dir: string): Promise<Owner> {
-  const [own, log] = [await stat(dir), path.join(dir, 'log')];
-  return own.uid === 0 && (await exists(log)) ? stat(log) : own;
+  const [directoryStats, log] = [await stat(dir), path.join(dir, 'log')];
+  return directoryStats.uid === 0 && (await exists(log)) ? stat(log) : directoryStats;
 }
 
 /**
  * When running as root, changes the owner of the node's files to the node's user. Operators run
  * restores and recoveries as root, and the node couldn't use the resulting files otherwise.
  */
-export async function giveToOwner(dir: string, known?: Owner): Promise<void> {
+export async function giveToOwner(dir: string, owner?: Owner): Promise<void> {
   if (process.getuid?.() !== 0) return;
   try {
-    const { uid, gid } = known ?? (await ownerOf(dir));
+    const { uid, gid } = owner ?? (await ownerOf(dir));
     if (uid === 0) return;
     for (const name of await ownContents(dir)) {
       const found = path.join(dir, name);

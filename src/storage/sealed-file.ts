@@ -8,7 +8,6 @@ import { seal, unseal } from '../codec/sealed.js';
 import { readFailed, writeFailed } from '../errors.js';
 import { syncDirectory, writeWholeFile } from './files.js';
 
-/** After a crash the file has either the old or the new content. */
 export async function writeSealedFile(
   file: string,
   fields: readonly unknown[],

@@ -1,4 +1,4 @@
-/** The result of `startLocal`: a running node or cluster with methods for tests. */
+/** Lets tests control the nodes that `startLocal` has started. */
 import type { ChildProcess } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { LocalNode } from './local-node.js';

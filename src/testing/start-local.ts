@@ -1,7 +1,6 @@
 /**
- * The public function `startLocal`, which starts a node or a cluster for a test suite, on free
- * ports and with its data in a temporary directory. Each cluster has a keeper process, which ends
- * it when the test process ends.
+ * Implements `startLocal`. Each cluster gets a temporary directory for its data, and a keeper
+ * process (keeper.ts).
  */
 
 import { type ChildProcess, spawn } from 'node:child_process';

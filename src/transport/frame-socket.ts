@@ -27,7 +27,7 @@ export interface FrameSocketEvents {
   onFrame(type: number, payload: Uint8Array): void;
   /** Returns the pool into which entries and forwarded commands are received, if there is one. */
   memory(): MessageMemory | undefined;
-  /** Called for each frame of a multi-frame payload, except the last. */
+  /** See `FrameReaderOptions.onPart`. */
   onPart(): void;
   onClose(reason: string): void;
 }
@@ -80,10 +80,7 @@ export class FrameSocket {
     socket.on('close', () => this.close('closed by the peer'));
   }
 
-  /**
-   * Returns pooled memory to receive a payload into, or null to use an ordinary buffer. `isWhole`
-   * is true if the payload fits in a single frame.
-   */
+  /** Implements `FrameReaderOptions.memoryFor`. */
   #memoryFor(type: number, bytes: number, isWhole: boolean): Uint8Array | null {
     const memory = this.#isTrusted ? this.#events.memory() : undefined;
     if (memory === undefined) return null;

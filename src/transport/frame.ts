@@ -237,9 +237,8 @@ export class FrameReader {
   }
 
   /**
-   * Moves a multi-frame payload into a single block as soon as its size can be estimated, because
-   * concatenating large blocks at the end would take too long. A new block's unwritten part takes
-   * no physical memory, so it doesn't count as being in use.
+   * Moves a multi-frame payload into a single block as soon as its size can be estimated.
+   * piece-list.ts explains why.
    */
   #measure(): void {
     const { bytes, begin } = this.#continued;

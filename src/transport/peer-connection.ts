@@ -51,7 +51,10 @@ export interface PeerConnectionOptions {
   } | null;
   readonly clock: Clock;
   readonly helloTimeoutMs: number;
-  /** An open `peer` connection is closed if nothing arrives for this long. */
+  /**
+   * An open `peer` connection is closed if nothing arrives for this long, which happens if the
+   * network drops all packets or the peer hangs.
+   */
   readonly silenceMs: number;
   readonly frameBytesMax: number;
   /**
@@ -203,9 +206,9 @@ export class PeerConnection {
     const proof = this.#proof;
     if (proof === null) return this.frames.refuse(hasNoSecret);
     if (this.dialed) {
-      const own = proof.conclude(payload);
-      if (own === null) return this.frames.refuse(otherSecret);
-      this.frames.write(frameType.proof, [own]);
+      const ownProof = proof.conclude(payload);
+      if (ownProof === null) return this.frames.refuse(otherSecret);
+      this.frames.write(frameType.proof, [ownProof]);
       this.#sayHello();
     } else {
       const answer = proof.answer(payload);

@@ -48,16 +48,13 @@ export interface TcpTransportOptions {
   readonly reconnectMinMs?: number;
   readonly reconnectMaxMs?: number;
   readonly helloTimeoutMs?: number;
-  /**
-   * A connection is closed if nothing arrives for this long, which happens if the network drops all
-   * packets or the peer hangs.
-   */
+  /** See `PeerConnectionOptions.silenceMs`. */
   readonly silenceMs?: number;
   /** How long a connected peer may take to answer a ping when another process uses its id. */
   readonly rivalAnswerMs?: number;
   /** A snapshot stream is closed after this time without progress. */
   readonly snapshotIdleMs?: number;
-  /** Maximum bytes that wait for one peer. Above it, messages to the peer are dropped. */
+  /** Overrides `transportLimits.peerOutputBytesMax`. */
   readonly outputBytesMax?: number;
   readonly frameBytesMax?: number;
   readonly random?: () => number;
@@ -297,8 +294,10 @@ export class TcpTransport implements Transport {
     const refusal = this.#live().admit(peer);
     if (refusal !== null) return refusal;
     const { clock, rivalAnswerMs } = this.#settings;
-    const known = this.#peers.get(peer.nodeId);
-    return known?.checkDuplicateId(peer.incarnation, clock.monotonicMs(), rivalAnswerMs) ?? null;
+    const peerState = this.#peers.get(peer.nodeId);
+    return (
+      peerState?.checkDuplicateId(peer.incarnation, clock.monotonicMs(), rivalAnswerMs) ?? null
+    );
   }
 
   #peer(id: NodeId): PeerState {
@@ -372,8 +371,8 @@ export class TcpTransport implements Transport {
     events: PeerConnectionEvents,
     frameBytesMax = this.#settings.frameBytesMax,
   ): PeerConnection {
-    const own = { socket, dialed, frameBytesMax, events };
-    const connection = new PeerConnection({ ...this.#settings, ...own });
+    const connectionOptions = { socket, dialed, frameBytesMax, events };
+    const connection = new PeerConnection({ ...this.#settings, ...connectionOptions });
     this.#connections.add(connection);
     return connection;
   }

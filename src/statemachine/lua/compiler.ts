@@ -328,9 +328,9 @@ class Compiler {
   private site(line: number, names: readonly string[] = []): number {
     // Most operations of a script have the same few operands.
     const key = names.length === 1 ? names[0]! : names.join('\0');
-    const known = this.operands.get(key) ?? names;
-    if (known === names) this.operands.set(key, names);
-    this.sites.push({ line, names: known, isStatement: false });
+    const sharedNames = this.operands.get(key) ?? names;
+    if (sharedNames === names) this.operands.set(key, names);
+    this.sites.push({ line, names: sharedNames, isStatement: false });
     return this.options.firstSite + this.sites.length - 1;
   }
 
@@ -1039,9 +1039,9 @@ function declared(local: Local, value: string): string {
 }
 
 function deepest(parts: readonly { readonly depth: number }[]): number {
-  let most = 0;
-  for (let at = 0; at < parts.length; at++) most = Math.max(most, parts[at]!.depth);
-  return most;
+  let highest = 0;
+  for (let at = 0; at < parts.length; at++) highest = Math.max(highest, parts[at]!.depth);
+  return highest;
 }
 
 function testOf(code: Code): string {

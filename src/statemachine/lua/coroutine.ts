@@ -14,7 +14,7 @@ export class Coroutine implements Holder {
   status: Status = 'suspended';
   /** Stack space of the functions that are paused. */
   heldBytes = 0;
-  /** The number of the last memory count that visited this coroutine (reachable.ts). */
+  /** See `Reachable.mark`. */
   mark = 0;
   /** The frame below the coroutine's own: the resumer's frame, this object and its arguments. */
   private readonly base: Frame = [undefined, this, undefined];

@@ -13,7 +13,6 @@ interface Storing {
   readonly budget: Budget;
   /** The running function library, or null. It tracks the tables that it creates while loading. */
   readonly library: { created(table: Table): void } | null;
-  /** Charges the script for a list of values, and returns the list. */
   listed(values: readonly Value[]): readonly Value[];
   putRaw(table: Table, key: Value, value: Value, site: number): void;
 }

@@ -259,7 +259,6 @@ export class Machine {
     chunk: string,
     globals: Table,
     kind: 'script' | 'library' = 'script',
-    /** The stack space left for V8's parser, which is less if a running script is compiling. */
     parserBytesLeft = Number.POSITIVE_INFINITY,
   ): LuaFunction {
     // Functions that can pause are slower, so they are only compiled for chunks that use

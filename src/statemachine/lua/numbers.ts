@@ -74,10 +74,10 @@ export function fixed(value: number, precision: number, keepsPoint = false): str
 
 /** Formats like %g, without a sign. `keepsZeros` is the flag #. */
 export function general(value: number, precision: number, keepsZeros = false): string {
-  const most = Math.max(1, precision);
-  const { digits, point } = significant(value, most);
+  const digitsMax = Math.max(1, precision);
+  const { digits, point } = significant(value, digitsMax);
   const kept = keepsZeros ? digits : digits.replace(/(?!^)0+$/, '');
-  if (point - 1 < -4 || point > most) {
+  if (point - 1 < -4 || point > digitsMax) {
     return `${withPoint(kept[0]!, kept.slice(1), keepsZeros)}e${exponentOf(point)}`;
   }
   if (point <= 0) return `0.${'0'.repeat(-point)}${kept}`;

@@ -47,7 +47,11 @@ export class Reachable {
   /** Number of different strings of each length above `hashedLengthMax`. */
   private readonly collisions = new Map<number, number>();
 
-  /** `mark` must be unique to this count. The count stops early once it exceeds either limit. */
+  /**
+   * `mark` is a number that is unique to this count. It is stored in each visited object that may
+   * be shared, so that the object only counts once. The count stops early once it exceeds either
+   * limit.
+   */
   constructor(
     private readonly mark: number,
     private readonly library: LibraryMemory | null,
@@ -94,7 +98,6 @@ export class Reachable {
 
   private addString(text: string): void {
     const { length } = text;
-    // The size is 0 for a short string, which costs nothing beyond the slot that stores it.
     const size = sizeOfString(length);
     if (size === 0 || this.isAboveLimit) return;
     const others = length > hashedLengthMax ? (this.collisions.get(length) ?? 0) : 0;
@@ -103,8 +106,8 @@ export class Reachable {
     this.bytes += size;
     this.steps += length / copiedBytesPerStep;
     if (length > hashedLengthMax) this.collisions.set(length, others + 1);
-    const most = length < longStringMin ? rememberedMax.short : rememberedMax.long;
-    if (this.strings.size < most) this.strings.set(text, text);
+    const sizeMax = length < longStringMin ? rememberedMax.short : rememberedMax.long;
+    if (this.strings.size < sizeMax) this.strings.set(text, text);
   }
 
   /**
@@ -118,8 +121,8 @@ export class Reachable {
     }
     // Short strings often repeat, as field names do in HGETALL replies, so keep one copy of each.
     this.steps += lookupSteps;
-    const known = this.strings.get(value);
-    if (known !== undefined) return known;
+    const sharedCopy = this.strings.get(value);
+    if (sharedCopy !== undefined) return sharedCopy;
     this.bytes += sizes.string;
     if (this.strings.size < rememberedMax.short) this.strings.set(value, value);
     return value;

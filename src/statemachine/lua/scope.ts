@@ -93,8 +93,8 @@ export class FunctionScope {
     if (found === null) return null;
     const { local } = found;
     local.isCaptured = true;
-    const known = this.upvalues.findIndex((each) => each.local === local);
-    const at = known < 0 ? this.upvalues.push(found) - 1 : known;
+    const existingAt = this.upvalues.findIndex((each) => each.local === local);
+    const at = existingAt < 0 ? this.upvalues.push(found) - 1 : existingAt;
     if (at >= upvaluesMax) this.fail(`too many upvalues (limit is ${upvaluesMax})`);
     return { local, js: `U[${at}]`, isUpvalue: true };
   }

@@ -26,7 +26,7 @@ export class Table {
    * LOAD) and must be saved before a call changes it.
    */
   isFixed = false;
-  /** The number of the last memory count that visited this table (reachable.ts). */
+  /** See `Reachable.mark`. */
   mark = 0;
   /** True once an element or field has been added, which makes V8 reserve spare capacity. */
   private hasGrown = false;

@@ -21,13 +21,13 @@ export interface LuaFunction {
   isNative?: true;
   /** All that the function keeps alive. */
   held?: readonly Held[];
-  /** The number of the last memory count that visited this function (reachable.ts). */
+  /** See `Reachable.mark`. */
   mark?: number;
 }
 
 /** A variable that closures share, and that is assigned after its declaration. */
 export class Cell {
-  /** The number of the last memory count that visited this cell (reachable.ts). */
+  /** See `Reachable.mark`. */
   mark = 0;
 
   /**

@@ -206,9 +206,7 @@ export class LogApplyContext implements ApplyContext {
     return dueMs === 0 || isImposed(dueMs) ? this.imposedIn(this.maxTtlMs) : latest;
   }
 
-  /**
-   * Returns a deadline `ms` from now, marked as imposed: set by a setting and not by the client.
-   */
+  /** Returns a deadline `ms` from now, marked with imposed() if the level allows that. */
   private imposedIn(ms: number): number {
     return this.level < Level.imposedDeadlines ? this.nowMs + ms : imposed(this.nowMs + ms);
   }

@@ -24,10 +24,7 @@ export const allParts: readonly Part[] = [
   historyPart,
 ];
 
-/**
- * The names and chunk kinds that identify the parts in a snapshot. A part has no `stored` format if
- * all its state is in the shared settings.
- */
+/** The names and chunk kinds that identify the parts in a snapshot. */
 const marks = allParts.flatMap(({ stored }) => (stored ? [stored.name, stored.chunkKind] : []));
 assert(new Set(marks).size === marks.length, 'two parts have the same name or kind of chunks');
 
@@ -98,7 +95,6 @@ export class Parts implements KnownParts {
     for (const watcher of this.watchers) watcher.undoChanges();
   }
 
-  /** Tells the parts that this state, such as a restored backup, now starts a new cluster. */
   beginLog(): void {
     for (const [part, state] of this.states) part.beginLog?.(state);
   }
@@ -113,10 +109,7 @@ export class Parts implements KnownParts {
   }
 }
 
-/**
- * Routes a snapshot's chunks and summaries to the parts that they belong to. A summary is a part's
- * line in the snapshot's header.
- */
+/** Routes a snapshot's chunks and summaries to the parts that they belong to. */
 export class PartsRestorer {
   private readonly restorers = new Map(
     allParts.flatMap(({ stored }) => (stored ? [[stored.name, stored.restorer()] as const] : [])),

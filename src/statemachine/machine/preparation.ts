@@ -156,11 +156,11 @@ export class Preparation {
   private wantBytes(bytes: number): boolean {
     const { maxmemory, ready, capacity } = this.keyspace;
     // The keyspace cannot hold more than this at once.
-    const most =
+    const totalBytesMax =
       maxmemory === 0
         ? machineLimits.readyBytesMax
         : Math.min(machineLimits.readyBytesMax, maxmemory);
-    if (this.wantedBytes + bytes > most) return false;
+    if (this.wantedBytes + bytes > totalBytesMax) return false;
     // In a full cache, further values must use the memory of the keys that they evict.
     const spare = capacity.freeMemoryBytes + capacity.overdraftBytes / 2;
     if (this.wantedBytes > 0 && this.wantedBytes + bytes > spare) return false;

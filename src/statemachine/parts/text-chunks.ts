@@ -40,7 +40,7 @@ export class ChunkedText {
 
   constructor(private readonly kind: number) {}
 
-  /** Consumes a chunk. Returns false if the chunk is of another kind. */
+  /** Implements `PartRestorer.take`. */
   take(bytes: Uint8Array): boolean {
     const text = textInChunk(this.kind, bytes, this.texts.length);
     if (text !== null) this.texts.push(text);

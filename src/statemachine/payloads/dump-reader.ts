@@ -32,7 +32,7 @@ export class DumpReader {
   budget: Budget | null = null;
 
   constructor(
-    /** The payload's first byte, which Redis calls the RDB type. */
+    /** The value's kind (dump-format.ts). */
     readonly kind: number,
     /** Begins with the value. More bytes may follow it. */
     private readonly bytes: Uint8Array,

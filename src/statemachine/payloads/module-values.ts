@@ -7,7 +7,7 @@ import { assert } from '../../errors.js';
 import { dumpedDouble, dumpedLength, dumpedWide, dumpOf } from './dump-format.js';
 import { DumpReader } from './dump-reader.js';
 
-/** The kind byte (Redis's RDB type) that the values of all modules share. */
+/** The kind byte that the values of all modules share. */
 export const moduleKind = 7;
 /** The encoded length of a type ID: RDB's one-byte marker for a 64-bit number, and its 8 bytes. */
 export const moduleIdBytes = 9;

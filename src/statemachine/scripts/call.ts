@@ -72,7 +72,7 @@ const messageBytes = 200;
 /** Runs a command that needs no keyspace. Returns an error text if it didn't run, or null. */
 type Simple = (run: ScriptRun, words: readonly string[], reply: ReplySink) => string | null;
 
-/** Commands that do not need the keyspace, with the replies of Redis. */
+/** These commands give the same replies as in Redis. */
 const simple: Readonly<Record<string, Simple>> = {
   ping: (_run, words, reply) => {
     if (words.length > 2) return wrongCount;

@@ -67,7 +67,6 @@ export class Engine {
   keptBytes = 0;
   /** The memory that the last run has counted. */
   private memoryBytes = 0;
-  /** Returns how much of the node's spare memory a reply may use beyond the script's budget. */
   private readonly borrowedBytes = () => borrowedBytes(this.running!.context.keyspace);
   private readonly countMemory = () =>
     this.machine.countMemory([this.globals.get('KEYS'), this.globals.get('ARGV')]);
@@ -178,14 +177,13 @@ export class Engine {
       this.running = null;
       machine.frame = frame;
       this.memoryBytes = budget.bytes;
-      // Nodes compare these counts to detect divergence.
       if (running !== null && running.writes !== null) budget.tallyScript(machine.stepsTaken);
       budget.endScript(machine.stepsTaken);
       // An enclosing transaction keeps the reply in memory until it ends.
       budget.replied(replyBytes);
       // Chunks that the script compiled with load() are gone, so drop their source positions.
       machine.keepLocations(locationCount);
-      // A script that creates a coroutine changes how later chunks are compiled, so reset that.
+      // Don't let this script affect how later ones are compiled.
       if (this.level >= Level.isolatedScripts) machine.hasCoroutines = false;
       // SELECT only applies until the end of the script.
       if (running !== null) running.context.database = database;

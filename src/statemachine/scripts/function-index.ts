@@ -33,9 +33,9 @@ export class FunctionIndex {
   /** Replaces the functions of the library. */
   add({ name: library }: Library, functions: readonly FunctionInfo[]): void {
     this.remove(library);
-    const own = new Map(functions.map((info) => [info.name.toLowerCase(), info]));
-    this.byLibrary.set(library, [...own.values()]);
-    for (const [name, info] of own) {
+    const byLowerName = new Map(functions.map((info) => [info.name.toLowerCase(), info]));
+    this.byLibrary.set(library, [...byLowerName.values()]);
+    for (const [name, info] of byLowerName) {
       const all = [...(this.byName.get(name) ?? []), info];
       this.byName.set(name, all.length === 1 ? all : all.sort(byLibraryName));
     }

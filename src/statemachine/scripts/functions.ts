@@ -84,8 +84,8 @@ export class Functions {
   ) {}
 
   private globalsOf(engine: Engine): Table {
-    const known = this.globals.get(engine);
-    if (known !== undefined) return known;
+    const cachedGlobals = this.globals.get(engine);
+    if (cachedGlobals !== undefined) return cachedGlobals;
     const { machine, redis } = engine;
     const forLoading = new Table();
     define(machine, forLoading, { register_function: (given) => this.register(engine, given) });
@@ -216,22 +216,22 @@ export class Functions {
   }
 
   /** Loads a stored library, which must succeed even if the limits have been lowered since. */
-  private reload(library: Library, known?: Compiled): ReadLibrary | string {
-    return this.budget.withoutLimits(() => this.load(library, known));
+  private reload(library: Library, precompiled?: Compiled): ReadLibrary | string {
+    return this.budget.withoutLimits(() => this.load(library, precompiled));
   }
 
   /**
    * Runs a library's top level, compiling it if necessary. Returns an error text if it is invalid.
    */
-  private load(library: Library, known?: Compiled): ReadLibrary | string {
-    const engine = known?.engine ?? this.engineNow();
+  private load(library: Library, precompiled?: Compiled): ReadLibrary | string {
+    const engine = precompiled?.engine ?? this.engineNow();
     const { machine } = engine;
     const functions = new Map<string, Registered>();
     const memory = new LibraryMemory();
     try {
       const source = bodyOf(library.source);
       const main =
-        known?.main ?? engine.compile(source, chunkName, this.globalsOf(engine), 'library');
+        precompiled?.main ?? engine.compile(source, chunkName, this.globalsOf(engine), 'library');
       this.registering = functions;
       machine.library = memory;
       const ended = engine.run(library.name, null, () => first(main()));

@@ -77,9 +77,8 @@ export class RedisLibrary {
   /** One sink is enough, because the commands of a script are not nested. */
   private readonly sink: LuaSink;
   /**
-   * The last error from a command. The host counts the errors that scripts catch in its error
-   * statistics. If the script returns this one as its reply, it is counted as a reply instead, so
-   * we hold it back until we know that the script doesn't.
+   * The last error from a command. It is held back from `ScriptHost.caught` until we know that the
+   * script doesn't return it as its reply.
    */
   private lastError: { readonly table: Table; readonly text: string } | null = null;
 
@@ -300,8 +299,8 @@ export class RedisLibrary {
     if (given.count !== 1) throw this.failure('redis.set_repl() requires two arguments.');
     const flags = given.integer(1);
     if (flags >= 0 && flags <= 3) return none;
-    const known = 'Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.';
-    throw this.failure(`Invalid replication flags. ${known}`);
+    const hint = 'Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.';
+    throw this.failure(`Invalid replication flags. ${hint}`);
   }
 
   private checkCommand(given: Arguments): Results {

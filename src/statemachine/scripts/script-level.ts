@@ -9,5 +9,5 @@ export function levelOfScript(source: string, find: FindCommand): number {
   const levels = [...source.matchAll(namedCommands)].map(
     ([, , name]) => find(name!.toLowerCase())?.level ?? firstLevel,
   );
-  return levels.reduce((most, level) => Math.max(most, level), firstLevel);
+  return levels.reduce((highest, level) => Math.max(highest, level), firstLevel);
 }

@@ -176,8 +176,6 @@ export class Scripts implements KnownScripts {
     const script = this.sentBefore(args, at) ?? this.compile(args.text(at));
     if (typeof script === 'string') return script;
     this.byLength.set(script.source.length, script);
-    // When the store is full, it first removes scripts that only came from EVAL, because their
-    // clients will send them again.
     const isCached = storage === 'cached' && this.clusterLevel >= Level.evalScriptMarks;
     if (storage !== 'local')
       this.store.add(script.sha, script.source, this.budget.bytesMax, isCached);
@@ -193,8 +191,8 @@ export class Scripts implements KnownScripts {
   }
 
   private compile(source: string): Script | string {
-    const known = this.bySource.get(source);
-    if (known !== undefined) return known;
+    const cachedScript = this.bySource.get(source);
+    if (cachedScript !== undefined) return cachedScript;
     const line = firstLineOf(source);
     if (typeof line === 'string') return line;
     const { engine } = this;
@@ -253,9 +251,9 @@ export class Scripts implements KnownScripts {
 
   private levelOfLibrary(library: Library | undefined): number {
     if (library === undefined) return firstLevel;
-    const known = this.libraryLevels.get(library);
-    const level = known ?? levelOfScript(library.source, this.findCommand);
-    if (known === undefined) this.libraryLevels.set(library, level);
+    const cachedLevel = this.libraryLevels.get(library);
+    const level = cachedLevel ?? levelOfScript(library.source, this.findCommand);
+    if (cachedLevel === undefined) this.libraryLevels.set(library, level);
     return level;
   }
 

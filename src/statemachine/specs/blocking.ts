@@ -1,7 +1,4 @@
-/**
- * Helpers for blocking commands, such as BLPOP. The waiting itself is in features/waiting/. In
- * transactions and scripts, these commands reply immediately.
- */
+/** Helpers for blocking commands, such as BLPOP. The waiting itself is in features/waiting/. */
 import type { Args } from '../../resp/args.js';
 import { numeralAt } from '../lua/numbers.js';
 import type { WriteSpec } from './command-spec.js';

@@ -422,14 +422,14 @@ export interface WaitingRead {
   /** Returns the idle time in ms after which the command claims pending entries, or null. */
   claimMsIn(args: Args): number | null;
   /**
-   * Counts, up to `most`, the entries that the group hasn't read or that have been idle since
+   * Counts, up to `limit`, the entries that the group hasn't read or that have been idle since
    * `idleSinceMs` on the log's clock. Returns null if the stream has no such group.
    */
   unread(
     keyspace: StreamedView,
     record: number,
     group: Uint8Array,
-    most: number,
+    limit: number,
     idleSinceMs: number | null,
   ): number | null;
   /**

@@ -33,12 +33,12 @@ export function borrowedBytes({ budget, savepoints }: StreamedView): number {
 function holdReply(
   keyspace: StreamedView,
   bytesMax: number,
-  of: 'read' | 'write',
+  commandKind: 'read' | 'write',
   reply: ReplySink,
 ): HeldReply | null {
   const { budget } = keyspace;
   if (bytesMax <= budget.bytesMax || !budget.isCommandAlone) return null;
-  const held = new HeldReply({ of, isUnread: reply === nullSink });
+  const held = new HeldReply({ of: commandKind, isUnread: reply === nullSink });
   held.bytesMax = budget.bytesMax + borrowedBytes(keyspace);
   return held;
 }

@@ -25,7 +25,7 @@ export interface ItemStrings {
   readonly number?: number | undefined;
   /** What locate() encoded for DUMP in place of a string. */
   readonly encoded?: Uint8Array | undefined;
-  /** Returns true for items whose members have expired (MemberItems.expiredTest). */
+  /** The result of MemberItems.expiredTest(), if members can expire. */
   readonly isExpired?: ExpiredTest | null;
   /** Finds a string, counted from 0, in the item from start to end. */
   locate(nth: number, bytes: Uint8Array, start: number, end: number): void;
@@ -42,10 +42,10 @@ export interface ItemRange {
 }
 
 /**
- * Selects which of the visited items are sent. Returns how many of the next `most` items to skip
- * before the next selected one, or `most` if none of them is selected.
+ * Selects which of the visited items are sent. Returns how many of the next `limit` items to skip
+ * before the next selected one, or `limit` if none of them is selected.
  */
-export type Choice = (most: number) => number;
+export type Choice = (limit: number) => number;
 
 const all: Choice = () => 0;
 
@@ -190,10 +190,10 @@ class ItemsReply implements StreamedReply {
   }
 
   /**
-   * Skips up to `most` items to reach the next one to send, and returns how many it skipped. If
+   * Skips up to `limit` items to reach the next one to send, and returns how many it skipped. If
    * items can expire, it only checks the current one, and always returns 1 for that work.
    */
-  private seekWanted(most: number): number {
+  private seekWanted(limit: number): number {
     const { held, strings, choose } = this;
     if (strings.isExpired) {
       held.read();
@@ -201,7 +201,7 @@ class ItemsReply implements StreamedReply {
       if (!this.isWanted) held.next();
       return 1;
     }
-    const end = Math.min(most, held.left);
+    const end = Math.min(limit, held.left);
     const passed = choose(end);
     this.isWanted = passed < end;
     held.skip(passed);

@@ -68,8 +68,8 @@ export function replyRandom(
   const { tree, membersFrom } = collection;
   const positions = new LivePositions(context, collection, strings.isExpired ?? null);
   const { count } = positions;
-  const most = wanted.count < 0 ? -wanted.count : Math.min(count, wanted.count);
-  const replied = count === 0 ? 0 : most;
+  const pickCount = wanted.count < 0 ? -wanted.count : Math.min(count, wanted.count);
+  const replied = count === 0 ? 0 : pickCount;
   if (wanted.count < 0 && !admitsPicks(keyspace, collection, replied, reply)) return;
   if (wanted.hasValues) reply.pairs(replied);
   else reply.array(replied);
@@ -182,10 +182,10 @@ function distinct(context: ReadContext, wanted: number, count: number): Readonly
 function listed(numbers: Iterable<number>): Choice {
   const sorted = Float64Array.from(numbers).sort();
   let [at, visited] = [0, 0];
-  return (most) => {
-    const passed = Math.min(most, (sorted[at] ?? Number.POSITIVE_INFINITY) - visited);
+  return (limit) => {
+    const passed = Math.min(limit, (sorted[at] ?? Number.POSITIVE_INFINITY) - visited);
     visited += passed;
-    if (passed === most) return most;
+    if (passed === limit) return limit;
     at++;
     visited++;
     return passed;
@@ -197,14 +197,14 @@ function sample(seed: number, wanted: number, count: number): Choice {
   const prng = new Prng();
   prng.seed(seed);
   let [needed, left] = [wanted, count];
-  return (most) => {
-    for (let passed = 0; passed < most; passed++) {
+  return (limit) => {
+    for (let passed = 0; passed < limit; passed++) {
       const isChosen = prng.next() % left < needed;
       left--;
       if (!isChosen) continue;
       needed--;
       return passed;
     }
-    return most;
+    return limit;
   };
 }

@@ -37,13 +37,13 @@ export interface ScanOptions {
 export function scanOptions(
   args: Args,
   first: number,
-  of: 'keys' | 'members' | 'fields' | 'scores',
+  elementKind: 'keys' | 'members' | 'fields' | 'scores',
 ): ScanOptions | string {
   const found: ScanOptions = { count: 10, pattern: null, type: null, hasValues: true };
   for (let at = first; at < args.count; at += 2) {
     if (
-      (of === 'fields' && args.is(at, 'NOVALUES')) ||
-      (of === 'scores' && args.is(at, 'NOSCORES'))
+      (elementKind === 'fields' && args.is(at, 'NOVALUES')) ||
+      (elementKind === 'scores' && args.is(at, 'NOSCORES'))
     ) {
       found.hasValues = false;
       at--;
@@ -51,7 +51,7 @@ export function scanOptions(
     }
     if (at + 1 >= args.count) return syntaxError;
     if (args.is(at, 'MATCH')) found.pattern = args.view(at + 1);
-    else if (of === 'keys' && args.is(at, 'TYPE')) found.type = args.text(at + 1);
+    else if (elementKind === 'keys' && args.is(at, 'TYPE')) found.type = args.text(at + 1);
     else if (args.is(at, 'COUNT')) {
       const count = parseInt64(args.bytes, args.start(at + 1), args.end(at + 1));
       if (count === null) return notAnInteger;

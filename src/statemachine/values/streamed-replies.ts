@@ -73,7 +73,6 @@ export abstract class ReplyOfValue implements StreamedReply {
 
   constructor(
     protected readonly value: HeldValue,
-    /** The reply's size in bytes, or 0 if it isn't known in advance. */
     readonly length: number,
   ) {}
 
@@ -148,18 +147,18 @@ export class LookedUp extends ReplyOfValue {
 }
 
 /**
- * Replies with an array of the keys of a database that pass the test `wants`, at most `most`.
- * `refusal` is called after the last test, and may return an error to send instead.
+ * Replies with an array of up to `limit` of a database's keys that pass the test `wants`. `refusal`
+ * is called after the last test, and may return an error to send instead.
  */
 export function replyKeys(
   keyspace: StreamedView,
   database: number,
   wants: KeyTest,
   reply: ReplySink,
-  most = Number.POSITIVE_INFINITY,
+  limit = Number.POSITIVE_INFINITY,
   refusal: () => string | null = () => null,
 ): void {
-  giveKeys(new KeysReply(keyspace, database, wants, most, refusal), keyspace, reply);
+  giveKeys(new KeysReply(keyspace, database, wants, limit, refusal), keyspace, reply);
 }
 
 /** Replies with the number of keys that pass the test. */

@@ -1,6 +1,6 @@
 /**
  * Implements HSCAN, SSCAN and ZSCAN. The cursor is a member's hash, so it is valid on every
- * replica. A member that exists throughout the scan is returned exactly once.
+ * replica.
  */
 
 import { Level } from '../../levels.js';
@@ -24,11 +24,7 @@ const cursorMax = 2 ** 31 - 1;
 
 export interface ScannedTree {
   readonly items: {
-    /**
-     * Visits about `count` members from `cursor` on, and returns the next cursor, or 0 at the end.
-     * `visit` returns true to stop early. Unless `isPaged` is true, a small collection is visited
-     * in one call.
-     */
+    /** See MemberItems.scan(). */
     scan(cursor: number, count: number, visit: () => boolean, isPaged: boolean): number;
   };
   /**
@@ -52,13 +48,13 @@ export function replyScan(
   args: Args,
   reply: ReplySink,
   open: () => ScannedTree | null | undefined,
-  of: 'members' | 'fields' | 'scores' = 'members',
+  elementKind: 'members' | 'fields' | 'scores' = 'members',
 ): void {
   const cursor = parseCursor(args.text(2));
   if (cursor === null) return reply.error(invalidCursor);
   const scanned = open();
   if (scanned === undefined) return;
-  const options = scanned === null ? null : scanOptions(args, 3, of);
+  const options = scanned === null ? null : scanOptions(args, 3, elementKind);
   if (typeof options === 'string') return reply.error(options);
   const found: Uint8Array[] = [];
   let next = 0;

@@ -97,10 +97,10 @@ export interface StreamProgress {
   readonly oldestMs: number | null;
   readonly groupCount: number;
   /**
-   * Returns up to `most` groups whose names sort after `name`, or the first ones if it is null.
+   * Returns up to `limit` groups whose names sort after `name`, or the first ones if it is null.
    * Groups with names above about 1 KiB (`agreedLimits.waitedNameBytesMax`) are left out.
    */
-  groupsAfter(name: string | null, most: number): readonly GroupProgress[];
+  groupsAfter(name: string | null, limit: number): readonly GroupProgress[];
 }
 
 /** What every type has. */
@@ -164,8 +164,8 @@ export interface TreeType extends AnyType {
   readonly hasOwnOrder?: true;
   /**
    * Adds `ms` to the log timestamps in an item, when it moves to a shard whose log has a different
-   * time. `form` is a tag in the tree's root node that identifies the items' layout, which differs
-   * between small and large hashes. Omit this if items contain no such timestamps.
+   * time. `form` is the Nodes.form() of the tree's root, which differs between small and large
+   * hashes. Omit this if items contain no such timestamps.
    */
   shiftTimes?(item: Uint8Array, ms: number, form: number): void;
   /** True if SORT refuses the type, although it has members. */

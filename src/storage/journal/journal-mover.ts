@@ -57,7 +57,6 @@ type Mode = 'normal' | 'holding' | 'draining';
 
 export class JournalMover {
   private readonly journal: Journal;
-  /** The newest entries, kept in memory so that a move needn't read them back from the journal. */
   private readonly recent = new RecentEntries();
   /** The first entry of the move in progress, if that uses the bytes of `recent`. */
   private borrowedFrom: LogIndex = Number.POSITIVE_INFINITY;

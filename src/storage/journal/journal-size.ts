@@ -99,8 +99,8 @@ export class JournalSize {
     // Once the ring has reached `capacityMax`, it can hold many large records without an extension,
     // so a record only counts as long if it exceeds a quarter of the ring.
     const isBelowMax = capacity < options.capacityMax;
-    const most = isBelowMax ? 0 : Math.max(capacity / 4, storageLimits.journalMoveBytes);
-    return bytes > Math.max(most, storageLimits.journalMoveBytes / 2);
+    const thresholdBytes = isBelowMax ? 0 : Math.max(capacity / 4, storageLimits.journalMoveBytes);
+    return bytes > Math.max(thresholdBytes, storageLimits.journalMoveBytes / 2);
   }
 
   /** Call it before each new record is written. */

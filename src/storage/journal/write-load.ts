@@ -28,10 +28,7 @@ export class WriteLoad {
     if (bytes >= storageLimits.heavyWriteBytesMin) this.periodBytes += bytes;
   }
 
-  /**
-   * Call this at the end of each measuring period, which lasts a second. The load counts as heavy
-   * or light again once enough periods in a row have said so.
-   */
+  /** Call this at the end of each `loadPeriodMs`, to update `isHeavy`. */
   endPeriod(): void {
     const { heavyPeriodBytes, heavyPeriodsMin, quietPeriodsMin } = storageLimits;
     const isContrary = this.isHeavy

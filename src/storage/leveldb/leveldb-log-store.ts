@@ -388,9 +388,8 @@ export class LevelDbLogStore {
   }
 
   /**
-   * Writes a batch. Passing its `part` makes LevelDB start a new table whenever the part changes,
-   * so that tables don't overlap. With the `files` layout, there are too few entries for that to be
-   * worth the extra syncs.
+   * Writes a batch. The `files` layout ignores `part`, because it has too few entries for separate
+   * tables to be worth the extra syncs.
    */
   private store(operations: BatchOperation[], sync: boolean, part: Part): Promise<void> {
     const { database, layout } = this.options;
@@ -431,9 +430,9 @@ export class LevelDbLogStore {
   private async saveVote(hardState: HardState, sync: boolean): Promise<void> {
     const { identity, group } = this.options;
     const { term, votedFor } = hardState;
-    const known = identity.identity;
-    if (this.hardStateStored && known.term === term && known.votedFor === votedFor) return;
-    await identity.save({ ...known, term, votedFor });
+    const saved = identity.identity;
+    if (this.hardStateStored && saved.term === term && saved.votedFor === votedFor) return;
+    await identity.save({ ...saved, term, votedFor });
     const value = sealHard(hardState);
     await this.store([{ type: 'put', key: hardStateKey(group), value }], sync, 'vote');
     this.hardStateStored = true;

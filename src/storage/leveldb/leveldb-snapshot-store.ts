@@ -42,7 +42,7 @@ interface Stored {
   readonly id: number;
   readonly chunks: number;
   readonly bytes: number;
-  /** The chunks' lengths and checksums if they are in a file, or null if they are in LevelDB. */
+  /** See `ChunksWritten.table`. */
   readonly table: Uint8Array | null;
 }
 
@@ -92,10 +92,6 @@ export class LevelDbSnapshotStore implements SnapshotStore {
     return this.accepted;
   }
 
-  /**
-   * Begins a snapshot, which is invisible until its commit. `level` decides whether it may be
-   * stored in a file.
-   */
   async stage(
     meta: SnapshotMeta,
     aboutBytes?: number,
@@ -307,9 +303,9 @@ export class LevelDbSnapshotStore implements SnapshotStore {
    */
   private async removeAbandoned(): Promise<void> {
     const { group, database } = this;
-    const known = this.stored.map(({ id }) => id).sort((a, b) => a - b);
+    const storedIds = this.stored.map(({ id }) => id).sort((a, b) => a - b);
     let from = kindStart(group, KeyKind.chunk);
-    for (const id of known) {
+    for (const id of storedIds) {
       await database.clear(from, chunkKey(group, id, 0));
       await database.reclaim(from, lastChunkKey(group, id - 1));
       from = chunkKey(group, id + 1, 0);
@@ -322,12 +318,12 @@ export class LevelDbSnapshotStore implements SnapshotStore {
   private async removeAbandonedFiles(): Promise<void> {
     const directory = path.dirname(this.database.path);
     const start = path.basename(this.filesStart);
-    const known = new Set(this.stored.map(({ id }) => `${start}${id}`));
+    const storedNames = new Set(this.stored.map(({ id }) => `${start}${id}`));
     const names = await readdir(directory).catch((error: unknown) => {
       throw readFailed(directory, error);
     });
     for (const name of names) {
-      if (!name.startsWith(start) || known.has(name)) continue;
+      if (!name.startsWith(start) || storedNames.has(name)) continue;
       await removeSnapshotFile(path.join(directory, name));
     }
   }

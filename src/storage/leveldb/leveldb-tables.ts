@@ -60,8 +60,8 @@ export async function checkTables(directory: string, onChecked?: OnChecked): Pro
     }
   };
   await Promise.all(tables.slice(0, tablesAtOnce).map(checkSome));
-  const own = new Set(['CURRENT', manifest, ...logs, ...tables]);
-  return names.filter((name) => own.has(name));
+  const databaseFiles = new Set(['CURRENT', manifest, ...logs, ...tables]);
+  return names.filter((name) => databaseFiles.has(name));
 }
 
 /** Returns the total size of the tables that checkTables() reads. */

@@ -87,9 +87,9 @@ export async function removeTrial(trial: string): Promise<void> {
 }
 
 /** Removes the trial directories that killed processes have left behind. */
-export async function removeOtherTrials(database: string, own: string | null): Promise<void> {
+export async function removeOtherTrials(database: string, ownTrial: string | null): Promise<void> {
   for (const name of await readdir(database)) {
     const trial = path.join(database, name);
-    if (name.startsWith(prefix) && trial !== own) await removeTrial(trial);
+    if (name.startsWith(prefix) && trial !== ownTrial) await removeTrial(trial);
   }
 }

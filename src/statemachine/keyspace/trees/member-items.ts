@@ -44,7 +44,7 @@ export class MemberItems extends Collection {
   protected fieldEnd = 0;
   /** True while the items are in the order of insertion, without hashes. */
   protected isPlain = true;
-  /** What find() found. */
+  /** One of the values of `Found`. */
   protected found: number = Found.plain;
 
   constructor(nodes: Nodes) {
@@ -161,7 +161,6 @@ export class MemberItems extends Collection {
     return !this.tree.fitsLeaf(length) || this.tree.charge + length > PLAIN_BYTES_MAX;
   }
 
-  /** True once the items are sorted by their hashes. */
   get isSorted(): boolean {
     return !this.isPlain;
   }

@@ -1,6 +1,6 @@
 /**
- * A set: a hash without values. While it is small and has only integers, they are in ascending
- * order, as in Redis.
+ * Stores a Redis set. While it is small and has only integers, they are in ascending order, as in
+ * Redis.
  */
 import { copyBytes } from '../../bytes/byte-ranges.js';
 import { parseInt64 } from '../../bytes/numbers.js';
@@ -35,7 +35,7 @@ export class SetItems extends MemberItems {
     this.count++;
   }
 
-  /** Moves to where a new member of a small set belongs, so that integers stay sorted. */
+  /** Keeps the integers sorted, by finding the position with a binary search. */
   protected override choosePosition(): void {
     if (!this.hasInts) return;
     const { tree, nodes } = this;

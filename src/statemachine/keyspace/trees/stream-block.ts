@@ -47,7 +47,7 @@ const NO_SEQUENCE = 2;
 const TIME_SHIFT = 2;
 const LONG_DIFFERENCE = 0x3f;
 
-/** The mark is the first byte of each item in a stream's tree, and says what kind of item it is. */
+/** The size of a `Mark` (stream-groups.ts). */
 const MARK_BYTES = 1;
 const LENGTH_BYTES_MAX = 5;
 const HEAD_BYTES_MAX = 1 + 2 * NUMBER_BYTES_MAX + LENGTH_BYTES_MAX;
@@ -65,7 +65,7 @@ export class StreamEntry {
     readonly start: number,
     readonly stringsAt: number,
     readonly end: number,
-    /** True if the entry has the fields of the block, so that only its values are stored. */
+    /** True if the entry's head has the flag SAME_FIELDS. */
     readonly isSame: boolean,
   ) {}
 
@@ -75,7 +75,7 @@ export class StreamEntry {
     return this.knownId;
   }
 
-  /** The ID as clients know it, such as 1700000000000-0. Typical IDs need no BigInt arithmetic. */
+  /** The same as textOfId(id), but typical IDs need no BigInt arithmetic. */
   get idText(): string {
     const time = Number(this.firstTime) + Number(this.difference);
     return textOfHalves(time, Number(this.sequence)) ?? textOfId(this.id);
@@ -93,7 +93,7 @@ export function entriesIn(bytes: Uint8Array, start: number): number {
 /** A parsed block. It is only valid as long as the block's bytes don't change. */
 export class StreamBlock {
   readonly entries: readonly StreamEntry[];
-  /** The base ID. Its entry may have been deleted. */
+  /** The block's base ID. */
   readonly firstId: StreamId;
   /** The start and end offsets of each field name, relative to the block. */
   readonly names: readonly number[];
@@ -221,12 +221,12 @@ export class BlockWriter {
     const count = this.bytes[countAt]!;
     if (count === BLOCK_ENTRIES_MAX) return false;
     const isSame = this.hasNames(countAt + 1, fields);
-    let most = HEAD_BYTES_MAX;
+    let entryBytesMax = HEAD_BYTES_MAX;
     for (let at = isSame ? 1 : 0; at < fields.length; at += isSame ? 2 : 1) {
-      most += LENGTH_BYTES_MAX + fields[at]!.length;
+      entryBytesMax += LENGTH_BYTES_MAX + fields[at]!.length;
     }
-    if (count > 0 && this.length + most > BLOCK_BYTES_MAX) return false;
-    this.reserve(most);
+    if (count > 0 && this.length + entryBytesMax > BLOCK_BYTES_MAX) return false;
+    this.reserve(entryBytesMax);
     const { bytes } = this;
     const difference = (id >> HALF_BITS) - readTime(bytes, MARK_BYTES);
     const sequence = id & HALF_MAX;

@@ -186,10 +186,10 @@ export class StreamGroups {
   }
 
   /**
-   * Returns up to `most` groups whose names sort after `name`, or the first groups if it is null.
+   * Returns up to `limit` groups whose names sort after `name`, or the first groups if it is null.
    * Groups whose encoded name is longer than `nameBytesMax` are skipped.
    */
-  after(name: Uint8Array | null, most: number, nameBytesMax: number): Group[] {
+  after(name: Uint8Array | null, limit: number, nameBytesMax: number): Group[] {
     const { tree } = this;
     let end = this.begin(Mark.group, name?.length);
     if (name !== null) {
@@ -199,7 +199,7 @@ export class StreamGroups {
     }
     const found: Group[] = [];
     tree.seek(this.item, 0, end);
-    for (let more = tree.exists(); more && found.length < most; more = tree.next()) {
+    for (let more = tree.exists(); more && found.length < limit; more = tree.next()) {
       if (!tree.begins(this.item, 0, 1)) break;
       const { bytes, start } = tree.nodes;
       // The 4 bytes are the mark, the name's two-byte terminator and the time index's flag.
@@ -412,11 +412,11 @@ export class StreamGroups {
     return readPending(nodes.bytes, nodes.start + from);
   }
 
-  /** Returns up to `most` pending entries with IDs of at least `first`. */
-  pendingFrom(group: Group, first: StreamId, most: number): Pending[] {
+  /** Returns up to `limit` pending entries with IDs of at least `first`. */
+  pendingFrom(group: Group, first: StreamId, limit: number): Pending[] {
     const from = this.beginPart(group, Part.pending);
     const read = (bytes: Uint8Array, start: number) => readPending(bytes, start + from);
-    return this.collect(from, read, writeId(this.item, from, first), most);
+    return this.collect(from, read, writeId(this.item, from, first), limit);
   }
 
   /** Returns the range of tree items for the pending entries from `first` to `last` inclusive. */
@@ -430,7 +430,7 @@ export class StreamGroups {
   }
 
   /**
-   * Returns up to `most` entries in the range that match the filter. Gives up and returns null if
+   * Returns up to `limit` entries in the range that match the filter. Gives up and returns null if
    * it has checked `checkedMax` of the consumer's entries without finding that many. Entries that
    * don't match are never decoded into objects.
    */
@@ -438,7 +438,7 @@ export class StreamGroups {
     group: Group,
     { idAt, from, count }: PendingItems,
     { consumer, untilMs }: PendingFilter,
-    most: number,
+    limit: number,
     checkedMax: number,
   ): ShownPending[] | null {
     const { tree } = this;
@@ -447,18 +447,18 @@ export class StreamGroups {
     let checked = 0;
     let foreign = 0;
     if (count > 0) tree.seekAt(from);
-    for (let at = from; at < from + count && found.length < most; ) {
+    for (let at = from; at < from + count && found.length < limit; ) {
       tree.read();
       const { bytes, start } = nodes;
       const consumerAt = idEnd(bytes, start + idAt);
       if (consumer === 0 || readLength(bytes, consumerAt) === consumer) {
         foreign = 0;
         if (isDeliveredBy(bytes, consumerAt, untilMs)) found.push(showPending(bytes, start + idAt));
-        if (++checked === checkedMax && found.length < most) return null;
+        if (++checked === checkedMax && found.length < limit) return null;
       } else if (++foreign > foreignRunMax) {
-        const [own] = this.idsOf(group, consumer, readId(bytes, start + idAt), 1);
-        if (own === undefined) break;
-        this.seek(writeId(this.item, this.beginPart(group, Part.pending), own));
+        const [nextOwnId] = this.idsOf(group, consumer, readId(bytes, start + idAt), 1);
+        if (nextOwnId === undefined) break;
+        this.seek(writeId(this.item, this.beginPart(group, Part.pending), nextOwnId));
         at = tree.rank();
         continue;
       }
@@ -468,11 +468,11 @@ export class StreamGroups {
     return found;
   }
 
-  /** Returns up to `most` of a consumer's pending IDs, starting at `first`. */
-  idsOf(group: Group, consumer: number, first = 0n, most = Number.POSITIVE_INFINITY): StreamId[] {
+  /** Returns up to `limit` of a consumer's pending IDs, starting at `first`. */
+  idsOf(group: Group, consumer: number, first = 0n, limit = Number.POSITIVE_INFINITY): StreamId[] {
     const from = writeLength(this.item, this.beginPart(group, Part.byConsumer), consumer);
     const read = (bytes: Uint8Array, start: number) => readId(bytes, start + from);
-    return this.collect(from, read, writeId(this.item, from, first), most);
+    return this.collect(from, read, writeId(this.item, from, first), limit);
   }
 
   /** The highest ID of a pending entry. There must be one. */
@@ -553,15 +553,15 @@ export class StreamGroups {
   }
 
   /**
-   * Returns up to `most` IDs: first the released entries, and then those that were last delivered
+   * Returns up to `limit` IDs: first the released entries, and then those that were last delivered
    * at or before `untilMs`, oldest first. The group must have a time index.
    */
-  idleIds(group: Group, untilMs: number, most: number): StreamId[] {
+  idleIds(group: Group, untilMs: number, limit: number): StreamId[] {
     const { tree, item } = this;
     const from = this.beginPart(group, Part.byTime);
     const ids: StreamId[] = [];
     tree.seek(item, 0, from);
-    for (let more = tree.exists(); more && ids.length < most; more = tree.next()) {
+    for (let more = tree.exists(); more && ids.length < limit; more = tree.next()) {
       if (!tree.begins(item, 0, from)) break;
       const { bytes, start } = tree.nodes;
       if (bytes[start + from] !== 0 && readTime(bytes, start + from + 1) > untilMs) break;
@@ -592,16 +592,16 @@ export class StreamGroups {
 
   /**
    * Removes a pending entry. If the caller has already loaded a consumer that may own the entry, it
-   * passes it as `known`, and that object is updated instead of the tree. The caller must save the
-   * group and `known`.
+   * passes it as `loaded`, and that object is updated instead of the tree. The caller must save the
+   * group and `loaded`.
    */
-  removePending(group: Group, held: Pending, known?: Consumer): void {
+  removePending(group: Group, held: Pending, loaded?: Consumer): void {
     this.onPending(group, held.id);
     if (group.isTimed) this.removeTime(group, held);
     const end = writeId(this.item, this.beginPart(group, Part.pending), held.id);
     if (this.seek(end)) this.tree.remove();
     group.pending--;
-    this.release(group, held, known);
+    this.release(group, held, loaded);
   }
 
   /** Removes the pending entries with IDs in [first, end). The caller must save the group. */
@@ -618,10 +618,14 @@ export class StreamGroups {
     group.pending -= count;
     for (const consumer of this.consumers(group)) {
       if (consumer.pending === 0) continue;
-      const own = writeLength(this.item, this.beginPart(group, Part.byConsumer), consumer.number);
-      tree.seek(this.item, 0, writeId(this.item, own, first));
+      const consumerEnd = writeLength(
+        this.item,
+        this.beginPart(group, Part.byConsumer),
+        consumer.number,
+      );
+      tree.seek(this.item, 0, writeId(this.item, consumerEnd, first));
       const ownFrom = tree.rank();
-      tree.seek(this.item, 0, writeId(this.item, own, end));
+      tree.seek(this.item, 0, writeId(this.item, consumerEnd, end));
       const removed = tree.rank() - ownFrom;
       tree.removeRange(ownFrom, removed, drop);
       consumer.pending -= removed;
@@ -630,12 +634,12 @@ export class StreamGroups {
   }
 
   /** Removes an entry from the byConsumer index, and decrements its consumer's pending count. */
-  private release(group: Group, { id, consumer: number }: Pending, known?: Consumer): void {
+  private release(group: Group, { id, consumer: number }: Pending, loaded?: Consumer): void {
     const from = writeLength(this.item, this.beginPart(group, Part.byConsumer), number);
     if (this.seek(writeId(this.item, from, id))) this.tree.remove();
     if (number === noConsumer) return;
-    const isKnown = known?.number === number;
-    const consumer = isKnown ? known : this.findConsumer(group, this.nameOf(group, number))!;
+    const isKnown = loaded?.number === number;
+    const consumer = isKnown ? loaded : this.findConsumer(group, this.nameOf(group, number))!;
     consumer.pending--;
     if (!isKnown) this.saveConsumer(group, consumer);
   }
@@ -646,8 +650,8 @@ export class StreamGroups {
    * Starts a key in `item`, and reserves space for a name of `nameBytes`. Returns the key's end.
    */
   private begin(mark: number, nameBytes = 0): number {
-    const most = PENDING_BYTES_MAX + 2 * nameBytes + 2 + GROUP_BYTES;
-    if (most > this.item.length) this.item = new Uint8Array(2 * most);
+    const neededBytes = PENDING_BYTES_MAX + 2 * nameBytes + 2 + GROUP_BYTES;
+    if (neededBytes > this.item.length) this.item = new Uint8Array(2 * neededBytes);
     this.item[0] = mark;
     return 1;
   }
@@ -690,19 +694,19 @@ export class StreamGroups {
   }
 
   /**
-   * Decodes up to `most` items that start with `item[0..prefixEnd)`, beginning at the first one
+   * Decodes up to `limit` items that start with `item[0..prefixEnd)`, beginning at the first one
    * that is at or after `item[0..keyEnd)`.
    */
   private collect<Found>(
     prefixEnd: number,
     read: (bytes: Uint8Array, start: number) => Found,
     keyEnd = prefixEnd,
-    most = Number.POSITIVE_INFINITY,
+    limit = Number.POSITIVE_INFINITY,
   ): Found[] {
     const { tree, item } = this;
     const found: Found[] = [];
     tree.seek(item, 0, keyEnd);
-    for (let more = tree.exists(); more && found.length < most; more = tree.next()) {
+    for (let more = tree.exists(); more && found.length < limit; more = tree.next()) {
       if (!tree.begins(item, 0, prefixEnd)) break;
       found.push(read(tree.nodes.bytes, tree.nodes.start));
     }

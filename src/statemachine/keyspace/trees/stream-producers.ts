@@ -56,11 +56,11 @@ export interface Message {
 type Word = Uint8Array | StreamId;
 
 function keyOf(part: number, ...words: readonly Word[]): Uint8Array {
-  let most = PREFIX_BYTES;
+  let keyBytesMax = PREFIX_BYTES;
   for (const word of words) {
-    most += typeof word === 'bigint' ? ID_BYTES_MAX : LENGTH_BYTES_MAX + word.length;
+    keyBytesMax += typeof word === 'bigint' ? ID_BYTES_MAX : LENGTH_BYTES_MAX + word.length;
   }
-  const key = new Uint8Array(most);
+  const key = new Uint8Array(keyBytesMax);
   key.set([Mark.ofGroup, 0, part]);
   let at = PREFIX_BYTES;
   for (const word of words) {
@@ -142,18 +142,18 @@ export class StreamProducers {
   }
 
   /**
-   * Records a message, replacing any of the same name. If the producer then has more than `most`
-   * messages, its oldest is removed.
+   * Records a message, replacing any of the same name. If the producer then has more than
+   * `perProducerMax` messages, its oldest is removed.
    */
-  add(message: Message, most: number): void {
+  add(message: Message, perProducerMax: number): void {
     const { producer, name, id } = message;
-    const known = this.find(producer, name);
-    if (known !== null) this.remove({ producer, name, id: known });
+    const oldId = this.find(producer, name);
+    if (oldId !== null) this.remove({ producer, name, id: oldId });
     this.changeProducer(producer, () => {
       for (const item of itemsOf(producer, name, id)) this.insert(item);
     });
     const { from, count } = this.rangeOf(keyOf(Part.byProducer, producer));
-    if (count > most) this.remove(this.messageOf(producer, from));
+    if (count > perProducerMax) this.remove(this.messageOf(producer, from));
   }
 
   /** Removes a few of the messages whose IDs are below `oldest`. */
@@ -196,13 +196,13 @@ export class StreamProducers {
     return { producer, id: readId(bytes, idAt), name: nameAt(bytes, idEnd(bytes, idAt))[0] };
   }
 
-  /** Returns up to `most` messages with IDs from `first` to `last`, in order. */
-  messages(first: StreamId, most = Number.POSITIVE_INFINITY, last?: StreamId): Message[] {
+  /** Returns up to `limit` messages with IDs from `first` to `last`, in order. */
+  messages(first: StreamId, limit = Number.POSITIVE_INFINITY, last?: StreamId): Message[] {
     const { tree } = this;
     const key = keyOf(Part.byAge, first);
     const found: Message[] = [];
     tree.seek(key, 0, key.length);
-    for (let more = tree.exists(); more && found.length < most; more = tree.next()) {
+    for (let more = tree.exists(); more && found.length < limit; more = tree.next()) {
       if (!tree.begins(key, 0, PREFIX_BYTES)) break;
       const { bytes, start } = tree.nodes;
       const id = readId(bytes, start + PREFIX_BYTES);

@@ -80,7 +80,7 @@ export class TreeChanges implements NodeKeeper {
     this.nodes = new Nodes(blocks, bytesMax);
   }
 
-  /** Called before a block changes. Saves its items if it is a leaf that the copy was made from. */
+  /** Saves the block's items if it is a leaf that the copy was made from. */
   keep(address: number, large: boolean): void {
     const name = nameOf(address, large);
     this.longItems.delete(name);

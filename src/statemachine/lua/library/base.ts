@@ -164,8 +164,8 @@ function chunkName(given: string, bytes: number): string {
   if (given.startsWith('=')) return given.slice(1, bytes);
   if (given.startsWith('@')) {
     const file = given.slice(1);
-    const most = bytes - " '...' ".length - 1;
-    return file.length > most ? `...${file.slice(-most)}` : file;
+    const fileBytesMax = bytes - " '...' ".length - 1;
+    return file.length > fileBytesMax ? `...${file.slice(-fileBytesMax)}` : file;
   }
   const line = given.split(/[\r\n]/, 1)[0]!.slice(0, bytes - ' [string "..."] '.length - 1);
   return `[string "${line}${line === given ? '' : '...'}"]`;

@@ -21,10 +21,7 @@ export interface Environment {
   begin(seed: number): void;
 }
 
-/**
- * Creates the globals. `hasArrayMarks` is true if a metatable can make cjson encode its table as an
- * array, as in Redis 8.
- */
+/** Creates the globals. `hasArrayMarks` is passed on to jsonLibrary(). */
 export function environmentOf(machine: Machine, hasArrayMarks = true): Environment {
   const globals = new Table();
   const generator = new RandomGenerator();

@@ -13,7 +13,10 @@ export interface ReaderSettings {
   readonly decodeDepth: number;
   /** True if numbers that JSON forbids are accepted, such as hexadecimal ones, `inf` and `nan`. */
   readonly decodesInvalid: boolean;
-  /** True if decoded arrays get a metatable with `arrayMark`. */
+  /**
+   * True if decoded arrays get a metatable with `arrayMark`, so that empty ones are encoded as
+   * arrays again.
+   */
   readonly marksArrays: boolean;
 }
 

@@ -48,7 +48,6 @@ export class JsonSettings {
   /** Whether NaN and infinities are encoded as they are, encoded as null, or refused. */
   encodesInvalid: boolean | 'null' = false;
   decodesInvalid = true;
-  /** Whether decoded arrays get a metatable, so that empty ones are encoded as arrays again. */
   marksArrays = false;
   /** This setting has no effect. */
   keepsBuffer = true;
@@ -158,7 +157,7 @@ class Encoder {
 
   /** Returns 0 if the table must be encoded as an object. */
   private lengthOfList(table: Table): number {
-    let most = 0;
+    let highestKey = 0;
     let count = 0;
     for (
       let position = table.nextPosition(0);
@@ -167,12 +166,12 @@ class Encoder {
     ) {
       const key = table.keyAt(position);
       if (typeof key !== 'number' || key < 1 || !Number.isInteger(key)) return 0;
-      most = Math.max(most, key);
+      highestKey = Math.max(highestKey, key);
       count++;
     }
     const { sparseRatio, sparseSafe, convertsSparse } = this.settings;
-    const isSparse = sparseRatio > 0 && most > count * sparseRatio && most > sparseSafe;
-    if (!isSparse) return most;
+    const isSparse = sparseRatio > 0 && highestKey > count * sparseRatio && highestKey > sparseSafe;
+    if (!isSparse) return highestKey;
     if (convertsSparse) return 0;
     throw this.refusal(table, 'excessively sparse array');
   }
@@ -188,15 +187,15 @@ const intMax = 2 ** 31 - 1;
 
 /** The functions that change settings. Each returns the resulting value. */
 function settingFunctions(settings: JsonSettings, hasArrayMarks: boolean): Functions {
-  const checked = (given: Arguments, most: number) => {
+  const checked = (given: Arguments, argumentsMax: number) => {
     settings.isChanged = true;
-    if (given.count > most) throw given.fault(most + 1, 'found too many arguments');
+    if (given.count > argumentsMax) throw given.fault(argumentsMax + 1, 'found too many arguments');
   };
-  const whole = (given: Arguments, at: number, before: number, least: number, most = intMax) => {
+  const whole = (given: Arguments, at: number, before: number, min: number, max = intMax) => {
     if (given.values[at - 1] === undefined) return before;
     const value = given.int32(at);
-    if (value >= least && value <= most) return value;
-    throw given.fault(1, `expected integer between ${least} and ${most}`);
+    if (value >= min && value <= max) return value;
+    throw given.fault(1, `expected integer between ${min} and ${max}`);
   };
   const choice = <T extends boolean | string>(
     given: Arguments,

@@ -73,7 +73,8 @@ function modf(value: number): Results {
 export const mathConstants = { pi: Math.PI, huge: Number.POSITIVE_INFINITY } as const;
 
 export function mathFunctions(generator: RandomGenerator): Functions {
-  const of = (compute: (value: number) => number) => (given: Arguments) => compute(given.number(1));
+  const ofOne = (compute: (value: number) => number) => (given: Arguments) =>
+    compute(given.number(1));
   /** Wraps a function such as exp() or log(), which is slow and so costs `elementarySteps`. */
   const elementary = (compute: (value: number) => number) => (given: Arguments) => {
     given.machine.took(elementarySteps);
@@ -101,10 +102,10 @@ export function mathFunctions(generator: RandomGenerator): Functions {
     return numbers.reduce((a, b) => (isBefore(b, a) ? b : a));
   };
   return {
-    abs: of(Math.abs),
-    ceil: of(Math.ceil),
-    floor: of(Math.floor),
-    sqrt: of(Math.sqrt),
+    abs: ofOne(Math.abs),
+    ceil: ofOne(Math.ceil),
+    floor: ofOne(Math.floor),
+    sqrt: ofOne(Math.sqrt),
     exp: elementary(exp),
     log: elementary(log),
     log10: elementary(log10),
@@ -117,8 +118,8 @@ export function mathFunctions(generator: RandomGenerator): Functions {
     sinh: elementary(sinh),
     cosh: elementary(cosh),
     tanh: elementary(tanh),
-    deg: of((value) => value / (Math.PI / 180)),
-    rad: of((value) => value * (Math.PI / 180)),
+    deg: ofOne((value) => value / (Math.PI / 180)),
+    rad: ofOne((value) => value * (Math.PI / 180)),
     atan2: ofTwo(atan2),
     pow: ofTwo(pow),
     fmod: ofTwo((a, b) => a % b),

@@ -50,7 +50,7 @@ function packedNumber(value: number): string {
 
 function isList(table: Table): boolean {
   let count = 0;
-  let most = 0;
+  let highestKey = 0;
   for (
     let position = table.nextPosition(0);
     position >= 0;
@@ -58,10 +58,10 @@ function isList(table: Table): boolean {
   ) {
     const key = table.keyAt(position);
     if (typeof key !== 'number' || key <= 0 || !Number.isInteger(key)) return false;
-    most = Math.max(most, key);
+    highestKey = Math.max(highestKey, key);
     count++;
   }
-  return most === count;
+  return highestKey === count;
 }
 
 function packed(machine: Machine, growing: GrowingText, value: Value, depth: number): string {

@@ -85,8 +85,6 @@ function eachMatch(given: Arguments): Results {
   // The iterator captures `machine` rather than `given`, which would keep any extra arguments in
   // memory without counting them.
   const { machine } = given;
-  // A function library that creates an iterator while it loads is loaded again before its next
-  // call.
   machine.library?.createdIterator();
   machine.budget.allocate(sizes.routine);
   let from = 0;
@@ -139,7 +137,7 @@ function substitute(given: Arguments): Results {
   const { machine } = given;
   const [text, pattern] = [given.string(1), given.string(2)];
   const replace = replacementOf(given);
-  const most = given.int32(4, text.length + 1);
+  const replacementsMax = given.int32(4, text.length + 1);
   const isAnchored = pattern[0] === '^';
   const matcher = new Matcher(machine, text, pattern);
   const parts: string[] = [];
@@ -150,7 +148,7 @@ function substitute(given: Arguments): Results {
   let done = 0;
   let { length } = text;
   let count = 0;
-  while (count < most) {
+  while (count < replacementsMax) {
     const end = matcher.match(at, isAnchored ? 1 : 0);
     if (end >= 0) {
       count++;

@@ -61,7 +61,7 @@ function remove(given: Arguments): Results {
   return removed;
 }
 
-/** Stack space for each time that the list is divided. */
+/** The stack space for each level of recursion in merged(). */
 const halvingBytes = 400;
 
 /**
@@ -98,7 +98,6 @@ function sort(given: Arguments): Results {
     machine.comparing(a);
     return isPlain ? (a as number) < (b as number) : machine.isLess(a, b, noSite);
   };
-  // Each level of recursion in merged() needs stack space.
   machine.takeRoom(halvingBytes * Math.ceil(Math.log2(table.length + 1)));
   machine.budget.need(table.length * sizes.filledSlot);
   const values = Array.from({ length: table.length }, (_, at) => table.get(at + 1));
@@ -123,16 +122,16 @@ function forEach(machine: Machine, table: Table, run: Value, onlyList: boolean):
 /** Implements table.maxn(), which returns the highest positive numeric key, or 0. */
 function greatest(machine: Machine, table: Table): number {
   machine.budget.work(table.positionCount);
-  let most = 0;
+  let highestKey = 0;
   for (
     let position = table.nextPosition(0);
     position >= 0;
     position = table.nextPosition(position + 1)
   ) {
     const key = table.keyAt(position);
-    if (typeof key === 'number') most = Math.max(most, key);
+    if (typeof key === 'number') highestKey = Math.max(highestKey, key);
   }
-  return most;
+  return highestKey;
 }
 
 export function tableFunctions(machine: Machine): Functions {

@@ -95,10 +95,10 @@ function handOut(context: ApplyContext, args: Args, reply: ReplySink): void {
   }
   // A new leader may log this again, not knowing that the previous leader already served the
   // client.
-  const known = handedOut.find(owner, wait);
-  const dues = known === null ? deadlinesOf(context, spec, args.from(commandAt)) : null;
+  const earlier = handedOut.find(owner, wait);
+  const dues = earlier === null ? deadlinesOf(context, spec, args.from(commandAt)) : null;
   const found = () => (handedOut.isFull ? null : answerOf(context, args, spec));
-  const answer = known === null ? found() : known.answer;
+  const answer = earlier === null ? found() : earlier.answer;
   if (dues !== null && answer !== null && !isError(answer)) {
     const undo = spec.waiting!.undoneBy(args.from(commandAt));
     const key = undo === null || dues.size === 0 ? '' : scalarsIn(answer)[0]!;
@@ -132,8 +132,8 @@ export function attemptName(session: string, number: string): string {
  */
 function answerOnce(context: ApplyContext, args: Args, spec: WriteSpec): string | null {
   const sessions = context.parts.get(Sessions);
-  const known = sessions.find(args.from(attemptAt));
-  if (known !== null) return known;
+  const storedAnswer = sessions.find(args.from(attemptAt));
+  if (storedAnswer !== null) return storedAnswer;
   const holds = isHeld(spec, context.level);
   if (holds && !sessions.makeRoomToHold(context.nowMs)) return `-${noSpaceToWait}\r\n`;
   const found = answerOf(context, args, spec);

@@ -3,10 +3,7 @@
  */
 import type { KeyListener } from '../../keyspace/records/key-listener.js';
 
-/**
- * In these events, `owner` identifies the node process that has the client, and `wait` is the
- * number that this process gave to the client's blocking command.
- */
+/** In these events, `owner` and `wait` identify the client, as they do in `Handed`. */
 export interface HandOutListener extends KeyListener {
   /** The named command is about to run for a blocked client. */
   handingOut?(owner: string, wait: number, command: string): void;

@@ -85,7 +85,6 @@ export class HandedOut implements DatabaseWatcher {
     });
   }
 
-  /** Called when two databases swap their keys. */
   swapped(one: number, other: number): void {
     this.replace((handed) => {
       if (handed.database === one) return { ...handed, database: other };
@@ -101,10 +100,7 @@ export class HandedOut implements DatabaseWatcher {
     this.entries = new Map([...this.entries].map(([name, handed]) => [name, change(handed)]));
   }
 
-  /**
-   * Starts a savepoint. No copy is needed, as only `flushed` and `swapped` are called until it
-   * ends.
-   */
+  /** No copy is needed, as only `flushed` and `swapped` are called until the savepoint ends. */
   beginUndoable(): void {
     this.before.push(this.entries);
   }

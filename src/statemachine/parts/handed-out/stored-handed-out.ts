@@ -1,7 +1,6 @@
 /**
- * Stores the table of handed-out elements in snapshots, and restores it. Those elements were popped
- * for a blocked client, but may not have reached it yet. Each entry is a line of the form `wait
- * database undo due length owner`, followed by its reply, which has that length.
+ * Stores the table of handed-out elements in snapshots, and restores it. Each entry is a line of
+ * the form `wait database undo due length owner`, followed by its reply, which has that length.
  */
 
 import { mix } from '../../bytes/fingerprints.js';

@@ -31,7 +31,7 @@ export function slotOfIndex(name: string): number {
 const keysShareMin = 1 / 32;
 
 export class IndexDefinitions implements DatabaseWatcher {
-  /** Increases whenever this class changes the settings. It isn't replicated. */
+  /** Increases when replace() or flushed() changes a definition. It isn't replicated. */
   version = 0;
   /** The definitions that were deleted since each savepoint. */
   private readonly deleted: (readonly [string, string])[][] = [];
@@ -45,11 +45,11 @@ export class IndexDefinitions implements DatabaseWatcher {
   }
 
   /**
-   * A compare-and-swap: replaces an index's definition with `text` if it is currently `known`, and
-   * otherwise returns false. An empty string means that the index doesn't exist.
+   * A compare-and-swap: replaces an index's definition with `text` if it is currently `expected`,
+   * and otherwise returns false. An empty string means that the index doesn't exist.
    */
-  replace(name: string, known: string, text: string): boolean {
-    if ((this.settings.get(settingOfIndex(name)) ?? '') !== known) return false;
+  replace(name: string, expected: string, text: string): boolean {
+    if ((this.settings.get(settingOfIndex(name)) ?? '') !== expected) return false;
     this.settings.set(settingOfIndex(name), text);
     this.version++;
     return true;

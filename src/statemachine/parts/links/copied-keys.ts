@@ -143,9 +143,10 @@ function applyMembers(context: ApplyContext, args: Args, key: number, due: numbe
   }
   const held = keyspace.find(args.bytes, start, end, database);
   if (held === ABSENT) return true;
-  const known = keyspace.deadline(held);
-  const isOtherKind = context.level >= Level.protectedCopies && isImposed(due) !== isImposed(known);
-  if (Math.ceil(due) !== Math.ceil(known) || isOtherKind) {
+  const currentDue = keyspace.deadline(held);
+  const isOtherKind =
+    context.level >= Level.protectedCopies && isImposed(due) !== isImposed(currentDue);
+  if (Math.ceil(due) !== Math.ceil(currentDue) || isOtherKind) {
     keyspace.setDue(held, due);
     context.notify('g', due === 0 ? 'persist' : 'expire', args, key);
   }

@@ -66,7 +66,6 @@ function writtenOf(
   return undefined;
 }
 
-/** `servers` has the home's addresses, or is null if this cluster has no link from it. */
 function notHome({ prefix, home, servers, epoch }: LinkedPrefix, level: number): string {
   const where = servers === null ? '' : ` at ${servers}`;
   const keys = `keys that begin with '${encodePrefix(prefix)}'`;

@@ -121,7 +121,6 @@ export class Homes {
     this.elsewhere = linked.filter(({ home }) => home !== ownName);
   }
 
-  /** Returns true if the key is under a linked prefix whose home is this cluster. */
   isHere(bytes: Uint8Array, start: number, end: number): boolean {
     return isUnder(this.here, bytes, start, end);
   }

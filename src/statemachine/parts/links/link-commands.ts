@@ -75,8 +75,7 @@ export interface NextPosition {
    */
   readonly dropped?: readonly string[];
   /**
-   * The value of `link-version`, a setting that changes along with the links' homes, when the
-   * leader built the batch. Releases up to 0.5.0 omit it.
+   * The value of `versionSetting` when the leader built the batch. Releases up to 0.5.0 omit it.
    */
   readonly version?: string;
 }
@@ -86,7 +85,7 @@ function set(context: ApplyContext, args: Args, reply: ReplySink): void {
   for (let at = 1; at < args.count; at += 3) {
     const name = args.text(at);
     if (!isStorable(name, args.text(at + 2))) return reply.error(notStorable);
-    // Don't compare positions, which change constantly. LINK-SET only ever removes them.
+    // Positions change constantly, and LINK-SET only ever removes them.
     if (name.startsWith(positionPrefix)) continue;
     if (links.get(name) !== args.text(at + 1)) return reply.error(changedError);
   }
@@ -118,8 +117,6 @@ function apply(context: ApplyContext, args: Args, reply: ReplySink): void {
     // elsewhere, the key is still a copy, so it is written.
     const isHere = links.homes.isHere(args.bytes, start, end);
     if (isHere && !(hasLines && links.homes.isElsewhere(args.bytes, start, end))) continue;
-    // This fails if only changed members were sent for a key that we don't have, such as an evicted
-    // one.
     if (!applyCopied(context, args, key)) missing.push((key - firstKey) / 3);
   }
   const position: LinkPosition = {

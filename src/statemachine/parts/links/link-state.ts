@@ -7,16 +7,15 @@ import type { Keyspace } from '../../keyspace/keyspace.js';
 import type { SharedSettingsMap } from '../shared-settings.js';
 import { Homes } from './homes.js';
 
-/**
- * A link's position is stored in the setting `link-position:NAME`. Changing any other setting
- * raises `version`, which makes the node reload its settings. Positions are exempt from that,
- * because they change with every batch of copied keys.
- */
+/** A link's position is stored in the setting `link-position:NAME`. */
 export const positionPrefix = 'link-position:';
 
 export class LinkState {
   readonly homes = new Homes();
-  /** Counts changes to the settings, except for updates to positions. */
+  /**
+   * Counts changes to the settings, so that the node knows when to reload them. Updates to
+   * positions don't count, because they come with every batch of copied keys.
+   */
   version = 0;
 
   constructor(

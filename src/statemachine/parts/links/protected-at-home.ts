@@ -53,10 +53,11 @@ export function keepAsLastHome(
   });
   if (added.length === 0) return;
   const links = parts.get(LinkState);
-  const own = links.get(setting).split(' ').filter(Boolean);
+  const ownPrefixes = links.get(setting).split(' ').filter(Boolean);
   // If they don't all fit into the setting, protect the whole linked prefix instead.
-  const isTooMany = own.length + added.length > agreedLimits.keepPrefixesMax && prefix !== '';
-  const text = [...own, ...(isTooMany ? [prefix] : added)].join(' ');
+  const isTooMany =
+    ownPrefixes.length + added.length > agreedLimits.keepPrefixesMax && prefix !== '';
+  const text = [...ownPrefixes, ...(isTooMany ? [prefix] : added)].join(' ');
   links.set(setting, text);
   keyspace.protectPrefixes(text);
 }

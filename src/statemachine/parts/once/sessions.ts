@@ -258,11 +258,15 @@ export class Sessions {
   }
 
   private makeRoom(current: Linked): void {
-    const most = agreedLimits.onceBytesMax * keptShare;
-    for (let each = this.oldest; each !== null && this.answersBytes > most; each = each.newer) {
+    const targetBytes = agreedLimits.onceBytesMax * keptShare;
+    for (
+      let each = this.oldest;
+      each !== null && this.answersBytes > targetBytes;
+      each = each.newer
+    ) {
       if (each !== current) this.forget(each, each.newest);
     }
-    while (this.answersBytes > most) {
+    while (this.answersBytes > targetBytes) {
       const forgotten = highestDiscarded(current);
       this.forget(current, forgotten + Math.ceil((current.newest - forgotten) / 2));
     }

@@ -2,11 +2,9 @@
  * Stores sessions in snapshots, and restores them. A view is copy-on-write: it copies a session
  * before its first change, and so shows the sessions as they were when it was opened.
  *
- * The chunks contain latin1 text. Each session starts with the line
- * `session id secret newest forgotten`. The session's name is `id-secret`, and sessionOf() explains
- * the other two fields. Each of its replies is the line `number length`, followed by the reply
- * itself. For a held reply, that line also ends with `heldSinceMs`, which is the log time at which
- * the session's latest held reply was added.
+ * The chunks contain latin1 text. Each session starts with the line `session id secret newest
+ * forgotten`. Each of its replies is the line `number length`, followed by the reply itself. For a
+ * held reply, that line also ends with `heldSinceMs`. `Session` explains the fields.
  */
 
 import { agreedLimits } from '../../../agreed-limits.js';
@@ -91,7 +89,6 @@ export class SessionsRestorer {
   private chunks = 0;
   private session: Session | null = null;
 
-  /** Returns false if the chunk does not contain sessions. */
   take(bytes: Uint8Array): boolean {
     const text = textInChunk(chunkKind, bytes, this.chunks);
     if (text === null) return false;

@@ -54,8 +54,8 @@ export function missingShards(all: readonly ShardNews[]): readonly Shard[] {
 
 /** Returns the news from the shards that haven't been removed. */
 export function membersIn({ all }: Census): readonly ShardNews[] {
-  const known = knownShards(all);
-  return all.filter((news) => known.some(({ id, isRemoved }) => id === news.id && !isRemoved));
+  const allShards = knownShards(all);
+  return all.filter((news) => allShards.some(({ id, isRemoved }) => id === news.id && !isRemoved));
 }
 
 function intactShard({ all }: Census, id: string): ShardNews | undefined {

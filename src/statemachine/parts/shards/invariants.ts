@@ -12,14 +12,14 @@ export function assertOwnership(state: ShardState, slotCount: number): void {
     next = last + 1;
   }
   assert(next === slotCount, 'the last slots have no owner');
-  const [own, arriving] = [ownSlots(state), openTakings(state).flatMap(({ slots }) => slots)];
-  const withKeys = [...own, ...leftovers, ...arriving];
+  const [owned, arriving] = [ownSlots(state), openTakings(state).flatMap(({ slots }) => slots)];
+  const withKeys = [...owned, ...leftovers, ...arriving];
   assert(
     countSlots(unite(withKeys)) === countSlots(withKeys),
     'a slot is in more than one of the states owned, arriving and being deleted',
   );
   assert(
-    subtract(unite(giving?.slots ?? [], contested), own).length === 0,
+    subtract(unite(giving?.slots ?? [], contested), owned).length === 0,
     'a shard gives away or contests a slot that it does not own',
   );
   assert(

@@ -69,9 +69,9 @@ export function repair(before: ShardState, { others }: AllNews): Ruling {
     );
     return [answered, 'TRYAGAIN another shard must first close its step to this one'];
   }
-  const own = slotsOf(owners, id);
-  if (overlaps(own, before.leftovers)) return [before, stillDeleting];
-  const leftovers = unite(before.leftovers, subtract(ownSlots(before), own));
+  const owned = slotsOf(owners, id);
+  if (overlaps(owned, before.leftovers)) return [before, stillDeleting];
+  const leftovers = unite(before.leftovers, subtract(ownSlots(before), owned));
   let state: ShardState = { ...before, owners, leftovers, isRestored: false };
   for (const news of others) {
     const steps = Math.max(state.steps, news.taking[id]?.step ?? 0);

@@ -21,19 +21,17 @@ import {
 import { countSlots, intersect, type SlotRanges, unite } from './slot-ranges.js';
 import { withoutOpenStep } from './taking.js';
 
-/** A new shard's initial state. The first shard starts with all slots, and later ones with none. */
+/**
+ * The fields of `ShardState` that a new shard is given. The first shard starts with all slots, and
+ * later ones with none.
+ */
 export interface Beginning {
   readonly id: string;
-  /** The secret key with which the shards authenticate each other. */
   readonly key: string;
   readonly shards: readonly Shard[];
   readonly owners: Owners;
-  /**
-   * Set if the cluster replaces a shard that lost its state, and lists the slots whose keys it has.
-   * The cluster then starts out as a restored shard.
-   */
+  /** If this is set, the cluster starts out as a restored shard. */
   readonly held?: SlotRanges;
-  /** Set if all shards have the same users, tokens and settings. */
   readonly isShared?: true | undefined;
 }
 

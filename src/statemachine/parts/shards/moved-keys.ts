@@ -161,9 +161,8 @@ export class MovedKeys {
     this.bytes[this.length++] = shape >>> 8;
     if (this.mayEvict) this.bytes[this.length++] = this.openingMarks(record);
     const { keyspace } = this;
-    // Leave out a tree's items, which are added to the charge as they are sent.
-    // For a tree, valueSize() includes the items, whereas valueLength() is only the handle's
-    // length.
+    // Leave out a tree's items, which are added to the charge as they are sent. Its handle still
+    // counts.
     this.charge +=
       keyspace.charge(record) - keyspace.valueSize(record) + keyspace.valueLength(record);
   }

@@ -30,8 +30,8 @@ export function runOf(owners: Owners, slot: number): Run {
 }
 
 /**
- * Merges `news`, which may have gaps, into `known`. A run replaces a known one where `wins` is
- * true.
+ * Merges `news`, which may have gaps, into the slot map `known`. A run that the news has `told` us
+ * replaces a known one where `wins` is true.
  */
 export function overlay(
   known: Owners,

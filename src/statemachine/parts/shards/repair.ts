@@ -57,11 +57,11 @@ export function reclaim(before: ShardState, census: Census, facts: RuleFacts): R
   const changed = unite(changes.map(([first, last]) => [first, last]));
   if (overlaps(changed, before.giving?.slots ?? [])) return wait('the slots are being moved');
   const owners = overlay(before.owners, changes, () => true);
-  const own = slotsOf(owners, id);
-  if (overlaps(own, unite(before.leftovers, ...openTakings(before).map(({ slots }) => slots)))) {
+  const owned = slotsOf(owners, id);
+  if (overlaps(owned, unite(before.leftovers, ...openTakings(before).map(({ slots }) => slots)))) {
     return wait('old keys of the slots are still being deleted');
   }
-  const dropped = subtract(heldSlots(before), own);
+  const dropped = subtract(heldSlots(before), owned);
   const leftovers = unite(before.leftovers, dropped);
   const shards = newestShards(before, knownShards(census.all));
   const { contested: _, ...uncontested } = before;
@@ -123,12 +123,12 @@ function asSuccessor(
     const step = Math.max(news.steps, state.taking[news.id]?.step ?? 0);
     state = withOutcome(state, { from: news.id, step }, 'refused');
   }
-  const known = knownShards(census.all).find((shard) => shard.id === id)!;
+  const newestEntry = knownShards(census.all).find((shard) => shard.id === id)!;
   return withShard(state, id, {
     // `repairs` must exceed all of its earlier values, but an earlier repair may have set one that
     // no remaining shard remembers. The current Unix time exceeds that one too.
-    repairs: Math.max(known.repairs + 1, unixMs),
-    isRemoved: known.isRemoved && ownSlots(state).length === 0,
+    repairs: Math.max(newestEntry.repairs + 1, unixMs),
+    isRemoved: newestEntry.isRemoved && ownSlots(state).length === 0,
     epochMin: freshEpoch(census),
     skippedFor: damagedClusters(census),
   });

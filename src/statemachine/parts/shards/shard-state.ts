@@ -172,7 +172,6 @@ export function newsOf(state: ShardState): ShardNews {
   return { id, shards, owners, steps, giving, taking, isRestored, held, isShared };
 }
 
-/** Returns true if the cluster is a shard that shares users, tokens and settings with all. */
 export function sharesUsers(state: ShardNews | null): boolean {
   return state?.isShared === true;
 }

@@ -100,8 +100,12 @@ export function isCurrent({ news, sharing }: Standing): boolean {
  * Returns the state after a change to these settings. Returns null unless this is the ordering
  * shard and its stamp is still `basis`, from which the change was computed.
  */
-export function ordered(own: Standing, basis: Stamp, names: readonly string[]): Sharing | null {
-  const { news, sharing } = own;
+export function ordered(
+  standing: Standing,
+  basis: Stamp,
+  names: readonly string[],
+): Sharing | null {
+  const { news, sharing } = standing;
   const isUnchanged = hasChange(basis, sharing) && hasChange(sharing, basis);
   if (sharing.orderer !== news.id || !isMember(news) || !isUnchanged) return null;
   if (names.length === 0) return sharing;

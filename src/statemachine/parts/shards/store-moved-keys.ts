@@ -162,7 +162,7 @@ class BatchReader {
     keyspace.saveTree(record, items);
   }
 
-  /** Inserts a list of items. Each is prefixed with its length + 1, and a 0 ends the list. */
+  /** Inserts the batch's next list of items at this index in the tree. */
   private insertItems(tree: ItemTree, position: number): void {
     const { bytes } = this;
     // At the boundary between two leaves of a sorted tree, a position doesn't say which leaf an

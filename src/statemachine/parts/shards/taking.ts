@@ -58,12 +58,12 @@ export function withOutcome(
  * Returns the answer for a step whose outcome can no longer change here, or null if it still can.
  */
 function finalAnswer(state: ShardState, { from, step }: StepName): string | null {
-  const known = state.taking[from];
-  if (state.isRestored && known?.step !== step) return restoredError;
-  if (known === undefined || known.step < step) return null;
-  if (known.step > step) return Answer.outdated;
-  if (isOpen(known)) return null;
-  return known.phase === 'taken' ? Answer.taken : Answer.refused;
+  const latest = state.taking[from];
+  if (state.isRestored && latest?.step !== step) return restoredError;
+  if (latest === undefined || latest.step < step) return null;
+  if (latest.step > step) return Answer.outdated;
+  if (isOpen(latest)) return null;
+  return latest.phase === 'taken' ? Answer.taken : Answer.refused;
 }
 
 /** Returns the slots in which this shard may have keys. */
