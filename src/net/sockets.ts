@@ -59,7 +59,7 @@ export interface ListenerOptions {
   readonly refusal: (socket: Socket) => string | null;
   /**
    * Called for each accepted connection. Returns the function that receives the bytes in the
-   * buffer.
+   * buffer, or null if the caller reads the socket itself.
    */
   readonly onSocket: (socket: Socket) => Receive | null;
   /**

@@ -17,7 +17,7 @@ export class SnapshotGate {
   /**
    * Runs `install` and returns its result. `abort` must make it end soon.
    *
-   * @throws Error if another installation is running.
+   * @throws Error if an installation of the same or a newer term is running.
    */
   async run(
     group: GroupId,

@@ -188,10 +188,7 @@ export class HttpListener implements ClientListener {
     this.connected(socket as unknown as Socket);
   }
 
-  /**
-   * Passes a socket to the HTTP server. Returning null tells `listener` that we need no callback
-   * for its bytes.
-   */
+  /** Passes a socket to the HTTP server. */
   private connected(socket: Socket): null {
     this.connections.set(socket, new Connection(this.server, socket));
     socket.once('close', () => {

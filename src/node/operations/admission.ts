@@ -44,7 +44,7 @@ export class Admission {
     return this.memory(spec, args, database) ?? this.options.space.write(spec, args);
   }
 
-  /** Checks a follower's batch without decoding it, so any active gate holds all its commands. */
+  /** Checks a batch that a follower has forwarded. */
   batch(): Refusal | null {
     const isGated = this.options.hooks.gates.some(({ mayHold }) => mayHold);
     return isGated ? 'held-write' : null;

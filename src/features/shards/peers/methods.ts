@@ -41,7 +41,6 @@ export interface Update {
 }
 
 export interface SharingMessage {
-  /** The sender's news and its state of the shared users, taken at the same log position. */
   readonly standing: Standing;
   /**
    * True if the users of a shard that was restored from a backup may be adopted. That is only so in
