@@ -189,10 +189,10 @@ class LiveImport {
       );
     }
     const haveResumed = await Promise.all(this.parts.map((part) => part.resume()));
-    const isKnown = haveResumed.includes(true);
-    if (isKnown) this.say(`Continuing the import from ${this.name}`);
-    const hasOthers = isKnown || (await this.hasKeys(scope));
-    if (hasOthers && !isKnown && options.replace !== true) {
+    const hasResumed = haveResumed.includes(true);
+    if (hasResumed) this.say(`Continuing the import from ${this.name}`);
+    const hasOthers = hasResumed || (await this.hasKeys(scope));
+    if (hasOthers && !hasResumed && options.replace !== true) {
       throw new CommandError(
         'the cluster already has keys, or has been written to since the import stopped. Use ' +
           '--replace to make it a copy of the source: newer values are lost, and keys that ' +
@@ -200,7 +200,7 @@ class LiveImport {
       );
     }
     await this.checkClients();
-    if (!isKnown && options.acceptLoss !== true) await audit.refuseOtherDatabases();
+    if (!hasResumed && options.acceptLoss !== true) await audit.refuseOtherDatabases();
     for (const line of await differentSettings(readers, cluster)) this.say(line);
     for (const part of this.parts) {
       const keys = await part.commandKeys();
@@ -209,7 +209,7 @@ class LiveImport {
       if (undo !== null) this.undo.push(undo);
       part.begin(keys, {
         announce: replicates ? (local) => this.nextMaster().addressFor(local) : null,
-        check: isKnown ? null : (content) => this.check(content),
+        check: hasResumed ? null : (content) => this.check(content),
         hasOthers,
         rate: options.rate ?? Number.POSITIVE_INFINITY,
       });

@@ -152,7 +152,7 @@ export class FollowerServer {
   private async currentCopy(): Promise<FullCopy> {
     await this.begin();
     const { log, options } = this;
-    // A snapshot is too old once the changes since it was taken exceed half of the backlog.
+    // A finished snapshot is too old once the later changes exceed half of the backlog.
     if (!this.copy?.isUsable(log, log.end - options.backlogBytes / 2)) {
       this.copy = new FullCopy(log, options.source);
     }

@@ -234,6 +234,10 @@ export class GapLimit {
     this.freedBytes += bytes;
   }
 
+  trimAtNextCheck(): void {
+    this.freedBytes = Number.POSITIVE_INFINITY;
+  }
+
   check(): void {
     if (this.freedBytes < gapBytesMax) return;
     this.freedBytes = 0;

@@ -165,8 +165,8 @@ export class Garbage {
   private async collectShrunk(): Promise<void> {
     await this.growth.collectShrunk();
     // glibc normally only returns its free pages once the node is idle, but a busy node may refill
-    // the keyspace long before that. Reporting an infinite gap makes glibc return them sooner.
-    if (!this.isIdle) this.gaps.freed(Number.POSITIVE_INFINITY);
+    // the keyspace long before that.
+    if (!this.isIdle) this.gaps.trimAtNextCheck();
   }
 
   private async collectInSteps(): Promise<void> {

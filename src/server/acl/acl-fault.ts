@@ -1,4 +1,4 @@
-/** The reasons why ACL SETUSER refuses a rule, with the texts of Redis (ACLSetUserStringError). */
+/** The reasons why ACL SETUSER refuses a rule. Most texts are Redis's (ACLSetUserStringError). */
 
 export type AclFault =
   | 'unknown-command'

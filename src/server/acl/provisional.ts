@@ -75,7 +75,7 @@ function isAllowed(spec: Command, args: Args, node: Node): boolean {
 export function provisionalRefusal(spec: Command, args: Args, node: Node): Refusal | null {
   if (isAllowed(spec, args, node)) return null;
   const { writes, logins } = node.status;
-  const isOfApplications = spec.kind === 'write' || spec.flags.includes('pubsub');
-  if (isOfApplications && (redirectsClient(writes) || writes === 'hung-disk')) return writes;
+  const isApplicationCommand = spec.kind === 'write' || spec.flags.includes('pubsub');
+  if (isApplicationCommand && (redirectsClient(writes) || writes === 'hung-disk')) return writes;
   return logins === 'local' ? 'no-leader' : 'unconfirmed-login';
 }

@@ -130,7 +130,7 @@ function readingCommands(parts: AclCommandParts): LocalSpec[] {
       { ...shared, summary: 'Returns the user of this connection.' },
       (client, _args, reply) => reply.text(client.session.user.name),
     ),
-    local('log', -2, logDescribed, (_client, args, reply) => log(parts, args, reply)),
+    local('log', -2, logDescribed, (_client, args, reply) => aclLog(parts, args, reply)),
   ];
 }
 
@@ -288,8 +288,7 @@ async function answer(
 /** The default number of entries, as in Redis. */
 const shownEntries = 10;
 
-/** Implements ACL LOG, which lists denied commands and failed logins, newest first. */
-function log(parts: AclCommandParts, args: Args, reply: ReplySink): void {
+function aclLog(parts: AclCommandParts, args: Args, reply: ReplySink): void {
   const denied = parts.acl.log;
   if (args.count > 3) return reply.error(wrongSubcommand('acl', args));
   if (args.count === 3 && args.is(2, 'RESET')) {

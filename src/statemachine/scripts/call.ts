@@ -295,8 +295,8 @@ export function callCommand(
   }
   const { writes, effects } = run;
   if (writes === null) return writesNothing;
-  const isRefused = !effects.hasWritten && !run.allowsFull && needsMemory;
-  if (isRefused && !writes.hasRoomFor(args.byteLength)) {
+  const needsRoom = !effects.hasWritten && !run.allowsFull && needsMemory;
+  if (needsRoom && !writes.hasRoomFor(args.byteLength)) {
     return fullText(writes.keyspace);
   }
   if (run.host.isWatched) show(run, fullName(spec), args);

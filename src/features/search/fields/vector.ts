@@ -17,6 +17,8 @@ const DIMENSIONS_MAX = 32_768;
  */
 const tunings = ['M', 'EF_CONSTRUCTION', 'EF_RUNTIME', 'EPSILON', 'INITIAL_CAP', 'BLOCK_SIZE'];
 
+const hnswDefaults = { m: 16, efConstruction: 200 };
+
 export class VectorField extends Field<Vector | 'none'> {
   readonly type = 'VECTOR';
   override readonly sortsAs = null;
@@ -58,7 +60,6 @@ export class VectorField extends Field<Vector | 'none'> {
     settings.meter.add(this.buffer.numbers);
   }
 
-  /** 16 and 200 are the HNSW options' defaults. */
   override describe() {
     const { algorithm, buffer, tuning } = this;
     return {
@@ -67,8 +68,8 @@ export class VectorField extends Field<Vector | 'none'> {
       dim: buffer.numbers.length,
       distance_metric: this.vectors.metric,
       ...(algorithm === 'HNSW' && {
-        M: (tuning.get('M') ?? 16) >>> 0,
-        ef_construction: (tuning.get('EF_CONSTRUCTION') ?? 200) >>> 0,
+        M: (tuning.get('M') ?? hnswDefaults.m) >>> 0,
+        ef_construction: (tuning.get('EF_CONSTRUCTION') ?? hnswDefaults.efConstruction) >>> 0,
       }),
     };
   }
