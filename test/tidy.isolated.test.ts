@@ -231,6 +231,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'src/group/',
     'src/server/',
     'src/settings/settings-access',
+    'src/runtime/free-buffers',
     'src/runtime/memory-sizes',
     'src/resp/',
     'src/statemachine/',

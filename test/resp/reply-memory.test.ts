@@ -39,6 +39,16 @@ describe('the memory for long replies', () => {
     expect(memory.freeBytes).toBeGreaterThan(respLimits.replyMemoryBytesMax / 2);
     expect(memory.freeBytes).toBeLessThanOrEqual(respLimits.replyMemoryBytesMax);
   });
+
+  it('discards the large buffers that it has no space for, and no others', () => {
+    const discarded: Buffer[] = [];
+    const memory = new ReplyMemory((buffer) => discarded.push(buffer));
+    const large = Array.from({ length: 20 }, () => memory.take(1_000_000));
+    const small = Array.from({ length: 100 }, () => memory.take(30_000));
+    for (const buffer of [...large, ...small]) memory.give(buffer);
+    const kept = Math.floor(respLimits.replyMemoryBytesMax / large[0]!.length);
+    expect(discarded.map((buffer) => large.indexOf(buffer))).toEqual([...large.keys()].slice(kept));
+  });
 });
 
 describe('a buffer of replies that is told what was sent', () => {

@@ -4,6 +4,7 @@
  */
 import type { Clock } from '../../ports.js';
 import { ReplyMemory } from '../../resp/reply-memory.js';
+import { freeBuffers } from '../../runtime/free-buffers.js';
 
 /** One iteration makes pieces for all clients until this time has passed. */
 const streamedMsPerIterationMax = 1;
@@ -22,7 +23,7 @@ export interface StreamedReplyLink {
 
 export class StreamedReplies {
   /** Memory for the pieces and for other long replies. */
-  readonly memory = new ReplyMemory();
+  readonly memory = new ReplyMemory((buffer) => freeBuffers([buffer]));
   private readonly waiting = new Set<StreamedReplyLink>();
   private scheduled = false;
   private readonly resume = () => this.run();

@@ -14,6 +14,7 @@ import { EntryMemory } from '../../../src/codec/entry-memory.js';
 import { SpareBuffers } from '../../../src/codec/spare-buffers.js';
 import { newestLevel } from '../../../src/levels.js';
 import { KiB } from '../../../src/limits.js';
+import { ReplyMemory } from '../../../src/resp/reply-memory.js';
 import { freeBuffers } from '../../../src/runtime/free-buffers.js';
 import { nodeConfig } from '../../../src/settings/node-config.js';
 import { freePorts } from '../../../src/testing/ports.js';
@@ -192,3 +193,22 @@ it.each([
   },
   180_000,
 );
+
+it('replies arrive intact if their buffers are freed as soon as they have been sent', async () => {
+  setLimits({ replyMemoryBytesMax: 0 });
+  const give = vi.spyOn(ReplyMemory.prototype, 'give');
+  const node = await startRealNode();
+  onTestFinished(() => node.stop());
+  const keys = sizes.map((bytes) => `k:${bytes}`);
+  const values = keys.map((key, nth) => valueFor(key, sizes[nth]!));
+  await node.ioredis().mset(keys.flatMap((key, nth) => [key, values[nth]!]));
+  const readAll = async () => {
+    const redis = node.ioredis();
+    for (let round = 0; round < 3; round++) {
+      const replies = await Promise.all(keys.map((key) => redis.get(key)));
+      expect(keys.filter((_, nth) => replies[nth] !== values[nth])).toEqual([]);
+    }
+  };
+  await Promise.all([readAll(), readAll(), readAll()]);
+  expect(give.mock.calls.some(([buffer]) => buffer.length === 0)).toBe(true);
+});
