@@ -10,7 +10,7 @@ import { type Operation, stepOf } from './operations.js';
 export type Verdict = 'linearizable' | 'not linearizable' | 'undecided';
 
 const verdicts = { yes: 'linearizable', no: 'not linearizable', unknown: 'undecided' } as const;
-const stepsMax = 4_000_000;
+const stepsMax = 16_000_000;
 const bytesMax = 256 * 2 ** 20;
 
 export function checkKey(operations: readonly Operation[]): Verdict {
