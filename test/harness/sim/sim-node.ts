@@ -51,6 +51,8 @@ export interface SimNodeOptions {
   readonly clients: { readonly wires: Wires; readonly region: string };
   /** The default is all. */
   readonly features?: readonly Feature[] | undefined;
+  /** Returns true if the nodes' summaries of entries may differ. By default, they must not. */
+  readonly expectsMismatch?: () => boolean;
   /** If absent, the log is ignored. */
   readonly logger?: Logger;
   /** Called when the process has ended by itself, after a fault of its disk or its removal. */
@@ -238,7 +240,7 @@ export class SimNode {
     this.transport = new SimTransport(this.id, network, life, this.options.reaches, whenFree);
     const clock = new SimClock(this, life);
     const seeded = seededRandom(random);
-    const logger = this.options.logger ?? silent((error) => scheduler.fail(error));
+    const logger = this.options.logger ?? silent(this.options);
     const hooks = { logger, configFile: null, onShutdownCommand: () => this.stopGently() };
     const adapters: NodeAdapters<AssembledServer> = {
       detectedMemory: {
@@ -483,17 +485,18 @@ function seededRandom(random: (bound: number) => number): Random {
 const quiet = () => {};
 /**
  * Ignores the log of a node, because a failing seed is replayed instead. But an exception that the
- * node survives, or a mismatch between the nodes' summaries, fails the seed.
+ * node survives, or an unexpected mismatch between the nodes' summaries, fails the seed.
  */
-const silent = (fail: (error: Error) => void) =>
+const silent = ({ scheduler, expectsMismatch }: SimNodeOptions) =>
   ({
     trace: quiet,
     info: quiet,
     warn: (fields: object, text?: string) => {
-      if (text === mismatchLogText) fail(new Error(`${text}: ${JSON.stringify(fields)}`));
+      if (text !== mismatchLogText || expectsMismatch?.()) return;
+      scheduler.fail(new Error(`${text}: ${JSON.stringify(fields)}`));
     },
     error: (fields: { error?: string }, text?: string) => {
-      if (text === faultLogText) fail(new Error(fields.error));
+      if (text === faultLogText) scheduler.fail(new Error(fields.error));
     },
     debug: quiet,
   }) as unknown as Logger;

@@ -166,6 +166,7 @@ export class Simulation implements Recovered {
         diskMs,
         reaches: (from, to) => !this.links.isCut(from, to) && !this.links.isCut(to, from),
         onStep: (one) => this.checked(() => this.invariants.check(one)),
+        expectsMismatch: () => this.invariants.wrongStates.hasChangedState,
         clients: { wires: this.wires, region: 'nodes' },
       });
       if (at < olderNodes) Object.assign(node, { level: firstLevel, wasOlder: true });

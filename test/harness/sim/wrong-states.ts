@@ -17,6 +17,8 @@ export class WrongStates {
   private readonly reached = new Set<SimNode>();
   private rotten: SimNode | null = null;
   private wasFound = false;
+  /** True once the state of a node has been changed, which makes the nodes' summaries differ. */
+  hasChangedState = false;
 
   /** Every fourth seed damages a file instead of the state, if the cluster can spare the node. */
   damage(nodes: readonly SimNode[], nemesis: { rot(node: SimNode): void }, seed: number): void {
@@ -25,7 +27,12 @@ export class WrongStates {
     if (node === undefined) return;
     if (seed % 4 === 3) nemesis.rot(node);
     if (node.disk.flipped) this.rotten = node;
-    else node.parts!.state.machine.links.set(mark, 'yes');
+    else this.changeState(node);
+  }
+
+  private changeState({ parts }: SimNode): void {
+    parts!.state.machine.links.set(mark, 'yes');
+    this.hasChangedState = true;
   }
 
   /** Checks after each event that there is no false alarm. */
