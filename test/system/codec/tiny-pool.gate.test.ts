@@ -201,11 +201,19 @@ it('replies arrive intact if their buffers are freed as soon as they have been s
   onTestFinished(() => node.stop());
   const keys = sizes.map((bytes) => `k:${bytes}`);
   const values = keys.map((key, nth) => valueFor(key, sizes[nth]!));
-  await node.ioredis().mset(keys.flatMap((key, nth) => [key, values[nth]!]));
+  // A large value is only copied if the socket is full, but a list of small elements always is.
+  const elements = Array.from({ length: 2000 }, (_, nth) => valueFor(`e:${nth}`, KiB));
+  const writer = node.ioredis();
+  await writer.mset(keys.flatMap((key, nth) => [key, values[nth]!]));
+  await writer.rpush('list', ...elements);
   const readAll = async () => {
     const redis = node.ioredis();
     for (let round = 0; round < 3; round++) {
-      const replies = await Promise.all(keys.map((key) => redis.get(key)));
+      const [list, ...replies] = await Promise.all([
+        redis.lrange('list', 0, -1),
+        ...keys.map((key) => redis.get(key)),
+      ]);
+      expect(list).toEqual(elements);
       expect(keys.filter((_, nth) => replies[nth] !== values[nth])).toEqual([]);
     }
   };
