@@ -215,6 +215,11 @@ export const nodeLimits = {
    */
   applyRestShare: 1 / 8,
   /**
+   * It also waits for a new term to become durable, but for at most this many event loop iterations
+   * per term, in case its disk hangs. They take about a second on an idle machine.
+   */
+  termRestIterationsMax: 1000,
+  /**
    * Size of the log's tail: the entries that are kept although a snapshot covers them, for
    * followers that were disconnected briefly.
    */

@@ -94,6 +94,12 @@ export class RaftCore {
     return !isOver && timer.awaitsElection;
   }
 
+  /** True while the current term, or the first entry of the log's last term, isn't durable yet. */
+  get isStoringTerm(): boolean {
+    const { log, term, durability } = this.state;
+    return durability.term !== term || log.termAt(log.stable) !== log.lastTerm;
+  }
+
   get hasSeenShorterLog(): boolean {
     return this.state.hasSeenShorterLog;
   }

@@ -2,7 +2,7 @@
  * One follower stores entries as fast as the others, but is far slower to apply them. Whatever then
  * happens to the leader, writes resume within the failover time plus one handover.
  */
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import type { Cluster } from '../harness/scenario/cluster.js';
 import { now, pass, startCluster, until } from '../harness/scenario/index.js';
 import type { ScenarioNode } from '../harness/scenario/scenario-node.js';
@@ -30,6 +30,9 @@ const faults = {
  */
 const slowEntriesMax = 3;
 
+/** The real log store makes about this many calls to replace a file. */
+const callsPerFile = 12;
+
 const seeds = Array.from({ length: byTier({ quick: 4, usual: 25, full: 250 }) }, (_, at) => at + 1);
 const cases = Object.entries(faults).flatMap(([name, fault]) =>
   seeds.map((seed) => ({ name, fault, seed })),
@@ -43,6 +46,7 @@ it.each(cases)('writes resume in time if the leader $name: seed $seed', async ({
   const slow = followers.splice(random(followers.length), 1)[0]!;
   const applyMs = [100, 250, 500, 700][random(4)]!;
   slow.sim.applyMs = applyMs;
+  slow.disk.callsPerFile = callsPerFile;
   await writeEntries(leader, 200);
   if (seed % 3 === 0) {
     slow.crash();
@@ -65,4 +69,54 @@ it.each(cases)('writes resume in time if the leader $name: seed $seed', async ({
   expect(cluster.leader).not.toBe(slow);
   for (let at = 0; at < 5; at++) expect(await ready.command('INCR', 'written')).toBe(201 + at);
   expect(ready.sim.core!.term).toBe(settledTerm);
+});
+
+describe('a slow follower stores a new term before it catches up', () => {
+  const applyMs = 200;
+  /** Each call is slow too, as in a process that has used up its CPU quota. */
+  const callMs = 20;
+  const allowedMs = 2 * callsPerFile * callMs + slowEntriesMax * applyMs;
+
+  async function startWithBacklog() {
+    const cluster = await startCluster({ nodes: 3 });
+    const [slow, ready] = cluster.followers as [ScenarioNode, ScenarioNode];
+    const old = cluster.leader;
+    slow.sim.applyMs = applyMs;
+    slow.disk.callsPerFile = callsPerFile;
+    slow.disk.delayMinMs = callMs;
+    await writeEntries(old, 200);
+    const handOver = async () => {
+      void old.sim.membership!.transferLeadership(ready.id);
+      await until(() => ready.sim.core!.readyToServe);
+    };
+    return { old, slow, ready, handOver };
+  }
+
+  it('if the old leader commits that term in its place, and then exits', async () => {
+    const { old, ready, handOver } = await startWithBacklog();
+    await handOver();
+    old.crash();
+    expect(await timeUntilWrite(ready)).toBeLessThan(allowedMs);
+  });
+
+  it('if it was down during the election', async () => {
+    const { old, slow, ready, handOver } = await startWithBacklog();
+    slow.crash();
+    await handOver();
+    await slow.start();
+    await until(() => slow.sim.core?.leader === ready.id);
+    old.crash();
+    expect(await timeUntilWrite(ready)).toBeLessThan(allowedMs);
+  });
+
+  it('but goes on applying if its disk hangs', async () => {
+    const { slow, handOver } = await startWithBacklog();
+    slow.disk.hold();
+    await handOver();
+    await pass(3000);
+    const backlog = backlogOf(slow);
+    await pass(20 * applyMs);
+    expect(backlog - backlogOf(slow)).toBeGreaterThanOrEqual(16);
+    slow.disk.release();
+  });
 });

@@ -5,11 +5,14 @@
  * consensus needs it. If nothing needs it, as in most of a replay, it continues immediately.
  */
 import type { RaftCore } from '../../raft/raft.js';
-import type { LogIndex } from '../../raft/types.js';
+import type { LogIndex, Term } from '../../raft/types.js';
 import { nodeLimits } from '../limits.js';
 import { tickMs } from '../time/ticker.js';
 
-type Core = Pick<RaftCore, 'role' | 'isChangingLeader' | 'lastLogIndex' | 'stableIndex'>;
+type Core = Pick<
+  RaftCore,
+  'role' | 'term' | 'isChangingLeader' | 'isStoringTerm' | 'lastLogIndex' | 'stableIndex'
+>;
 
 export class ApplyRest {
   /** True from an iteration that used up its time until entries may be applied again. */
@@ -18,6 +21,9 @@ export class ApplyRest {
   private storeEndMs = 0;
   /** The last entry that arrived during the slow iteration. Null until the input has been read. */
   private arrivedThrough: LogIndex | null = null;
+  /** The newest term for which the node has waited, and for how many event loop iterations. */
+  private awaitedTerm: Term = 0;
+  private termIterations = 0;
 
   constructor(private readonly core: Core) {}
 
@@ -38,8 +44,22 @@ export class ApplyRest {
   tryToEnd(nowMs: number): boolean {
     const { core } = this;
     this.arrivedThrough ??= core.lastLogIndex;
-    const isStoring = core.role !== 'leader' && core.stableIndex < this.arrivedThrough;
-    this.isResting = core.isChangingLeader || (isStoring && nowMs < this.storeEndMs);
+    const awaitsEntries = core.stableIndex < this.arrivedThrough && nowMs < this.storeEndMs;
+    this.isResting =
+      core.isChangingLeader || (core.role !== 'leader' && (awaitsEntries || this.waitForTerm()));
     return !this.isResting;
+  }
+
+  /**
+   * Returns true if the node should wait one more iteration for a new term to become durable. That
+   * replaces several files, which takes dozens of iterations, and no entry can be acknowledged
+   * until then. The limit counts iterations, because a throttled process needs more time for them.
+   */
+  private waitForTerm(): boolean {
+    const { term, isStoringTerm } = this.core;
+    if (!isStoringTerm) return false;
+    if (term !== this.awaitedTerm) this.termIterations = 0;
+    this.awaitedTerm = term;
+    return this.termIterations++ < nodeLimits.termRestIterationsMax;
   }
 }

@@ -15,7 +15,7 @@ import type {
   Trust,
 } from '../../../src/ports.js';
 import type { LogWrite } from '../../../src/raft/effects.js';
-import type { Entry, LogIndex, RestoredLog, SnapshotMeta } from '../../../src/raft/types.js';
+import type { Entry, LogIndex, RestoredLog, SnapshotMeta, Term } from '../../../src/raft/types.js';
 import type { ChangeFiles } from '../../../src/storage/change-files.js';
 import { MemoryDisk } from '../in-memory/memory-disk.js';
 import { MemoryLogStore } from '../in-memory/memory-log-store.js';
@@ -50,6 +50,11 @@ export class SimDisk {
   delayMs = 1;
   /** The time in ms that each operation takes in addition. */
   delayMinMs = 0;
+  /**
+   * The real log store replaces a file before it stores a vote or a term's first entry. This is the
+   * number of calls that it takes, each of which needs an event loop iteration.
+   */
+  callsPerFile = 0;
   /** The time in ms that the next start needs to read the log, as with gigabytes of data. */
   nextLoadMs = 0;
   /** False if synced writes are only passed to the operating system (`durability os`). */
@@ -187,12 +192,15 @@ export class SimDisk {
 export class SimLogStore implements LogStore {
   readonly copiedThrough = Number.POSITIVE_INFINITY;
   private readonly inner: MemoryLogStore;
+  private writtenTerm: Term | undefined;
+  private filesReplaced = Promise.resolve();
 
   constructor(
     private readonly disk: SimDisk,
     private readonly life: Life,
   ) {
     this.inner = new MemoryLogStore(disk.memory);
+    this.writtenTerm = disk.memory.state.entries.at(-1)?.term;
   }
 
   load(
@@ -211,7 +219,21 @@ export class SimLogStore implements LogStore {
   write(write: LogWrite): Promise<void> {
     const { inner, disk } = this;
     const asked = disk.syncs ? write : { ...write, sync: false };
-    return disk.submit('log', this.life, () => inner.write(asked));
+    const submit = () => disk.submit('log', this.life, () => inner.write(asked));
+    const term = write.entries.at(-1)?.term ?? this.writtenTerm;
+    const files = Number(!write.appends) + Number(term !== this.writtenTerm);
+    this.writtenTerm = term;
+    if (disk.callsPerFile === 0) return submit();
+    this.filesReplaced = this.filesReplaced.then(() => this.replaceFiles(files));
+    disk.scheduler.settled();
+    return this.filesReplaced.then(submit);
+  }
+
+  private async replaceFiles(count: number): Promise<void> {
+    const { disk, life } = this;
+    for (let call = 0; call < count * disk.callsPerFile; call++) {
+      await disk.later(life, async () => {});
+    }
   }
 
   read(from: LogIndex, maxBytes: number): Promise<readonly Entry[]> {
