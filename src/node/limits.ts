@@ -215,8 +215,8 @@ export const nodeLimits = {
    */
   applyRestShare: 1 / 8,
   /**
-   * It also waits for a new term to become durable, but for at most this many event loop iterations
-   * per term, in case its disk hangs. They take about a second on an idle machine.
+   * That follower also waits for a new term to become durable. In case its disk hangs, it gives up
+   * after this many event loop iterations. At one check per millisecond, that takes a second.
    */
   termRestIterationsMax: 1000,
   /**

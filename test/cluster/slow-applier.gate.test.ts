@@ -85,38 +85,57 @@ describe('a slow follower stores a new term before it catches up', () => {
     slow.disk.callsPerFile = callsPerFile;
     slow.disk.delayMinMs = callMs;
     await writeEntries(old, 200);
-    const handOver = async () => {
-      void old.sim.membership!.transferLeadership(ready.id);
-      await until(() => ready.sim.core!.readyToServe);
-    };
-    return { old, slow, ready, handOver };
+    return { old, slow, ready };
+  }
+
+  async function handOver(from: ScenarioNode, to: ScenarioNode) {
+    void from.sim.membership!.transferLeadership(to.id);
+    await until(() => to.sim.core!.readyToServe);
   }
 
   it('if the old leader commits that term in its place, and then exits', async () => {
-    const { old, ready, handOver } = await startWithBacklog();
-    await handOver();
+    const { old, ready } = await startWithBacklog();
+    await handOver(old, ready);
     old.crash();
     expect(await timeUntilWrite(ready)).toBeLessThan(allowedMs);
   });
 
   it('if it was down during the election', async () => {
-    const { old, slow, ready, handOver } = await startWithBacklog();
+    const { old, slow, ready } = await startWithBacklog();
     slow.crash();
-    await handOver();
+    await handOver(old, ready);
     await slow.start();
     await until(() => slow.sim.core?.leader === ready.id);
     old.crash();
     expect(await timeUntilWrite(ready)).toBeLessThan(allowedMs);
   });
 
-  it('but goes on applying if its disk hangs', async () => {
-    const { slow, handOver } = await startWithBacklog();
+  it('even if its disk hung during an earlier election', async () => {
+    const { old, slow, ready } = await startWithBacklog();
     slow.disk.hold();
-    await handOver();
+    await handOver(old, ready);
     await pass(3000);
-    const backlog = backlogOf(slow);
-    await pass(20 * applyMs);
-    expect(backlog - backlogOf(slow)).toBeGreaterThanOrEqual(16);
+    slow.disk.release();
+    await until(() => !slow.sim.core!.isStoringTerm);
+    await pass(2 * applyMs);
+    await handOver(ready, old);
+    ready.crash();
+    expect(await timeUntilWrite(old)).toBeLessThan(allowedMs);
+  });
+
+  it('but goes on applying while its disk hangs, however many terms pass', async () => {
+    const { old, slow, ready } = await startWithBacklog();
+    slow.disk.hold();
+    await handOver(old, ready);
+    await pass(3000);
+    const { lastApplied } = slow.sim.core!;
+    for (let round = 0; round < 4; round++) {
+      await handOver(ready, old);
+      await pass(5 * applyMs);
+      await handOver(old, ready);
+      await pass(5 * applyMs);
+    }
+    expect(slow.sim.core!.lastApplied - lastApplied).toBeGreaterThanOrEqual(20);
     slow.disk.release();
   });
 });

@@ -5,13 +5,13 @@
  * consensus needs it. If nothing needs it, as in most of a replay, it continues immediately.
  */
 import type { RaftCore } from '../../raft/raft.js';
-import type { LogIndex, Term } from '../../raft/types.js';
+import type { LogIndex } from '../../raft/types.js';
 import { nodeLimits } from '../limits.js';
 import { tickMs } from '../time/ticker.js';
 
 type Core = Pick<
   RaftCore,
-  'role' | 'term' | 'isChangingLeader' | 'isStoringTerm' | 'lastLogIndex' | 'stableIndex'
+  'role' | 'isChangingLeader' | 'isStoringTerm' | 'lastLogIndex' | 'stableIndex'
 >;
 
 export class ApplyRest {
@@ -21,8 +21,7 @@ export class ApplyRest {
   private storeEndMs = 0;
   /** The last entry that arrived during the slow iteration. Null until the input has been read. */
   private arrivedThrough: LogIndex | null = null;
-  /** The newest term for which the node has waited, and for how many event loop iterations. */
-  private awaitedTerm: Term = 0;
+  /** For how many event loop iterations the node has waited since its term was last durable. */
   private termIterations = 0;
 
   constructor(private readonly core: Core) {}
@@ -44,22 +43,19 @@ export class ApplyRest {
   tryToEnd(nowMs: number): boolean {
     const { core } = this;
     this.arrivedThrough ??= core.lastLogIndex;
+    this.termIterations = core.isStoringTerm ? this.termIterations + 1 : 0;
     const awaitsEntries = core.stableIndex < this.arrivedThrough && nowMs < this.storeEndMs;
-    this.isResting =
-      core.isChangingLeader || (core.role !== 'leader' && (awaitsEntries || this.waitForTerm()));
+    const awaitsDisk = core.role !== 'leader' && (awaitsEntries || this.awaitsTerm);
+    this.isResting = core.isChangingLeader || awaitsDisk;
     return !this.isResting;
   }
 
   /**
-   * Returns true if the node should wait one more iteration for a new term to become durable. That
-   * replaces several files, which takes dozens of iterations, and no entry can be acknowledged
-   * until then. The limit counts iterations, because a throttled process needs more time for them.
+   * Storing a new term replaces several files, which takes dozens of iterations, and no entry can
+   * be acknowledged until then. The limit counts iterations, because a throttled process needs more
+   * time for them.
    */
-  private waitForTerm(): boolean {
-    const { term, isStoringTerm } = this.core;
-    if (!isStoringTerm) return false;
-    if (term !== this.awaitedTerm) this.termIterations = 0;
-    this.awaitedTerm = term;
-    return this.termIterations++ < nodeLimits.termRestIterationsMax;
+  private get awaitsTerm(): boolean {
+    return this.core.isStoringTerm && this.termIterations <= nodeLimits.termRestIterationsMax;
   }
 }

@@ -51,8 +51,8 @@ export class SimDisk {
   /** The time in ms that each operation takes in addition. */
   delayMinMs = 0;
   /**
-   * The real log store replaces a file before it stores a vote or a term's first entry. This is the
-   * number of calls that it takes, each of which needs an event loop iteration.
+   * The real log store replaces a file before it stores a vote or a term's first entry. Set this to
+   * simulate the calls that this takes, each of which needs an event loop iteration.
    */
   callsPerFile = 0;
   /** The time in ms that the next start needs to read the log, as with gigabytes of data. */
