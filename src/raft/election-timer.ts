@@ -55,6 +55,8 @@ export class ElectionTimer {
    * entry could cause an election.
    */
   private graceEndTick = Number.NEGATIVE_INFINITY;
+  /** How many ticks earlier the grace period would end if the missed ones were counted. */
+  private missedGraceTicks = 0;
   /** A response to anything sent after this tick shows that its sender is no longer busy. */
   graceStartTick = Number.NEGATIVE_INFINITY;
 
@@ -155,6 +157,12 @@ export class ElectionTimer {
    */
   missed(ticks: number): void {
     if (this.now - this.leaderContactAt > 1) this.missedTicks += ticks;
+    this.missedGraceTicks += ticks;
+  }
+
+  /** True if this node has been paused or busy since the leader's last sign of life. */
+  get hasMissedTicks(): boolean {
+    return this.missedTicks > 0;
   }
 
   /** True if the leader has sent nothing for an election timeout, including any missed ticks. */
@@ -168,6 +176,8 @@ export class ElectionTimer {
   startGracePeriod(ticks: number): void {
     const ticksMax = graceTimeoutsMax * this.config.electionTicks;
     this.graceStartTick = this.now;
+    // The entry's own ticks are about to be reported as missed, but they precede the grace period.
+    this.missedGraceTicks = -ticks;
     this.graceEndTick = Math.max(
       this.graceEndTick,
       this.now + Math.min(graceFactor * ticks, ticksMax),
@@ -176,6 +186,11 @@ export class ElectionTimer {
 
   get isInGracePeriod(): boolean {
     return this.now < this.graceEndTick;
+  }
+
+  /** True if there is no grace period, or it only lasts because this node has missed ticks. */
+  get hasGraceElapsed(): boolean {
+    return this.now + Math.max(0, this.missedGraceTicks) >= this.graceEndTick;
   }
 
   /** Called when the others are known to be no longer busy, or when it no longer matters. */

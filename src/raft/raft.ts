@@ -547,7 +547,8 @@ export class RaftCore {
     const { state } = this;
     if (showsLeaderIsGone(state, message)) state.timer.forgetLeader();
     if (message.term >= state.term && ignoresVoteRequest(state, message)) {
-      if (message.preVote && state.hasBacklog && state.role !== 'leader') {
+      const mayNoticeLate = state.hasBacklog || state.timer.hasMissedTicks;
+      if (message.preVote && mayNoticeLate && state.role !== 'leader') {
         state.ignoredPreVote = message;
       }
       return;

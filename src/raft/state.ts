@@ -57,8 +57,8 @@ export class CoreState {
   /** Set through `RaftCore.hasBacklog`. */
   hasBacklog = false;
   /**
-   * The newest pre-vote request that this node ignored while it had a backlog. Such a node may only
-   * notice later that the leader has been silent, and answers the request then.
+   * The newest pre-vote request that this node ignored while it had a backlog or had missed ticks.
+   * Such a node may only notice later that the leader has been silent, and answers it then.
    */
   ignoredPreVote: VoteRequest | null = null;
   /**

@@ -18,13 +18,16 @@ export function ignoresVoteRequest(state: CoreState, request: VoteRequest): bool
 /**
  * Returns true if the request, together with what this node knows, shows that its leader is gone.
  *
- * A leader that asks for votes in a later term has stepped down. And a node with a backlog can't
- * tell from its own slow entries whether the leader is busy, because the leader applied those long
- * ago. So if the leader has been silent for an election timeout, it trusts the candidate.
+ * A leader that asks for votes in a later term has stepped down. Any other candidate is trusted
+ * once the leader has been silent for an election timeout, and the grace period has elapsed. Both
+ * include missed ticks, or a throttled node would refuse its vote for many times as long. A node
+ * with a backlog doesn't wait for its grace period, because the leader applied those slow entries
+ * long ago.
  */
 export function showsLeaderIsGone(state: CoreState, request: VoteRequest): boolean {
   if (state.role === 'leader' || requestedTerm(request) <= state.term) return false;
-  return request.from === state.leader || (state.hasBacklog && state.timer.isLeaderSilent);
+  if (request.from === state.leader) return true;
+  return state.timer.isLeaderSilent && (state.hasBacklog || state.timer.hasGraceElapsed);
 }
 
 /** Returns the term for which a vote is requested. A pre-vote does not raise its sender's term. */

@@ -1,8 +1,10 @@
-/** A node that applies one slow entry after another still takes part in elections. */
+/** A node that is throttled, or applies one slow entry after another, still votes in time. */
 import { describe, expect, test } from 'vitest';
 import { awake, Bench, heartbeat, restoredLog, three } from './support.js';
 
 const electionTicks = 10;
+const slowEntryTicks = 20;
+const graceTicks = 4 * slowEntryTicks;
 
 const preVote = {
   kind: 'vote-request',
@@ -14,10 +16,16 @@ const preVote = {
   lastLogTerm: 9,
 } as const;
 
-/** A follower of n2 in term 1, which has just applied a slow entry. */
-function busyFollower(): Bench {
+/** A follower of n2 in term 1. */
+function follower(): Bench {
   const bench = awake(new Bench('n1', restoredLog({ configuration: three, commit: 1 })));
-  heartbeat(bench, 1).forget().core.applyTook(20);
+  return heartbeat(bench, 1).forget();
+}
+
+/** A follower that has just applied a slow entry. */
+function busyFollower(): Bench {
+  const bench = follower();
+  bench.core.applyTook(slowEntryTicks);
   return bench;
 }
 
@@ -66,11 +74,30 @@ describe('a follower with a backlog', () => {
   });
 });
 
-describe('a follower in its grace period', () => {
-  test('requirement 18: ignores other candidates, however many ticks it has missed', () => {
-    const bench = busyFollower().tick(2);
+describe('a follower that is short of CPU time', () => {
+  test('requirement 18: answers a pre-vote once its leader was silent for a timeout', () => {
+    const bench = follower().tick(2);
+    bench.core.paused(electionTicks - 3);
+    expect(answers(bench.step(preVote))).toEqual([]);
+    bench.core.paused(1);
+    expect(answers(bench)).toMatchObject([{ to: 'n3', granted: true }]);
+  });
+
+  test("requirement 18: doesn't count a pause that ended with a heartbeat", () => {
+    const bench = heartbeat(follower().tick(2), 1, 2).tick();
     bench.core.paused(5 * electionTicks);
     expect(answers(bench.step(preVote))).toEqual([]);
+  });
+});
+
+describe('a follower in its grace period', () => {
+  test('requirement 18: ignores other candidates until that time has really passed', () => {
+    const bench = busyFollower().tick(2);
+    bench.core.paused(slowEntryTicks);
+    bench.core.paused(graceTicks - 3);
+    expect(answers(bench.step(preVote))).toEqual([]);
+    bench.core.paused(1);
+    expect(answers(bench)).toMatchObject([{ to: 'n3', granted: true }]);
   });
 
   test('answers its own leader, which must have stepped down', () => {
