@@ -8,32 +8,13 @@ import { waitFor } from '../test/harness/processes/shared/wait-for.js';
 import { pause } from './client.js';
 import { Connection } from './connection.js';
 import { type FaultTargets, hold, type Nemesis, shuffled } from './nemesis.js';
+import { throttle } from './throttle.js';
 
-/** The follower alternately runs and is stopped for these times. */
-const runMs = 10;
-const stopMs = 70;
 /** How long the backlog grows before the leader is taken away. */
 const scriptsMs = 3000;
 /** The scripts take about a third of the leader's time. */
 const idleFactor = 2;
 const script = 'local sum = 0 for i = 1, 100000 do sum = sum + i % 7 end return sum';
-
-/** Returns a function that ends the throttling. */
-function throttle({ cluster }: FaultTargets, id: string): () => Promise<void> {
-  let isOver = false;
-  const loop = (async () => {
-    while (!isOver && cluster.isRunning(id)) {
-      cluster.pause(id);
-      await pause(stopMs);
-      if (cluster.isRunning(id)) cluster.resume(id);
-      await pause(runMs);
-    }
-  })();
-  return () => {
-    isOver = true;
-    return loop;
-  };
-}
 
 async function sendScripts({ cluster, surprises }: FaultTargets, leader: string): Promise<void> {
   const connection = await Connection.open(cluster.address(leader));
