@@ -102,19 +102,13 @@ export function syncData(handle: FileHandle): Promise<void> {
   });
 }
 
-interface WholeFileOptions {
-  /** Whether the content must be on the disk when the write resolves. */
-  readonly sync: boolean;
-  readonly flags?: 'w' | 'wx';
-  readonly mode?: number;
-}
-
+/** Creates or overwrites a file. With `sync`, its content is on the disk when this resolves. */
 export async function writeWholeFile(
   file: string,
   bytes: Uint8Array,
-  { sync, flags = 'w', mode }: WholeFileOptions,
+  { sync, mode }: { readonly sync: boolean; readonly mode?: number },
 ): Promise<void> {
-  const handle = await open(file, flags, mode);
+  const handle = await open(file, 'w', mode);
   try {
     await handle.writeFile(bytes);
     if (sync) await syncFile(handle);
@@ -124,20 +118,13 @@ export async function writeWholeFile(
 }
 
 /** Makes a new or renamed file in this directory durable. Windows can't sync a directory. */
-export function syncDirectory(dir: string): Promise<void> {
-  return syncDirectoryAfter(dir, Promise.resolve());
-}
-
-/** Like syncDirectory(), but opens the directory while `change` is still in progress. */
-export async function syncDirectoryAfter(dir: string, change: Promise<void>): Promise<void> {
-  if (process.platform === 'win32') return change;
-  const opening = open(dir, 'r');
-  const [opened] = await Promise.allSettled([opening, change]);
+export async function syncDirectory(dir: string): Promise<void> {
+  if (process.platform === 'win32') return;
+  const handle = await open(dir, 'r');
   try {
-    await change;
-    await syncFile(await opening);
+    await syncFile(handle);
   } finally {
-    if (opened.status === 'fulfilled') await opened.value.close();
+    await handle.close();
   }
 }
 
