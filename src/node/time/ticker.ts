@@ -88,12 +88,23 @@ export class Ticker {
   private timerFired(): void {
     if (!this.isOn) return;
     const { passed, planned } = this;
-    this.runTicks(Math.max(1, Math.min(passed, planned)));
-    if (passed > planned + 1) {
-      this.doneMs = this.options.clock.monotonicMs();
-      this.options.paused(passed - planned);
-    }
+    if (passed > planned + 1) this.resumeAfterPause(passed - planned);
+    else this.runTicks(Math.max(1, Math.min(passed, planned)));
     if (this.isOn) this.plan(this.nextWork());
+  }
+
+  /**
+   * Reports the pause after the first tick. After more of them, a message that has just been read
+   * would seem to be older than the pause.
+   */
+  private resumeAfterPause(missedTicks: number): void {
+    const laterTicks = this.planned - 1;
+    // With one tick planned, wake() doesn't run any.
+    this.planned = 1;
+    this.runTicks(1);
+    this.options.paused(missedTicks);
+    this.runTicks(laterTicks);
+    this.doneMs = this.options.clock.monotonicMs();
   }
 
   private runTicks(ticks: number): void {

@@ -52,7 +52,7 @@ class TimedClock implements Pick<Clock, 'monotonicMs' | 'after' | 'endOfIteratio
 
 function bench(nextWork: (ticks: number) => number) {
   const clock = new TimedClock();
-  const made = { ticks: 0, paused: 0 };
+  const made = { ticks: 0, paused: 0, beforePause: 0 };
   const ticker = new Ticker({
     clock: clock as unknown as Clock,
     tick: () => {
@@ -63,6 +63,8 @@ function bench(nextWork: (ticks: number) => number) {
     nextWork: () => nextWork(made.ticks),
     paused: (ticks) => {
       made.paused += ticks;
+      made.beforePause = made.ticks;
+      ticker.wake();
     },
   });
   ticker.start();
@@ -106,6 +108,17 @@ test('a pause counts no more ticks than were planned, and the next one', () => {
   expect(made.ticks).toBe(11);
   // 300 ticks were due, and five of them were made.
   expect(made.paused).toBe(295);
+});
+
+test('a pause is reported one tick after the messages that waited for its end', () => {
+  const { clock, made, ticker } = bench(() => 5);
+  clock.pass(10);
+  ticker.wake();
+  clock.pause(3000);
+  ticker.wake();
+  const ticksAtMessage = made.ticks;
+  clock.pass(0);
+  expect(made).toEqual({ ticks: 6, paused: 295, beforePause: ticksAtMessage + 1 });
 });
 
 test('it stops, also from within a tick', () => {
