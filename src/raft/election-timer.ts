@@ -55,7 +55,7 @@ export class ElectionTimer {
    * entry could cause an election.
    */
   private graceEndTick = Number.NEGATIVE_INFINITY;
-  /** How many ticks earlier the grace period would end if the missed ones were counted. */
+  /** The ticks missed since the last slow entry. Negative until its own have been reported. */
   private missedGraceTicks = 0;
   /** A response to anything sent after this tick shows that its sender is no longer busy. */
   graceStartTick = Number.NEGATIVE_INFINITY;
@@ -160,7 +160,7 @@ export class ElectionTimer {
     this.missedGraceTicks += ticks;
   }
 
-  /** True if this node has been paused or busy since the leader's last sign of life. */
+  /** True if missed ticks have been reported since the leader's last sign of life. */
   get hasMissedTicks(): boolean {
     return this.missedTicks > 0;
   }
@@ -176,7 +176,6 @@ export class ElectionTimer {
   startGracePeriod(ticks: number): void {
     const ticksMax = graceTimeoutsMax * this.config.electionTicks;
     this.graceStartTick = this.now;
-    // The entry's own ticks are about to be reported as missed, but they precede the grace period.
     this.missedGraceTicks = -ticks;
     this.graceEndTick = Math.max(
       this.graceEndTick,

@@ -553,6 +553,7 @@ export class RaftCore {
       }
       return;
     }
+    state.ignoredPreVote = null;
     if (!message.preVote && message.term > state.term) {
       this.roles.becomeFollower(message.term, null);
     }

@@ -83,6 +83,14 @@ describe('a follower that is short of CPU time', () => {
     expect(answers(bench)).toMatchObject([{ to: 'n3', granted: true }]);
   });
 
+  test('forgets a pre-vote once it has voted, and gives that election its full time', () => {
+    const bench = follower().tick(2);
+    bench.core.paused(electionTicks - 3);
+    bench.step({ ...preVote, lastLogIndex: 0, lastLogTerm: 0 });
+    bench.step({ ...preVote, preVote: false, transfer: true, term: 2 });
+    expect(bench.tick(electionTicks - 1).core.role).toBe('follower');
+  });
+
   test("requirement 18: doesn't count a pause that ended with a heartbeat", () => {
     const bench = heartbeat(follower().tick(2), 1, 2).tick();
     bench.core.paused(5 * electionTicks);
