@@ -84,11 +84,12 @@ describe('a follower that is short of CPU time', () => {
   });
 
   test('forgets a pre-vote once it has voted, and gives that election its full time', () => {
-    const bench = follower().tick(2);
-    bench.core.paused(electionTicks - 3);
+    const log = restoredLog({ configuration: three, commit: 1 });
+    const bench = heartbeat(new Bench('n1', log, { electionTicks: 100 }), 1).tick(2);
+    bench.core.paused(90);
     bench.step({ ...preVote, lastLogIndex: 0, lastLogTerm: 0 });
-    bench.step({ ...preVote, preVote: false, transfer: true, term: 2 });
-    expect(bench.tick(electionTicks - 1).core.role).toBe('follower');
+    bench.step({ ...preVote, preVote: false, transfer: true, term: 2 }).pump();
+    expect(bench.tick(99).core.role).toBe('follower');
   });
 
   test("requirement 18: doesn't count a pause that ended with a heartbeat", () => {
