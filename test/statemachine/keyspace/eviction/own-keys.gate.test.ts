@@ -35,10 +35,11 @@ function slowly(pacedBytesMin = 1e9): void {
   onTestFinished(() => setLimits(real));
 }
 
+/** Logs a pulse every millisecond while work is owed, as a leader does. */
 function settle(machine: CommandMachine): void {
   const { keyspace } = machine.machine;
   for (let entries = 0; keyspace.workOwed && entries < 2000; entries++) {
-    machine.replay(encodePulse(machine.nowMs, 1));
+    machine.replay(encodePulse(++machine.nowMs, 1));
   }
   expect(keyspace.workOwed).toBe(false);
   expect(keyspace.usedBytes).toBeLessThanOrEqual(keyspace.maxmemory);
