@@ -26,6 +26,17 @@ const roundsTogether = 5;
 /** Members of each value; all values together have about 20 MB. */
 const members = 16_000;
 
+/** A busy leader may refuse commands. A later one may then miss the key that they would create. */
+function unexpectedErrors(replies: readonly string[]): string[] {
+  const firstRefusal = replies.findIndex((reply) => reply.startsWith('-TRYAGAIN '));
+  return replies.filter((reply, at) => {
+    const followsRefusal = firstRefusal >= 0 && at >= firstRefusal;
+    return (
+      reply.startsWith('-') && !(followsRefusal && /^-(TRYAGAIN |ERR no such key)/.test(reply))
+    );
+  });
+}
+
 describe('large values that are replaced again and again', () => {
   const { sources, rounds } = largeChanges(members);
   const names = [...new Set([...first, ...Object.keys(rounds)])];
@@ -56,9 +67,7 @@ describe('large values that are replaced again and again', () => {
       let most = 0;
       for (let round = 0; round < roundsInAll; round += roundsTogether) {
         const replies = await pipe.ask(Array(roundsTogether).fill(commands).flat());
-        // A busy leader may refuse some of them.
-        const errors = replies.filter(({ raw }) => /^-(?!TRYAGAIN )/.test(raw));
-        expect(errors).toEqual([]);
+        expect(unexpectedErrors(replies.map(({ raw }) => raw))).toEqual([]);
         most = Math.max(most, ...(await resident()));
       }
       pipe.close();
