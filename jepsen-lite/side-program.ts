@@ -25,8 +25,8 @@ export interface SideProgramReport {
   readonly hasFailures: boolean;
 }
 
-/** The programs' nice value. They yield the CPU to the real nodes, which have deadlines to meet. */
-const priority = 10;
+/** The programs yield the CPU to the real nodes, which have deadlines to meet. */
+const priority = os.constants.priority.PRIORITY_LOW;
 
 /** @throws Error if the program is not built or ends without a result */
 export async function runSideProgram(
