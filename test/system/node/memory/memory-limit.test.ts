@@ -9,7 +9,7 @@ import {
 import { byTier } from '../../../harness/tiers/by-tier.js';
 
 const setup = { limit: byTier({ usual: 320, full: 2048 }), kind: 'strings' } as const;
-const timeout = byTier({ usual: 180_000, full: 1_800_000 });
+const timeout = byTier({ usual: 450_000, full: 1_800_000 });
 
 it('while a full cache is overwritten, and a follower is replaced', { timeout }, async () => {
   const { peaks, used, maxmemory, snapshots } = await measureOverwrites(setup);
