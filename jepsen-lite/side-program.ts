@@ -3,7 +3,7 @@
  * jepsen-lite, and collects their results.
  */
 
-import { spawn } from 'node:child_process';
+import { type ChildProcessWithoutNullStreams, spawn, spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import os from 'node:os';
 import { createInterface } from 'node:readline';
@@ -25,8 +25,19 @@ export interface SideProgramReport {
   readonly hasFailures: boolean;
 }
 
-/** The programs yield the CPU to the real nodes, which have deadlines to meet. */
-const priority = os.constants.priority.PRIORITY_LOW;
+/**
+ * Starts Node.js so that it yields the CPU to the real nodes, which have deadlines to meet. Linux's
+ * idle policy does that better than a low priority, because a node that wakes up preempts it.
+ */
+function spawnInBackground(args: readonly string[]): ChildProcessWithoutNullStreams {
+  const idlePolicy = ['--idle', '0'];
+  if (spawnSync('chrt', [...idlePolicy, 'true']).status === 0) {
+    return spawn('chrt', [...idlePolicy, process.execPath, ...args]);
+  }
+  const child = spawn(process.execPath, args);
+  if (child.pid !== undefined) os.setPriority(child.pid, os.constants.priority.PRIORITY_LOW);
+  return child;
+}
 
 /** @throws Error if the program is not built or ends without a result */
 export async function runSideProgram(
@@ -38,10 +49,8 @@ export async function runSideProgram(
   const given = Object.entries(flags).map(([flag, value]) =>
     value === true ? `--${flag}` : `--${flag}=${value}`,
   );
-  const stdio: ['ignore', 'pipe', 'pipe'] = ['ignore', 'pipe', 'pipe'];
-  const child = spawn(process.execPath, [main, ...given], { stdio });
+  const child = spawnInBackground([main, ...given]);
   process.once('exit', () => child.kill());
-  if (child.pid !== undefined) os.setPriority(child.pid, priority);
   let covered: Record<string, number> | null = null;
   createInterface(child.stderr).on('line', (line) => say(`${name}: ${line}`));
   createInterface(child.stdout).on('line', (line) => {
