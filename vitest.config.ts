@@ -16,6 +16,7 @@ const root = import.meta.dirname;
 if (process.argv.includes('--coverage')) delete process.env.TESTS;
 /** A tier, or `full`, in the scripts of package.json, which all build first. */
 const form = process.env.TESTS;
+const isFullSize = form === 'full';
 
 /** Each of these has its own process, and imports the source, so that it can mock modules. */
 const isolated = ['test/**/*.isolated.test.ts'];
@@ -64,10 +65,11 @@ const quick = (name: string, include: string[], exclude: string[] = []): Options
   name,
   include,
   exclude,
-  // Tests are too short to repay thorough optimization, and the buffers of their many nodes would
-  // have the whole heap marked several times a second. Its helper threads would find no core.
   execArgv: [
-    '--no-turbo-inlining',
+    // Only the full sizes are long enough to repay thorough optimization.
+    ...(isFullSize ? [] : ['--no-turbo-inlining']),
+    // The buffers of many nodes would have the whole heap marked several times a second, and the
+    // collector's helper threads would find no core.
     '--heap-growing-percent=400',
     '--min-semi-space-size=16',
     '--single-threaded-gc',
@@ -80,8 +82,8 @@ const oneAtATime = (groupOrder: number) => ({ ...shared, maxWorkers: 1, sequence
 
 const fromSource = (test: Options): Project => ({ extends: true, test });
 
-/** In other runs dist may be stale, and the soak finds its files by the imports of the source. */
-const usesBuild = form !== undefined && form !== 'full';
+/** In other runs, dist may be stale. */
+const usesBuild = form !== undefined;
 
 function fromBuild(test: Options): Project {
   if (!usesBuild) return fromSource(test);
@@ -100,8 +102,9 @@ if (process.env.IO_PROCESSES) process.env.TGCACHE_IO_PROCESSES = process.env.IO_
 const longTimeoutMs = 900_000;
 
 const alone = { ...oneAtATime(2), testTimeout: longTimeoutMs / 2 };
-/** The long forms put more load on their nodes, and so run one at a time. */
 const together = { ...alone, maxWorkers: usesBuild ? maxWorkers : 1, sequence: { groupOrder: 1 } };
+/** The full sizes put more load on their nodes, and so run one at a time. */
+const withRealNodes = isFullSize ? alone : together;
 const inVirtualTime = { ...together, execArgv: rareCollections };
 
 const elsewhere = [...isolated, ...core, ...simulations, ...system, ...soak, ...vm];
@@ -125,7 +128,7 @@ export default defineConfig({
     ...(isOneTier && { tagsFilter: ['!release'] }),
     reporters: ['default', leftOutReporter(root, sources)],
     // These limits only end what hangs, so they leave room for a machine that is very busy.
-    testTimeout: form === 'full' ? longTimeoutMs : 180_000,
+    testTimeout: isFullSize ? longTimeoutMs : 180_000,
     hookTimeout: 180_000,
     expect: { poll: { timeout: 60_000 } },
     // Each file of the source is compiled once, not once in each run.
@@ -148,7 +151,7 @@ export default defineConfig({
       fromBuild({ name: 'system-computing', include: computing, ...inVirtualTime }),
       fromBuild({ name: 'system-computing-sim', include: systemSimulations, ...inVirtualTime }),
       // Their harnesses find programs and pages beside their source.
-      fromSource({ name: 'system-parallel', include: parallel, ...together }),
+      fromSource({ name: 'system-parallel', include: parallel, ...withRealNodes }),
       fromSource({ name: 'system', include: system, exclude: concurrent, ...alone }),
       fromSource({ name: 'soak', include: soak, ...oneAtATime(3), testTimeout: longTimeoutMs }),
       ...(form === 'vm' ? [inGuest] : []),

@@ -9,11 +9,11 @@
  */
 
 import { spawnSync } from 'node:child_process';
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import os from 'node:os';
-import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Command } from 'commander';
+import { compiled } from '../test/harness/processes/shared/compiled.js';
 import { endOnSignals } from '../test/harness/processes/shared/runner.js';
 import { above0 } from './check-command.js';
 import { exitCodeOf, Run } from './run.js';
@@ -50,27 +50,15 @@ for (const option of choiceOptions()) program.addOption(option);
 program.parse();
 
 /**
- * Returns the tests and test helpers that have a longer form. A test chooses its size, such as a
- * number of seeds, with byTier(), which returns the `full` size when TESTS=full is set.
- */
-function filesWithFullSize(root: string): string[] {
-  return readdirSync(path.join(root, 'test'), { recursive: true, encoding: 'utf8' })
-    .filter((name) => name.endsWith('.ts'))
-    .map((name) => path.join(root, 'test', name))
-    .filter((file) => /byTier\(\{[^}]*\bfull\b/.test(readFileSync(file, 'utf8')));
-}
-
-/**
- * Runs test/soak, followed by the full size of every other test that has one.
- * Returns whether all passed. Some need an idle machine, so nothing else runs meanwhile.
+ * Runs test/soak, followed by the full size of every other test that has one, and returns whether
+ * all have passed. Some need an idle machine, so nothing else runs meanwhile.
  */
 function runLongTests(): boolean {
   const cwd = fileURLToPath(new URL('../../', import.meta.url));
-  const env = { ...process.env, TESTS: 'full' };
-  const runs = [
-    ['run', '--project=soak'],
-    ['related', '--run', '--project=!soak', ...filesWithFullSize(cwd)],
-  ].map((args) => spawnSync('npx', ['vitest', ...args], { cwd, env, stdio: 'inherit' }));
+  const releaseCheck = compiled('test/harness/tiers/release.js');
+  const runs = ['test/soak', '--full-size'].map((selection) =>
+    spawnSync(process.execPath, [releaseCheck, selection], { cwd, stdio: 'inherit' }),
+  );
   return runs.every(({ status }) => status === 0);
 }
 

@@ -14,7 +14,7 @@ interface Sizes {
   readonly quick?: number;
   /** For `test:system`, `test:release` and a run of a single file. */
   readonly usual: number;
-  /** For `TESTS=full` and `npm run soak`, which reruns every test file that specifies it. */
+  /** For `test:release -- --full-size`, with which `npm run soak` ends. */
   readonly full?: number;
 }
 

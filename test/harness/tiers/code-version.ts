@@ -5,13 +5,13 @@
  */
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync, readFileSync, statSync } from 'node:fs';
+import { readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
+import { testContains } from './test-sources.js';
 
 const isDocument = (file: string) => file.startsWith('docs/') || file.endsWith('.md');
 /** A path of a document in a string, as opposed to one in a comment. */
 const documentPath = /^(?!\s*(\/\/|\/?\*)).*(\.md\b|['"`/]docs['"`/])/m;
-const relativeImport = /(?:from |import\(?\s*)'(\.[^']+)'/g;
 
 export class CodeVersion {
   private readonly withoutDocs: string;
@@ -26,7 +26,8 @@ export class CodeVersion {
   }
 
   of(testFile: string): string {
-    return this.mayReadDocs(testFile) ? this.withDocs : this.withoutDocs;
+    const mayReadDocs = testContains(this.root, testFile, documentPath);
+    return mayReadDocs ? this.withDocs : this.withoutDocs;
   }
 
   private hash(files: readonly string[]): string {
@@ -38,22 +39,5 @@ export class CodeVersion {
       hash.update(readFileSync(path.join(this.root, file)));
     }
     return hash.digest('hex');
-  }
-
-  /** Searches the test and its helpers. The product itself never reads the manual. */
-  private mayReadDocs(testFile: string): boolean {
-    const files = new Set([testFile]);
-    for (const file of files) {
-      const source = readFileSync(path.join(this.root, file), 'utf8');
-      if (documentPath.test(source)) return true;
-      for (const [, specifier] of source.matchAll(relativeImport)) {
-        const target = path.posix
-          .join(path.posix.dirname(file), specifier!)
-          .replace(/\.js$/, '.ts');
-        const isProduct = /^(src|cmd|web)\//.test(target);
-        if (!isProduct && existsSync(path.join(this.root, target))) files.add(target);
-      }
-    }
-    return false;
   }
 }

@@ -7,22 +7,27 @@ import { CodeVersion } from './code-version.js';
 import { leftOutReporter } from './left-out.js';
 import { installScript, partNames, partOf, selectFiles } from './parts.js';
 import { Results } from './results.js';
+import { hasFullSize } from './test-sources.js';
 import { readTests, tierOf } from './tiers.js';
 
 interface Options {
+  readonly fullSize?: true;
   readonly again?: true;
   readonly status?: true;
   readonly durations?: true;
 }
 
+/** The value of `TESTS`. Each has its own results. */
+type Form = 'release' | 'full';
+
 const sources = readTests('.');
 const allFiles = [...[...sources.keys()].filter((file) => tierOf(file) !== 'vm'), installScript];
 
 /** Opens the results, to be judged against the working tree as it is now. */
-function openResults(): Results {
+function openResults(form: Form): Results {
   const code = new CodeVersion('.');
   const versions = new Map(allFiles.map((file) => [file, code.of(file)]));
-  const store = 'node_modules/.cache/tgcache/release-results.json';
+  const store = `node_modules/.cache/tgcache/${form}-results.json`;
   return new Results(store, (file) => versions.get(file)!);
 }
 
@@ -58,7 +63,6 @@ async function runTests(files: readonly string[], results: Results): Promise<boo
       }
     },
   };
-  process.env.TESTS = 'release';
   const reporters = ['default', recorder, leftOutReporter('.', sources)];
   // Vitest's filters match substrings, so relative paths could select further files.
   const filters = files.map((file) => path.resolve(file));
@@ -107,19 +111,24 @@ function printStatus(files: readonly string[], results: Results): boolean {
   return files.every((file) => results.hasPassed(file));
 }
 
-async function run(names: string[], { again, status, durations }: Options): Promise<void> {
-  const files = selectFiles(allFiles, names);
-  const results = openResults();
+async function run(names: string[], options: Options): Promise<void> {
+  const { fullSize, again, status, durations } = options;
+  const files = selectFiles(allFiles, names).filter((file) => !fullSize || hasFullSize('.', file));
+  if (files.length === 0) program.error('None of these tests has a full size');
+  const form = fullSize ? 'full' : 'release';
+  process.env.TESTS = form;
+  const results = openResults(form);
   if (durations) return printDurations(files, results);
   const due = files.filter((file) => again || !results.hasPassed(file));
   if (!status) await runParts(due, results);
   // The code may have been edited during the run.
-  if (!printStatus(files, openResults())) process.exitCode = 1;
+  if (!printStatus(files, openResults(form))) process.exitCode = 1;
 }
 
 await program
   .name('npm run test:release --')
   .argument('[NAME...]', `directories, files, or the parts ${partNames.join(', ')} (default: all)`)
+  .option('--full-size', 'run only the files that have a full size, at that size')
   .option('--again', 'also run the files that have already passed on the current code')
   .option('--status', 'run nothing, and show what has passed on the current code')
   .option('--durations', 'run nothing, and list how long each file took in its last run')

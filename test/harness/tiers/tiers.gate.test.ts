@@ -8,6 +8,7 @@ import { CodeVersion } from './code-version.js';
 import { leftOutReporter } from './left-out.js';
 import { installScript, partNames, partOf, selectFiles } from './parts.js';
 import { Results } from './results.js';
+import { hasFullSize } from './test-sources.js';
 import { readTests, type Tier, tierOf } from './tiers.js';
 
 const root = path.resolve(import.meta.dirname, '../../..');
@@ -87,6 +88,12 @@ it("every part has files, and a part's name isn't also a directory's", () => {
   const upgrades = selectFiles(all, ['upgrades']);
   expect(upgrades).toEqual(all.filter((file) => /^test\/\w+\/cluster\/upgrade/.test(file)));
   expect(partNames.filter((name) => existsSync(path.join(root, 'test', name)))).toEqual([]);
+});
+
+it('a test has a full size if it or one of its helpers chooses one', () => {
+  const some = ['raft/scenarios', 'client/near/seeds.gate', 'layout'];
+  const found = some.map((name) => hasFullSize(root, `test/${name}.test.ts`));
+  expect(found).toEqual([true, true, false]);
 });
 
 function newDirectory(): string {
