@@ -8,6 +8,7 @@ import { existsSync } from 'node:fs';
 import os from 'node:os';
 import { createInterface } from 'node:readline';
 import { compiled } from '../test/harness/processes/shared/compiled.js';
+import { signalAtExit } from '../test/harness/processes/shared/runner.js';
 
 export interface SideProgram {
   /** The prefix of its output lines. */
@@ -25,15 +26,15 @@ export interface SideProgramReport {
   readonly hasFailures: boolean;
 }
 
+const idlePolicy = ['--idle', '0'];
+const hasIdlePolicy = spawnSync('chrt', [...idlePolicy, 'true']).status === 0;
+
 /**
  * Starts Node.js so that it yields the CPU to the real nodes, which have deadlines to meet. Linux's
  * idle policy does that better than a low priority, because a node that wakes up preempts it.
  */
 function spawnInBackground(args: readonly string[]): ChildProcessWithoutNullStreams {
-  const idlePolicy = ['--idle', '0'];
-  if (spawnSync('chrt', [...idlePolicy, 'true']).status === 0) {
-    return spawn('chrt', [...idlePolicy, process.execPath, ...args]);
-  }
+  if (hasIdlePolicy) return spawn('chrt', [...idlePolicy, process.execPath, ...args]);
   const child = spawn(process.execPath, args);
   if (child.pid !== undefined) os.setPriority(child.pid, os.constants.priority.PRIORITY_LOW);
   return child;
@@ -50,7 +51,7 @@ export async function runSideProgram(
     value === true ? `--${flag}` : `--${flag}=${value}`,
   );
   const child = spawnInBackground([main, ...given]);
-  process.once('exit', () => child.kill());
+  signalAtExit(child, 'SIGTERM');
   let covered: Record<string, number> | null = null;
   createInterface(child.stderr).on('line', (line) => say(`${name}: ${line}`));
   createInterface(child.stdout).on('line', (line) => {

@@ -1,5 +1,6 @@
 /** Runs many seeds in several processes, in ascending order, until the time is over. */
 import { fork } from 'node:child_process';
+import { signalAtExit } from '../processes/shared/runner.js';
 import { noTotals, sum, type Totals } from './covered.js';
 import type { Failure } from './verdict.js';
 
@@ -68,6 +69,7 @@ class Campaign {
       new URL('./campaign-worker.js', import.meta.url),
       this.options.simulator.split(' ').filter(Boolean),
     );
+    signalAtExit(child, 'SIGKILL');
     let given: readonly number[] = [];
     return new Promise((resolve, reject) => {
       const give = () => {

@@ -9,6 +9,7 @@
  * minority sick for ever, and --wrong changes the state or a file of one node.
  */
 import { parseArgs } from 'node:util';
+import { endOnSignals } from '../processes/shared/runner.js';
 import { runCampaign } from './campaign.js';
 import { describe } from './covered.js';
 import { simulatorFor } from './simulators.js';
@@ -64,4 +65,5 @@ async function main(): Promise<void> {
   assertMostlyDecided(totals);
 }
 
+endOnSignals();
 await main();

@@ -5,17 +5,23 @@ import { closeSync, mkdirSync, mkdtempSync, openSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 
-const children = new Set<ChildProcess>();
+const children = new Map<ChildProcess, NodeJS.Signals>();
 const temporaryDirs = new Set<string>();
 
 process.on('exit', () => {
-  for (const child of children) child.kill('SIGKILL');
+  for (const [child, signal] of children) child.kill(signal);
   for (const dir of temporaryDirs) removeDir(dir);
 });
 
 /** Turns signals into a normal exit, because the cleanup wouldn't run otherwise. */
 export function endOnSignals(): void {
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(2));
+}
+
+/** Sends this signal to the child if it's still running when this process exits. */
+export function signalAtExit(child: ChildProcess, signal: NodeJS.Signals): void {
+  children.set(child, signal);
+  child.once('exit', () => children.delete(child));
 }
 
 /** Creates a directory that is deleted when this process exits, if not before. */
@@ -82,11 +88,8 @@ export class Runner {
     if (output !== 'ignore') closeSync(output);
     this.child = child;
     this.isExitExpected = false;
-    children.add(child);
-    child.once('exit', (code, signal) => {
-      children.delete(child);
-      onExit?.(String(signal ?? code), this.isExitExpected);
-    });
+    signalAtExit(child, 'SIGKILL');
+    child.once('exit', (code, signal) => onExit?.(String(signal ?? code), this.isExitExpected));
   }
 
   /** Announces that the process is about to exit by itself. */
