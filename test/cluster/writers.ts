@@ -4,6 +4,9 @@
  */
 import { type Client, type Cluster, now, pass, until } from '../harness/scenario/index.js';
 
+/** A long run writes more keys than a function call can take as arguments. */
+const keysPerRead = 10_000;
+
 export class Writers {
   readonly acknowledged = new Map<string, string>();
   /** When the newest acknowledged write was sent. */
@@ -41,7 +44,12 @@ export class Writers {
   /** Returns the acknowledged writes that the leader does not have. */
   async missing(): Promise<string[]> {
     const keys = [...this.acknowledged.keys()];
-    const values = (await (await this.cluster.ready()).command('MGET', ...keys)) as string[];
+    const leader = await this.cluster.ready();
+    const values: string[] = [];
+    for (let at = 0; at < keys.length; at += keysPerRead) {
+      const batch = keys.slice(at, at + keysPerRead);
+      values.push(...((await leader.command('MGET', ...batch)) as string[]));
+    }
     return keys.filter((key, at) => values[at] !== this.acknowledged.get(key));
   }
 
