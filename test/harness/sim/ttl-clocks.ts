@@ -31,6 +31,8 @@ interface Written {
    * early.
    */
   excused: boolean;
+  /** How much earlier it may expire, because a restart counted a halt as time that passed. */
+  haltedMs: number;
 }
 
 const kinds = [
@@ -170,6 +172,8 @@ export class TtlClocks {
       // down.
       if (this.isUnsettled) return;
       this.downSinceMs ??= scheduler.now;
+      // The wall clocks decide how much time has passed, and they include the halts.
+      for (const one of this.written) if (!one.byWall) one.haltedMs += this.uncorrectedHaltsMs;
     }
     for (const node of some) node.crash(true);
     this.startLater(some, 500 + this.random(3000));
@@ -200,15 +204,24 @@ export class TtlClocks {
 
   private wrongUntilMs = Number.NEGATIVE_INFINITY;
   private sleptMs = 0;
+  /** The latest halts of all nodes, and the value of `awakeMs` by which the log records them. */
+  private halts = { totalMs: 0, correctedAtMs: 0 };
+
+  private get awakeMs(): number {
+    return this.simulation.scheduler.now - this.sleptMs;
+  }
+
+  private get uncorrectedHaltsMs(): number {
+    return this.awakeMs < this.halts.correctedAtMs ? this.halts.totalMs : 0;
+  }
 
   /**
    * True if most wall clocks are wrong or were a moment ago, so that the nodes had less than a
    * minute to notice.
    */
   private get isUnsettled(): boolean {
-    const awakeMs = this.simulation.scheduler.now - this.sleptMs;
-    if (this.mostAreWrong) this.wrongUntilMs = awakeMs + settledMs;
-    return awakeMs <= this.wrongUntilMs;
+    if (this.mostAreWrong) this.wrongUntilMs = this.awakeMs + settledMs;
+    return this.awakeMs <= this.wrongUntilMs;
   }
 
   private excuse(): void {
@@ -228,8 +241,7 @@ export class TtlClocks {
     const fromMs = scheduler.now;
     if (some.length === nodes.length) {
       this.stoodStillMs += forMs;
-      // The nodes cannot know that time has passed for the TTLs.
-      if (halted) for (const one of this.written) if (!one.byWall) one.endMs += forMs;
+      if (halted) this.countHalt(forMs);
     } else if (halted) {
       // The node may become the leader before it learns how late it is.
       this.unknownMs += forMs;
@@ -244,6 +256,15 @@ export class TtlClocks {
     });
   }
 
+  /** The nodes cannot know that time has passed for the TTLs while all of them were halted. */
+  private countHalt(forMs: number): void {
+    for (const one of this.written) if (!one.byWall) one.endMs += forMs;
+    this.halts = {
+      totalMs: this.uncorrectedHaltsMs + forMs,
+      correctedAtMs: this.awakeMs + believedMs + toleranceMs,
+    };
+  }
+
   private write(): void {
     const { leader } = this;
     if (leader === null) return;
@@ -255,7 +276,8 @@ export class TtlClocks {
     const lifeMs = leastMs + this.random(2 * hourMs);
     const time = byWall ? ['PXAT', String(epochMs + nowMs + lifeMs)] : ['PX', String(lifeMs)];
     this.simulation.pool.ask(leader, ['set', key, 'v', ...time], (reply) => {
-      if (reply === 'OK') this.written.push({ key, byWall, endMs: nowMs + lifeMs, excused: false });
+      if (reply !== 'OK') return;
+      this.written.push({ key, byWall, endMs: nowMs + lifeMs, excused: false, haltedMs: 0 });
     });
   }
 
@@ -265,7 +287,7 @@ export class TtlClocks {
     const { state, consensus } = leader.parts!;
     const { machine } = state;
     const stampMs = consensus.stamp();
-    for (const { key, byWall, endMs, excused } of this.written) {
+    for (const { key, byWall, endMs, excused, haltedMs } of this.written) {
       const bytes = Buffer.from(key);
       const slot = machine.keyspace.find(bytes, 0, bytes.length);
       const what = `${key}, ${byWall ? 'by the wall clock' : 'with a length of life'},`;
@@ -273,8 +295,12 @@ export class TtlClocks {
       if (slot < 0) throw new SimFailure('lives', `${what} ended too early`);
       const offMs = machine.keyspace.dueMs(slot) - stampMs - (endMs - simulation.scheduler.now);
       const laterMs = byWall ? 0 : this.unknownMs;
-      if (offMs >= -toleranceMs && offMs <= toleranceMs + laterMs) continue;
-      throw new SimFailure('lives', `${what} ends ${Math.round(offMs)} ms too late`);
+      if (offMs >= -toleranceMs - haltedMs && offMs <= toleranceMs + laterMs) continue;
+      const direction = offMs < 0 ? 'early' : 'late';
+      throw new SimFailure(
+        'lives',
+        `${what} ends ${Math.abs(Math.round(offMs))} ms too ${direction}`,
+      );
     }
   }
 }
