@@ -1,7 +1,8 @@
 /**
  * All nodes are down for seconds or days, and return one after the other, with wall clocks that
  * disagree. Nodes stall while they meet, and the first leader may die before its first timestamp.
- * Reads at all nodes are compared with the true time: no key ends early, and none stays.
+ * Reads at all nodes are compared with the true time: no key ends early, and none stays. The only
+ * exception is a cluster that gives up waiting for a slow node, and goes by a wrong clock.
  */
 import { SimFailure } from './failure.js';
 import { forbidRealTime } from './guard.js';
@@ -16,6 +17,8 @@ const toleranceMs = 50;
 const readEveryMs = 100;
 /** Time for which reads continue after each outage, once all nodes are back. */
 const readForMs = 1500;
+/** A majority waits ten election timeouts for the other clocks, which may stall for three. */
+const clocksAwaitedMs = 7000;
 
 interface Outage {
   readonly number: number;
@@ -97,6 +100,27 @@ function wallOffsetsOf(voters: number, random: Random): number[] {
   return offsets;
 }
 
+/** How far the cluster's time may be from the true time. */
+interface TimeError {
+  readonly aheadMs: number;
+  readonly behindMs: number;
+}
+
+const noTimeError: TimeError = { aheadMs: 0, behindMs: 0 };
+
+/**
+ * Without the slowest nodes, the cluster may go by a clock that is behind. It only goes by one that
+ * is ahead if it has ignored another for being behind the last timestamp.
+ */
+function timeErrorAfter({ nodes, loadsMs, downMs }: Outage): TimeError {
+  const upMs = nodes.map(({ startMs }, at) => startMs + (loadsMs[at] ?? 0)).sort((a, b) => a - b);
+  const majorityUpMs = upMs[Math.floor(nodes.length / 2)]!;
+  if (upMs.at(-1)! - majorityUpMs <= clocksAwaitedMs) return noTimeError;
+  const offsetsMs = nodes.map(({ wallOffsetMs }) => wallOffsetMs);
+  const behindMs = -Math.min(...offsetsMs);
+  return { aheadMs: behindMs > downMs ? Math.max(...offsetsMs) : 0, behindMs };
+}
+
 export async function simulateOutages(
   seed: number,
   without: ReadonlySet<number> = new Set(),
@@ -114,8 +138,8 @@ export async function simulateOutages(
 interface Written {
   readonly name: string;
   /** The key must end between these times of the simulation. */
-  readonly earliestMs: number;
-  readonly latestMs: number;
+  earliestMs: number;
+  latestMs: number;
   readonly writtenMs: number;
   /** Time for which the cluster has been down since, in which no clock drifts. */
   downMs: number;
@@ -129,6 +153,7 @@ class Outages {
   private names = 0;
   /** The time until which the slowest node is loading. */
   private loadedMs = 0;
+  private timeError = noTimeError;
 
   constructor(profile: Profile) {
     this.simulation = new Simulation(profile, []);
@@ -141,6 +166,7 @@ class Outages {
     await this.serve();
     for (const outage of outages) {
       await this.goDown(outage);
+      this.changeTimeError(timeErrorAfter(outage));
       await this.comeBack(outage);
       this.counts.outages++;
     }
@@ -158,6 +184,15 @@ class Outages {
     links.idleUntil = scheduler.now + downMs;
     await scheduler.run(links.idleUntil);
     for (const key of this.written) key.downMs += downMs;
+  }
+
+  /** A restart may remove the old error and add the new one. Each moves the existing deadlines. */
+  private changeTimeError(next: TimeError): void {
+    for (const key of this.written) {
+      key.earliestMs -= this.timeError.behindMs + next.aheadMs;
+      key.latestMs += this.timeError.aheadMs + next.behindMs;
+    }
+    this.timeError = next;
   }
 
   private async comeBack({ nodes: plans, leaderDiesMs, loadsMs }: Outage): Promise<void> {
