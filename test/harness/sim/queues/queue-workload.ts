@@ -1,4 +1,5 @@
 /** Job queues among the clients of the simulation of one cluster. */
+import { stuckError } from '../../../../src/group/refusals.js';
 import type { Profile } from '../profile.js';
 import type { SimNode } from '../sim-node.js';
 import type { Workload, WorkloadOptions } from '../workload.js';
@@ -11,10 +12,12 @@ const stallMsMax = 60_000;
 export class QueueWorkload implements Workload {
   private readonly queues: JobQueues;
 
-  constructor({ wires, nodes, random }: WorkloadOptions, { seed, settings }: Profile) {
+  constructor({ wires, nodes, random }: WorkloadOptions, { seed, settings, faults }: Profile) {
     // Most runs let commands wait only briefly for a node that loads its data.
-    const redirects = settings['follower-writes'] === 'redirect';
-    const refusals = redirects ? /^(LOADING|MOVED|CLUSTERDOWN) / : /^LOADING /;
+    const starts = ['LOADING '];
+    if (settings['follower-writes'] === 'redirect') starts.push('MOVED ', 'CLUSTERDOWN ');
+    if (faults.some(({ kind }) => kind === 'hung-disk')) starts.push(stuckError);
+    const refusals = new RegExp(`^(${starts.join('|')})`);
     this.queues = new JobQueues(wires, nodes, {
       seed,
       refusals,
