@@ -32,6 +32,15 @@ const readAll = [
   ...streams.flatMap((key) => groups.map((group) => ['XPENDING', key, group])),
 ];
 
+/**
+ * In Redis, XGROUP DESTROY also wakes the readers of the stream's other groups. One that reads a
+ * second stream too can then take a new entry from it, ahead of a client that has waited longer.
+ */
+function withDestroysLast(commands: readonly Words[]): Words[] {
+  const isDestroy = ([, subcommand]: Words) => subcommand === 'DESTROY';
+  return [...commands.filter((words) => !isDestroy(words)), ...commands.filter(isDestroy)];
+}
+
 class Generator {
   private readonly below: (limit: number) => number;
   private jobs = 0;
@@ -44,7 +53,7 @@ class Generator {
     const worker = this.below(workerCount);
     const send = (...commands: Words[]): Step => ({ kind: 'send', commands });
     const one = () => (this.below(6) === 0 ? this.change() : [this.push()]);
-    const some = () => this.several(4, one).flat();
+    const some = () => withDestroysLast(this.several(4, one).flat());
     const chance = this.below(100);
     if (chance < 58) {
       const isShort = chance < 4;
