@@ -380,6 +380,8 @@ export class CommandGenerator {
     const kind = this.random(80);
     const [name, ...rest] = command as [string, ...string[]];
     if (kind < 20) return [name.toLowerCase(), ...rest];
+    // Redis 7.0 refuses other ranges of bits than 8.8, with which newer-differential compares them.
+    if (kind < 22 && (name === 'BITCOUNT' || name === 'BITPOS')) return command;
     // Redis 7.0 refuses a further word of ZRANK before it is queued, as it does not know WITHSCORE.
     const isRank = name === 'ZRANK' || name === 'ZREVRANK';
     if (kind === 20 && !isRank) {
