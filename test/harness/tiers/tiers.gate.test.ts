@@ -140,3 +140,14 @@ it('a change to the docs only affects the tests that read them, even through a h
   expect(affectedBy('examples/new.yaml')).toEqual(['plain', 'reads']);
   expect(affectedBy('src/a.ts')).toEqual(['plain', 'reads']);
 });
+
+it("doesn't count a run of chosen cases as a run of the whole file", () => {
+  const dir = newDirectory();
+  execFileSync('git', ['init', '--quiet'], { cwd: dir });
+  writeFileSync(path.join(dir, 'a.test.ts'), '');
+  const versionWith = (env: NodeJS.ProcessEnv) => new CodeVersion(dir, env).of('a.test.ts');
+  const whole = versionWith({});
+  expect(versionWith({ NO_COLOR: '1' })).toBe(whole);
+  const chosen = [{ SEEDS: '17' }, { SEEDS: '18' }, { DIFFERENTIAL_COMMANDS: '10' }];
+  expect(new Set([whole, ...chosen.map(versionWith)]).size).toBe(4);
+});
