@@ -4,11 +4,12 @@
  */
 import { elapsedMs } from '../clock.js';
 import { isPermissionDenied, isUnknownCommand } from '../connect/outcome.js';
-import type { Reply } from '../driver/driver.js';
+import type { Argument, Reply } from '../driver/driver.js';
 import { TgcacheError } from '../errors.js';
 import type { Keyspace } from '../keyspace.js';
 import { type LogPosition, parseReadPosition } from '../log-position.js';
 import { checkName } from '../names.js';
+import { slotOf } from '../shards/hash-slots.js';
 import { nextTick } from '../timers.js';
 
 export interface Answer {
@@ -104,12 +105,12 @@ class Batch implements Answer {
     this.sentAtMs = elapsedMs();
     onSend();
     await this.keyspace.bySlot([...this.keys.keys()], async (fullKeys, keys) => {
-      this.take(keys, await this.keyspace.read(['TGCACHE', 'GET', ...fullKeys]));
+      this.take(keys, fullKeys[0]!, await this.keyspace.read(['TGCACHE', 'GET', ...fullKeys]));
     });
     return this;
   }
 
-  private take(keys: readonly string[], reply: Reply): void {
+  private take(keys: readonly string[], firstFullKey: Argument, reply: Reply): void {
     if (!Array.isArray(reply) || reply.length !== keys.length + 1) {
       throw new Error(`invalid answer to TGCACHE GET: ${String(reply)}`);
     }
@@ -119,7 +120,11 @@ class Batch implements Answer {
     if (position.shard === undefined) {
       // A cluster's only shard leaves its ID out of positions.
       if (directory.shards.length === 1) position = { ...position, shard: directory.shards[0]!.id };
-    } else if (directory.find(position.shard) === undefined) void directory.refresh();
+    } else if (directory.ownerOf(slotOf(firstFullKey)) !== position.shard) {
+      // The slot has moved. A `connect()` client follows MOVED without telling us, and an outdated
+      // list would keep choosing guards in the wrong shard, so that all fills are refused.
+      void directory.refresh();
+    }
     for (const [nth, key] of keys.entries()) {
       const at = this.keys.get(key)!;
       this.values[at] = reply[nth + 1];

@@ -8,6 +8,7 @@ import {
   addShard,
   agreed,
   moveSlots,
+  ownerOf,
   rangeOfKey,
   startShards,
 } from '../../harness/scenario/shards.js';
@@ -109,6 +110,21 @@ describe.each(['connect', 'ioredis'])('with a client of %s', (kind) => {
     const { hits } = cache.stats;
     for (const key of ['k', 'stays']) expect(cache.peek(key)).toBeUndefined();
     expect(cache.stats).toMatchObject({ hits: hits + 1, connected: false });
+  });
+
+  it("a near cache keeps storing values after the slot of a shard's guard has moved", async () => {
+    const [a, b] = await startShards(2, { nodes: 1, isSpread: true });
+    const cache = closing(nearCache<string>(await clientAt(a)));
+    const keys = [...'abcdefgh'];
+    const loadAll = () => Promise.all(keys.map((key) => cache.getOrLoad(key, () => key)));
+    await loadAll();
+    await moveSlots(a, b, [0, 0]);
+    await pass(10_000);
+    await loadAll();
+    await cache.delete(...keys);
+    await loadAll();
+    for (const key of keys)
+      expect(await ownerOf([a, b], key).leader.command('EXISTS', key)).toBe(1);
   });
 
   it('a lock keeps its holder, its line and growing tokens across a move', async () => {
