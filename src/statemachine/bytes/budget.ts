@@ -246,7 +246,7 @@ export class Budget {
    * Sets the memory that an atomic transaction holds between commands, for replies and for undo.
    */
   setHeld(replyBytes: number, undoBytes: number): void {
-    this.noteGarbage(Math.max(0, replyBytes + undoBytes - this.replyBytes - this.undoBytes));
+    this.noteGarbage(Math.max(0, undoBytes - this.undoBytes));
     this.replyBytes = replyBytes;
     this.undoBytes = undoBytes;
   }

@@ -10,6 +10,7 @@ import {
   type StreamedReply,
   verbatimFormat,
 } from '../../resp/reply-sink.js';
+import type { Budget } from '../bytes/budget.js';
 import { copyBytes } from '../bytes/byte-ranges.js';
 import { textOfBytes } from '../bytes/latin1.js';
 
@@ -45,6 +46,11 @@ class Segment {
 }
 
 export interface HeldReplyOptions {
+  /**
+   * Is notified while the reply grows. One command can hold tens of MiB, so the node may first have
+   * to collect the garbage of earlier commands.
+   */
+  readonly budget?: Pick<Budget, 'noteGarbage'>;
   /** Minimum length of a part that is streamed. */
   readonly streamedBytesMin?: number;
   /** True if the client isn't on this node, so the reply is only measured and not stored. */
@@ -150,9 +156,14 @@ export class HeldReply implements ReplySink, StreamedReply {
 
   // Recording
 
+  private charge(bytes: number): void {
+    this.bytes += bytes;
+    this.options.budget?.noteGarbage(bytes);
+  }
+
   /** Counts a call. Returns the segment that has space for its bytes, or null if it is dropped. */
   private add(call: Call, number = 0, length = 0): Segment | null {
-    this.bytes += length + (typeof call === 'string' ? elementBytes : objectBytes);
+    this.charge(length + (typeof call === 'string' ? elementBytes : objectBytes));
     this.stringBytes += length;
     if (this.options.isUnread || this.isTooLarge) return null;
     let last = this.segments.at(-1);
@@ -197,7 +208,7 @@ export class HeldReply implements ReplySink, StreamedReply {
       while (!this.isTooLarge && !late.next(this));
       return late.close();
     }
-    this.bytes += late.heldBytes;
+    this.charge(late.heldBytes);
     const isKept = this.add(late, this.deferredBytes) !== null;
     const isWatched = isOfWrite && late.watchCopy !== undefined && !this.isTooLarge;
     this.isWatching ||= isWatched;
@@ -208,7 +219,7 @@ export class HeldReply implements ReplySink, StreamedReply {
 
   /** Counts a value that had to be copied, because it has changed before it was sent. */
   copied(bytes: number): void {
-    this.bytes += bytes;
+    this.charge(bytes);
   }
 
   bulk(bytes: Uint8Array, start: number, end: number): void {

@@ -38,7 +38,7 @@ function holdReply(
 ): HeldReply | null {
   const { budget } = keyspace;
   if (bytesMax <= budget.bytesMax || !budget.isCommandAlone) return null;
-  const held = new HeldReply({ of: commandKind, isUnread: reply === nullSink });
+  const held = new HeldReply({ budget, of: commandKind, isUnread: reply === nullSink });
   held.bytesMax = budget.bytesMax + borrowedBytes(keyspace);
   return held;
 }

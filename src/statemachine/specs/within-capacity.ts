@@ -162,7 +162,10 @@ function checkAndApply(context: ApplyContext, spec: WriteSpec, args: Args, reply
   // A script or a transaction is undone as a whole.
   if (context.keyspace.savepoints.isUndoable)
     return applyWithPages(pages, context, spec, args, reply);
-  const held = new HeldReply({ streamedBytesMin: agreedLimits.streamedPieceBytes + 1 });
+  const held = new HeldReply({
+    budget: context.keyspace.budget,
+    streamedBytesMin: agreedLimits.streamedPieceBytes + 1,
+  });
   applyOnTrial(context, held, reply, () => applyWithPages(pages, context, spec, args, held));
 }
 

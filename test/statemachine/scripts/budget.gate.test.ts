@@ -1,5 +1,7 @@
 /** The limits of work and memory of one command, which every node counts alike. */
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
+import { newestLevel } from '../../../src/levels.js';
+import { MiB } from '../../../src/limits.js';
 import { nullSink } from '../../../src/resp/reply-sink.js';
 import { commandOfAll } from '../../../src/resp/words.js';
 import { TransactionBuilder } from '../../../src/statemachine/commands/transaction.js';
@@ -181,6 +183,28 @@ it('the replies of a transaction share the memory', () => {
   const replies = limit(node, 0, 120_000).exec(transaction.build());
   expect(replies.match(/^(\$20000|-OOM)/gm)).toEqual(['$20000', '$20000', '-OOM']);
   expect(node.run(...words)).toMatch(/^\$20000/);
+});
+
+describe('the node can collect garbage while one reply grows', () => {
+  const reads = [
+    ['HMGET', 'hash', ...times(2000, () => 'page')],
+    ['HGETEX', 'hash', 'FIELDS', '2000', ...times(2000, () => 'page')],
+  ];
+
+  it.each(reads.flatMap((words) => ['alone', 'in a transaction'].map((how) => ({ words, how }))))(
+    'to $words.0 $how',
+    ({ words, how }) => {
+      const own = limit(empty(newestLevel()), 0, 16 * MiB);
+      own.run('HSET', 'hash', 'page', 'p'.repeat(15_000));
+      const transaction = new TransactionBuilder();
+      transaction.queue(specOf(words[0]!), argsOf(...words));
+      const onGarbage = vi.fn();
+      own.machine.keyspace.budget.onGarbage = onGarbage;
+      if (how === 'alone') own.run(...words);
+      else own.exec(transaction.build());
+      expect(onGarbage.mock.calls.length).toBeGreaterThan(3);
+    },
+  );
 });
 
 it.each([

@@ -93,6 +93,7 @@ export class TransactionRun {
   private runOnTrial(tail: BoundedTail, reply: ReplySink): string | null {
     const { writes } = this;
     const held = new HeldReply({
+      budget: this.context.keyspace.budget,
       of: writes === null ? 'read' : 'write',
       isUnread: reply === nullSink,
     });
