@@ -7,7 +7,7 @@ import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { agreedLimits } from '../../../src/agreed-limits.js';
 import { CommandSender } from '../../../src/client/command-sender.js';
 import { codecs, type NearCache, nearCache } from '../../../src/client/index.js';
-import { Level, newestLevel } from '../../../src/levels.js';
+import { newestLevel } from '../../../src/levels.js';
 import { hostApplications } from '../../harness/scenario/applications.js';
 import { now, pass, startCluster, startNode } from '../../harness/scenario/index.js';
 import { ownerOf, startShards } from '../../harness/scenario/shards.js';
@@ -289,59 +289,21 @@ it('`hardTimeout` includes the wait for other processes', async () => {
   expect(now() - beganMs).toBeLessThan(550);
 });
 
-describe.each([
-  ['with `leases`', { leases: true }, newestLevel()],
-  ['without guarded fills', {}, Level.guardedFills - 1],
-] as const)("`singleFlight: 'cluster'` and an ordinary load %s", (_, options, level) => {
-  async function start() {
-    const { leader } = await startCluster({ nodes: 1, level });
-    const client = await connectTo(leader);
-    const ordinary = nearCache(client, { prefix: 'p:', ttl: '1h', ...options });
-    onTestFinished(() => ordinary.close());
-    return { client, ordinary, waiter: await cacheAt(leader, { singleFlight: 'cluster' }) };
-  }
-
-  it.each([100, 800, 3000, 25_000])(
-    'waits at most 11 seconds after the other process crashes at %i ms',
-    async (crashMs) => {
-      const { client, ordinary, waiter } = await start();
-      void outcomeOf(ordinary.getOrLoad('k', never));
-      await pass(50);
-      const waiting = waiter.getOrLoad('k', () => 'own');
-      await pass(crashMs);
-      expect(waiter.stats.loads).toBe(0);
-      client.destroy();
-      const crashedMs = now();
-      expect(await waiting).toBe('own');
-      expect(now() - crashedMs).toBeLessThan(11_000);
-    },
-  );
-
-  it('keeps waiting while the other process is alive', async () => {
-    const { ordinary, waiter } = await start();
-    const loading = ordinary.getOrLoad('k', slowly(70_000, 'slow'));
-    await pass(50);
-    const waiting = waiter.getOrLoad('k', () => 'own');
-    expect(await Promise.all([loading, waiting])).toEqual(['slow', 'slow']);
-  });
-
-  it('lets the other process store its value after giving up', async () => {
-    const { ordinary, waiter } = await start();
-    const loading = ordinary.getOrLoad('k', slowly(15_000, 'slow'));
-    await pass(50);
-    const waiting = waiter.getOrLoad('k', never, { hardTimeout: 1000 });
-    expect([await outcomeOf(waiting), await loading]).toEqual(['LOAD_TIMEOUT', 'slow']);
-    await pass(1100);
-    expect(await waiter.get('k')).toBe('slow');
-  });
-});
-
-it("doesn't shorten an older release's lease, whose holder wouldn't restore it", async () => {
+it.each([
+  [{ singleFlight: 'cluster' }, 5000],
+  [{ leases: true }, 60_000],
+] as const)('a crashed load with %j makes others wait for %i ms', async (options, leaseMs) => {
   const node = await startNode();
-  const waiter = await cacheAt(node, { singleFlight: 'cluster', hardTimeout: '15s' });
-  await node.command('SET', 'p:\0load:k', 'N1Sqb_xJWIIl', 'PX', 60_000);
-  expect(await outcomeOf(waiter.getOrLoad('k', () => 'own'))).toBe('LOAD_TIMEOUT');
-  expect(await node.command('PTTL', 'p:\0load:k')).toBeGreaterThan(40_000);
+  const client = await connectTo(node);
+  const crashing = nearCache(client, { prefix: 'p:', ...options });
+  onTestFinished(() => crashing.close());
+  const waiter = await cacheAt(node, { singleFlight: 'cluster' });
+  void outcomeOf(crashing.getOrLoad('k', never));
+  await pass(50);
+  client.destroy();
+  const crashedMs = now();
+  expect(await waiter.getOrLoad('k', () => 'own')).toBe('own');
+  expect(Math.abs(now() - crashedMs - leaseMs)).toBeLessThan(600);
 });
 
 it('neither an abort at any moment nor an outage leaves a lease or a rejection', async () => {

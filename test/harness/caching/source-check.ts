@@ -284,7 +284,8 @@ class Run {
       await until(() => holds() || now() > endMs);
       return holds();
     };
-    await within(50_000, () => this.open.size === 0);
+    // Without guarded fills, a crashed process leaves leases that others may wait a minute for.
+    await within(world.hasGuardedFills ? 50_000 : 70_000, () => this.open.size === 0);
     for (const { what } of this.open) world.violate(2, `${what} never settles`);
     await this.limitKeys(0);
     const calmAtMs = now();

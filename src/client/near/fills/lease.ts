@@ -12,23 +12,15 @@ import { clearInterval, setInterval, type Timer } from '../../timers.js';
 import type { EvictionShield } from './eviction-shield.js';
 
 /**
- * The TTL of each kind of lease, in ms. `singleFlight: 'cluster'` takes a `short` one, because
- * other processes wait for it even if its holder has crashed. Ordinary loads take a `long` one,
- * because a value isn't stored once its lease has expired, and thousands of simultaneous loads take
- * a while.
+ * The TTL of a lease that no other process waits for. It is long, because a value isn't stored once
+ * its lease has expired, and thousands of simultaneous loads take a while.
  */
-export const leaseMs = { short: 5000, long: 60_000 };
-/**
- * The first character of a long lease's token. It promises that the holder restores the TTL if a
- * waiting process shortens it, which older releases don't do.
- */
-const longMarker = '~';
+const leaseMsDefault = 60_000;
 /** A lease is renewed this many times within its TTL. */
 const renewalsPerTtl = 3;
 
 export class Lease {
-  readonly token: string;
-  private readonly ttlMs: number;
+  readonly token = randomBytes(9).toString('base64url');
   /** The last attempt to take the lease. Null if the cluster definitely doesn't have this token. */
   private attempt: Promise<unknown> | null = null;
   private releasing: Promise<unknown> = Promise.resolve();
@@ -39,11 +31,8 @@ export class Lease {
   constructor(
     private readonly keyspace: Keyspace,
     private readonly key: string,
-    kind: keyof typeof leaseMs,
-  ) {
-    this.token = (kind === 'long' ? longMarker : '') + randomBytes(9).toString('base64url');
-    this.ttlMs = leaseMs[kind];
-  }
+    private readonly ttlMs = leaseMsDefault,
+  ) {}
 
   private get fullKey(): string {
     return this.keyspace.fullKey(loadKey(this.key));
@@ -73,21 +62,6 @@ export class Lease {
   keep(holder: string, failed: (error: Error) => void): void {
     const renew = () => this.set(holder, ['IFEQ', holder]).catch(failed);
     this.renewing = setInterval(renew, this.ttlMs / renewalsPerTtl).unref();
-  }
-
-  /**
-   * Gives another process's long lease the TTL of this one, so that it expires soon if its holder
-   * has crashed. A holder that is still loading calls restore().
-   */
-  async shorten(holder: string): Promise<void> {
-    if (!holder.startsWith(longMarker)) return;
-    await this.keyspace.write(['PEXPIRE', this.fullKey, String(this.ttlMs), 'LT']);
-  }
-
-  /** Undoes another process's shorten(), if this load holds the lease. */
-  async restore(): Promise<void> {
-    if (this.attempt === null || !this.token.startsWith(longMarker)) return;
-    await this.set(this.token, ['IFEQ', this.token]);
   }
 
   /** Deletes the lease if it has this token, even if the reply to take() is late or lost. */

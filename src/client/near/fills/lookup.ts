@@ -110,7 +110,7 @@ export class Lookup<T> {
     if (!keyspace.directory.wasAnswered) await keyspace.directory.known();
     const common = keyspace.guardKeyOf(key);
     const isGuarded = await keyspace.fills.isAvailableFor(keyspace.fullKey(common));
-    if (!isGuarded || settings.keepsLeases) this.lease ??= new Lease(keyspace, key, 'long');
+    if (!isGuarded || settings.keepsLeases) this.lease ??= new Lease(keyspace, key);
     const guardKey = this.lease === null ? common : loadKey(key);
     const [tags, withExpiry] = [settings.tags, settings.staleMs > 0];
     try {

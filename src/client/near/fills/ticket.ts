@@ -100,10 +100,6 @@ export class Ticket<T> {
 
   private async askToConfirm(): Promise<boolean> {
     if (this.state === 'revoked') return false;
-    const { store, key } = this.read.target;
-    if (this.lease !== null && this.read.hasKeyChanged(loadKey(key))) {
-      this.lease.restore().catch(store.onError);
-    }
     const sentAtMs = elapsedMs();
     const isCurrent = await this.ask(() => this.protocol.confirm());
     if (isCurrent === true) {

@@ -3,12 +3,13 @@
  * process that gets the key's lease also gets the ticket to fill it, and the others wait for its
  * value.
  */
-import { monotonicMs } from '../../clock.js';
 import { loadKey } from '../../library-keys.js';
 import { bounded, type Stop } from '../../waiting.js';
-import { Lease, leaseMs } from '../fills/lease.js';
+import { Lease } from '../fills/lease.js';
 import type { Lookup, LookupResult } from '../fills/lookup.js';
 
+/** The TTL of the lease in ms. If its process crashes, the others wait at most this long. */
+const leaseMs = 5000;
 /** How often a waiting load polls the lease. The feed usually reports a change sooner. */
 const retryMs = 500;
 
@@ -24,16 +25,10 @@ export const processFlight: Flight = (lookup) => lookup.run();
 
 export const clusterFlight: Flight = (lookup, stop, onWait) => {
   const { store, key } = lookup.target;
-  const lease = new Lease(store.keyspace, key, 'short');
-  let shortenAtMs = monotonicMs() + retryMs;
   return lookup.run({
-    lease,
+    lease: new Lease(store.keyspace, key, leaseMs),
     async wait(read) {
       onWait();
-      if (monotonicMs() >= shortenAtMs) {
-        shortenAtMs = monotonicMs() + leaseMs.short;
-        lease.shorten(read.tokenOf(loadKey(key))).catch(store.onError);
-      }
       if (read.hasChanged || read.hasKeyChanged(loadKey(key))) return;
       const change = new Promise<void>((resolve) => {
         read.watch.onChange = resolve;
