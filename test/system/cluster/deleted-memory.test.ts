@@ -26,23 +26,12 @@ const roundsTogether = 5;
 /** Members of each value; all values together have about 20 MB. */
 const members = 16_000;
 
-/** A busy leader may refuse commands. A later one may then miss the key that they would create. */
-function unexpectedErrors(replies: readonly string[]): string[] {
-  const firstRefusal = replies.findIndex((reply) => reply.startsWith('-TRYAGAIN '));
-  return replies.filter((reply, at) => {
-    const followsRefusal = firstRefusal >= 0 && at >= firstRefusal;
-    return (
-      reply.startsWith('-') && !(followsRefusal && /^-(TRYAGAIN |ERR no such key)/.test(reply))
-    );
-  });
-}
-
 describe('large values that are replaced again and again', () => {
   const { sources, rounds } = largeChanges(members);
   const names = [...new Set([...first, ...Object.keys(rounds)])];
-  const tried = names
-    .slice(0, byTier({ usual: first.length, full: names.length }))
-    .map((name) => [name, rounds[name]!] as const);
+  const chosen = names.slice(0, byTier({ usual: first.length, full: names.length }));
+  // Keep the order of `rounds`, because its last writes delete the sources of the others.
+  const tried = Object.entries(rounds).filter(([name]) => chosen.includes(name));
   let cluster: TestCluster;
 
   beforeAll(async () => {
@@ -61,13 +50,19 @@ describe('large values that are replaced again and again', () => {
   it.each(tried)(
     '%s takes no more memory than maxmemory and 200 MB, on any node',
     { timeout: 600_000 },
-    async (_, commands) => {
+    async (name, commands) => {
       const pipe = await RespPipe.open(cluster.port(await cluster.leader()), 2);
-      await pipe.ask([['DEL', 'x', 'y']]);
+      const [, sourcesLeft] = await pipe.ask([
+        ['DEL', 'x', 'y'],
+        ['EXISTS', 'set'],
+      ]);
+      expect(sourcesLeft!.raw).toBe(name === 'flushall' ? ':0\r\n' : ':1\r\n');
       let most = 0;
       for (let round = 0; round < roundsInAll; round += roundsTogether) {
         const replies = await pipe.ask(Array(roundsTogether).fill(commands).flat());
-        expect(unexpectedErrors(replies.map(({ raw }) => raw))).toEqual([]);
+        // A busy leader may refuse some of them.
+        const errors = replies.filter(({ raw }) => /^-(?!TRYAGAIN )/.test(raw));
+        expect(errors).toEqual([]);
         most = Math.max(most, ...(await resident()));
       }
       pipe.close();
