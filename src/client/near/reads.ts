@@ -120,11 +120,7 @@ class Batch implements Answer {
     if (position.shard === undefined) {
       // A cluster's only shard leaves its ID out of positions.
       if (directory.shards.length === 1) position = { ...position, shard: directory.shards[0]!.id };
-    } else if (directory.ownerOf(slotOf(firstFullKey)) !== position.shard) {
-      // The slot has moved. A `connect()` client follows MOVED without telling us, and an outdated
-      // list would keep choosing guards in the wrong shard, so that all fills are refused.
-      void directory.refresh();
-    }
+    } else directory.checkOwner(slotOf(firstFullKey), position.shard);
     for (const [nth, key] of keys.entries()) {
       const at = this.keys.get(key)!;
       this.values[at] = reply[nth + 1];

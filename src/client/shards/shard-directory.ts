@@ -1,5 +1,6 @@
 /** Caches the list of shards with their slots and nodes. It is only a hint, and may be stale. */
 
+import { monotonicMs } from '../clock.js';
 import type { KnownShard } from '../connect/cluster-map.js';
 import { isOutage } from '../connect/outcome.js';
 import { nameOf } from '../connect/servers.js';
@@ -10,6 +11,8 @@ import { slotCount } from './hash-slots.js';
 
 /** Retries for expectShards(), since one node may learn of shards a little later than another. */
 const tries = { max: 5, pauseMs: 50 };
+/** Shards exchange their slots this often, so one with an old list isn't asked again sooner. */
+const recheckMs = 1000;
 
 export class ShardDirectory {
   /** In the order of their ids. Empty for a cluster without shards. */
@@ -24,6 +27,7 @@ export class ShardDirectory {
   private asking: Promise<void> | null = null;
   /** The error from the last failed refresh. */
   private problem: unknown = null;
+  private recheckAtMs = Number.NEGATIVE_INFINITY;
 
   /** `ask` resolves with null if the node knows no slots yet, as while it is loading. */
   constructor(private readonly ask: () => Promise<readonly KnownShard[] | null>) {}
@@ -79,6 +83,19 @@ export class ShardDirectory {
         this.asking = null;
       });
     return this.asking;
+  }
+
+  /**
+   * Refreshes the list if it doesn't name the shard that has just served this slot. A `connect()`
+   * client follows MOVED by itself, so that may be the only sign of a migration. With an outdated
+   * list, loads would choose guards in the wrong shard, and all their fills would be refused.
+   */
+  checkOwner(slot: number, shard: string): void {
+    if (this.ownerOf(slot) === shard) return;
+    if (this.find(shard) !== undefined && monotonicMs() < this.recheckAtMs) return;
+    void this.refresh().then(() => {
+      if (this.ownerOf(slot) !== shard) this.recheckAtMs = monotonicMs() + recheckMs;
+    });
   }
 
   /** Asks unless the cluster has answered before. */

@@ -3,7 +3,14 @@ import { Redis } from 'ioredis';
 import { connect, locks, nearCache, rateLimit, replica } from 'tgcache';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { hostApplications } from '../../harness/scenario/applications.js';
-import { type Cluster, now, pass, startCluster, until } from '../../harness/scenario/index.js';
+import {
+  type Cluster,
+  now,
+  pass,
+  scenario,
+  startCluster,
+  until,
+} from '../../harness/scenario/index.js';
 import {
   addShard,
   agreed,
@@ -21,6 +28,7 @@ function closing<Tool extends { close(): Promise<void> }>(tool: Tool): Tool {
 }
 
 const names = ['a', 'b', 'c{', 'd}', '{}e', '{f}g'];
+const shardsCalls = /cmdstat_cluster\|shards:calls=(\d+)/;
 
 describe.each(['connect', 'ioredis'])('with a client of %s', (kind) => {
   async function clientAt({ leader }: Cluster) {
@@ -126,6 +134,38 @@ describe.each(['connect', 'ioredis'])('with a client of %s', (kind) => {
     for (const key of keys)
       expect(await ownerOf([a, b], key).leader.command('EXISTS', key)).toBe(1);
   });
+
+  it.each([0, 1, 2])(
+    'a near cache rarely asks for the shards while shard %i has missed a move',
+    async (nth) => {
+      const shards = await startShards(3, { nodes: 1, isSpread: true });
+      const outdated = shards[nth]!;
+      const others = shards.filter((each) => each !== outdated);
+      const key = [...'abcdefgh'].find((each) => ownerOf(shards, each) === others[0])!;
+      const cache = closing(nearCache(await clientAt(outdated)));
+      await pass(1000);
+      for (const { leader } of others) {
+        scenario().wires.cut(outdated.leader.region, leader.region);
+        scenario().wires.cut(leader.region, outdated.leader.region);
+      }
+      await moveSlots(others[0]!, others[1]!, rangeOfKey(key));
+      await pass(5000);
+      const requests = async () => {
+        const infos = shards.map(({ leader }) => leader.command('INFO', 'commandstats'));
+        const counts = (await Promise.all(infos)).map(
+          (info) => shardsCalls.exec(String(info))?.[1],
+        );
+        return counts.reduce((sum, count) => sum + Number(count ?? 0), 0);
+      };
+      const before = await requests();
+      for (let count = 0; count < 100; count++) {
+        expect(await cache.get(`{${key}}${count}`)).toBeUndefined();
+        await pass(10);
+      }
+      expect(before).toBeGreaterThan(0);
+      expect((await requests()) - before).toBeLessThan(10);
+    },
+  );
 
   it('a lock keeps its holder, its line and growing tokens across a move', async () => {
     const [a, b] = await startShards(2, { nodes: 1 });
