@@ -307,6 +307,12 @@ const table = {
   repeatedReplace: 14,
   /** SORT accepts weights down to the smallest double, and refuses all that would round to 0. */
   tinySortWeights: 14,
+
+  /**
+   * A key records whether its value can be loaded again, and the policy `reloadable-tlru` evicts
+   * only such keys. SET has the option RELOADABLE.
+   */
+  reloadableKeys: 15,
 };
 
 /** The level of the cluster from which each feature or behavior is on. */

@@ -34,6 +34,7 @@ const commits = {
   '0.11.0': 'b87e974248cfab7230173c419c56bf2e16c639ee',
   '0.12.0': '3621dfada52917727ccabee3ee844338bf06dc77',
   '0.13.0': '13395245a6defb91ac50ec30cdd5d24a2fa11157',
+  '0.14.0': '978cf2cf9632b2b31526bed57cd2e5413454c5e5',
 } as const;
 export type Release = keyof typeof commits;
 
@@ -52,6 +53,7 @@ const allReleases: readonly (readonly [Release, level: number])[] = [
   ['0.11.0', 12],
   ['0.12.0', 12],
   ['0.13.0', 13],
+  ['0.14.0', 14],
 ];
 
 /** The releases to compare with. The gate builds only the last one. */
