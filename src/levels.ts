@@ -310,7 +310,7 @@ const table = {
 
   /**
    * A key records whether its value can be loaded again, and the policy `reloadable-tlru` evicts
-   * only such keys. SET has the option RELOADABLE.
+   * only such keys. SET has the options RELOADABLE and RETAIN.
    */
   reloadableKeys: 15,
 };

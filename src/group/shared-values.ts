@@ -16,6 +16,8 @@ import type { SettingPairs, SharedSettings } from './group.js';
  * releases don't have it.
  */
 export const keepPrefixes = 'keep-prefixes';
+/** The shared setting with the prefixes of reloadable keys. It may be empty or missing too. */
+export const evictPrefixes = 'evict-prefixes';
 /**
  * The shared setting with the patterns of keys that stay evictable when a client blocks on them. It
  * may be empty or missing too.
@@ -43,8 +45,8 @@ export function sharedValue(shared: Shared, name: string): string | null {
   if (name === policySetting) return policyInForce(shared, levelOf(shared));
   const value = shared.clusterSetting(name);
   if (commandLimits.includes(name) && isFormed(shared)) return value ?? '0';
-  // The log doesn't store empty values, so for these two settings, a missing value means empty.
-  return name === keepPrefixes || name === evictableQueues ? (value ?? '') : value;
+  // The log doesn't store empty values, so for these settings, a missing value means empty.
+  return [keepPrefixes, evictPrefixes, evictableQueues].includes(name) ? (value ?? '') : value;
 }
 
 /** Returns what sharedValue() would return if the setting were set to this value. */

@@ -419,9 +419,10 @@ const memoryRows: readonly Row[] = [
   },
   {
     name: 'maxmemory-policy',
-    default: 'allkeys-tlru',
+    default: 'reloadable-tlru',
     schema: oneOfAliases(
       [
+        'reloadable-tlru',
         'allkeys-tlru',
         'volatile-tlru',
         'allkeys-lru',
@@ -435,6 +436,14 @@ const memoryRows: readonly Row[] = [
     remark: policyRemark,
     clusterWide: true,
     doc: 'Which keys are evicted when a limit is reached.',
+  },
+  {
+    name: 'evict-prefixes',
+    default: '',
+    schema: nameList('prefixes', agreedLimits.keepPrefixesMax),
+    remark: prefixRemark,
+    clusterWide: true,
+    doc: 'Prefixes of keys that reloadable-tlru may evict, separated by spaces.',
   },
   {
     name: 'keep-prefixes',

@@ -4,6 +4,7 @@
 export const commonSettings: readonly string[] = [
   'databases',
   'default-ttl',
+  'evict-prefixes',
   'evictable-queues',
   'keep-prefixes',
   'max-ttl',
@@ -13,6 +14,7 @@ export const commonSettings: readonly string[] = [
 
 /** Normalizes a value, so that values with the same effect compare as equal. */
 export function comparable(name: string, value: string): string {
-  const isList = name === 'keep-prefixes' || name === 'evictable-queues';
+  const isList =
+    name === 'keep-prefixes' || name === 'evict-prefixes' || name === 'evictable-queues';
   return isList ? value.split(' ').sort().join(' ') : value;
 }

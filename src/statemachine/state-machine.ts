@@ -145,6 +145,7 @@ export class StateMachine {
     // A restored keyspace already reflects these settings, so don't recheck each key's protection.
     keyspace.names.usePrefixes(this.protectedPrefixes);
     keyspace.names.usePatterns(this.evictableQueues);
+    keyspace.names.useEvictPrefixes(this.evictPrefixes);
     this.useSettings();
   }
 
@@ -487,6 +488,10 @@ export class StateMachine {
     return this.level < Level.evictableQueues ? '' : (this.settings.get('evictable-queues') ?? '');
   }
 
+  private get evictPrefixes(): string {
+    return this.level < Level.reloadableKeys ? '' : (this.settings.get('evict-prefixes') ?? '');
+  }
+
   private useLevel(level: number): void {
     this.keyspace.level = level;
     this.scripts.level = level;
@@ -512,6 +517,7 @@ export class StateMachine {
     });
     this.keyspace.protectPrefixes(this.protectedPrefixes);
     this.keyspace.setEvictableQueues(this.evictableQueues);
+    this.keyspace.setEvictPrefixes(this.evictPrefixes);
     this.applyContext.defaultTtlMs = number('default-ttl') * 1000;
     this.applyContext.databaseCount = Number(this.settings.get('databases') ?? DATABASES_MAX);
     this.applyContext.maxTtlMs = number('max-ttl') * 1000;

@@ -1,7 +1,8 @@
 /**
  * Implements TGCACHE GET, which returns values with the log position at which they were read. A
  * client that caches the values can then tell which changes in the stream they already reflect.
- * TGCACHE UNCHANGED renews such a position for a guarded fill.
+ * TGCACHE UNCHANGED renews such a position for a guarded fill. With RELOADABLE, it also shows
+ * whether SET can use that option without raising the cluster's level.
  */
 
 import type { Group, SessionReadSpec, SharedSettings } from '../../group/group.js';
@@ -61,7 +62,7 @@ export function unchangedCommand(parts: PositionParts): SessionReadSpec {
     isAlwaysConfirmed: true,
     name: 'unchanged',
     container: 'tgcache',
-    arity: 4,
+    arity: -4,
     group: 'string',
     acl: ['read', 'string', 'fast'],
     flags: ['readonly', 'fast', 'noscript', 'no_multi'],
@@ -70,10 +71,15 @@ export function unchangedCommand(parts: PositionParts): SessionReadSpec {
     summary:
       'Returns the current log position if a key is unchanged since a given position, or nil.',
     complexity: 'O(N) with N keys removed since the position.',
-    syntax: 'key position',
+    syntax: 'key position [RELOADABLE]',
     run(_origin, context, args, reply) {
+      const asksForMarks = args.count === 5 && args.is(4, 'RELOADABLE');
+      if (args.count > 4 && !asksForMarks) return reply.error('ERR syntax error');
+      const [needed, feature] = asksForMarks
+        ? [Level.reloadableKeys, 'reloadable keys']
+        : [Level.guardedFills, 'guarded fills'];
       const error =
-        context.level < Level.guardedFills ? lowLevelError(parts) : checkPosition(args, 3);
+        context.level < needed ? lowLevelError(parts, needed, feature) : checkPosition(args, 3);
       if (error !== null) return reply.error(error);
       if (!isUnchangedSince(context, args, 2, 3)) return reply.nil();
       reply.text(group.appliedIndex + label.suffixFor(args, 2));
@@ -82,12 +88,15 @@ export function unchangedCommand(parts: PositionParts): SessionReadSpec {
 }
 
 /**
- * Returns the error for a cluster whose level is too low for guarded fills. Clients take ERR to
- * mean an older cluster, and stop guarding their fills. But a new cluster also serves reads for a
+ * Returns the error for a cluster whose level is too low for a feature. Clients take ERR to
+ * mean an older cluster, and stop using that feature. But a new cluster also serves reads for a
  * moment before its level is in the log, so in that case we return TRYAGAIN.
  */
-function lowLevelError({ group, sharedSettings }: PositionParts): string {
-  const needed = Level.guardedFills;
+function lowLevelError(
+  { group, sharedSettings }: PositionParts,
+  needed: number,
+  feature: string,
+): string {
   const isAboutToRise =
     Number(sharedSettings.clusterSetting(formedSetting)) >= needed &&
     group
@@ -97,5 +106,5 @@ function lowLevelError({ group, sharedSettings }: PositionParts): string {
   // missing, the cluster is also still forming.
   return isAboutToRise || sharedSettings.clusterSetting(policySetting) === null
     ? 'TRYAGAIN the cluster is still forming'
-    : `ERR guarded fills need level ${needed}: upgrade all nodes, and send TGCACHE RAISE-LEVEL`;
+    : `ERR ${feature} need level ${needed}: upgrade all nodes, and send TGCACHE RAISE-LEVEL`;
 }

@@ -124,14 +124,11 @@ export class KeyBatch {
   }
 }
 
-/**
- * Returns the flags that follow a key's form, each preceded by a space. `kept` means that clients
- * have blocked on the key, which protects it from eviction. `imposed` means that its TTL comes from
- * a setting.
- */
+/** Returns the `Mark` words that follow a key's form, each preceded by a space. */
 function marksOf(keyspace: StreamedView, record: number): string {
   const kept = keyspace.protection(record) === Protection.waitedFor ? ` ${Mark.kept}` : '';
-  return isImposed(keyspace.deadline(record)) ? `${kept} ${Mark.imposed}` : kept;
+  const imposed = isImposed(keyspace.deadline(record)) ? ` ${Mark.imposed}` : '';
+  return kept + imposed + (keyspace.isMarkedReloadable(record) ? ` ${Mark.reloadable}` : '');
 }
 
 const textOf = (bytes: Uint8Array) => Buffer.from(bytes).toString('latin1');

@@ -9,6 +9,7 @@ import {
   commandLimits,
   effectiveValue,
   evictableQueues,
+  evictPrefixes,
   keepPrefixes,
   sharedValue,
   storedPairs,
@@ -23,6 +24,7 @@ import {
   type SettingsAccess,
   settingOfBytes,
 } from '../../settings/settings-access.js';
+import { policySetting } from '../../statemachine/api/admission.js';
 import { raiseLevelSpec } from '../../statemachine/api/commands.js';
 import { noKeys } from '../../statemachine/api/specs.js';
 import { keepSpec } from '../../statemachine/api/waiting.js';
@@ -318,6 +320,9 @@ function maxmemoryError(
 
 /** Returns the setting whose new value needs the highest level. */
 function highestLevelOf(values: ReadonlyMap<string, string>): { name: string; level: number } {
+  if (values.get(policySetting) === 'reloadable-tlru')
+    return { name: 'reloadable-tlru', level: Level.reloadableKeys };
+  if (values.get(evictPrefixes)) return { name: evictPrefixes, level: Level.reloadableKeys };
   if (values.get(evictableQueues)) return { name: evictableQueues, level: Level.evictableQueues };
   const limit = commandLimits.find((name) => (values.get(name) ?? '0') !== '0');
   if (limit !== undefined) return { name: limit, level: Level.commandBudgets };

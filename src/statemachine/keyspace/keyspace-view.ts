@@ -11,6 +11,7 @@ import type { ByteRange } from '../bytes/byte-ranges.js';
 import type { MissObserver } from './eviction/eviction.js';
 import type { EvictionPreview } from './eviction/eviction-preview.js';
 import type { ProtectedNames } from './eviction/protected-names.js';
+import type { Unevictable } from './eviction/unevictable.js';
 import type { KeyListener } from './records/key-listener.js';
 import type { Capacity } from './state/capacity.js';
 import type { KeyspaceStats } from './state/keyspace-stats.js';
@@ -113,8 +114,14 @@ export interface StreamedView extends KeyspaceView {
   readonly capacity: Capacity;
   readonly savepoints: Pick<Savepoints, 'spareBytes'>;
   readonly budget: Budget;
-  /** Returns true if a limit is set, and the policy has a key that it may evict. */
+  /** Returns true if a limit is set, and the policy can make space by evicting keys. */
   canEvict(): boolean;
+  /** True if the string's last write said that it can be loaded again, as a guarded fill does. */
+  isMarkedReloadable(record: number): boolean;
+  /** Returns true if the current policy may evict this key. */
+  isEvictable(record: number): boolean;
+  /** The keys that the current policy may not evict, including the protected ones. */
+  readonly unevictable: Unevictable;
   /** The preview is only valid until the next change. */
   readonly evictionPreview: EvictionPreview;
   /** Null if the current eviction policy has no use for misses. */
@@ -164,6 +171,8 @@ export interface KeyProtection {
   protectKey(record: number): void;
   /** Protects a key for as long as it has a TTL that a client set. */
   protectUntilDue(record: number): void;
+  /** Takes the reloadable mark from a string, which counts as a modification. */
+  retain(record: number): void;
   /** Applies a new value of `keep-prefixes`. */
   protectPrefixes(text: string): void;
   /** Returns true if `default-ttl` and `max-ttl` don't apply, because the key is protected. */
@@ -191,9 +200,17 @@ export interface MutableKeyspace extends KeyspaceView {
   /**
    * Inserts or overwrites a key. Frees space first, but never evicts this key. The bytes must not
    * be in the keyspace's own arrays. `dueMs` is a deadline, or 0 for no TTL. Counts as a touch.
-   * Returns the record. By default the value is a string in database 0.
+   * Returns the record. By default the value is a string in database 0. A string can be marked as
+   * reloadable, which lasts until its value or its database changes.
    */
-  put(key: ByteRange, value: ByteRange, dueMs: number, database?: number, type?: number): number;
+  put(
+    key: ByteRange,
+    value: ByteRange,
+    dueMs: number,
+    database?: number,
+    type?: number,
+    isReloadable?: boolean,
+  ): number;
   /**
    * Replaces the value of a live key and keeps its type and due time. Counts as a modification and
    * a touch. May evict other keys.

@@ -20,6 +20,7 @@ import { ABSENT } from './records/record-table.js';
 import { isLimited } from './state/capacity.js';
 import type { Entries } from './state/entries.js';
 import { CHARGE_OVERHEAD_BYTES, type KeyspaceState } from './state/keyspace-state.js';
+import { policyNumbers } from './state/policy-numbers.js';
 
 /** Before each eviction, move at most this many keys in the wheel to look for an expired one. */
 const CASCADE_PER_VICTIM = 64;
@@ -286,9 +287,11 @@ export class SpaceReclaimer {
   private countKindOf(record: number): void {
     const { nums } = this;
     const { records } = this.state;
-    if (this.names.hasWaitedFor && (!records.hasDue(record) || records.isDueImposed(record))) {
-      nums[Num.evictedWithoutTtl] = nums[Num.evictedWithoutTtl]! + 1;
-    }
+    const mayBeJob =
+      this.names.hasWaitedFor &&
+      (!records.hasDue(record) || records.isDueImposed(record)) &&
+      this.ints[Int.policy] !== policyNumbers['reloadable-tlru'];
+    if (mayBeJob) nums[Num.evictedWithoutTtl] = nums[Num.evictedWithoutTtl]! + 1;
     if (!this.entries.isShared(record)) nums[Num.evictedUnlinked] = nums[Num.evictedUnlinked]! + 1;
   }
 

@@ -171,15 +171,21 @@ export class LogApplyContext implements ApplyContext {
     return this.putValue(args, key, dueMs, type);
   }
 
-  putArgument(args: Args, key: number, value: number, dueMs: number): number {
+  putArgument(args: Args, key: number, value: number, dueMs: number, isReloadable = false): number {
     this.value.set(args.bytes, args.start(value), args.end(value));
-    return this.putValue(args, key, dueMs, 0);
+    return this.putValue(args, key, dueMs, 0, isReloadable);
   }
 
-  private putValue(args: Args, key: number, dueMs: number, type: number): number {
+  private putValue(
+    args: Args,
+    key: number,
+    dueMs: number,
+    type: number,
+    isReloadable = false,
+  ): number {
     const due = this.applyTtlSettings(dueMs);
     this.key.set(args.bytes, args.start(key), args.end(key));
-    const record = this.keyspace.put(this.key, this.value, due, this.database, type);
+    const record = this.keyspace.put(this.key, this.value, due, this.database, type, isReloadable);
     this.key.release();
     this.value.release();
     // We only know whether a key is protected once it exists. If it is, restore the deadline that

@@ -14,6 +14,7 @@ import { sha1Hex } from '../bytes/sha1.js';
 import { machineLimits } from '../limits.js';
 import { SyntaxFault } from '../lua/lexer.js';
 import { first, type LuaFunction } from '../lua/value.js';
+import { withEvictionAdvice } from '../specs/apply-write.js';
 import type { ApplyContext, KnownScripts, ReadContext } from '../specs/command-spec.js';
 import type { FindCommand, ScriptRun } from './call.js';
 import { Engine, forget } from './engine.js';
@@ -319,7 +320,8 @@ export class Scripts implements KnownScripts {
     }
     if (flags !== null && !allowsFull && writes?.hasRoomFor(0) === false) {
       const why = "can not run it when used memory > 'maxmemory'";
-      return `OOM allow-oom flag is not set on the script, ${why}`;
+      const text = `OOM allow-oom flag is not set on the script, ${why}`;
+      return withEvictionAdvice(writes.keyspace, text);
     }
     const { rights, host, args, outbox } = this;
     const allowed = onlyReads ? null : writes;

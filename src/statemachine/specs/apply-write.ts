@@ -25,11 +25,22 @@ export const largerThanMemory = `${outOfMemory}: it is larger by itself.`;
 export function fullText(keyspace: StreamedView): string {
   const { protectedKeys, policy, level, capacity, budget } = keyspace;
   const refusal = level < Level.nodeCapacities ? null : capacity.refusal;
-  if (refusal !== null) return budget.noteLimit(refusal);
-  if (protectedKeys === 0 || policy === 'noeviction') return `${outOfMemory}.`;
+  if (refusal !== null) return budget.noteLimit(withEvictionAdvice(keyspace, refusal));
+  if (protectedKeys === 0 || policy === 'noeviction')
+    return withEvictionAdvice(keyspace, `${outOfMemory}.`);
   const kept = level < Level.guardedFills ? 'queues' : 'queues, NOEVICT';
-  return budget.noteLimit(
-    `${outOfMemory}: ${protectedKeys} keys of ${kept} or keep-prefixes are never evicted.`,
+  const text = `${outOfMemory}: ${protectedKeys} keys of ${kept} or keep-prefixes are never evicted.`;
+  return budget.noteLimit(withEvictionAdvice(keyspace, text));
+}
+
+/** Tells the users of `reloadable-tlru`, who may never have chosen a policy, how to make space. */
+export function withEvictionAdvice(keyspace: StreamedView, error: string): string {
+  const { policy, maxmemory, maxkeys } = keyspace;
+  if (policy !== 'reloadable-tlru' || (maxmemory === 0 && maxkeys === 0)) return error;
+  return (
+    `${error}${error.endsWith('.') ? '' : '.'} Only reloadable keys are evicted. Add the prefixes ` +
+    'of your cached data to evict-prefixes, or set maxmemory-policy allkeys-tlru if any key may ' +
+    'be evicted.'
   );
 }
 
@@ -66,6 +77,11 @@ function isHarmlessRename(context: ReadContext, { name }: WriteSpec, args: Args)
   if (record === ABSENT) return false;
   const { policy, maxmemory } = keyspace;
   if (policy === 'noeviction' || (isVolatile(policy) && keyspace.dueMs(record) === 0)) return true;
+  if (
+    policy === 'reloadable-tlru' &&
+    !keyspace.names.isReloadable(args.bytes, args.start(2), args.end(2))
+  )
+    return true;
   const isEvictableQueue = keyspace.names.isEvictableQueue(args.bytes, args.start(2), args.end(2));
   if (keyspace.protection(record) === Protection.waitedFor && !isEvictableQueue) return true;
   if (keyspace.names.hasPrefix(args.bytes, args.start(2), args.end(2))) return true;

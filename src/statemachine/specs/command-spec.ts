@@ -368,7 +368,13 @@ export interface ApplyContext extends ReadContext {
    */
   put(args: Args, key: number, value: Uint8Array, dueMs: number, type?: number): number;
   /** Like put(), with the string in argument `value`. */
-  putArgument(args: Args, key: number, value: number, dueMs: number): number;
+  putArgument(
+    args: Args,
+    key: number,
+    value: number,
+    dueMs: number,
+    isReloadable?: boolean,
+  ): number;
   /**
    * Sends a keyspace notification about the key in argument `index`, with the event name of Redis.
    */

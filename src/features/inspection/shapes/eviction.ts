@@ -67,6 +67,7 @@ export interface EvictionRow {
 export interface Eviction {
   readonly policy:
     | 'noeviction'
+    | 'reloadable-tlru'
     | 'allkeys-tlru'
     | 'volatile-tlru'
     | 'tlru-due'

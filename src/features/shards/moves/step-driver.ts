@@ -68,6 +68,8 @@ export class StepDriver {
   private readonly wallAheadMs: number;
   /** The settings that decide which keys may be evicted, as they were when the step began. */
   private readonly protection: string;
+  /** This shard's level when the step began. */
+  private readonly level: number;
 
   constructor(
     private readonly parts: DriverParts,
@@ -78,6 +80,7 @@ export class StepDriver {
     private readonly handOvers: { readonly isPaused: boolean },
   ) {
     this.protection = parts.group.state.shards.facts.protection;
+    this.level = parts.group.level;
     this.isMoving = slotTable(giving.slots);
     this.wallAheadMs = parts.group.keyspace().wallAheadMs;
   }
@@ -100,7 +103,6 @@ export class StepDriver {
   /** Resolves with the size of the keys when the target has taken them. */
   async run(): Promise<number> {
     const { group, listeners, log } = this.parts;
-    const { level } = group;
     await this.announce();
     this.phase = 'copying';
     const facts = await checkTarget(this.parts, this.target, this.mayEvict);
@@ -108,6 +110,7 @@ export class StepDriver {
     const { wallAheadMs, behindMs, batchBytesMax } = facts;
     this.batchBytesMax = batchBytesMax;
     this.checkOpen();
+    this.checkLevel();
     const shiftMs = Math.round(this.wallAheadMs - wallAheadMs);
     const copy = new SlotCopy(
       group.state.shards.keyspace,
@@ -132,9 +135,7 @@ export class StepDriver {
       await this.awaitAnswers(0);
       await log.apply('give', { step: this.giving.step });
       await this.sendLastChanges(copy, behindMs);
-      // Creating a search index can raise our level. If that happened since `checkTarget`, the
-      // target may not understand the index definitions that we are about to send.
-      if (group.level > level) throw new ShardError('TRYAGAIN the level of the source has risen');
+      this.checkLevel();
       const indexes = jsonText(group.state.indexes.inSlots((slot) => this.isMoving[slot] === 1));
       this.track(this.target.apply('take', this.stepHeader, [indexes, ...this.waitedNames()]));
       if ((await this.awaitAnswers(0)) !== Answer.taken) throw this.failureOf(Answer.refused);
@@ -269,12 +270,21 @@ export class StepDriver {
     return isError ? answer : new ShardError('TRYAGAIN the target has refused the step');
   }
 
+  /**
+   * Our level can rise at any time, for example when a client creates a search index. If it has,
+   * the target may not understand the keys or index definitions that we are about to send.
+   */
+  private checkLevel(): void {
+    if (this.parts.group.level > this.level)
+      throw new ShardError('TRYAGAIN the level of the source has risen');
+  }
+
   private checkOpen(): void {
     const { log, group } = this.parts;
     const isOpen = log.asLeader?.giving?.step === this.giving.step;
     if (!isOpen) throw new ShardError('TRYAGAIN the step was ended');
     if (this.mayEvict && group.state.shards.facts.protection !== this.protection) {
-      throw new ShardError('TRYAGAIN keep-prefixes or maxmemory-policy has changed');
+      throw new ShardError('TRYAGAIN the settings for eviction have changed');
     }
     if (group.keyspace().wallAheadMs === this.wallAheadMs) return;
     throw new ShardError('TRYAGAIN the wall clock was corrected');

@@ -6,6 +6,7 @@
 import { Level } from '../../../levels.js';
 import type { Server } from '../../../server/server.js';
 import { comparable } from '../../../settings/shard-settings.js';
+import { policySetting } from '../../../statemachine/api/admission.js';
 import { raiseLevelSpec } from '../../../statemachine/api/commands.js';
 import { indexBytesSetting } from '../../../statemachine/api/entries.js';
 import { allSlots } from '../../../statemachine/api/shards.js';
@@ -23,7 +24,13 @@ type FactsParts = SpaceParts & Pick<Server, 'live' | 'settings'>;
 
 /** Space to allow for the other arguments of the command that carries a batch. */
 const batchHeadBytesMax = 1024;
-const equalSettings = ['databases', 'evictable-queues', 'keep-prefixes', 'maxmemory-policy'];
+const equalSettings = [
+  'databases',
+  'evict-prefixes',
+  'evictable-queues',
+  'keep-prefixes',
+  policySetting,
+];
 const upgradeFirst = 'upgrade all its nodes first, and send it TGCACHE RAISE-LEVEL';
 
 const lowerLevel = (remedy: string) =>
@@ -62,7 +69,12 @@ function supportedLevel({ group }: Pick<Server, 'group'>): number {
 
 export function factsAsTarget(parts: FactsParts): TargetFacts {
   const { group, sharedSettings, live, settings } = parts;
-  const { wallAheadMs, level } = group.keyspace();
+  const { wallAheadMs, level, policy } = group.keyspace();
+  // The other policies are stored under the name of one that may evict the same keys.
+  const settingOf = (name: string) =>
+    name === policySetting && policy === 'reloadable-tlru'
+      ? policy
+      : (sharedSettings.clusterSetting(name) ?? '');
   return {
     ...freeSpace(parts),
     batchBytesMax: Math.min(live.bulkBytesMax, live.queryBytesMax - batchHeadBytesMax),
@@ -72,7 +84,7 @@ export function factsAsTarget(parts: FactsParts): TargetFacts {
     supportedLevel: supportedLevel(parts),
     unreported: group.nodes().flatMap(({ id, level }) => (level === null ? id : [])),
     holdsLevel: settings.redisValue('auto-raise-level') === 'no',
-    settings: equalSettings.map((name) => [name, sharedSettings.clusterSetting(name) ?? '']),
+    settings: equalSettings.map((name) => [name, settingOf(name)]),
   };
 }
 

@@ -14,7 +14,7 @@ import {
   withKeyUses,
   writeSpec,
 } from '../../specs/spec-helpers.js';
-import { checkExpire, dueOf, type ExpireUnit } from '../../values/expire-time.js';
+import { checkExpire, dueOf, type ExpireUnit, unitAt } from '../../values/expire-time.js';
 import { checkPosition, guardsHold, isUnchangedSince, positionOfFill } from './guarded-fills.js';
 import { type StringOptions, stringOptions } from './string-options.js';
 import { isString, peekString, replyString } from './string-values.js';
@@ -53,8 +53,9 @@ function setPair(
   key: number,
   value: number,
   dueMs: number,
+  isReloadable = false,
 ): void {
-  context.putArgument(args, key, value, dueMs);
+  context.putArgument(args, key, value, dueMs, isReloadable);
   context.notify('$', 'set', args, key);
 }
 
@@ -68,6 +69,7 @@ export function setExpiring(
   key: number,
   value: number,
   dueMs: number,
+  isReloadable = false,
 ): void {
   const { keyspace, nowMs } = context;
   const expired = dueMs <= nowMs;
@@ -85,20 +87,21 @@ export function setExpiring(
       );
       keyspace.remove(record);
     }
-  } else context.putArgument(args, key, value, dueMs);
+  } else context.putArgument(args, key, value, dueMs, isReloadable);
   context.notify('$', 'set', args, key);
   context.notify('g', 'expire', args, key);
   if (expired) context.notify('x', 'expired', args, key);
 }
 
 /** Returns the cluster level that SET's options need. */
-function levelOfOptions({ positionAt, noEvict }: StringOptions): number {
+function levelOfOptions({ positionAt, noEvict, reloadable, retain }: StringOptions): number {
+  if (reloadable || retain) return Level.reloadableKeys;
   return positionAt !== 0 || noEvict ? Level.guardedFills : firstLevel;
 }
 
 function levelOfSet(args: Args): number {
   // The usual forms, with at most a TTL, need not be parsed.
-  if (args.count < 5 || (args.count === 5 && !args.is(3, 'IFUNCHANGED'))) return firstLevel;
+  if (args.count === 3 || (args.count === 5 && unitAt(args, 3) !== null)) return firstLevel;
   const options = stringOptions(args, 3, 'set');
   return options === null ? firstLevel : levelOfOptions(options);
 }
@@ -135,6 +138,9 @@ function applySet(context: ApplyContext, args: Args, reply: ReplySink): void {
   else if (options.positionAt !== 0 && record === ABSENT) {
     const { keyspace, database } = context;
     keyspace.misses?.fillRefused(keyspace.hashOf(args, 1, database));
+  } else if (options.retain && context.keyspace.isMarkedReloadable(record)) {
+    context.keyspace.retain(record);
+    context.notify('$', 'set', args, 1);
   }
   if (options.get) return;
   if (!allowed) reply.nil();
@@ -159,9 +165,14 @@ function allowsSet(
 function storeSet(context: ApplyContext, args: Args, options: StringOptions, record: number): void {
   const { keyspace } = context;
   const { unit, expireAt, keepTtl } = options;
+  const isReloadable =
+    options.reloadable || (options.positionAt !== 0 && context.level >= Level.reloadableKeys);
   if (unit !== null) {
-    setExpiring(context, args, 1, 2, dueOf(context, args, expireAt, unit));
-  } else setPair(context, args, 1, 2, keepTtl && record !== ABSENT ? keyspace.deadline(record) : 0);
+    setExpiring(context, args, 1, 2, dueOf(context, args, expireAt, unit), isReloadable);
+  } else {
+    const dueMs = keepTtl && record !== ABSENT ? keyspace.deadline(record) : 0;
+    setPair(context, args, 1, 2, dueMs, isReloadable);
+  }
   if (options.positionAt !== 0 && record === ABSENT) keyspace.listener?.filled?.();
   const stored = options.noEvict ? context.peek(args, 1) : ABSENT;
   if (stored !== ABSENT) keyspace.protectUntilDue(stored);
@@ -211,7 +222,8 @@ export const setCommands: readonly WriteSpec[] = [
         'key value [NX | XX | IFEQ ifeq-value | IFNE ifne-value | IFDEQ ifdeq-digest | ' +
         'IFDNE ifdne-digest | IFUNCHANGED position] [GET] [EX seconds | PX milliseconds | ' +
         'EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL] ' +
-        '[GUARD guard-key guard-value [GUARD guard-key guard-value ...]] [WITHPOSITION] [NOEVICT]',
+        '[GUARD guard-key guard-value [GUARD guard-key guard-value ...]] [WITHPOSITION] [NOEVICT] ' +
+        '[RELOADABLE | RETAIN]',
     },
     checkSet,
     applySet,

@@ -11,6 +11,10 @@ export interface StringOptions {
   persist: boolean;
   /** True with NOEVICT, which protects the key from eviction until it expires. */
   noEvict: boolean;
+  /** True with RELOADABLE, which marks the value as one that can be loaded again. */
+  reloadable: boolean;
+  /** True with RETAIN, which makes NX take that mark from an existing value. */
+  retain: boolean;
   /** True with WITHPOSITION, which makes a guarded fill reply with its log position. */
   withPosition: boolean;
   /** The index of IFUNCHANGED's position argument, or 0 without that option. */
@@ -41,6 +45,8 @@ export function stringOptions(args: Args, from: number, command: Command): Strin
     keepTtl: false,
     persist: false,
     noEvict: false,
+    reloadable: false,
+    retain: false,
     withPosition: false,
     positionAt: 0,
     guardsAt: null,
@@ -71,6 +77,7 @@ export function stringOptions(args: Args, from: number, command: Command): Strin
   const conditions = (found.nx ? 1 : 0) + (found.xx ? 1 : 0) + (found.condition === null ? 0 : 1);
   const clash = conditions > 1 || ((found.keepTtl || found.persist) && found.unit !== null);
   if (clash || (found.noEvict && found.unit === null)) return null;
+  if (found.retain && (!found.nx || found.reloadable)) return null;
   if (found.positionAt === 0) return found.guardsAt !== null || found.withPosition ? null : found;
   return conditions > 0 || found.get ? null : found;
 }
@@ -101,6 +108,8 @@ function takeOwnOption(args: Args, at: number, found: StringOptions): number {
   }
   if (args.is(at, 'WITHPOSITION')) found.withPosition = true;
   else if (args.is(at, 'NOEVICT')) found.noEvict = true;
+  else if (args.is(at, 'RELOADABLE')) found.reloadable = true;
+  else if (args.is(at, 'RETAIN')) found.retain = true;
   else return 0;
   return 1;
 }

@@ -98,6 +98,8 @@ export interface EvictionPolicy {
   touched(record: number): void;
   /** The due time has changed. */
   dueChanged(record: number): void;
+  /** The key has gained or lost the mark that says that its value is reloadable. */
+  markChanged(record: number): void;
   /** Called before a key is removed because it expired or was deleted. */
   leaving(record: number): void;
   /** Moves a key from where the previous policy queued it to where this policy wants it. */

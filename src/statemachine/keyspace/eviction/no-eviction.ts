@@ -26,6 +26,8 @@ export class NoEvictionPolicy implements EvictionPolicy {
     this.queues.dueChanged(record);
   }
 
+  markChanged(_record: number): void {}
+
   leaving(record: number): void {
     this.queues.leaving(record);
   }

@@ -4,12 +4,20 @@ import type { PolicyName } from '../state/policy-numbers.js';
 import type { EvictionPolicy } from './eviction.js';
 import { LruPolicy } from './lru.js';
 import { NoEvictionPolicy } from './no-eviction.js';
+import type { ProtectedNames } from './protected-names.js';
+import { ReloadableTlruPolicy } from './reloadable-tlru.js';
 import { TlruPolicy } from './tlru.js';
 import { DuePolicy } from './tlru-due.js';
 import { VolatileTtlPolicy } from './volatile-ttl.js';
 
-export function createPolicy(name: PolicyName, state: KeyspaceState): EvictionPolicy {
+export function createPolicy(
+  name: PolicyName,
+  state: KeyspaceState,
+  names: ProtectedNames,
+): EvictionPolicy {
   switch (name) {
+    case 'reloadable-tlru':
+      return new ReloadableTlruPolicy(state, names);
     case 'allkeys-tlru':
       return new TlruPolicy(state, 'allkeys');
     case 'volatile-tlru':

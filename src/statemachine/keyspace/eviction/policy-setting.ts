@@ -1,8 +1,8 @@
 /**
  * How `maxmemory-policy` is stored in the shared settings. Those are the settings in the log, which
  * all nodes apply. A node of an older release exits if it finds an unknown policy there, and shards
- * of different releases pass their settings to each other. So a newer policy is stored as the TLRU
- * policy for the same keys, plus a flag that such nodes ignore.
+ * of different releases pass their settings to each other. So a newer policy is stored as an older
+ * one that evicts no other keys, plus a flag that such nodes ignore.
  */
 import { firstLevel, Level } from '../../../levels.js';
 
@@ -18,6 +18,12 @@ const newerPolicies = [
     since: Level.lruPolicies,
   },
   { name: 'volatile-ttl', stored: 'volatile-tlru', flag: 'evicts-by-ttl', since: Level.ttlPolicy },
+  {
+    name: 'reloadable-tlru',
+    stored: 'noeviction',
+    flag: 'evicts-reloadable',
+    since: Level.reloadableKeys,
+  },
 ];
 
 /** Returns the flags that take effect when the cluster goes from one level to the other. */

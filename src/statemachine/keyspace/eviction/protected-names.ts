@@ -3,12 +3,18 @@
  * those that clients have blocked on. The latter are part of the replicated state, and outlive
  * their keys, because an empty queue has no key. A name applies to all databases. Blocking doesn't
  * protect names that match the `evictable-queues` setting.
+ *
+ * It also knows the names that count as reloadable, because they match that setting or are under
+ * `evict-prefixes`.
  */
 import { agreedLimits } from '../../../agreed-limits.js';
 import { globMatchesRange } from '../../bytes/glob.js';
 import { latin1Bytes, latin1Text } from '../../bytes/latin1.js';
 import { decodePrefix, startsWith } from '../../bytes/prefixes.js';
 import { hashBytes } from '../records/key-hash.js';
+
+const decodeList = (text: string): Uint8Array[] =>
+  text === '' ? [] : text.split(' ').map(decodePrefix);
 
 export class ProtectedNames {
   /** The value of `keep-prefixes`: percent-encoded prefixes, separated by spaces. */
@@ -17,6 +23,9 @@ export class ProtectedNames {
   /** The value of `evictable-queues`, in the same format. */
   private patternText = '';
   private patterns: readonly Uint8Array[] = [];
+  /** The value of `evict-prefixes`, in the same format. */
+  private evictText = '';
+  private evictPrefixes: readonly Uint8Array[] = [];
   /** The names that clients have waited for, with their hashes. The last one is the newest. */
   private readonly waitedFor = new Map<string, number>();
   /** Counts those names by hash, so that most other keys are ruled out without making a string. */
@@ -40,7 +49,7 @@ export class ProtectedNames {
   usePrefixes(text: string): boolean {
     if (text === this.text) return false;
     this.text = text;
-    this.prefixes = text === '' ? [] : text.split(' ').map(decodePrefix);
+    this.prefixes = decodeList(text);
     return true;
   }
 
@@ -52,7 +61,7 @@ export class ProtectedNames {
   usePatterns(text: string): boolean {
     if (text === this.patternText) return false;
     this.patternText = text;
-    this.patterns = text === '' ? [] : text.split(' ').map(decodePrefix);
+    this.patterns = decodeList(text);
     for (const [name, hash] of this.waitedFor) {
       if (this.isEvictableQueue(latin1Bytes(name), 0, name.length)) this.forget(name, hash);
     }
@@ -66,6 +75,28 @@ export class ProtectedNames {
   /** Returns true if waiting for a key of this name doesn't protect it. */
   isEvictableQueue(bytes: Uint8Array, start: number, end: number): boolean {
     return this.patterns.some((pattern) => globMatchesRange(pattern, bytes, start, end));
+  }
+
+  /** Returns true if `text` differs from the previous value of `evict-prefixes`. */
+  useEvictPrefixes(text: string): boolean {
+    if (text === this.evictText) return false;
+    this.evictText = text;
+    this.evictPrefixes = decodeList(text);
+    return true;
+  }
+
+  get hasReloadableNames(): boolean {
+    return this.evictPrefixes.length > 0 || this.hasPatterns;
+  }
+
+  /** Changes whenever the settings that make names reloadable do. */
+  get reloadableText(): string {
+    return `${this.evictText}\n${this.patternText}`;
+  }
+
+  isReloadable(bytes: Uint8Array, start: number, end: number): boolean {
+    for (const prefix of this.evictPrefixes) if (startsWith(bytes, start, end, prefix)) return true;
+    return this.isEvictableQueue(bytes, start, end);
   }
 
   /** Like isWaitedFor(), for a name with one character per byte. */

@@ -39,6 +39,10 @@ export class ProtectingPolicy implements EvictionPolicy {
     else if (protection === Protection.untilDue) this.adopt(record);
   }
 
+  markChanged(record: number): void {
+    if (!this.isProtected(record)) this.policy.markChanged(record);
+  }
+
   leaving(record: number): void {
     if (!this.isProtected(record)) this.policy.leaving(record);
   }

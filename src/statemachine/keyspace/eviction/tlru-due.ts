@@ -34,6 +34,8 @@ export class DuePolicy implements EvictionPolicy {
     this.requeue(record);
   }
 
+  markChanged(_record: number): void {}
+
   private requeue(record: number): void {
     this.state.detach(record);
     this.inserted(record);

@@ -52,7 +52,7 @@ export class TlruPreview {
 
   constructor(
     private readonly state: KeyspaceState,
-    private readonly volatileOnly: boolean,
+    private readonly isPersistent: (record: number) => boolean,
   ) {
     const { nums, ints } = state.header;
     this.usedBytes = nums[Num.usedBytes]!;
@@ -166,16 +166,14 @@ export class TlruPreview {
   }
 
   /**
-   * Returns true for a key that victim() does not consider, because it has expired, or because it
-   * has no TTL and the policy only evicts keys with one. Such a key can still be in a queue from
-   * before the policy was changed.
+   * Returns true for a key that victim() does not consider, because it has expired, or because the
+   * policy may not evict it. Such a key can still be in a queue from before a setting was changed.
    */
   private isPassedOver(record: number, charge: number): boolean {
     const { records, header } = this.state;
     const dueMs = records.dueMs(record);
-    if (dueMs === 0) return this.volatileOnly;
-    const isDue = dueMs <= header.nums[Num.nowMs]!;
+    const isDue = dueMs !== 0 && dueMs <= header.nums[Num.nowMs]!;
     if (isDue) this.simulateRemoval(charge);
-    return isDue;
+    return isDue || this.isPersistent(record);
   }
 }

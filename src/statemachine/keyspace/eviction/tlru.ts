@@ -96,9 +96,15 @@ export class TlruPolicy implements EvictionPolicy, MissObserver {
   }
 
   dueChanged(record: number): void {
-    if (!this.volatileOnly) return;
+    if (this.volatileOnly) this.requeue(record);
+  }
+
+  markChanged(_record: number): void {}
+
+  /** Sets a key aside if it may no longer be evicted, or admits it if it now may be. */
+  protected requeue(record: number): void {
     const { state } = this;
-    if (!state.records.hasDue(record)) return state.setAside(record);
+    if (this.isPersistent(record)) return state.setAside(record);
     if (state.records.queue(record) !== Queue.none) return;
     state.detach(record);
     if (isAdaptive(state)) this.admit(record);
@@ -165,7 +171,7 @@ export class TlruPolicy implements EvictionPolicy, MissObserver {
   }
 
   preview(): Iterable<Previewed> {
-    return new TlruPreview(this.state, this.volatileOnly).keys();
+    return new TlruPreview(this.state, (record) => this.isPersistent(record)).keys();
   }
 
   evicting(record: number): void {
@@ -201,7 +207,7 @@ export class TlruPolicy implements EvictionPolicy, MissObserver {
     if (this.takeGhost(hash) !== Ghost.none) this.state.ghosts.add(hash, true);
   }
 
-  /** Returns true if this policy may not evict the key, because it has no TTL. */
+  /** Returns true if this policy may not evict the key. */
   protected isPersistent(record: number): boolean {
     return this.volatileOnly && !this.state.records.hasDue(record);
   }

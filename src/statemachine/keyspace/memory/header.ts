@@ -82,7 +82,7 @@ export const Num = {
   ownReleaseStep: 32,
   /** How many spared keys eviction has skipped in a row. */
   postponedInRow: 33,
-  /** The number and total charge of the keys that a volatile policy skips for lack of a TTL. */
+  /** The number and total charge of the unprotected keys that the current policy skips. */
   persistentKeys: 34,
   persistentBytes: 35,
   /** By how many millionths of the capacity probation has grown (orders/probation-share.ts). */

@@ -69,7 +69,10 @@ export const Queue = { none: 0, probation: 1, main: 2, heap: 3 } as const;
 
 /** The value of Field.queuePrevious for a key that is never evicted, which is in no queue. */
 const PROTECTED = -2;
-/** The value of Field.queuePrevious for a key that a volatile policy skips for lack of a TTL. */
+/**
+ * The value of Field.queuePrevious for a key that the current policy skips, because it has no TTL
+ * or isn't reloadable.
+ */
 const PERSISTENT = -3;
 
 /**
@@ -113,6 +116,11 @@ const HELD_FLAG = 1 << 25;
 /** Position of the four bits with the code of the value's type. */
 const TYPE_SHIFT = 26;
 const TYPE_MASK = 15 << TYPE_SHIFT;
+/**
+ * Stored instead of a string's type code, which is 0, if the string is marked as reloadable. Only
+ * strings can have that mark, and the flags have no free bit for it.
+ */
+const RELOADABLE_STRING = 1;
 /** Set if the due time is a wall-clock deadline (deadline.ts). */
 const BY_WALL_FLAG = 1 << 30;
 /** Set if the value was changed in place since it was written as a whole. */
@@ -140,7 +148,8 @@ export function isLargeIn(flags: number): boolean {
 
 /** Returns the code of the value's type from Field.flags. */
 export function typeIn(flags: number): number {
-  return (flags & TYPE_MASK) >>> TYPE_SHIFT;
+  const stored = (flags & TYPE_MASK) >>> TYPE_SHIFT;
+  return stored === RELOADABLE_STRING ? 0 : stored;
 }
 
 /** Returns Field.dueLow without its flag. */
@@ -433,11 +442,29 @@ export class RecordTable {
       this.set(record, Field.flags, this.get(record, Field.flags) | EDITED_FLAG);
   }
 
-  /** Sets the type of a value that was written as a whole, and clears the edited flag. */
-  setWritten(record: number, type: number): void {
+  /**
+   * Sets the type of a value that was written as a whole, and clears the edited flag. Only a string
+   * can be marked as reloadable.
+   */
+  setWritten(record: number, type: number, isReloadable: boolean): void {
     const before = this.get(record, Field.flags);
-    const flags = (before & ~(TYPE_MASK | EDITED_FLAG)) | (type << TYPE_SHIFT);
+    const stored = isReloadable ? RELOADABLE_STRING : type;
+    const flags = (before & ~(TYPE_MASK | EDITED_FLAG)) | (stored << TYPE_SHIFT);
     if (flags !== before) this.set(record, Field.flags, flags);
+  }
+
+  isMarkedReloadable(record: number): boolean {
+    return (this.get(record, Field.flags) & TYPE_MASK) === RELOADABLE_STRING << TYPE_SHIFT;
+  }
+
+  /** The value must be a string. */
+  setReloadable(record: number, isReloadable: boolean): void {
+    const others = this.get(record, Field.flags) & ~TYPE_MASK;
+    this.set(
+      record,
+      Field.flags,
+      isReloadable ? others | (RELOADABLE_STRING << TYPE_SHIFT) : others,
+    );
   }
 
   /** Returns the number of uses, 0 to 3. */

@@ -90,12 +90,13 @@ export function chargeFor(keyBytes: number, valueBytes: number): number {
   return keyBytes + valueBytes + CHARGE_OVERHEAD_BYTES;
 }
 
-const DEFAULT_POLICY = 'allkeys-tlru';
+/** The policy until the first leader has logged the cluster's settings. */
+const INITIAL_POLICY = 'allkeys-tlru';
 
 /** Creates a keyspace without keys, limits or time. */
 export function newKeyspaceState(views: OpenViews): KeyspaceState {
   const state = new KeyspaceState(views, newHeader());
-  state.header.ints[Int.policy] = policyNumbers[DEFAULT_POLICY];
+  state.header.ints[Int.policy] = policyNumbers[INITIAL_POLICY];
   state.index.initialize();
   return state;
 }
@@ -312,7 +313,7 @@ export class KeyspaceState {
     nums[Num.protectedBytes] = nums[Num.protectedBytes]! + bytes;
   }
 
-  /** Takes a key without a TTL out of its queue, because the policy evicts only keys with one. */
+  /** Takes a key out of its queue, because the current policy may not evict it. */
   setAside(record: number): void {
     if (this.records.isPersistent(record)) return;
     this.detach(record);

@@ -38,7 +38,8 @@ export class KeyspaceStats {
   /**
    * The number of evicted keys that had no TTL of their own, since a client first blocked on a
    * queue. The queue itself is protected, but job libraries often store each job's data in a
-   * separate key without a TTL, so these evictions may have lost jobs.
+   * separate key without a TTL, so these evictions may have lost jobs. Those under
+   * `reloadable-tlru` don't count.
    */
   get evictedWithoutTtl(): number {
     return this.num(Num.evictedWithoutTtl);

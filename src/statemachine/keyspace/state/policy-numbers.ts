@@ -12,6 +12,7 @@ export const policyNumbers = {
   'allkeys-lru': 4,
   'volatile-lru': 5,
   'volatile-ttl': 6,
+  'reloadable-tlru': 7,
 } as const;
 
 export type PolicyName = keyof typeof policyNumbers;
@@ -33,5 +34,5 @@ export function isVolatile(policy: PolicyName): boolean {
 
 /** Returns true if the number of a key's uses decides whether the policy evicts it. */
 export function isTlru(policy: PolicyName): boolean {
-  return policy === 'allkeys-tlru' || policy === 'volatile-tlru';
+  return policy === 'reloadable-tlru' || policy === 'allkeys-tlru' || policy === 'volatile-tlru';
 }

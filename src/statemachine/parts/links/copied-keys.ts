@@ -41,6 +41,8 @@ export const Mark = {
    * (keyspace/records/deadline.ts).
    */
   imposed: 'imposed',
+  /** The string is marked as reloadable, so the copy is too. */
+  reloadable: 'reloadable',
 } as const;
 
 /** The commands that may be used to update a large collection's members. */
@@ -67,8 +69,10 @@ export function applyCopied(context: ApplyContext, args: Args, at: number): bool
   if (form === Form.members) {
     if (!applyMembers(context, args, key, due)) return false;
   } else if (form === Form.gone || (due !== 0 && due <= nowMs)) removeCopy(context, args, key);
-  else if (form === Form.string) putCopy(context, args, key, args.view(at + 2), 0, due);
-  else restoreCopy(context, args, key, due);
+  else if (form === Form.string) {
+    const isReloadable = context.level >= Level.reloadableKeys && marks.includes(Mark.reloadable);
+    putCopy(context, args, key, args.view(at + 2), 0, due, isReloadable);
+  } else restoreCopy(context, args, key, due);
   if (marks.includes(Mark.kept)) {
     const record = keyspace.find(args.bytes, args.start(key), args.end(key), number);
     if (record !== ABSENT) keyspace.protectKey(record);
@@ -123,9 +127,10 @@ function putCopy(
   value: Uint8Array,
   type: number,
   due: number,
+  isReloadable = false,
 ): void {
   const name = new ByteRange(args.bytes, args.start(key), args.end(key));
-  context.keyspace.put(name, new ByteRange(value), due, context.database, type);
+  context.keyspace.put(name, new ByteRange(value), due, context.database, type, isReloadable);
   context.notify(isTree(type) ? 'g' : '$', isTree(type) ? 'restore' : 'set', args, key);
 }
 

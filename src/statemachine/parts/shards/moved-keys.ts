@@ -17,6 +17,9 @@
  * - `seal` completes an open value with its facts. Until then, nothing in the value expires. In a
  *   step that may evict, the type (u8) comes first, because the target may have evicted the value.
  *
+ * The kinds `whole` and `seal` have the bit RELOADABLE_KIND for a string that is marked as
+ * reloadable.
+ *
  * A key's *facts* are its marks (u8, see `KeyMark`), its deadline (f64) if it has one, and a tree's
  * handle. Other numbers use the variable-length encoding of lengths.ts. Keys and strings are
  * prefixed with their length. Each item is prefixed with its length plus one, so that 0 can end the
@@ -44,6 +47,7 @@ export const RecordKind = {
   seal: 5,
   openMarked: 6,
 } as const;
+export const RELOADABLE_KIND = 128;
 /**
  * The bits of a key's marks, which say that it has a deadline (`due`), is protected from eviction
  * (`kept`), was changed in place as by APPEND (`edited`), or may be evicted (`evictable`). If
@@ -77,6 +81,11 @@ export class MovedKeys {
   bytesMax = 0;
   private bytes = new Uint8Array(1024);
   private view = new DataView(this.bytes.buffer);
+  /**
+   * The level to which the target was raised. Ours may rise further while the keys are copied,
+   * which only ends the step later.
+   */
+  private readonly targetLevel: number;
 
   /** `shiftMs` is how far the target's log time is ahead of ours. It is added to all timestamps. */
   constructor(
@@ -84,7 +93,9 @@ export class MovedKeys {
     private readonly shiftMs: number,
     /** True if the target may evict keys during this step to make space, even arriving ones. */
     private readonly mayEvict = false,
-  ) {}
+  ) {
+    this.targetLevel = keyspace.level;
+  }
 
   get isFull(): boolean {
     return this.length >= this.bytesMax;
@@ -106,7 +117,7 @@ export class MovedKeys {
   whole(record: number): void {
     const { keyspace } = this;
     const type = keyspace.typeOf(record);
-    this.begin(RecordKind.whole, record);
+    this.begin(RecordKind.whole | this.reloadableBit(record), record);
     this.bytes[this.length++] = type;
     if (isTree(type)) {
       const { nodes } = keyspace;
@@ -203,9 +214,14 @@ export class MovedKeys {
   }
 
   seal(record: number): void {
-    this.begin(RecordKind.seal, record);
+    this.begin(RecordKind.seal | this.reloadableBit(record), record);
     if (this.mayEvict) this.bytes[this.length++] = this.keyspace.typeOf(record);
     this.facts(record);
+  }
+
+  private reloadableBit(record: number): number {
+    const isKnown = this.targetLevel >= Level.reloadableKeys;
+    return isKnown && this.keyspace.isMarkedReloadable(record) ? RELOADABLE_KIND : 0;
   }
 
   private facts(record: number): void {

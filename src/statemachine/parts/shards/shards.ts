@@ -46,12 +46,13 @@ export class Shards {
   get facts(): RuleFacts {
     const { unixMs, wallAheadMs, level, policy, names } = this.keyspace;
     const { evicted } = this.keyspace.stats;
+    const reloadable = policy === 'reloadable-tlru' ? `\n${names.reloadableText}` : '';
     return {
       unixMs: Math.floor(unixMs),
       evicted,
       wallAheadMs,
       level,
-      protection: `${policy} ${names.text}`,
+      protection: `${policy} ${names.text}${reloadable}`,
     };
   }
 

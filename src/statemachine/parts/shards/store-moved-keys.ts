@@ -12,7 +12,7 @@ import { Collection, HANDLE_BYTES, isTree, setRootIn } from '../../keyspace/tree
 import type { ItemTree } from '../../keyspace/trees/item-tree.js';
 import { lengthBytes, readLength } from '../../keyspace/trees/lengths.js';
 import { handleOf } from '../../values/tree-access.js';
-import { KeyMark, RecordKind, USES_SHIFT, untilDueMarks } from './moved-keys.js';
+import { KeyMark, RELOADABLE_KIND, RecordKind, USES_SHIFT, untilDueMarks } from './moved-keys.js';
 
 /** Gives access to the raw items of a collection of any type, without interpreting them. */
 class BareItems extends Collection {}
@@ -46,6 +46,7 @@ class BatchReader {
   private database = 0;
   /** The current key's KeyMark bits. */
   private marks = 0;
+  private isReloadable = false;
   private readonly sorted: BareItems;
   private readonly unsorted: BareItems;
 
@@ -61,7 +62,9 @@ class BatchReader {
 
   /** Stores the next entry. Returns false if the batch must be refused, as its keys don't fit. */
   storeNext(): boolean {
-    const kind = this.byte();
+    const kindAndBit = this.byte();
+    const kind = kindAndBit & ~RELOADABLE_KIND;
+    this.isReloadable = kindAndBit !== kind;
     this.database = this.byte();
     this.text(this.key);
     if ((kind === RecordKind.whole || kind === RecordKind.open) && !this.hasRoom()) return false;
@@ -195,6 +198,7 @@ class BatchReader {
     const deadline = this.deadline();
     if (this.hasPassed(deadline)) return keyspace.remove(record);
     keyspace.setDue(record, deadline);
+    keyspace.setReloadable(record, this.isReloadable);
     this.mark(record);
   }
 
@@ -214,8 +218,9 @@ class BatchReader {
   }
 
   private put(type: number, deadline: number): void {
-    if (this.hasPassed(deadline)) this.remove();
-    else this.mark(this.keyspace.put(this.key, this.value, deadline, this.database, type));
+    if (this.hasPassed(deadline)) return this.remove();
+    const { keyspace, key, value, database, isReloadable } = this;
+    this.mark(keyspace.put(key, value, deadline, database, type, isReloadable));
   }
 
   private hasPassed(deadline: number): boolean {
