@@ -1,6 +1,7 @@
 /**
  * Finds out whether a shard supports guarded fills and SET's NOEVICT option, which protects a key
- * from eviction until it expires, and whether this user may use them. It probes with the read
+ * from eviction until it expires, and whether this user may use them. It does the same for SET's
+ * RELOADABLE option, which came later. It probes with the read
  * TGCACHE UNCHANGED. Probing with one of the writes would have a side effect: a newly upgraded
  * cluster raises its feature level when it first logs a new feature, and from then on its nodes
  * can't be downgraded.
@@ -23,15 +24,19 @@ interface Known {
 export class FillSupport {
   private readonly byShard = new Map<string | undefined, Known>();
 
-  constructor(private readonly sender: CommandSender) {}
+  /** Without `options`, it probes for guarded fills, and so also for NOEVICT and fences. */
+  constructor(
+    private readonly sender: CommandSender,
+    private readonly options: readonly 'RELOADABLE'[] = [],
+  ) {}
 
-  /** Resolves to whether this key's shard allows guarded fills, and so also NOEVICT and fences. */
+  /** Resolves to whether this key's shard supports the feature. */
   isAvailableFor(fullKey: string): Promise<boolean> {
     const { directory } = this.sender;
     const shard = directory.isSharded ? directory.ownerOf(slotOf(fullKey)) : undefined;
     const before = this.byShard.get(shard);
     if (before !== undefined && elapsedMs() < before.untilMs) return before.answer;
-    const answer = this.sender.read(['TGCACHE', 'UNCHANGED', fullKey, '0']).then(
+    const answer = this.sender.read(['TGCACHE', 'UNCHANGED', fullKey, '0', ...this.options]).then(
       () => true,
       (error: unknown) => {
         probe.untilMs = 0;

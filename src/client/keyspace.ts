@@ -17,6 +17,8 @@ export class Keyspace {
   readonly identity: CommandSender['identity'];
   /** Reports whether the cluster and the user can use guarded fills. */
   readonly fills: FillSupport;
+  /** Reports whether they can use SET's RELOADABLE option. */
+  readonly reloadableMarks: FillSupport;
   /** The timeout for one command. */
   readonly timeoutMs: number;
   readonly prefixBytes: number;
@@ -29,6 +31,7 @@ export class Keyspace {
     this.directory = sender.directory;
     this.identity = sender.identity;
     this.fills = new FillSupport(sender);
+    this.reloadableMarks = new FillSupport(sender, ['RELOADABLE']);
     this.timeoutMs = sender.timeoutMs;
     this.prefixBytes = Buffer.byteLength(prefix);
   }
@@ -40,6 +43,11 @@ export class Keyspace {
   };
   readonly read = (command: Command): Promise<Reply> => this.sender.read(command);
   readonly write = (command: Command): Promise<Reply> => this.sender.write(command);
+
+  /** Returns the SET options that let a full cluster evict this key, if its shard has any. */
+  async reloadableOptions(key: string): Promise<readonly string[]> {
+    return (await this.reloadableMarks.isAvailableFor(this.fullKey(key))) ? ['RELOADABLE'] : [];
+  }
 
   /**
    * Returns the full name of a library key that belongs to the application's `key`, such as the

@@ -3,10 +3,14 @@
  * its tags have versions. To save a round trip, the write uses cached versions and checks them in
  * parallel. The keys that guard fills hold versions too, so some methods take a key instead of a
  * tag.
+ *
+ * Evicting a tag's version invalidates its values. So a version that a load creates is marked as
+ * reloadable, like the loaded values, and loses that mark before `set` or `update` uses it.
  */
 
 import { randomBytes } from 'node:crypto';
 import { elapsedMs } from './clock.js';
+import { isTooNew } from './connect/outcome.js';
 import type { Reply } from './driver/driver.js';
 import type { Keyspace } from './keyspace.js';
 import { tagKey, tagOf } from './library-keys.js';
@@ -16,6 +20,8 @@ interface Known {
   readonly version: string;
   /** The version's key won't expire before this `elapsedMs()` time. */
   readonly dueMs: number;
+  /** True if this process has taken the reloadable mark from the version's key. */
+  readonly isRetained: boolean;
 }
 
 /**
@@ -23,6 +29,12 @@ interface Known {
  * cached again.
  */
 const knownMax = 10_000;
+/** Only a version that was created as reloadable starts with this. */
+const reloadableSign = '~';
+/** The TTL of a version that was created by chance. Whoever uses it extends it. */
+const unusedVersionMs = 60_000;
+
+const newVersion = (): string => randomBytes(9).toString('base64url');
 
 export class TagVersions {
   /** Both maps are indexed by the key that holds the version. */
@@ -41,7 +53,7 @@ export class TagVersions {
 
   /**
    * Returns the tags' versions, and makes sure that they won't expire within `ttlMs` (or ever, if
-   * it is null). `isSure` is true if all of them were just read from the cluster.
+   * it is null) and aren't marked as reloadable. `isSure` is true if all of them were just read from the cluster.
    */
   async of(
     tags: readonly string[],
@@ -50,14 +62,51 @@ export class TagVersions {
     const dueMs = ttlMs === null ? Number.POSITIVE_INFINITY : elapsedMs() + ttlMs;
     let isSure = true;
     const versions = tags.map(async (tag): Promise<[string, string]> => {
-      const cached = this.known.get(tagKey(tag));
-      if (cached === undefined || cached.dueMs < dueMs) {
-        return [tag, await this.readOrCreate(tagKey(tag), ttlMs)];
+      const key = tagKey(tag);
+      for (;;) {
+        const cached = this.known.get(key);
+        const isCached = cached !== undefined && cached.dueMs >= dueMs;
+        if (isCached) isSure = false;
+        const version = isCached ? cached.version : await this.readOrCreate(key, ttlMs);
+        if (this.isRetained(key, version) || (await this.retain(key, version)))
+          return [tag, version];
       }
-      isSure = false;
-      return [tag, cached.version];
     });
     return { versions: new Map(await Promise.all(versions)), isSure };
+  }
+
+  /** Takes the reloadable mark from these versions. Returns false if one turns out to be gone. */
+  async retainAll(versions: Versions): Promise<boolean> {
+    const results = [...versions].map(
+      ([tag, version]) =>
+        this.isRetained(tagKey(tag), version) || this.retain(tagKey(tag), version),
+    );
+    return (await Promise.all(results)).every(Boolean);
+  }
+
+  private isRetained(key: string, version: string): boolean {
+    if (!version.startsWith(reloadableSign)) return true;
+    const cached = this.known.get(key);
+    return cached?.version === version && cached.isRetained;
+  }
+
+  /** Returns false if the key no longer has this version. */
+  private async retain(key: string, version: string): Promise<boolean> {
+    const { write, fullKey } = this.keyspace;
+    const options = ['PX', String(unusedVersionMs), 'NX', 'GET', 'RETAIN'];
+    const found = await write(['SET', fullKey(key), newVersion(), ...options]).catch((error) => {
+      // The version was copied from a newer cluster to one that has no marks.
+      if (isTooNew(error)) return version;
+      throw error;
+    });
+    if (String(found) !== version) {
+      this.known.delete(key);
+      return false;
+    }
+    const cached = this.known.get(key);
+    const dueMs = cached?.version === version ? cached.dueMs : Number.NEGATIVE_INFINITY;
+    this.store(key, { version, dueMs, isRetained: true });
+    return true;
   }
 
   /**
@@ -76,13 +125,24 @@ export class TagVersions {
     return wrong.length === 0;
   }
 
-  /** Creates a missing version. Concurrent loads that need it share one command. */
+  /** Creates a missing version for a load. Concurrent loads that need it share one command. */
   create(key: string, ttlMs: number | null): Promise<string> {
     const created =
       this.creating.get(key) ??
-      this.readOrCreate(key, ttlMs).finally(() => this.creating.delete(key));
+      this.createForLoad(key, ttlMs).finally(() => this.creating.delete(key));
     this.creating.set(key, created);
     return created;
+  }
+
+  private async createForLoad(key: string, ttlMs: number | null): Promise<string> {
+    const { keyspace } = this;
+    // If a guard were evicted, the cluster would refuse the fills of all running loads.
+    const isGuard = tagOf(key) === null;
+    const options = isGuard ? ['NOEVICT'] : await keyspace.reloadableOptions(key);
+    return this.readOrCreate(key, ttlMs, options).catch((error: unknown) => {
+      (isGuard ? keyspace.fills : keyspace.reloadableMarks).failed(error);
+      throw error;
+    });
   }
 
   /** Makes the versions of these tags exist for at least `ttlMs`, unless they are invalidated. */
@@ -109,20 +169,25 @@ export class TagVersions {
     }
   }
 
-  /** Reads a version, and creates one if there is none. */
-  private async readOrCreate(key: string, ttlMs: number | null): Promise<string> {
+  /** Reads a version, and creates one with these SET options if there is none. */
+  private async readOrCreate(
+    key: string,
+    ttlMs: number | null,
+    options: readonly string[] = [],
+  ): Promise<string> {
     const { keyspace } = this;
-    const made = randomBytes(9).toString('base64url');
+    const made = (options.includes('RELOADABLE') ? reloadableSign : '') + newVersion();
     const expiry = ttlMs === null ? [] : ['PX', String(2 * ttlMs)];
-    // If a guard were evicted, the cluster would refuse the fills of all running loads.
-    const protection = tagOf(key) === null ? ['NOEVICT'] : [];
     const sentAtMs = elapsedMs();
-    const found = await keyspace
-      .write(['SET', keyspace.fullKey(key), made, ...expiry, ...protection, 'NX', 'GET'])
-      .catch((error: unknown) => {
-        if (protection.length > 0) keyspace.fills.failed(error);
-        throw error;
-      });
+    const found = await keyspace.write([
+      'SET',
+      keyspace.fullKey(key),
+      made,
+      ...expiry,
+      ...options,
+      'NX',
+      'GET',
+    ]);
     const version = found === null ? made : String(found);
     // A key created without a TTL may have received `default-ttl`, so it needs extending too.
     if (found === null && ttlMs !== null) this.remember(key, version, sentAtMs, ttlMs);
@@ -131,7 +196,12 @@ export class TagVersions {
   }
 
   private remember(key: string, version: string, sentAtMs: number, ttlMs: number | null): void {
+    const dueMs = sentAtMs + 2 * (ttlMs ?? Number.POSITIVE_INFINITY);
+    this.store(key, { version, dueMs, isRetained: this.isRetained(key, version) });
+  }
+
+  private store(key: string, known: Known): void {
     if (this.known.size >= knownMax) this.known.clear();
-    this.known.set(key, { version, dueMs: sentAtMs + 2 * (ttlMs ?? Number.POSITIVE_INFINITY) });
+    this.known.set(key, known);
   }
 }

@@ -75,7 +75,8 @@ export function isRejectedBeforeLookup(error: Error): boolean {
  * that their cluster has enabled.
  */
 export function isTooNew(error: unknown): boolean {
-  const texts = /^ERR (syntax error|guarded fills need level|'[^']+' is for clusters whose nodes)/;
+  const texts =
+    /^ERR (syntax error|[a-z ]+ need level|'[^']+' is for clusters whose nodes|wrong number of arguments for 'tgcache\|unchanged')/;
   return isUnknownCommand(error) || (error instanceof Error && texts.test(error.message));
 }
 

@@ -112,6 +112,8 @@ export class Updates<T> {
     const keepsTtl = isThere && newTtlMs === null;
     const leftMs = Number.isFinite(dueMs) ? Math.max(1, Math.ceil(dueMs - elapsedMs())) : null;
     const newTags = tags ?? (isThere ? null : defaults.tags);
+    if (newTags === null && versions.size > 0 && !(await this.tags.retainAll(versions)))
+      return false;
     const stored = withTags(
       this.writes.encode(value),
       newTags === null

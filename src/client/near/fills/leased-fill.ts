@@ -20,8 +20,11 @@ import { writeMissNote } from './miss-note.js';
 const storeScript = new Script(`
 if redis.call('GET', KEYS[2]) ~= ARGV[1] then return 0 end
 if redis.call('GET', KEYS[1]) ~= (ARGV[4] or false) then return 0 end
-if ARGV[3] == '0' then redis.call('SET', KEYS[1], ARGV[2])
-else redis.call('SET', KEYS[1], ARGV[2], 'PX', ARGV[3]) end
+local expiry = ARGV[3] == '0' and {} or {'PX', ARGV[3]}
+-- Older clusters have no RELOADABLE.
+if redis.pcall('SET', KEYS[1], ARGV[2], 'RELOADABLE', unpack(expiry)).err then
+  redis.call('SET', KEYS[1], ARGV[2], unpack(expiry))
+end
 return 1`);
 
 export class LeasedFill<T> implements Fill<T> {
@@ -49,10 +52,15 @@ export class LeasedFill<T> implements Fill<T> {
     return Number(await write(['DELEX', fullKey(key), 'IFEQ', raw])) === 1;
   }
 
-  storeMiss(ttlMs: number): Promise<boolean> {
+  async storeMiss(ttlMs: number): Promise<boolean> {
+    const { store, key } = this.read.target;
+    const mark = await store.keyspace.reloadableOptions(key);
     // The miss note only replaces the lease that this load read, which may be another process's.
     // Its tags are stored unconditionally.
-    return writeMissNote(this.read, ttlMs, { ofNote: ['IFEQ', this.holder], ofTags: [] });
+    return writeMissNote(this.read, ttlMs, {
+      ofNote: ['IFEQ', this.holder, ...mark],
+      ofTags: mark,
+    });
   }
 
   /** The random token that the lease contained when the key was read. */

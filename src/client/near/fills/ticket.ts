@@ -123,6 +123,7 @@ export class Ticket<T> {
     const explain = (error: unknown): never => {
       // After some errors, this checks again whether guarded fills are available.
       store.keyspace.fills.failed(error);
+      store.keyspace.reloadableMarks.failed(error);
       if (codeOf(error) !== 'WRONGTYPE') throw error;
       const name = store.keyspace.fullKey(key);
       const text = `${name} is not a string, so the loaded value cannot be stored there`;
