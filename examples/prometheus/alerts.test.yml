@@ -57,7 +57,7 @@ tests:
           - exp_labels: { severity: critical }
             exp_annotations:
               summary: Keys without a TTL are being evicted while queues are in use, so jobs may be lost
-              action: Set maxmemory-policy to volatile-tlru, and leave default-ttl and max-ttl unset.
+              action: Set maxmemory-policy to reloadable-tlru, and leave default-ttl and max-ttl unset.
               manual: docs/develop/queues.md#protect-jobs-from-eviction
       - { eval_time: 95m, alertname: TgcacheJobsMayBeEvicted }
   - name: the age of backups is judged by the interval of the nodes that write them
@@ -215,8 +215,8 @@ tests:
           - exp_labels: { severity: critical }
             exp_annotations:
               summary: Writes are being rejected because there isn't enough memory
-              action: Delete keys, add memory and raise maxmemory, or allow more keys to be evicted.
-              manual: docs/operate/eviction.md#what-is-never-evicted
+              action: Add the prefixes of cached data to evict-prefixes or choose a policy that evicts more, delete keys, or raise the limit.
+              manual: docs/operate/eviction.md
       - eval_time: 19m
         alertname: TgcacheClientsRejected
         exp_alerts:

@@ -216,8 +216,16 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: Writes are being rejected because there isn't enough memory
-          action: Delete keys, add memory and raise maxmemory, or allow more keys to be evicted.
-          manual: docs/operate/eviction.md#what-is-never-evicted
+          action: Add the prefixes of cached data to evict-prefixes or choose a policy that evicts more, delete keys, or raise the limit.
+          manual: docs/operate/eviction.md
+      - alert: TgcacheMemoryFilling
+        expr: max by (cluster) (tgcache_findings{check="unevictable-keys"}) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Keys that can't be evicted take up most of the cache
+          action: Add the prefixes of cached data to evict-prefixes or choose a policy that evicts more, delete keys, or raise the limit.
+          manual: docs/operate/eviction.md
       - alert: TgcacheMemoryFragmented
         # Compaction keeps it far below this, but needs some time after many keys were deleted.
         expr: tgcache_memory_allocated_bytes > 2 * tgcache_memory_used_bytes + 256 * 1024 * 1024
@@ -249,7 +257,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: Keys without a TTL are being evicted while queues are in use, so jobs may be lost
-          action: Set maxmemory-policy to volatile-tlru, and leave default-ttl and max-ttl unset.
+          action: Set maxmemory-policy to reloadable-tlru, and leave default-ttl and max-ttl unset.
           manual: docs/develop/queues.md#protect-jobs-from-eviction
       - alert: TgcacheClientsRejected
         expr: tgcache_findings{check="rejected-clients"} > 0

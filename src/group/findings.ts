@@ -5,6 +5,10 @@
  */
 import type { Finding, Notice } from './node-reports.js';
 
+const makeSpace =
+  'Add the prefixes of cached data to evict-prefixes or choose a policy that evicts more, ' +
+  'delete keys, or raise the limit.';
+
 /** Ordered from most to least urgent. The names are public, because they are metric labels. */
 export const remedies = {
   'lost-majority':
@@ -29,9 +33,11 @@ export const remedies = {
   stalled: "Check the voters' disks and the network between them.",
   'unserved-slots':
     'Run shard status to identify the shard, then check its nodes and their network, or repair it.',
-  'memory-full': 'Delete keys, add memory and raise maxmemory, or allow more keys to be evicted.',
+  'memory-full': makeSpace,
   'refused-writes': 'Raise maxmemory or memory-limit, or write smaller values.',
-  'evicted-jobs': 'Set maxmemory-policy to volatile-tlru, and leave default-ttl and max-ttl unset.',
+  'evicted-jobs':
+    'Set maxmemory-policy to reloadable-tlru, and leave default-ttl and max-ttl unset.',
+  'unevictable-keys': makeSpace,
   'slow-disk': 'Check whether other programs are using the disk, or move to a faster one.',
   pauses: 'Check the machine for swapping, CPU steal and other busy programs.',
   lagging:

@@ -296,6 +296,8 @@ export interface KeyspaceInfo {
   /** The number and counted size of the keys that are never evicted, regardless of the policy. */
   readonly protectedKeys: number;
   readonly protectedBytes: number;
+  /** The charges of all keys that the current policy may not evict. */
+  readonly unevictableBytes: number;
   readonly expired: number;
   /** Number of hash fields that have expired. */
   readonly expiredMembers: number;

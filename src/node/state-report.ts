@@ -162,6 +162,7 @@ export class StateReport implements GroupReport {
       untouchedBytes: keyspace.stats.untouchedBytes,
       protectedKeys: keyspace.protectedKeys,
       protectedBytes: keyspace.protectedBytes,
+      unevictableBytes: keyspace.unevictable.bytes,
       expired: keyspace.stats.expired,
       expiredMembers: keyspace.stats.expiredMembers,
       activelyExpired: keyspace.stats.activelyExpired,

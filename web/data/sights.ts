@@ -1,6 +1,5 @@
 /** Whether the pages that not every cluster needs have something to show. */
 
-import type { Eviction } from '../../src/features/inspection/shapes/eviction.js';
 import type { NearCaches } from '../../src/features/inspection/shapes/near-caches.js';
 import type { QueuePage } from '../../src/features/inspection/shapes/queues.js';
 import type { IndexList } from '../../src/features/search/shapes/indexes.js';
@@ -15,7 +14,6 @@ const everyMs = 30_000;
 /** Returns the names of pages that are empty now. */
 export function useEmptyPages(): readonly string[] {
   const { may } = useRights();
-  const eviction = usePolled<Eviction>(may('info') ? 'v1/eviction?count=0' : null, everyMs).value;
   const shards = usePolled<ShardsStatus>(may('info') ? 'v1/shards' : null, everyMs).value;
   const near = usePolled<NearCaches>(may('client|list') ? 'v1/near-caches' : null, everyMs).value;
   const queues = usePolled<QueuePage>(may('type') ? 'v1/queues?count=1' : null, everyMs).value;
@@ -24,13 +22,11 @@ export function useEmptyPages(): readonly string[] {
   if (useStore(shardNames).reachesAll) return [];
   const hasIndexes = search !== null && search.indexes.length > 0;
   const hasQueues = queues !== null && queues.total > 0;
-  const hasLimit = eviction !== null && eviction.maxmemory + eviction.maxkeys > 0;
   const hasNearCaches = near !== null && near.applications.length > 0;
   return [
     ...(hasQueues ? [] : ['queues']),
     ...(shards?.shards.length ? [] : ['shards']),
     ...(hasIndexes ? [] : ['search']),
-    ...(hasLimit ? [] : ['eviction']),
     ...(hasNearCaches ? [] : ['near']),
   ];
 }

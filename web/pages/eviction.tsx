@@ -17,14 +17,15 @@ import {
   limitOf,
   readsRecordedFrom,
 } from './eviction/texts.js';
+import { UnevictablePrefixes } from './eviction/unevictable-prefixes.js';
 
 const everyMs = 5000;
 
-function Prefixes({ prefixes }: { prefixes: string }) {
+function Prefixes({ title, prefixes }: { title: string; prefixes: string }) {
   if (prefixes === '') return null;
   return (
     <div>
-      <dt>Protected prefixes</dt>
+      <dt>{title}</dt>
       <dd class="badges">
         {prefixes.split(' ').map((prefix) => (
           <bdi class="type" key={prefix}>
@@ -39,7 +40,7 @@ function Prefixes({ prefixes }: { prefixes: string }) {
 export function Eviction() {
   const polled = usePolled<View>('v1/eviction?count=0', everyMs);
   const { value: view, refresh } = polled;
-  const { mayChange } = useRights();
+  const { may, mayChange } = useRights();
   const [isDialogOpen, setDialogOpen] = useState(false);
   if (view === null)
     return (
@@ -61,9 +62,15 @@ export function Eviction() {
         )}
       </PageHeader>
       <Stats stats={evictionStats(view, limit)}>
-        <Prefixes prefixes={view.kept.prefixes} />
+        {view.policy === 'reloadable-tlru' && (
+          <Prefixes title="Evictable prefixes" prefixes={view.evictPrefixes ?? ''} />
+        )}
+        <Prefixes title="Protected prefixes" prefixes={view.kept.prefixes} />
       </Stats>
       <Findings rows={evictionFindings(view, limit)} />
+      {limit !== null && (view.unevictable?.keys ?? 0) > 0 && may('scan') && may('type') && (
+        <UnevictablePrefixes key={`${view.policy} ${view.evictPrefixes} ${view.kept.prefixes}`} />
+      )}
       {limit !== null && view.policy !== 'noeviction' && (
         <>
           {limit.share < readsRecordedFrom && (

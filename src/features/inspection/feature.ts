@@ -43,7 +43,7 @@ export const inspection: HttpFeature<Inspection> = {
 /** Queue libraries may store a job's data in ordinary keys without a TTL, which can be evicted. */
 const jobsEvicted =
   'evicted keys without a TTL while queues are in use, so jobs may be lost: set ' +
-  'maxmemory-policy to volatile-tlru, and leave default-ttl and max-ttl unset';
+  'maxmemory-policy to reloadable-tlru, and leave default-ttl and max-ttl unset';
 
 function createParts({ server, logger, use }: FeatureHost) {
   const { nodeId, group, sharedSettings, report, clock, random, peerRpc, table, faults } = server;

@@ -50,6 +50,8 @@ export const inspectionLimits = {
   /** Maximum number of folders that are counted separately, and that are shown. */
   foldersCountedMax: 32_768,
   foldersShownMax: 200,
+  /** How many prefixes of keys that can't be evicted are listed. */
+  unevictablePrefixesMax: 10,
   /** Maximum number of jobs on many keys at one node, and of ended jobs that are still shown. */
   jobsMax: 4,
   jobsEndedMax: 20,

@@ -71,10 +71,12 @@ export class KeyLosses {
     );
   }
 
-  /** Returns the fraction of the keys that fit within maxmemory and maxkeys. */
+  /** Returns the fraction of the keys that fit within maxmemory and maxkeys, or stay anyway. */
   private fittingShare(): number {
-    const { maxmemory, maxkeys, usedBytes, size, policy } = this.options.state.machine.keyspace;
-    if (policy === 'noeviction' || size === 0) return 1;
-    return Math.min(1, maxmemory / usedBytes || 1, maxkeys / size || 1);
+    const { maxmemory, maxkeys, usedBytes, size, unevictable } =
+      this.options.state.machine.keyspace;
+    if (size === 0) return 1;
+    const fitting = Math.min(1, maxmemory / usedBytes || 1, maxkeys / size || 1);
+    return Math.max(fitting, unevictable.keys / size);
   }
 }

@@ -296,7 +296,7 @@ function scripting({ report }: InfoCommandParts): Fields {
  */
 function memory(parts: InfoCommandParts): Fields {
   const measured = memoryStats(parts);
-  const { usedBytes, unfreedBytes, allocatedBytes, protectedBytes, keys } =
+  const { usedBytes, unfreedBytes, allocatedBytes, protectedBytes, unevictableBytes, keys } =
     parts.report.keyspaceInfo();
   const used = usedBytes + unfreedBytes + parts.extensions.usedBytes;
   const setting = (name: string) =>
@@ -320,6 +320,7 @@ function memory(parts: InfoCommandParts): Fields {
     ['used_memory_dataset_perc', percent(usedBytes - overhead, used)],
     ['used_memory_unfreed', unfreedBytes],
     ['used_memory_kept', protectedBytes],
+    ['used_memory_unevictable', unevictableBytes],
     ...sized('used_memory_allocated', allocatedBytes),
     ['allocator_allocated', measured.used],
     ['allocator_active', measured.reserved],

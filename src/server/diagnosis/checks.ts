@@ -9,6 +9,7 @@ import type { CertificateFacts, Finding } from '../../group/node-reports.js';
 import { canStore } from '../../group/node-status.js';
 import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
+import type { StreamedView } from '../../statemachine/api/keys.js';
 import type { MachineUsage } from '../metrics/machine-usage.js';
 import type { ServerStats } from '../metrics/stats.js';
 
@@ -24,6 +25,8 @@ export interface CheckedParts {
 
 /** A disk with this latency is reported as slow, even if the other nodes' disks are no faster. */
 const slowDiskMs = 100;
+/** Keys that can't be evicted are reported once they take up this share of a limit. */
+const unevictableShareMax = 0.8;
 /** A wall clock that differs this much from most other nodes' clocks is reported. */
 const clockMsMax = 2000;
 /** A follower that is silent for this long counts as unreachable, even if it's still connected. */
@@ -112,12 +115,31 @@ function processSpeed({ nodeId, group, stats }: CheckedParts): Finding[] {
 }
 
 function keyspace({ group }: CheckedParts): Finding[] {
-  if (!group.isLeader || !group.isFull) return [];
+  if (!group.isLeader) return [];
+  if (!group.isFull) return unevictableKeys(group.keyspace());
   const { maxkeys, size } = group.keyspace();
   const what = maxkeys > 0 && size >= maxkeys ? 'The key limit has been reached' : 'Memory is full';
   return [
     finding('memory-full', null, `${what} and no keys can be evicted, so writes are rejected.`),
   ];
+}
+
+/** Warns before writes fail, as they will once these keys have reached a limit. */
+function unevictableKeys(keyspace: StreamedView): Finding[] {
+  if (keyspace.isReleased) return [];
+  const { unevictable, maxmemory, maxkeys, protectedBytes, protectedKeys, policy } = keyspace;
+  const ofMemory = maxmemory === 0 ? 0 : unevictable.bytes / maxmemory;
+  const ofKeys = maxkeys === 0 ? 0 : unevictable.keys / maxkeys;
+  const [share, limit, isMostlyProtected] =
+    ofMemory >= ofKeys
+      ? [ofMemory, 'maxmemory', 2 * protectedBytes > unevictable.bytes]
+      : [ofKeys, 'maxkeys', 2 * protectedKeys > unevictable.keys];
+  if (share < unevictableShareMax) return [];
+  const why = isMostlyProtected ? 'Most are protected' : `The policy is ${policy}`;
+  const cause =
+    `Keys that can't be evicted take up ${Math.floor(100 * share)}% of ${limit}, and writes ` +
+    `fail when no more fit. ${why}.`;
+  return [finding('unevictable-keys', null, cause)];
 }
 
 function memoryLimit({ nodeId, report }: CheckedParts): Finding[] {

@@ -16,6 +16,7 @@ export const findingMeanings: Readonly<Record<Check, string>> = {
   'memory-full': 'The cache is full, and no key may be evicted.',
   'refused-writes': 'A write was refused because its data does not fit.',
   'evicted-jobs': 'A key without a TTL was evicted while queues are in use, so jobs may be lost.',
+  'unevictable-keys': "Keys that can't be evicted take up at least 80% of a limit.",
   'slow-disk': 'Writes to the disk are slow.',
   pauses: "A node's process keeps pausing.",
   lagging: 'A node is loading its data, or is behind the leader.',

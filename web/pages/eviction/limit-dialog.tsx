@@ -1,4 +1,4 @@
-/** The dialog that sets the memory limit on all nodes, and which keys are never evicted. */
+/** The dialog that sets the memory limit on all nodes, and which keys may be evicted. */
 import { useState } from 'preact/hooks';
 import type { Eviction } from '../../../src/features/inspection/shapes/eviction.js';
 import { changeJson } from '../../data/api.js';
@@ -6,18 +6,47 @@ import { bytesOfText, plural, size } from '../../data/format.js';
 import { reportOutcome } from '../../data/notes.js';
 import { Dialog } from '../../parts/dialog.js';
 import { Field } from '../../parts/field.js';
+import { unevictableOf } from './texts.js';
 
 /** Describes what this limit means for the keys. */
-function effect({ usedBytes, keys, policy }: Eviction, bytes: number | null): string {
+function effect(view: Eviction, bytes: number | null): string {
+  const { usedBytes, keys } = view;
   if (bytes === null)
     return 'For example, 512 MiB or 4 GiB. Enter auto to use what fits, or 0 for no limit.';
   if (bytes === 0)
     return 'Without a limit, no keys are evicted, and writes are rejected when memory runs out.';
   if (bytes >= usedBytes) return `Current usage is ${size(usedBytes)}.`;
-  const evicted = plural(Math.ceil(((usedBytes - bytes) / usedBytes) * keys), 'key');
-  if (policy === 'noeviction')
-    return `Current usage is ${size(usedBytes)}, so writes will be rejected.`;
-  return `Current usage is ${size(usedBytes)}, so about ${evicted} will be evicted immediately.`;
+  const staying = unevictableOf(view);
+  const share = Math.min(1, (usedBytes - bytes) / (usedBytes - staying.bytes));
+  const evicted = Math.ceil(share * (keys - staying.keys));
+  const effects = [
+    ...(evicted > 0 ? [`about ${plural(evicted, 'key')} will be evicted immediately`] : []),
+    ...(staying.bytes >= bytes ? ['writes will be rejected'] : []),
+  ];
+  return `Current usage is ${size(usedBytes)}, so ${effects.join(', and ')}.`;
+}
+
+interface PrefixFieldProps {
+  readonly label: string;
+  readonly hint: string;
+  readonly value: string;
+  readonly onInput: (value: string) => void;
+}
+
+function PrefixField({ label, hint, value, onInput }: PrefixFieldProps) {
+  return (
+    <Field label={label} hint={`Separate prefixes with spaces. ${hint}`}>
+      {(tied) => (
+        <input
+          class="input"
+          value={value}
+          autocomplete="off"
+          onInput={({ currentTarget }) => onInput(currentTarget.value)}
+          {...tied}
+        />
+      )}
+    </Field>
+  );
 }
 
 export interface LimitDialogProps {
@@ -27,10 +56,11 @@ export interface LimitDialogProps {
 }
 
 export function LimitDialog({ view, onClose, onDone }: LimitDialogProps) {
-  const { maxmemory, kept } = view;
+  const { maxmemory, kept, policy, evictPrefixes = '' } = view;
   const rounded = maxmemory === 0 ? '' : size(maxmemory);
   const [text, setText] = useState(rounded);
   const [prefixes, setPrefixes] = useState(kept.prefixes);
+  const [evictable, setEvictable] = useState(evictPrefixes);
   const [isTried, setTried] = useState(false);
   // An unchanged text keeps the exact limit, so that no key is evicted by the rounding.
   const bytes = text === rounded && maxmemory > 0 ? maxmemory : bytesOfText(text);
@@ -46,6 +76,7 @@ export function LimitDialog({ view, onClose, onDone }: LimitDialogProps) {
       // Setting the same size again would end `auto`.
       ...(bytes === maxmemory ? [] : ['maxmemory', String(bytes ?? 'auto')]),
       ...(prefixes === kept.prefixes && bytes !== maxmemory ? [] : ['keep-prefixes', prefixes]),
+      ...(evictable === evictPrefixes ? [] : ['evict-prefixes', evictable]),
     ]);
     const limit = bytes === null ? 'auto' : size(bytes);
     const done = bytes === 0 ? 'No limit is set.' : `The limit is ${limit} on all nodes.`;
@@ -74,20 +105,20 @@ export function LimitDialog({ view, onClose, onDone }: LimitDialogProps) {
           />
         )}
       </Field>
-      <Field
+      {policy === 'reloadable-tlru' && (
+        <PrefixField
+          label="Evictable prefixes"
+          hint="Matching keys may be evicted, so only list data that can be loaded again."
+          value={evictable}
+          onInput={setEvictable}
+        />
+      )}
+      <PrefixField
         label="Protected prefixes"
-        hint="Separate prefixes with spaces. Matching keys and queues are never evicted."
-      >
-        {(tied) => (
-          <input
-            class="input"
-            value={prefixes}
-            autocomplete="off"
-            onInput={({ currentTarget }) => setPrefixes(currentTarget.value)}
-            {...tied}
-          />
-        )}
-      </Field>
+        hint="Matching keys and queues are never evicted."
+        value={prefixes}
+        onInput={setPrefixes}
+      />
       <footer>
         <button class="btn" type="button" onClick={onClose}>
           Cancel

@@ -97,7 +97,7 @@ function DueQueues({ view }: { view: Eviction }) {
         figure={plural(heap.keys, 'key')}
         parts={memoryPart(heap, view)}
       >
-        {`Keys that expire soonest are evicted first.${withoutTtlText(view)}`}
+        {`Keys that expire soonest are evicted first.${skippedKeysText(view)}`}
       </Queue>
       <Out perMinute={view.lately.evictedPerMinute} />
     </div>
@@ -118,17 +118,18 @@ function LruQueues({ view }: { view: Eviction }) {
       </Queue>
       <p class="queue-arrow">then</p>
       <Queue title="Main queue" figure={plural(main.keys, 'key')} parts={memoryPart(main, view)}>
-        {`Least recently used keys are evicted first.${withoutTtlText(view)}`}
+        {`Least recently used keys are evicted first.${skippedKeysText(view)}`}
       </Queue>
       <Out perMinute={view.lately.evictedPerMinute} />
     </div>
   );
 }
 
-function withoutTtlText({ queues, kept }: Eviction): string {
+function skippedKeysText({ queues, kept, policy }: Eviction): string {
   // This queue also has the keys that no policy evicts.
   const keys = queues.none.keys - kept.keys;
-  return keys <= 0 ? '' : ` Keys without a TTL are never evicted (${count(keys)}).`;
+  const which = policy === 'reloadable-tlru' ? "that aren't reloadable" : 'without a TTL';
+  return keys <= 0 ? '' : ` Keys ${which} are never evicted (${count(keys)}).`;
 }
 
 function newParts(share: number, newShare: number): readonly Part[] {
@@ -158,7 +159,7 @@ export function Queues({ view, limit }: { view: Eviction; limit: Limit }) {
   return (
     <div class="queues">
       <Queue title="Main queue" figure={figureOf(main, view)} parts={usesParts(main)}>
-        {`${mainQueueText}${withoutTtlText(view)}`}
+        {`${mainQueueText}${skippedKeysText(view)}`}
       </Queue>
       <p class="queue-arrow">
         <Icon name="left" />

@@ -59,6 +59,21 @@ function returnedShare({ lately, policy, seesLoop }: Eviction): number | null {
   return lately.evicted === 0 ? null : lately.returned / lately.evicted;
 }
 
+/** The `unevictable-keys` finding starts at the same share. */
+const unevictableShareMax = 0.8;
+
+/** Returns the keys that the policy may not evict. An older node only estimates their size. */
+export function unevictableOf(view: Eviction): { readonly keys: number; readonly bytes: number } {
+  if (view.policy === 'noeviction') return { keys: view.keys, bytes: view.usedBytes };
+  return view.unevictable ?? view.queues.none;
+}
+
+function unevictableShare(view: Eviction): number {
+  const { keys, bytes } = unevictableOf(view);
+  const { maxmemory, maxkeys } = view;
+  return Math.max(maxmemory === 0 ? 0 : bytes / maxmemory, maxkeys === 0 ? 0 : keys / maxkeys);
+}
+
 export function evictionStats(view: Eviction, limit: Limit | null): readonly Stat[] {
   const { usedBytes, maxmemory, keys, maxkeys, policy, lately, kept } = view;
   const used: readonly Stat[] = [
@@ -69,8 +84,11 @@ export function evictionStats(view: Eviction, limit: Limit | null): readonly Sta
   if (limit === null) return used;
   const period = `last ${about(lately.overMs)}`;
   const [returned, reads] = [returnedShare(view), lately.hits + lately.misses];
+  const staying = unevictableOf(view);
   return [
     ...used,
+    ['Can be evicted', size(usedBytes - staying.bytes), `(${plural(keys - staying.keys, 'key')})`],
+    ["Can't be evicted", size(staying.bytes), `(${plural(staying.keys, 'key')})`],
     ['Limit used', percent(limit.share)],
     ['Time until full', isFull(limit) || limit.fullInMs === null ? null : about(limit.fullInMs)],
     ['Evictions', count(lately.evictedPerMinute), 'last minute'],
@@ -87,16 +105,24 @@ export function evictionFindings(view: Eviction, limit: Limit | null): readonly 
     return [findingRow('info', 'No limit is set, so no keys are evicted.', remedy)];
   }
   const rows: FindingRow[] = [];
+  const makeSpace =
+    policy === 'reloadable-tlru'
+      ? 'Add the prefixes of cached data under Edit limit, delete keys, or raise the limit.'
+      : 'Delete keys, raise the limit, or allow more keys to be evicted.';
   if (isFull(limit) && (policy === 'noeviction' || nextFrom === null)) {
     const what = limit.isMemory ? 'Memory is full' : 'The key limit has been reached';
     const cause = `${what} and no keys can be evicted, so writes are rejected.`;
-    const remedy = 'Delete keys, raise the limit, or allow more keys to be evicted.';
-    rows.push(findingRow('critical', cause, remedy));
+    rows.push(findingRow('critical', cause, makeSpace));
+  } else if (unevictableShare(view) >= unevictableShareMax) {
+    const cause =
+      `Keys that can't be evicted take up ${percent(unevictableShare(view))} of the limit, and ` +
+      'writes fail when no more fit.';
+    rows.push(findingRow('warning', cause, makeSpace));
   }
   if (msAgo !== null && msAgo <= warnedMs) {
     const cause = `Jobs may be lost: a key without a TTL was evicted ${about(msAgo)} ago.`;
     const remedy =
-      'Set maxmemory-policy to volatile-tlru, and leave default-ttl and max-ttl unset.';
+      'Set maxmemory-policy to reloadable-tlru, and leave default-ttl and max-ttl unset.';
     rows.push(findingRow('critical', cause, remedy));
   }
   if (isFull(limit) && lately.overMs >= judgeMsMin && (returnedShare(view) ?? 0) >= manyReturned) {

@@ -12,9 +12,12 @@ const risksByUses = [
 ] as const;
 
 /** Returns null if the key is protected, if there is no limit, or if its uses aren't counted. */
-export function evictionRisk(facts: Pick<KeyFacts, 'uses' | 'kept' | 'limitUsed'>): string | null {
-  const { uses, kept, limitUsed = null } = facts;
+export function evictionRisk(
+  facts: Pick<KeyFacts, 'uses' | 'kept' | 'limitUsed' | 'isEvictable'>,
+): string | null {
+  const { uses, kept, limitUsed = null, isEvictable = true } = facts;
   if (uses === null || kept !== null || limitUsed === null) return null;
+  if (!isEvictable) return "none (the policy doesn't evict this key)";
   if (limitUsed >= readsRecordedFrom) return risksByUses[uses] ?? null;
   return `not rated yet (the cache is at ${percent(limitUsed)} of its limit)`;
 }

@@ -158,6 +158,11 @@ const families: readonly Family[] = [
     'Memory of keys that are never evicted, such as queues.',
     keyspace('protectedBytes'),
   ),
+  gauge(
+    'memory_unevictable_bytes',
+    'Memory of all keys that the current policy may not evict.',
+    keyspace('unevictableBytes'),
+  ),
   gauge('kept_keys', 'Keys that are never evicted.', keyspace('protectedKeys')),
   gauge('memory_max_bytes', 'The maxmemory setting. 0 means no limit.', ({ sharedSettings }) =>
     Number(sharedSettings.clusterSetting('maxmemory')),

@@ -1,7 +1,7 @@
 /**
  * Counts the keys in each folder below a prefix, for the console's key tree. A folder is the next
  * part of a key's name, up to a separator: `user:` for the key `user:42`. There may be as many
- * folders as keys, so when a limit is reached, the folders with the fewest keys are discarded. The
+ * folders as keys, so when a limit is reached, the smallest folders are discarded. The
  * counts of large folders remain nearly correct, and a second scan makes the displayed ones exact.
  */
 
@@ -41,6 +41,8 @@ export class FolderCount {
   constructor(
     private readonly prefix: Uint8Array,
     private readonly separator: Uint8Array,
+    /** What makes a folder large. */
+    private readonly measure: 'keys' | 'bytes' = 'keys',
   ) {}
 
   add(keyspace: StreamedView, record: number): void {
@@ -95,30 +97,31 @@ export class FolderCount {
   private forgetSmall(): void {
     this.isRough = true;
     const most = inspectionLimits.foldersCountedMax / 2;
-    const least = this.keysOfLargest(most);
-    for (const [bucket, { keys }] of this.folders) {
+    const least = this.sizeOfLargest(most);
+    for (const [bucket, folder] of this.folders) {
       if (this.folders.size <= most) return;
-      if (keys <= least) this.folders.delete(bucket);
+      if (folder[this.measure] <= least) this.folders.delete(bucket);
     }
   }
 
-  /** Returns the number of keys in the smallest of the `count` largest folders. */
-  private keysOfLargest(count: number): number {
-    const sizes = new Uint32Array(this.folders.size);
+  /** Returns the size of the smallest of the `count` largest folders. */
+  private sizeOfLargest(count: number): number {
+    const sizes = new Float64Array(this.folders.size);
     let at = 0;
-    for (const { keys } of this.folders.values()) sizes[at++] = keys;
+    for (const folder of this.folders.values()) sizes[at++] = folder[this.measure];
     return sizes.sort().at(-count) ?? 0;
   }
 
-  /** The folders with the most keys. */
+  /** The largest folders. */
   private get shown(): readonly Folder[] {
     const most = inspectionLimits.foldersShownMax;
-    const least = this.keysOfLargest(most);
+    const least = this.sizeOfLargest(most);
     const larger: Folder[] = [];
     const equal: Folder[] = [];
     for (const folder of this.folders.values()) {
-      if (folder.keys > least) larger.push(folder);
-      else if (folder.keys === least && equal.length < most) equal.push(folder);
+      const size = folder[this.measure];
+      if (size > least) larger.push(folder);
+      else if (size === least && equal.length < most) equal.push(folder);
     }
     return [...larger, ...equal].slice(0, most);
   }

@@ -20,7 +20,8 @@ import { inspectionLimits } from '../limits.js';
 export interface KeyScanFilter {
   /** The user who requested the scan. */
   readonly user: User;
-  readonly database: number;
+  /** Null for all databases. */
+  readonly database: number | null;
   /** A pattern like that of KEYS; null for all keys. */
   readonly match: Uint8Array | null;
   /** The name of a type as returned by TYPE; null for all types. */
@@ -72,7 +73,8 @@ export class KeyScan {
     this.rests = false;
     for (let left = count; left > 0 && this.record < keyspace.recordLimit && !this.rests; left--) {
       const record = this.record++;
-      if (!keyspace.isLiveIn(record, database)) continue;
+      if (!(database === null ? keyspace.isLive(record) : keyspace.isLiveIn(record, database)))
+        continue;
       left -= Math.floor(keyspace.keyLength(record) / bytesPerRecord);
       if (this.wants(keyspace, record)) this.visit(keyspace, record);
     }

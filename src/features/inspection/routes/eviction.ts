@@ -4,17 +4,21 @@ import { ReadableKeys } from '../../../server/acl/readable-keys.js';
 import { remainingTtlMs } from '../../../server/remaining-ttl.js';
 import type { Server } from '../../../server/server.js';
 import type { NextKey } from '../../../statemachine/api/keys.js';
-import type { Exchange } from '../../http/exchange.js';
+import { type Exchange, sendJson } from '../../http/exchange.js';
 import { jsonOfRows, type NamedRow, sendJsonPieces } from '../../http/long-json.js';
+import { encodePart } from '../../http/percent.js';
 import type { Route } from '../../http/route.js';
+import { leaderErrors } from '../../http/routes/keys.js';
 import type { ChangeTimes } from '../change-times.js';
-import type { KeyScanScheduler } from '../key-scans/key-scans.js';
+import { FolderCount } from '../key-scans/folder-count.js';
+import type { KeyScanScheduler, KeyVisitor } from '../key-scans/key-scans.js';
 import { keyOf } from '../key-scans/key-stats.js';
 import { inspectionLimits } from '../limits.js';
 import type { MetricHistory as History } from '../metric-history.js';
 import { type MetricColumn, rowMs } from '../metric-history.js';
 import type { EvictedJobs } from '../queues/evicted-jobs.js';
-import type { Eviction, EvictionRow } from '../shapes/eviction.js';
+import type { Eviction, EvictionRow, UnevictablePrefixes } from '../shapes/eviction.js';
+import { countFolders, neededForScan } from './key-pages.js';
 
 interface Parts {
   readonly keyScans: KeyScanScheduler;
@@ -134,6 +138,8 @@ async function giveEviction(exchange: Exchange<Parts>): Promise<void> {
       bytes: protectedBytes,
       prefixes: server.sharedSettings.clusterSetting('keep-prefixes') ?? '',
     },
+    unevictable: keyspace.unevictable,
+    evictPrefixes: server.sharedSettings.clusterSetting('evict-prefixes') ?? '',
     evictedWithoutTtlMsAgo: parts.evictedJobs.msAgo,
     probationShare: evictionPreview.probationShare,
     nextFrom: nextToLeave && (fromOf[nextToLeave.why] ?? null),
@@ -142,6 +148,22 @@ async function giveEviction(exchange: Exchange<Parts>): Promise<void> {
     lately: latelyOf(parts),
   };
   await sendJsonPieces(response, server.clock, jsonOfRows('next', rows, shape));
+}
+
+async function listUnevictable(exchange: Exchange<Parts>): Promise<void> {
+  const count = new FolderCount(Buffer.alloc(0), Buffer.from(':'), 'bytes');
+  const visit: KeyVisitor = (keyspace, record) => {
+    if (!keyspace.isEvictable(record)) count.add(keyspace, record);
+  };
+  if (!(await countFolders(exchange, count, visit, { inAllDatabases: true }))) return;
+  const { folders, ownKeys, ownBytes } = count.result;
+  const prefixes = folders.map(({ name, ...size }) => ({ prefix: encodePart(name), ...size }));
+  if (ownKeys > 0) prefixes.push({ prefix: '', keys: ownKeys, bytes: ownBytes });
+  prefixes.sort((a, b) => b.bytes - a.bytes);
+  const shape: UnevictablePrefixes = {
+    prefixes: prefixes.slice(0, inspectionLimits.unevictablePrefixesMax),
+  };
+  sendJson(exchange.response, 200, shape);
 }
 
 export const evictionRoutes: readonly Route<Parts>[] = [
@@ -170,5 +192,18 @@ export const evictionRoutes: readonly Route<Parts>[] = [
         'a row.',
     },
     handle: giveEviction,
+  },
+  {
+    method: 'GET',
+    path: '/v1/eviction/unevictable',
+    operation: 'listUnevictablePrefixes',
+    gives: { shape: 'UnevictablePrefixes' },
+    about:
+      "The prefixes that use the most memory among the keys that can't be evicted. Each request " +
+      'scans all keys.',
+    access: 'user',
+    rights: neededForScan,
+    answers: { 200: 'The ten largest prefixes.', ...leaderErrors },
+    handle: listUnevictable,
   },
 ];

@@ -68,6 +68,7 @@ async function giveFacts(exchange: Exchange<Parts>): Promise<void> {
   const rows = new KeyRows(exchange);
   rows.add(keyspace, record);
   const kept = reasons[keyspace.protection(record)] ?? null;
+  const isEvictable = keyspace.isEvictable(record);
   const uses = keyspace.useCount(record);
   const name = key.toString('latin1');
   const [holders, waiting] = await Promise.all([
@@ -87,6 +88,7 @@ async function giveFacts(exchange: Exchange<Parts>): Promise<void> {
     holders,
     waiting,
     kept,
+    isEvictable,
     ...(state === null ? {} : { shard: ownShard(state).name }),
   };
   sendJson(response, 200, facts);

@@ -42,7 +42,7 @@ async function listKeys(exchange: Exchange<ScanParts>): Promise<void> {
     rows.add(keyspace, record);
     if (rows.all.length === count || rows.isFull) scan.rest();
   };
-  const scan = await keyScanFor(exchange, visit, 'type', from);
+  const scan = await keyScanFor(exchange, visit, {}, from);
   await server.group.untilKeys();
   const keyspace = server.group.keyspace();
   scan.step(keyspace, count * recordsPerKey);
@@ -65,15 +65,22 @@ export async function catchUp(caller: Caller): Promise<void> {
   await ask(caller, 'SCAN', '0', 'COUNT', '1', 'MATCH', '');
 }
 
+interface ScanOptions {
+  /** The scan only visits keys on which the user may run this command. The default is TYPE. */
+  readonly permittedCommand?: string;
+  readonly inAllDatabases?: boolean;
+}
+
 /** Creates a scan of the keys that the query selects, starting at record `from`. */
 async function keyScanFor(
   { caller, query, parts }: Exchange<ScanParts>,
   visit: KeyVisitor,
-  permittedCommand: string,
+  { permittedCommand = 'type', inAllDatabases = false }: ScanOptions,
   from: number,
 ): Promise<KeyScan> {
   await catchUp(caller);
-  const { database, user } = caller.client;
+  const { user } = caller.client;
+  const database = inAllDatabases ? null : caller.client.database;
   const wanted = { user, database, match: query.bytes('match'), type: query.text('type') };
   return parts.keyScans.begin(wanted, visit, permittedCommand, from);
 }
@@ -85,9 +92,9 @@ async function keyScanFor(
 export async function startKeyScan(
   exchange: Exchange<ScanParts>,
   visit: KeyVisitor,
-  { permittedCommand = 'type' } = {},
+  options: ScanOptions = {},
 ): Promise<KeyScan> {
-  const scan = await keyScanFor(exchange, visit, permittedCommand, 0);
+  const scan = await keyScanFor(exchange, visit, options, 0);
   if (exchange.parts.keyScans.isFull) throw busy('too many key scans are running');
   return scan;
 }
@@ -99,9 +106,10 @@ export async function startKeyScan(
 export async function runKeyScan(
   exchange: Exchange<ScanParts>,
   visit: KeyVisitor,
+  options: ScanOptions = {},
 ): Promise<KeyScan | null> {
   const { request, parts } = exchange;
-  const begun = await startKeyScan(exchange, visit);
+  const begun = await startKeyScan(exchange, visit, options);
   return (await parts.keyScans.schedule(begun, () => request.socket.destroyed)) ? begun : null;
 }
 
@@ -151,17 +159,26 @@ async function listInOrder(
   await sendJsonPieces(response, server.clock, jsonOfRows('keys', rows.all, page));
 }
 
+/** Scans as often as `count` needs it. Returns false if the client has disconnected. */
+export async function countFolders(
+  exchange: Exchange<ScanParts>,
+  count: FolderCount,
+  visit: KeyVisitor,
+  options: ScanOptions = {},
+): Promise<boolean> {
+  if ((await runKeyScan(exchange, visit, options)) === null) return false;
+  if (!count.isRough) return true;
+  count.recountShown();
+  return (await runKeyScan(exchange, visit, options)) !== null;
+}
+
 async function listFolders(exchange: Exchange<ScanParts>): Promise<void> {
   const { query, response } = exchange;
   const separator = query.bytes('separator') ?? Buffer.from(':');
   await select(exchange);
   const count = new FolderCount(query.bytes('prefix') ?? Buffer.alloc(0), separator);
-  const scan = () => runKeyScan(exchange, (keyspace, record) => count.add(keyspace, record));
-  if ((await scan()) === null) return;
-  if (count.isRough) {
-    count.recountShown();
-    if ((await scan()) === null) return;
-  }
+  const visit: KeyVisitor = (keyspace, record) => count.add(keyspace, record);
+  if (!(await countFolders(exchange, count, visit))) return;
   const { folders, ...more } = count.result;
   const shape: Folders = {
     ...more,

@@ -1,4 +1,18 @@
-/** The response of /v1/eviction: which keys will be evicted next, and why. */
+/** The responses of /v1/eviction: which keys will be evicted next and why, and which never will. */
+
+/** The keys whose names are the same up to their first colon. */
+export interface UnevictablePrefix {
+  /** The prefix with its colon, percent-encoded. It is empty for the keys that have no colon. */
+  readonly prefix: string;
+  readonly keys: number;
+  readonly bytes: number;
+}
+
+/** The keys of all databases that can't be evicted, as far as the user may read them. */
+export interface UnevictablePrefixes {
+  /** The prefixes that use the most memory, largest first. */
+  readonly prefixes: readonly UnevictablePrefix[];
+}
 
 /** The keys in one of the eviction policy's queues. */
 export interface EvictionQueue {
@@ -90,7 +104,7 @@ export interface Eviction {
     readonly main: EvictionQueue;
     /** Under `tlru-due` and `volatile-ttl`, keys with a TTL. */
     readonly heap: EvictionQueue;
-    /** Keys that are never evicted. Under a volatile policy these are keys without a TTL. */
+    /** Keys that are never evicted. `unevictable` has their exact size. */
     readonly none: EvictionQueue;
   };
   /**
@@ -103,6 +117,13 @@ export interface Eviction {
     /** The value of `keep-prefixes`. */
     readonly prefixes: string;
   };
+  /**
+   * All keys that the current policy may not evict, including the protected ones. Nodes before
+   * 0.15.0 don't report this field.
+   */
+  readonly unevictable?: { readonly keys: number; readonly bytes: number };
+  /** The value of `evict-prefixes`. Nodes before 0.15.0 don't report this field. */
+  readonly evictPrefixes?: string;
   // A key has no TTL "of its own" if it has none at all, or only one that the settings imposed.
   /**
    * The time since a key without a TTL of its own was last evicted while clients were using queues,

@@ -32,6 +32,8 @@ export interface KeyFacts extends KeyRow {
    * - `noevict`: it was set with NOEVICT.
    */
   readonly kept: 'waited-for' | 'prefix' | 'groups' | 'noevict' | null;
+  /** Whether the current policy may evict the key. Nodes before 0.15.0 don't report this field. */
+  readonly isEvictable?: boolean;
   /** The name of the shard that holds the key. Absent if the cluster isn't a shard. */
   readonly shard?: string;
 }
