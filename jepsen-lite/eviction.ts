@@ -18,7 +18,7 @@ const keysReadAtTheEnd = 100;
 const clientsCount = 6;
 
 /** About a quarter of the keys fit within this limit. */
-export const evictionSettings = ['maxmemory=300kb'];
+export const evictionSettings = ['maxmemory=300kb', 'maxmemory-policy=allkeys-tlru'];
 
 export function eviction(context: WorkloadContext): Workload {
   const { random } = context;

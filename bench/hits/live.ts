@@ -62,7 +62,10 @@ async function start(trace: Trace, lastsMs: number): Promise<Target[]> {
   const targets: Target[] = [
     {
       name: 'tgcache',
-      peer: await startCluster({ name: 'tgcache', set: [`maxkeys=${capacity.keys}`] }),
+      peer: await startCluster({
+        name: 'tgcache',
+        set: [`maxkeys=${capacity.keys}`, 'maxmemory-policy=allkeys-tlru'],
+      }),
       computed: own.run().hits,
     },
   ];

@@ -79,6 +79,8 @@ export class OwnReplay implements Cache {
       ['maxkeys', String(keys)],
       ['maxmemory', String(bytes)],
       ...settingsOfPolicy(options.policy),
+      // Every key has this prefix, and only `reloadable-tlru` looks at it.
+      ['evict-prefixes', 'key:'],
     ] as const;
     this.entry(encodeLevel(epochMs, 0, options.level ?? newestLevel()));
     this.entry(encodeSettings(epochMs, 0, settings));

@@ -43,7 +43,12 @@ async function startNode(options: ClusterOptions): Promise<Server> {
 export async function benchFullCache(options: FullCacheOptions): Promise<void> {
   const { megabytes, baseline, redis, rounds } = options;
   preferRedis8();
-  const node = { name: 'tgcache', size: 1, http: true, set: [`maxmemory=${megabytes}mb`] } as const;
+  const node = {
+    name: 'tgcache',
+    size: 1,
+    http: true,
+    set: [`maxmemory=${megabytes}mb`, 'maxmemory-policy=allkeys-tlru'],
+  } as const;
   const limit = ['--maxmemory', `${megabytes}mb`, '--maxmemory-policy', 'allkeys-lru'];
   const starters: Record<string, () => Promise<Server>> = {
     tgcache: () => startNode(node),

@@ -53,7 +53,8 @@ export class TagVersions {
 
   /**
    * Returns the tags' versions, and makes sure that they won't expire within `ttlMs` (or ever, if
-   * it is null) and aren't marked as reloadable. `isSure` is true if all of them were just read from the cluster.
+   * it is null) and aren't marked as reloadable. `isSure` is true if all of them were just read
+   * from the cluster.
    */
   async of(
     tags: readonly string[],

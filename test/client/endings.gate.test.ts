@@ -37,7 +37,7 @@ it.each(clientKinds)('a held lock is renewed and released after close(), with %s
 it.each(['+@all', '+@read +@write'])(
   'a held lock of a user with %s is not evicted',
   async (rules) => {
-    const node = await startNode({ maxkeys: '5' });
+    const node = await startNode({ maxkeys: '5', 'maxmemory-policy': 'allkeys-tlru' });
     await node.command(...`ACL SETUSER app on >pw ~* ${rules}`.split(' '));
     const jobs = locks(await connectTo({ url: node.url.replace('//', '//app:pw@') }), {
       prefix: 'x',

@@ -131,7 +131,7 @@ it.each(cases)(
 );
 
 describe('with a policy that evicts, and maxmemory above the capacity', () => {
-  const set = { maxmemory: '1gb' };
+  const set = { maxmemory: '1gb', 'maxmemory-policy': 'allkeys-tlru' };
   const keyspace = () => cluster.leader.machine.keyspace;
 
   it.each([

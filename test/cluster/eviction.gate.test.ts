@@ -36,7 +36,10 @@ it.each([
 ])(
   'after evicted keys are %s at level %i, probation has the share %f',
   async (how, level, share) => {
-    const cluster = await startCluster({ level, set: { maxkeys: '400' } });
+    const cluster = await startCluster({
+      level,
+      set: { maxkeys: '400', 'maxmemory-policy': 'allkeys-tlru' },
+    });
     const node = cluster.node('n2');
     await fill(cluster, 'old', 300);
     await fill(cluster, 'new', 200);
@@ -153,7 +156,7 @@ it('slots move between shards with LRU and with TLRU', async () => {
 });
 
 it('CONFIG SET gives LRU to a sharing shard that has reached level 11 last', async () => {
-  const set = { maxmemory: '9mb' };
+  const set = { maxmemory: '9mb', 'maxmemory-policy': 'allkeys-tlru' };
   const shards = await startShards(2, { nodes: 1, level: 10, isShared: true, set });
   for (const shard of shards) {
     const node = shard.leader;
@@ -173,6 +176,7 @@ it('a policy from a shard of an older release ends the newer policies', () => {
   expect(changesToOrder([policy], [policy])).toEqual([
     ['evicts-by-lru', ''],
     ['evicts-by-ttl', ''],
+    ['evicts-reloadable', ''],
   ]);
   expect(changesToOrder([], [['max-ttl', '1']])).toEqual([['max-ttl', '1']]);
 });

@@ -235,7 +235,10 @@ describe('a near cache', () => {
   it.each(['NOLOOP', 'NOLOOP BCAST'])(
     'with %s learns that its write has evicted a key',
     async (mode) => {
-      cluster = await startCluster({ nodes: 1, set: { maxkeys: '1' } });
+      cluster = await startCluster({
+        nodes: 1,
+        set: { maxkeys: '1', 'maxmemory-policy': 'allkeys-tlru' },
+      });
       const cache = new NearCache(cluster.node('n1'));
       await cache.start(...mode.split(' '));
       await cache.command('SET', 'k1', '1');

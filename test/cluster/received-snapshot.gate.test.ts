@@ -94,6 +94,7 @@ it('serves operators during a long load, and lets waits time out', {
 }, async () => {
   const { cluster, follower, disks, beginLoad } = await start({
     maxmemory: '10mb',
+    'maxmemory-policy': 'allkeys-tlru',
     'slowlog-log-slower-than': '0',
   });
   const blocked = follower.command('XREAD', 'BLOCK', 20_000, 'STREAMS', 'none', '$');

@@ -90,6 +90,7 @@ describe('the table of settings', () => {
       'command-work-limit',
       'maxkeys',
       'maxmemory-policy',
+      'evict-prefixes',
       'keep-prefixes',
       'evictable-queues',
       'databases',
@@ -110,7 +111,7 @@ describe('the table of settings', () => {
     expect(settings.get('durability')).toBe('fsync');
     expect(settings.get('read-consistency')).toBe('linearizable');
     expect(settings.get('follower-writes')).toBe('auto');
-    expect(settings.get('maxmemory-policy')).toBe('allkeys-tlru');
+    expect(settings.get('maxmemory-policy')).toBe('reloadable-tlru');
     expect(settings.get('proto-max-bulk-len')).toBe(String(512 * 1024 * 1024));
   });
 });

@@ -61,7 +61,7 @@ describe('the Eviction page shows', () => {
     [
       'that jobs may be lost',
       { ...full, evictedWithoutTtlMsAgo: 120_000 },
-      /! Jobs may be lost: .* 2 minutes ago\. .* volatile-tlru/,
+      /! Jobs may be lost: .* 2 minutes ago\. .* reloadable-tlru/,
     ],
     ['no such warning after an hour', { ...full, evictedWithoutTtlMsAgo: 3_700_000 }, /^[^!]*$/],
     [

@@ -17,7 +17,7 @@ import {
   limitOf,
   readsRecordedFrom,
 } from './eviction/texts.js';
-import { UnevictablePrefixes } from './eviction/unevictable-prefixes.js';
+import { LargestPrefixes } from './eviction/unevictable-prefixes.js';
 
 const everyMs = 5000;
 
@@ -69,7 +69,7 @@ export function Eviction() {
       </Stats>
       <Findings rows={evictionFindings(view, limit)} />
       {limit !== null && (view.unevictable?.keys ?? 0) > 0 && may('scan') && may('type') && (
-        <UnevictablePrefixes key={`${view.policy} ${view.evictPrefixes} ${view.kept.prefixes}`} />
+        <LargestPrefixes key={`${view.policy} ${view.evictPrefixes} ${view.kept.prefixes}`} />
       )}
       {limit !== null && view.policy !== 'noeviction' && (
         <>

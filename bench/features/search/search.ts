@@ -170,7 +170,7 @@ async function benchPeak({ name, definition, put, queries }: DataSet, megabytes:
   const cluster = await startCluster({
     name: 'tgcache',
     size: 1,
-    set: [`maxmemory=${megabytes}mb`],
+    set: [`maxmemory=${megabytes}mb`, 'maxmemory-policy=allkeys-tlru'],
   });
   const server = new SearchedServer(cluster.ports[0]!, cluster.stop);
   await server.build(definition);

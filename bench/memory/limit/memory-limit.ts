@@ -55,7 +55,12 @@ async function withCluster<Result>(
   run: (cluster: Cluster, clients: Clients, kind: Kind) => Promise<Result>,
 ): Promise<Result> {
   // The roles must stay although the load takes all cores.
-  const own = [`memory-limit=${setup.limit}mb`, `maxmemory=${maxmemory}`, 'election-timeout-ms=5s'];
+  const own = [
+    `memory-limit=${setup.limit}mb`,
+    `maxmemory=${maxmemory}`,
+    'maxmemory-policy=allkeys-tlru',
+    'election-timeout-ms=5s',
+  ];
   const cluster = await startCluster({
     ...setup,
     name: 'limited',

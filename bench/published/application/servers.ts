@@ -53,7 +53,10 @@ function commandsIn(info: string): number {
 }
 
 export async function startTgcacheServers(): Promise<Servers> {
-  const cluster = await startCluster({ name: 'tgcache', set: [`maxkeys=${cachedRows}`] });
+  const cluster = await startCluster({
+    name: 'tgcache',
+    set: [`maxkeys=${cachedRows}`, 'maxmemory-policy=allkeys-tlru'],
+  });
   const urls = [...new Set([...cluster.ports, ...cluster.nodes.map(({ port }) => port)])].map(
     urlOf,
   );

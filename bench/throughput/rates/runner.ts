@@ -118,8 +118,13 @@ async function fill({ deployment, writable }: Target, row: Row): Promise<void> {
   const port = writable.ports[0]!;
   const used = await infoField(port, 'memory', 'used_memory');
   // tgcache keeps its default policy, but the default of Redis evicts nothing.
-  const policy = deployment.needs === 'redis-server' ? ' maxmemory-policy allkeys-lru' : '';
-  const reply = await ask(port, `CONFIG SET maxmemory ${used}${policy}`, 1, 10_000);
+  const policy = deployment.needs === 'redis-server' ? 'allkeys-lru' : 'allkeys-tlru';
+  const reply = await ask(
+    port,
+    `CONFIG SET maxmemory ${used} maxmemory-policy ${policy}`,
+    1,
+    10_000,
+  );
   if (!reply.startsWith('+OK')) throw new Error(`The memory limit was refused: ${reply}`);
 }
 

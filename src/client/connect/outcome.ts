@@ -75,9 +75,12 @@ export function isRejectedBeforeLookup(error: Error): boolean {
  * that their cluster has enabled.
  */
 export function isTooNew(error: unknown): boolean {
-  const texts =
-    /^ERR (syntax error|[a-z ]+ need level|'[^']+' is for clusters whose nodes|wrong number of arguments for 'tgcache\|unchanged')/;
-  return isUnknownCommand(error) || (error instanceof Error && texts.test(error.message));
+  const texts = [
+    /^ERR (syntax error|[a-z ]+ need level|'[^']+' is for clusters whose nodes)/,
+    /^ERR wrong number of arguments for 'tgcache\|unchanged'/,
+  ];
+  if (isUnknownCommand(error)) return true;
+  return error instanceof Error && texts.some((text) => text.test(error.message));
 }
 
 /** Returns true if a node rejects the login. All other nodes would do the same. */

@@ -9,7 +9,8 @@ import type { SourceReader } from '../source/source-reader.js';
 const compared = [
   {
     name: 'maxmemory-policy',
-    effectOf: (value: string) => value === 'noeviction',
+    // Imported keys aren't marked as reloadable.
+    effectOf: (value: string) => value === 'noeviction' || value === 'reloadable-tlru',
     risk: 'at maxmemory, one evicts keys and the other refuses writes',
   },
   {

@@ -29,8 +29,8 @@ export function fullText(keyspace: StreamedView): string {
   if (protectedKeys === 0 || policy === 'noeviction')
     return withEvictionAdvice(keyspace, `${outOfMemory}.`);
   const kept = level < Level.guardedFills ? 'queues' : 'queues, NOEVICT';
-  const text = `${outOfMemory}: ${protectedKeys} keys of ${kept} or keep-prefixes are never evicted.`;
-  return budget.noteLimit(withEvictionAdvice(keyspace, text));
+  const cause = `${protectedKeys} keys of ${kept} or keep-prefixes are never evicted`;
+  return budget.noteLimit(withEvictionAdvice(keyspace, `${outOfMemory}: ${cause}.`));
 }
 
 /** Tells the users of `reloadable-tlru`, who may never have chosen a policy, how to make space. */
@@ -38,9 +38,9 @@ export function withEvictionAdvice(keyspace: StreamedView, error: string): strin
   const { policy, maxmemory, maxkeys } = keyspace;
   if (policy !== 'reloadable-tlru' || (maxmemory === 0 && maxkeys === 0)) return error;
   return (
-    `${error}${error.endsWith('.') ? '' : '.'} Only reloadable keys are evicted. Add the prefixes ` +
-    'of your cached data to evict-prefixes, or set maxmemory-policy allkeys-tlru if any key may ' +
-    'be evicted.'
+    `${error}${error.endsWith('.') ? '' : '.'} Only reloadable keys are evicted. Add the ` +
+    'prefixes of your cached data to evict-prefixes, or set maxmemory-policy allkeys-tlru if ' +
+    'any key may be evicted.'
   );
 }
 

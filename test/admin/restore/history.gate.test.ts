@@ -46,8 +46,8 @@ it.each([
   [['FLUSHALL']],
   [['FLUSHDB']],
   [['EVAL', "redis.call('FLUSHALL')", '0']],
-  [['CONFIG', 'SET', 'maxmemory', '4']],
-  [['CONFIG', 'SET', 'maxkeys', '10']],
+  [['CONFIG', 'SET', 'maxmemory-policy', 'allkeys-tlru', 'maxmemory', '4']],
+  [['CONFIG', 'SET', 'maxmemory-policy', 'allkeys-tlru', 'maxkeys', '10']],
 ])('the moment before %j outlasts restarts and snapshots', async (words) => {
   const cluster = await startCluster({ nodes: 1 });
   const node = cluster.leader;

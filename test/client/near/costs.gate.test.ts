@@ -61,7 +61,7 @@ it.each([
 );
 
 it('fills and evictions wake no cache, but each reaches it', async () => {
-  const node = await startNode({ maxkeys: '10' });
+  const node = await startNode({ maxkeys: '10', 'maxmemory-policy': 'allkeys-tlru' });
   const [loader, other] = [await cacheAt(node), await cacheAt(node)];
   await loader.getOrLoad('first', () => 1);
   const keys = Array.from({ length: 50 }, (_, at) => `schlüssel${at}`);

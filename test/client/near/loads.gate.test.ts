@@ -238,7 +238,7 @@ it('a load may outlast the history of the cluster and the first TTL of its tags'
 });
 
 it('near hits keep a key in the cluster', async () => {
-  const node = await startNode({ maxkeys: '500' });
+  const node = await startNode({ maxkeys: '500', 'maxmemory-policy': 'allkeys-tlru' });
   const cache = await cacheAt(node);
   for (let round = 0; round < 300; round++) {
     await cache.getOrLoad('hot', () => 1);

@@ -5,6 +5,7 @@
 export const settingNotes: Readonly<Record<string, string>> = {
   'memory-reserve': 'See [Sizing](../operate/sizing.md#small-nodes).',
   'maxmemory-policy': 'See [Eviction](../operate/eviction.md).',
+  'evict-prefixes': 'See [Eviction](../operate/eviction.md).',
   'keep-prefixes': 'See [Eviction](../operate/eviction.md).',
   'evictable-queues': 'See [Queues](../develop/queues.md#let-late-replies-be-evicted).',
   'command-memory-limit': 'See [Limits](limits.md#work-and-memory-of-one-command).',

@@ -124,7 +124,7 @@ it('the delayed changes of all readers have a bounded size', { tags: 'release' }
 it.each(byTier({ quick: 1 }, [1, 2, 3, 4, 5]))(
   'all readers get the same changes, with seed %i',
   async (seed) => {
-    const node = await startNode({ maxkeys: '8' });
+    const node = await startNode({ maxkeys: '8', 'maxmemory-policy': 'allkeys-tlru' });
     const below = stream(seed, 1);
     const packed = ['DELAYFILLS', 'PACKED'];
     const forms = [[], ['DELAYFILLS'], packed, [...packed, 'COUNT', 1], [...packed, 'COUNT', 3]];

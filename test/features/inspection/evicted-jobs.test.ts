@@ -20,7 +20,7 @@ async function shownBy(node: ScenarioNode): Promise<[metric: number, msAgo: numb
 }
 
 it('warns once at the leader, and all nodes show it, from the first wait on', async () => {
-  const cluster = await startCluster({ set: { maxkeys: '3' } });
+  const cluster = await startCluster({ set: { maxkeys: '3', 'maxmemory-policy': 'allkeys-tlru' } });
   const [leader, follower] = [cluster.leader, cluster.node('n2')];
   await write(leader, 5);
   expect(await shownBy(follower)).toEqual([0, null]);
@@ -39,7 +39,7 @@ it('warns once at the leader, and all nodes show it, from the first wait on', as
 it('reports the keys since the last warning ten minutes after it', {
   tags: 'release',
 }, async () => {
-  const node = await startNode({ maxkeys: '1' });
+  const node = await startNode({ maxkeys: '1', 'maxmemory-policy': 'allkeys-tlru' });
   await node.command('BLPOP', 'jobs', '0.01');
   await write(node, 2);
   await write(node, 3);

@@ -5,7 +5,7 @@ import { type ScenarioNode, type Sent, startNode } from '../../harness/scenario/
 
 let node: ScenarioNode;
 beforeAll(async () => {
-  node = await startNode();
+  node = await startNode({ 'maxmemory-policy': 'allkeys-tlru' });
   const words = ['on', '>secret', '+info', '+get', '%R~page:*'];
   await command('ACL', 'SETUSER', 'reader', ...words);
   await command('ACL', 'SETUSER', 'nobody', 'on', '>secret', '+get', '~*');

@@ -74,7 +74,7 @@ it('names no client for fields that expired, nor for a hash that has none left',
 
 it('names no client for an evicted key, as none wanted that', async () => {
   await run('FLUSHALL');
-  await run('CONFIG', 'SET', 'maxkeys', '1');
+  await run('CONFIG', 'SET', 'maxmemory-policy', 'allkeys-tlru', 'maxkeys', '1');
   for (const key of ['evicted', 'other', 'another']) await run('SET', key, '1');
   await run('CONFIG', 'SET', 'maxkeys', '0');
   const { changes } = (await historyOf('evicted')).history;

@@ -18,7 +18,8 @@ async function link(to: ScenarioNode, from: ScenarioNode, ...words: string[]): P
 }
 
 beforeEach(async () => {
-  [eu, us] = [await startNode(), await startNode()];
+  const set = { 'maxmemory-policy': 'allkeys-tlru' };
+  [eu, us] = [await startNode(set), await startNode(set)];
   await link(us, eu, 'eu', 'AS', 'us');
   await link(eu, us, 'us');
 });

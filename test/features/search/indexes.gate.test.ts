@@ -214,7 +214,9 @@ it('keys and indexes share maxmemory at each node, and deletes free both', {
   tags: 'release',
 }, async () => {
   const limit = 4 * 2 ** 20;
-  const cluster = await startCluster({ set: { maxmemory: String(limit) } });
+  const cluster = await startCluster({
+    set: { maxmemory: String(limit), 'maxmemory-policy': 'allkeys-tlru' },
+  });
   const { leader } = cluster;
   const share = async () =>
     Number((await cluster.node('n2').info('memory')).get('used_memory')) / limit;

@@ -84,7 +84,7 @@ it.each(seeds)('seed %i', { timeout: 60_000 }, async (seed) => {
       for (const type of types) await client.call(...definitionOf(type));
     },
     async eviction() {
-      await client.call('CONFIG', 'SET', 'maxkeys', 90);
+      await client.call('CONFIG', 'SET', 'maxmemory-policy', 'allkeys-tlru', 'maxkeys', 90);
     },
     async snapshot() {
       await write(50);

@@ -98,7 +98,7 @@ export class World {
     hostApplications();
     const options = {
       seed: this.seed,
-      set: { maxkeys: this.pick('0', '0', '4', '10') },
+      set: { maxkeys: this.pick('0', '0', '4', '10'), 'maxmemory-policy': 'allkeys-tlru' },
       ...(!this.hasGuardedFills && { level: Level.guardedFills - 1 }),
     };
     this.clusters = this.oneIn(4)

@@ -61,7 +61,13 @@ function send(port: number, commands: readonly Command[]): Promise<string | null
 export function startSmallNode({ program, set = [] }: NodeChoices): Promise<NodeCluster> {
   return NodeCluster.start({
     nodes: 1,
-    set: [`memory-limit=${limitMiB}mb`, 'maxmemory=auto', 'keep-prefixes=big:', ...set],
+    set: [
+      `memory-limit=${limitMiB}mb`,
+      'maxmemory=auto',
+      'maxmemory-policy=allkeys-tlru',
+      'keep-prefixes=big:',
+      ...set,
+    ],
     // In a container, Node.js gives the heap about half of the limit.
     env: () => ({ NODE_OPTIONS: `--max-old-space-size=${limitMiB / 2}` }),
     // The next command fails, and so reports it.

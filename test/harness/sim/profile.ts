@@ -77,9 +77,22 @@ export function stream(seed: number, number: number): Random {
   return random;
 }
 
+const reloadStream = 1_000_002;
+export const evictPrefix = 'k2';
+/** The limit leaves space beside the few keys that the clients don't make reloadable. */
+export const reloadableSettings = {
+  'maxmemory-policy': 'reloadable-tlru',
+  'evict-prefixes': evictPrefix,
+  maxkeys: '11',
+};
+
 export function profileOf(seed: number): Profile {
   const usual = anyProfile(seed);
-  const profile = seed % 4 === 0 ? withTinyBudget(usual) : usual;
+  const mayReload = usual.evicting && usual.olderNodes === 0 && stream(seed, reloadStream)(2) === 0;
+  const drawn = mayReload
+    ? { ...usual, settings: { ...usual.settings, ...reloadableSettings } }
+    : usual;
+  const profile = seed % 4 === 0 ? withTinyBudget(drawn) : drawn;
   const random = stream(seed, rushStream);
   return random(6) === 0 && !profile.evicting ? rushed(profile, random) : profile;
 }

@@ -43,6 +43,8 @@ export interface ClientOptions extends WorkloadOptions {
   readonly reads: 'linearizable' | 'local' | null;
   /** True if any key may be evicted, because maxkeys is low. */
   readonly evicting: boolean;
+  /** The value of `evict-prefixes` if the policy is `reloadable-tlru`, and otherwise null. */
+  readonly evictPrefix: string | null;
   /** Returns the minimum time in ms after sending its SET for which a key with a TTL exists. */
   readonly earliestExpiry: (ttlMs: number) => number;
   /**
@@ -58,6 +60,8 @@ export const counters = ['c0', 'c1'];
 export const texts = ['a0'];
 export const accounts = ['b0', 'b1'];
 export const manyKeys = Array.from({ length: 24 }, (_, at) => `k${at}`);
+/** Under `reloadable-tlru`, these keys keep gaining and losing their mark. */
+const mixedKeys = manyKeys.slice(3, 8);
 
 export class SimClient implements Recorder, Workload {
   /** The number of the present connection in the histories. */
@@ -302,13 +306,16 @@ export class SimClient implements Recorder, Workload {
   }
 
   private onMany(): Request {
-    const { random } = this.options;
+    const { random, evictPrefix } = this.options;
     const key = manyKeys[random(manyKeys.length)]!;
     if (random(2) === 0) return this.get(key);
     const value = this.fresh();
     const set = record(this, 'write', key, value);
-    this.vanishes(set, set.call, null);
-    return single(set, ['set', key, value], okay);
+    const isEvictableName = evictPrefix === null || key.startsWith(evictPrefix);
+    // Any other value must stay, so the linearizability check fails if it is evicted.
+    const isMarked = !isEvictableName && (!mixedKeys.includes(key) || random(3) === 0);
+    if (isEvictableName || isMarked) this.vanishes(set, set.call, null);
+    return single(set, ['set', key, value, ...(isMarked ? ['RELOADABLE'] : [])], okay);
   }
 
   private anyRead(): Request {

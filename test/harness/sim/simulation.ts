@@ -209,7 +209,7 @@ export class Simulation implements Recovered {
   }
 
   private makeClients(): SimClient[] {
-    const { clients, thinkMs, pipelineMax, patienceMs, evicting } = this.profile;
+    const { clients, thinkMs, pipelineMax, patienceMs, evicting, settings } = this.profile;
     // Only nodes that get many reads have leases all the time.
     const readers = this.hasLeasesEverywhere ? 4 : 1;
     return Array.from({ length: clients === 0 ? 0 : clients + readers }, (_, at) => {
@@ -222,6 +222,7 @@ export class Simulation implements Recovered {
           patienceMs,
           reads,
           evicting,
+          evictPrefix: settings['evict-prefixes'] ?? null,
           earliestExpiry: (ttlMs) => this.earliestExpiry(ttlMs),
           latestExpiry: (ttlMs) => this.latestExpiry(ttlMs),
         },

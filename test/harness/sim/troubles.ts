@@ -33,8 +33,17 @@ export function simulateTrouble(seed: number, trouble: Trouble): Promise<Report>
     const changesMembers = trouble.kinds.some((kind) => memberKinds.includes(kind));
     const olderNodes = changesMembers ? 0 : drawn.olderNodes;
     const profile = { ...drawn, calm: false, healAll: true, olderNodes, ...trouble.profile };
-    const { maxkeys, ...settings } = profile.settings;
-    const eviction = profile.evicting ? { maxkeys: maxkeys ?? '6' } : {};
+    // A trouble only uses `reloadable-tlru` if it asks for it, as it may add older nodes.
+    const {
+      maxkeys,
+      'evict-prefixes': prefix,
+      'maxmemory-policy': policy,
+      ...settings
+    } = profile.settings;
+    const otherPolicy = (prefix === undefined ? policy : undefined) ?? 'allkeys-tlru';
+    const eviction = profile.evicting
+      ? { maxkeys: maxkeys ?? '6', 'maxmemory-policy': otherPolicy }
+      : {};
     return {
       ...profile,
       settings: { ...settings, ...eviction, ...trouble.settings },

@@ -86,7 +86,9 @@ describe('three disks that clients fill up', () => {
 
   it('take writes again once maxmemory is lower, and then never fill up', async () => {
     const { cluster, n3 } = await filled();
-    expect(await ask(n3, 'CONFIG', 'SET', 'maxmemory', '10mb')).toBe('OK');
+    expect(
+      await ask(n3, 'CONFIG', 'SET', 'maxmemory-policy', 'allkeys-tlru', 'maxmemory', '10mb'),
+    ).toBe('OK');
     await untilWritten(n3);
     await pass(1000);
     for (let at = 0; at < 500; at++) expect(await ask(n3, 'SET', `k${at}`, page)).toBe('OK');
@@ -161,7 +163,7 @@ describe('while a majority of the disks is full', () => {
   });
 
   it('reads log no touches', async () => {
-    const { cluster, n1, n2 } = await three({ maxkeys: '100' });
+    const { cluster, n1, n2 } = await three({ maxkeys: '100', 'maxmemory-policy': 'allkeys-tlru' });
     for (let at = 0; at < 120; at++) await n1.command('SET', `k${at}`, at);
     const loggedByReads = async () => {
       const { lastLogIndex } = n1.sim.core!;

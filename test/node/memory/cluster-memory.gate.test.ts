@@ -185,7 +185,7 @@ it('refuses a higher maxmemory that would evict keys, until the limit is higher'
 });
 
 describe('maxmemory auto', () => {
-  const set = { maxmemory: 'auto', 'memory-limit': '1gb' };
+  const set = { maxmemory: 'auto', 'memory-limit': '1gb', 'maxmemory-policy': 'allkeys-tlru' };
 
   it('rises when all voters have more, until a size is set', async () => {
     const cluster = await startCluster({ set });

@@ -13,7 +13,7 @@ let node: ScenarioNode;
 let openStore: () => void;
 
 beforeEach(async () => {
-  node = await startNode({ maxmemory: '10mb' });
+  node = await startNode({ maxmemory: '10mb', 'maxmemory-policy': 'allkeys-tlru' });
   vi.spyOn(node.parts.memory, 'cowBytesMax', 'get').mockReturnValue(4 * valueBytes);
   for (const key of keys) await node.command('SET', key, 'v'.repeat(valueBytes));
   const opened = new Promise<void>((resolve) => {

@@ -70,6 +70,14 @@ it('detects a cache that misses some changes', async () => {
 
 it('holds while keys are evicted all the time', async () => {
   const { cluster } = rig.harm;
-  await cluster.command(await cluster.leader(), 'CONFIG', 'SET', 'maxmemory', '300kb');
+  await cluster.command(
+    await cluster.leader(),
+    'CONFIG',
+    'SET',
+    'maxmemory-policy',
+    'allkeys-tlru',
+    'maxmemory',
+    '300kb',
+  );
   expect(await problems('pause-leader', { evicts: true }, eviction)).toEqual([]);
 });

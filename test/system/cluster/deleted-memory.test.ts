@@ -35,7 +35,9 @@ describe('large values that are replaced again and again', () => {
   let cluster: TestCluster;
 
   beforeAll(async () => {
-    cluster = await TestCluster.start({ set: [`maxmemory=${maxmemoryMb}mb`] });
+    cluster = await TestCluster.start({
+      set: [`maxmemory=${maxmemoryMb}mb`, 'maxmemory-policy=allkeys-tlru'],
+    });
     const pipe = await RespPipe.open(cluster.port(await cluster.leader()), 2);
     await pipe.ask(sources);
     pipe.close();

@@ -20,7 +20,11 @@ describe('replicated state', () => {
   it('requirements 32, 57: equal with eviction, expiry, wrong clocks', async () => {
     const hour = 3_600_000;
     cluster = await startCluster({
-      set: { maxmemory: `${memoryKb}kb`, 'read-consistency': 'local' },
+      set: {
+        maxmemory: `${memoryKb}kb`,
+        'maxmemory-policy': 'allkeys-tlru',
+        'read-consistency': 'local',
+      },
     });
     for (const [at, node] of cluster.nodes.entries()) node.sim.wallOffsetMs = (at - 1) * hour;
     const random = generator(7);

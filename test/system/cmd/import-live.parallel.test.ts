@@ -616,9 +616,9 @@ describe('import of a running Redis', () => {
   it('says how many keys the cluster has evicted, and copies them after a restart', async () => {
     const keys = Array.from({ length: 300 }, (_, at) => ['SET', `key:${at}`, 'x'.repeat(5000)]);
     await source.ask(keys);
-    await onCluster('CONFIG', 'SET', 'maxmemory', '1000000');
+    await onCluster('CONFIG', 'SET', 'maxmemory', '1000000', 'evict-prefixes', 'key:');
     onTestFinished(async () => {
-      await onCluster('CONFIG', 'SET', 'maxmemory', '0');
+      await onCluster('CONFIG', 'SET', 'maxmemory', '0', 'evict-prefixes', '');
     });
     const small = follow('--yes');
     await small.prints(/Incomplete: .*\n.*has evicted \d+ keys\n +Raise maxmemory/);

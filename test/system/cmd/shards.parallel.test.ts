@@ -183,8 +183,8 @@ it('takes a shard back that has lost its disks', async () => {
 });
 
 it('moves slots into a full shard only with --evict', async () => {
-  await atFirst('SETRANGE', 'b', '700000', 'x');
-  await at(port + 100, 'SETRANGE', 'a', '700000', 'x');
+  await atFirst('SET', 'b', 'x'.repeat(700_001), 'RELOADABLE');
+  await at(port + 100, 'SET', 'a', 'x'.repeat(700_001), 'RELOADABLE');
   await at(port + 100, 'CONFIG', 'SET', 'maxmemory', '1mb');
   const move = ['shard', 'move', String(slotOfKey('b')), '--to'];
   expect(await run(...move, 's2')).toMatchObject({

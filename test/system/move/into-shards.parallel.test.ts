@@ -98,7 +98,7 @@ it('sends the keys of files to their shards, and counts the evictions of each', 
   await cluster.flush();
   expect(await atEach('DBSIZE')).toEqual(['0', '0', '0']);
   expect(await cluster.leader('s3')).toBe('n3');
-  await own.masters[2]!.run('CONFIG SET maxkeys 10');
+  await own.masters[2]!.run('CONFIG SET maxmemory-policy allkeys-tlru maxkeys 10');
   const { code, error, out } = await run('import', 'file', dump, '--replace', '--yes');
   expect([code, error + out]).toEqual([
     1,

@@ -44,7 +44,7 @@ beforeEach(async () => {
     'masterauth',
     '',
   ]);
-  await own.run('CONFIG SET maxkeys 0 cluster-enabled yes');
+  await own.run('CONFIG SET maxmemory-policy reloadable-tlru maxkeys 0 cluster-enabled yes');
   for (const side of [source, own]) await side.empty();
 });
 afterEach(() => RunningCommand.killAll());
@@ -106,16 +106,18 @@ it('prints a switch that works for the user of the manual, and with masteruser',
   expect(await importer.end('SIGINT')).toBe(0);
 });
 
-it('warns of noeviction and of events that only the source has', async () => {
-  await source.run('CONFIG SET notify-keyspace-events Ex');
+it('warns of eviction and of events that only the source has', async () => {
+  await source.run('CONFIG SET notify-keyspace-events Ex maxmemory-policy volatile-lru');
   const first = follow(source.url);
   await first.prints(/failover to /);
-  expect(first.text).toContain("maxmemory-policy is 'noeviction' at the source and 'allkeys-tlru'");
+  expect(first.text).toContain(
+    "maxmemory-policy is 'volatile-lru' at the source and 'reloadable-tlru'",
+  );
   expect(first.text).toContain(
     "notify-keyspace-events is 'xE' at the source and '' in the cluster",
   );
   expect(await first.end('SIGINT')).toBe(0);
-  await source.run('CONFIG SET maxmemory-policy volatile-lru', [
+  await source.run('CONFIG SET maxmemory-policy noeviction', [
     'CONFIG',
     'SET',
     'notify-keyspace-events',
@@ -123,7 +125,6 @@ it('warns of noeviction and of events that only the source has', async () => {
   ]);
   const second = follow(source.url, '--no-psync');
   await second.prints(/client pause /);
-  await source.run('CONFIG SET maxmemory-policy noeviction');
   expect(second.text).not.toContain('Warning');
 });
 
@@ -192,7 +193,7 @@ it('copies all keys again if it cannot know what an earlier run has lost', async
   const first = follow(source.url);
   await first.prints(/Complete: /);
   await first.end('SIGKILL');
-  await own.run('CONFIG SET maxkeys 1');
+  await own.run('CONFIG SET maxmemory-policy allkeys-tlru maxkeys 1');
   await expect.poll(() => own.run('DBSIZE')).toEqual(['1']);
   await own.run('CONFIG SET maxkeys 0');
   const second = follow(source.url);
@@ -211,7 +212,7 @@ it('copies all keys again if it cannot know what an earlier run has lost', async
 });
 
 it('fails for a file whose keys the cluster evicts', async () => {
-  await own.run('CONFIG SET maxkeys 2');
+  await own.run('CONFIG SET maxmemory-policy allkeys-tlru maxkeys 2');
   const file = path.join(cwd, 'keys.csv');
   writeFileSync(file, 'key,value\na,1\nb,2\nc,3\n');
   const { code, out } = await call('import', 'file', file, ...connect);

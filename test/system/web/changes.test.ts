@@ -235,7 +235,14 @@ describe('in the console', () => {
     await page.getByText('Live updates.').waitFor();
     // A key that is used only once is not busy.
     const often = Array.from({ length: 20 }, () => names).flat();
-    await run(...names.map((name) => ['SET', name, 'x']), ['CONFIG', 'SET', 'maxmemory', '10mb']);
+    await run(...names.map((name) => ['SET', name, 'x']), [
+      'CONFIG',
+      'SET',
+      'maxmemory',
+      '10mb',
+      'evict-prefixes',
+      'shop:',
+    ]);
     await run(...often.map((name) => ['GET', name]));
     for (const place of ['changes', 'busiest', 'eviction', 'keys?match=shop:*']) {
       await page.goto(`${nodes.urlOf('n1')}/#${place}`);

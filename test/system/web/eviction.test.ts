@@ -77,6 +77,26 @@ describe('in the console', () => {
       expect(await command('CONFIG', 'GET', 'maxmemory')).toEqual(['maxmemory', '1048576']);
     });
 
+    it("shows what can't be evicted, and makes a prefix evictable", async () => {
+      const { page } = open;
+      await stat(page, "Can't be evicted", '(60 keys)').waitFor();
+      const prefixes = page.getByRole('region', { name: "Keys that can't be evicted" });
+      await expect
+        .poll(() => prefixes.getByRole('listitem').allInnerTexts())
+        .toEqual([
+          expect.stringMatching(/^page:\s.* in 59 keys/),
+          expect.stringMatching(/^Without a colon/),
+        ]);
+      await command('CONFIG', 'SET', 'maxmemory', '140kb');
+      await page.getByText(/Keys that can't be evicted take up 8\d.*% of the limit/).waitFor();
+      await see('eviction', 'unevictable', (other) => other.getByText('Without a colon').waitFor());
+      await page.getByRole('button', { name: 'Edit limit' }).click();
+      await page.getByLabel('Evictable prefixes').fill('page: <img');
+      await page.getByRole('button', { name: 'Save' }).click();
+      await stat(page, 'Can be evicted', '(60 keys)').waitFor();
+      await prefixes.waitFor({ state: 'detached' });
+    });
+
     it('lists the next keys with the reasons, and shows their names as text', async () => {
       const { page } = open;
       await command('GET', 'page:1');

@@ -78,14 +78,11 @@ describe('the console', () => {
     await close();
   });
 
-  it('offers the page Eviction when there is a limit', async () => {
+  it('offers the page Eviction without a limit, but leaves out empty pages', async () => {
     const { page, errors, close } = await openConsole(browser, nodes.urlOf('n1'));
     const link = page.getByRole('link', { name: 'Eviction' });
     await page.getByRole('link', { name: 'Busiest keys' }).waitFor();
-    expect(await link.count()).toBe(0);
     expect(await page.getByRole('link', { name: 'Near caches' }).count()).toBe(0);
-    await nodes.run('n1', ['CONFIG', 'SET', 'maxmemory', '100mb']);
-    await page.reload();
     await link.waitFor();
     expect(errors).toEqual([]);
     await close();

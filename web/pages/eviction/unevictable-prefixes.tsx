@@ -1,5 +1,5 @@
 /** The largest prefixes among the keys that can't be evicted. Finding them takes a scan. */
-import type { UnevictablePrefixes as View } from '../../../src/features/inspection/shapes/eviction.js';
+import type { UnevictablePrefixes } from '../../../src/features/inspection/shapes/eviction.js';
 import { keyText } from '../../data/bytes.js';
 import { clock, plural, size } from '../../data/format.js';
 import { usePolled } from '../../data/poll.js';
@@ -9,8 +9,11 @@ import { Icon } from '../../parts/icon.js';
 
 const everyMs = 300_000;
 
-export function UnevictablePrefixes() {
-  const { value, asOf, refusal, refresh } = usePolled<View>('v1/eviction/unevictable', everyMs);
+export function LargestPrefixes() {
+  const { value, asOf, refusal, refresh } = usePolled<UnevictablePrefixes>(
+    'v1/eviction/unevictable',
+    everyMs,
+  );
   const largest = value?.prefixes[0]?.bytes ?? 1;
   return (
     <section class="panel" aria-labelledby="unevictable">

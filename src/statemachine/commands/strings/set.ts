@@ -222,8 +222,8 @@ export const setCommands: readonly WriteSpec[] = [
         'key value [NX | XX | IFEQ ifeq-value | IFNE ifne-value | IFDEQ ifdeq-digest | ' +
         'IFDNE ifdne-digest | IFUNCHANGED position] [GET] [EX seconds | PX milliseconds | ' +
         'EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL] ' +
-        '[GUARD guard-key guard-value [GUARD guard-key guard-value ...]] [WITHPOSITION] [NOEVICT] ' +
-        '[RELOADABLE | RETAIN]',
+        '[GUARD guard-key guard-value [GUARD guard-key guard-value ...]] [WITHPOSITION] ' +
+        '[NOEVICT] [RELOADABLE | RETAIN]',
     },
     checkSet,
     applySet,

@@ -22,7 +22,7 @@ export function countUnevictable({ header }: KeyspaceState, policy: PolicyName):
   const count = (kept: number, flushedKept: number, skipped: number, flushed: number): number => {
     const protectedOnly = nums[kept]! - nums[flushedKept]!;
     if (ints[Int.sweepAt]! >= 0) return protectedOnly;
-    // We don't know how many flushed keys the policy had skipped, so assume that it was all of them.
+    // We don't know how many flushed keys the policy had skipped, so assume that it was all.
     return Math.max(protectedOnly, nums[kept]! + nums[skipped]! - nums[flushed]!);
   };
   return {

@@ -24,7 +24,11 @@ async function upgrade(node: Cluster['leader'], given: Given = {}) {
 
 /** Returns an old shard of two nodes of which some are upgraded, and a new one that has the key. */
 async function grown(upgraded: number, given: Given = {}) {
-  const [old] = await startShards(1, { nodes: 2, level: oldLevel });
+  const [old] = await startShards(1, {
+    nodes: 2,
+    level: oldLevel,
+    set: { 'maxmemory-policy': 'allkeys-tlru' },
+  });
   for (const node of old.nodes.slice(0, upgraded)) {
     await upgrade(node, given);
     await old.ready();

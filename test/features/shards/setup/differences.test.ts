@@ -98,7 +98,11 @@ it('the order of keep-prefixes is no difference, also for a move', {
 });
 
 it('a setting that an older shard lacks is no difference while it is empty', async () => {
-  const [a] = await startShards(1, { ...one, level: Level.evictableQueues - 1 });
+  const [a] = await startShards(1, {
+    ...one,
+    level: Level.evictableQueues - 1,
+    set: { 'maxmemory-policy': 'allkeys-tlru' },
+  });
   const b = await startCluster({ ...one, seed: 2 });
   await addShard(a, b, 'b');
   await agreed([a, b]);

@@ -71,6 +71,7 @@ export function linkedProfileOf(seed: number, reads = consistencies): LinkedProf
       'election-timeout-ms': '100',
       'heartbeat-interval-ms': '20',
       'read-consistency': pick(...reads),
+      'maxmemory-policy': 'allkeys-tlru',
       ...(isEvicting && random(2) === 0 ? { maxkeys: String(10 + random(20)) } : {}),
     })),
     isEvicting,

@@ -2,6 +2,7 @@
 
 import { simulateLinks } from '../linked/linked-simulation.js';
 import { outageProfileOf, simulateOutages } from '../outages.js';
+import { reloadableSettings } from '../profile.js';
 import { tinyPages } from '../tiny-pages.js';
 import { simulateTrouble, type Trouble } from '../troubles.js';
 import { TtlClocks } from '../ttl-clocks.js';
@@ -78,6 +79,11 @@ export const aims = {
   'older nodes': aim({ kinds: ['transfer'], profile: { ...fewClients, olderNodes: 1 } }),
   'wrong wall clocks': aim({ kinds: ['wall-jump', 'transfer'], profile: { wildWalls: true } }),
   eviction: aim({ kinds: ['crash'], profile: { evicting: true } }),
+  'reloadable keys': aim({
+    kinds: ['crash'],
+    profile: { evicting: true, olderNodes: 0 },
+    settings: reloadableSettings,
+  }),
   'large values': aim({ kinds: ['pause'], profile: { ...fewClients, workloads: ['replacing'] } }),
   compaction: aim({
     kinds: ['crash', 'isolate', 'stop'],

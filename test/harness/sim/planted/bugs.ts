@@ -71,6 +71,7 @@ export const aimAt: Readonly<Record<BugName, AimName>> = {
   'sessions left out of the snapshot': 'restarts',
   'answers to sessions are not kept': 'restarts',
   'eviction order follows local reads': 'eviction',
+  'a plain write keeps the reloadable mark': 'reloadable keys',
   'deleted values are freed slowly': 'large values',
   'touch batch not sorted': 'eviction',
   'snapshot view without copies': 'restarts',

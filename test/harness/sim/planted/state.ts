@@ -7,6 +7,7 @@ import { KeyspaceRestorer } from '../../../../src/statemachine/keyspace/keyspace
 import { Num } from '../../../../src/statemachine/keyspace/memory/header.js';
 import { OpenViews } from '../../../../src/statemachine/keyspace/memory/paged-region.js';
 import { BlockStore } from '../../../../src/statemachine/keyspace/memory/slab.js';
+import { RecordTable } from '../../../../src/statemachine/keyspace/records/record-table.js';
 import { LocalReadContext } from '../../../../src/statemachine/machine/machine-context.js';
 import { Sessions } from '../../../../src/statemachine/parts/once/sessions.js';
 import { SessionsRestorer } from '../../../../src/statemachine/parts/once/stored-sessions.js';
@@ -54,6 +55,15 @@ const evictionByLocalReads = replace(
       const slot = find.call(this, args, index);
       if (slot >= 0) this.keyspace.touch(slot);
       return slot;
+    },
+);
+
+const markKept = replace(
+  RecordTable,
+  'setWritten',
+  (setWritten: Inside) =>
+    function (this: Inside, record: number, type: number, isReloadable: boolean) {
+      setWritten.call(this, record, type, isReloadable || this.isMarkedReloadable(record));
     },
 );
 
@@ -117,6 +127,7 @@ export const stateBugs = {
   'sessions left out of the snapshot': sessionsLeftOut,
   'answers to sessions are not kept': answersNotKept,
   'eviction order follows local reads': evictionByLocalReads,
+  'a plain write keeps the reloadable mark': markKept,
   'deleted values are freed slowly': freedSlowly,
   'touch batch not sorted': touchesUnsorted,
   'snapshot view without copies': viewWithoutCopies,

@@ -39,8 +39,10 @@ export function shardsProfileOf(seed: number, reads = consistencies, isFull = se
     'read-consistency': pick(...reads),
     'follower-writes': pick('forward', 'auto', 'redirect'),
     'keep-prefixes': 'kept:',
+    // Every cached key starts with a hash tag.
+    'evict-prefixes': '{',
     'maxmemory-policy': isFull
-      ? pick('allkeys-tlru', 'allkeys-tlru', 'volatile-tlru', 'tlru-due')
+      ? pick('allkeys-tlru', 'reloadable-tlru', 'volatile-tlru', 'tlru-due')
       : 'allkeys-tlru',
   };
   const shards = Array.from({ length: pick(2, 2, 3, 4) }, (_, number) => ({

@@ -85,7 +85,10 @@ it('a process has no proof while another has removed a template that it asked fo
 });
 
 it('a full cache keeps its proof', async () => {
-  const [shop, node] = [await Shop.create(server()), await startNode({ maxkeys: '10' })];
+  const [shop, node] = [
+    await Shop.create(server()),
+    await startNode({ maxkeys: '10', 'maxmemory-policy': 'allkeys-tlru' }),
+  ];
   const cache = await shop.cacheAt(node);
   await caughtUp(cache);
   // A new claim would replace this.

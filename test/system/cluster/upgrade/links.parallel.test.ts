@@ -82,7 +82,16 @@ it.each(['0.4.0', '0.5.0'] as const)(
     await link(fresh, old);
     await fresh.send('SET', 'k:evicted', 'v');
     await fresh.send('TGCACHE', 'LINK-WAIT', 'old', '0');
-    await fresh.send('CONFIG', 'SET', 'maxkeys', '1', 'default-ttl', '1000');
+    await fresh.send(
+      'CONFIG',
+      'SET',
+      'maxmemory-policy',
+      'allkeys-tlru',
+      'maxkeys',
+      '1',
+      'default-ttl',
+      '1000',
+    );
     await fresh.send('RPUSH', 'k:jobs', 'a', 'b');
     await fresh.send('BLPOP', 'k:jobs', '0');
     await fresh.send('CONFIG', 'SET', 'maxkeys', '0');
