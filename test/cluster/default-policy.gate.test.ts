@@ -73,6 +73,7 @@ it('the finding says so if protected keys fill the cache', async () => {
   await expect(write(node, 'sess:', 20)).rejects.toThrow('OOM');
   const found = findingsAt(node).find(({ check }) => check === 'unevictable-keys');
   expect(found?.cause).toMatch(/of maxmemory.* Most are protected/);
+  expect(found?.remedy).toContain('keep-prefixes');
 });
 
 it('a worker can still finish jobs with a script once the cache is full', async () => {

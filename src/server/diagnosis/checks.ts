@@ -139,7 +139,9 @@ function unevictableKeys(keyspace: StreamedView): Finding[] {
   const cause =
     `Keys that can't be evicted take up ${Math.floor(100 * share)}% of ${limit}, and writes ` +
     `fail when no more fit. ${why}.`;
-  return [finding('unevictable-keys', null, cause)];
+  const found = finding('unevictable-keys', null, cause);
+  const remedy = 'Check for queues that nobody reads, shorten keep-prefixes, or raise the limit.';
+  return [isMostlyProtected ? { ...found, remedy } : found];
 }
 
 function memoryLimit({ nodeId, report }: CheckedParts): Finding[] {
