@@ -35,9 +35,10 @@ x-node: &node
 
 x-settings: &settings
   TGCACHE_INITIAL_CLUSTER: n1=n1:17001,n2=n2:17001,n3=n3:17001
-  # A full cache evicts any key by default. For locks and jobs, see docs/operate/eviction.md.
   TGCACHE_MAXMEMORY: auto
-  # TGCACHE_KEEP_PREFIXES: "lock: rate: bull:"
+  # List the prefixes of your cached values, so that a full cache can evict them. Values from
+  # guarded fills don't need this. See docs/operate/eviction.md.
+  # TGCACHE_EVICT_PREFIXES: "page: product:"
   # Clients stay at the address that they were given, such as a published port.
   TGCACHE_MAINT_NOTIFICATIONS: "no"
   # The client port stays closed until the node can serve, so clients try another node.

@@ -7,9 +7,10 @@ data-dir: /var/lib/tgcache
 initial-cluster: n1=10.0.0.1:17001,n2=10.0.0.2:17001,n3=10.0.0.3:17001
 # The node and its cache fit into this. Leave the system at least 1 GB beside it.
 memory-limit: 4gb
-# A full cache evicts any key by default. For locks and jobs, see docs/operate/eviction.md.
 maxmemory: auto
-# keep-prefixes: "lock: rate: bull:"
+# List the prefixes of your cached values, so that a full cache can evict them. Values from
+# guarded fills don't need this. See docs/operate/eviction.md.
+# evict-prefixes: "page: product:"
 # Clients stay at the address that they were given, such as that of a proxy.
 maint-notifications: no
 # The client port stays closed until the node can serve, so proxies and clients try another node.

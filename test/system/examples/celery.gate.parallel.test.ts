@@ -1,4 +1,4 @@
-/** Runs real Celery with the command that docs/develop/queues.md gives for it. */
+/** Runs real Celery with the commands that docs/develop/queues.md gives for it. */
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { blocksOf, TypedPage } from '../../docs/typed-page.js';
 import { Sandbox } from '../../harness/deployment/sandbox.js';
@@ -56,17 +56,21 @@ const startWorker = (env = {}) =>
   );
 const cli = 'redis-cli -e -p 7001';
 
+const recipe = (text: string) => recipes.find((block) => block.includes(text))!;
+
 it.each([
-  ['the default settings', 'true'],
-  ["the page's general command", recipes.find((block) => block.includes('volatile-tlru'))!],
-  ['a default TTL', `${cli} config set default-ttl 1`],
-])('after %s, late replies are evicted and delayed jobs survive a restart', async (_, earlier) => {
+  ['the default policy', `${cli} config set evict-prefixes page:`],
+  [
+    "allkeys-tlru, a default TTL and the page's prefixes",
+    `${cli} config set maxmemory-policy allkeys-tlru default-ttl 1\n${recipe('keep-prefixes')}`,
+  ],
+])('with %s, late replies are evicted and delayed jobs survive a restart', async (_, earlier) => {
   await box.start('node', [
     'tgcache-node start --id n1 --data-dir data --initial-cluster n1=127.0.0.1:17001',
   ]);
   await box.until(`${cli} config set maxmemory 2mb`);
   await box.run(earlier);
-  await box.run(recipes.find((block) => block.includes('evictable-queues'))!);
+  await box.run(recipe('evictable-queues'));
 
   await startWorker();
   await box.run(`${python} jobs.py delay`);

@@ -89,7 +89,7 @@ it("fails over while the leader's container is down, and loses no write", async 
 it('evicts keys from a full cache, and stays within the memory limit', async () => {
   // SETRANGE makes large values from small commands, which spares the emulated network and disk.
   await withServer(servers[0]!, async (redis) => {
-    await redis.config('SET', 'keep-prefixes', 'ledger:');
+    await redis.config('SET', 'evict-prefixes', 'large:');
     for (let n = 0; n < limitMiB * 1.25; n++) await redis.setrange(`large:${n}`, 2 ** 20, 'x');
   });
   await Promise.all(servers.map((server) => withServer(server, (redis) => redis.save())));

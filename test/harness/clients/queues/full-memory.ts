@@ -10,16 +10,15 @@ import { Redis } from 'ioredis';
 import { TestCluster, waitFor } from '../../processes/clusters.js';
 import { startClient } from '../process-client.js';
 import { DoneJobs, pollMs } from './done-jobs.js';
-import { advice, type QueueLibrary } from './libraries.js';
+import type { QueueLibrary } from './libraries.js';
 import type { QueueOptions } from './queue-run.js';
 import { WorkerProcess } from './worker-process.js';
 
 /** The settings that are tried. The manual promises that the first two run each job once. */
 export const protections = {
-  advice: () => advice,
-  prefixes: ({ prefixes }) => ({ 'keep-prefixes': prefixes }),
-  'volatile-tlru': () => ({ 'maxmemory-policy': 'volatile-tlru' }),
-  none: () => ({}),
+  default: () => ({}),
+  prefixes: ({ prefixes }) => ({ 'maxmemory-policy': 'allkeys-tlru', 'keep-prefixes': prefixes }),
+  none: () => ({ 'maxmemory-policy': 'allkeys-tlru' }),
 } satisfies Record<string, (library: QueueLibrary) => Readonly<Record<string, string>>>;
 export type Protection = keyof typeof protections;
 

@@ -1,15 +1,10 @@
 /** The manual gives the settings that `npm run queues` tries with a full memory. */
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { advice, libraries } from './libraries.js';
+import { libraries } from './libraries.js';
 
 const page = readFileSync(new URL('../../../../docs/develop/queues.md', import.meta.url), 'utf8');
 const plain = (name: string) => name.toLowerCase().replace('.', '-');
-
-it('docs/develop/queues.md gives the advice', () => {
-  const { 'maxmemory-policy': policy, 'keep-prefixes': prefixes } = advice;
-  expect(page).toContain(`config set maxmemory-policy ${policy} keep-prefixes "${prefixes}"`);
-});
 
 it('docs/develop/queues.md gives the prefixes of each library', () => {
   const [table] = page.slice(page.indexOf('| library | `keep-prefixes` |')).split('\n\n');

@@ -36,12 +36,6 @@ export interface QueueLibrary {
   readonly worker?: readonly string[];
 }
 
-/** The settings that docs/develop/queues.md advises for the jobs of all libraries. */
-export const advice = {
-  'maxmemory-policy': 'volatile-tlru',
-  'keep-prefixes': 'arq: bull:',
-} as const;
-
 function forNode(
   name: string,
   prefixes: string,

@@ -40,7 +40,7 @@ const { jobs, only, fullMemory, direct, tls, killWorker, packages } = program.op
 const names = only?.split(',') ?? libraries.map(({ name }) => name);
 const unknown = names.find((name) => !libraries.some((library) => library.name === name));
 if (unknown !== undefined) program.error(`--only: there is no library '${unknown}'`);
-const tried = (fullMemory?.split(',') ?? ['advice', 'prefixes']) as Protection[];
+const tried = (fullMemory?.split(',') ?? ['default', 'prefixes']) as Protection[];
 const wrong = tried.find((name) => !Object.hasOwn(protections, name));
 if (wrong !== undefined) program.error(`--full-memory: there is no '${wrong}'`);
 if (!(jobs > 0)) program.error('--jobs must be a positive number');
@@ -79,6 +79,7 @@ async function tryFullMemory(
   };
   list('keys were evicted', evicted);
   list('keys have none of its prefixes', unknownKeys);
+  if (protection === 'default' && evicted.length > 0) return false;
   return lost.length === 0 && ranTwice === 0 && unknownKeys.length === 0;
 }
 
