@@ -115,6 +115,7 @@ const tools = {
     apt('ruby-redis-namespace ruby-connection-pool'),
     ...['ruby', '-rredis-namespace', '-rconnection_pool', '-e', '0'],
   ],
+  'rack-attack': [apt('ruby-rack-attack'), 'ruby', '-rrack/attack', '-e', '0'],
   phpredis: [apt('php-cli php-redis'), 'php', '-r', 'new Redis;'],
   predis: [apt('php-cli php-predis'), 'php', '-r', "require 'Predis/Autoloader.php';"],
   laravel: [
@@ -124,6 +125,14 @@ const tools = {
     laravel('Cache', 'Redis'),
   ],
   'laravel-events': [apt('php-illuminate-events'), 'php', '-r', laravel('Events')],
+  'laravel-session': [
+    apt('php-illuminate-session php-illuminate-config'),
+    ...['php', '-r', laravel('Session', 'Config')],
+  ],
+  'laravel-queue': [
+    apt('php-illuminate-queue php-illuminate-redis php-illuminate-events'),
+    ...['php', '-r', laravel('Queue', 'Redis', 'Events')],
+  ],
   // Only test/vm needs these.
   'a virtual machine': ['.ci/tools --vm', 'qemu-system-x86_64', '--version'],
   mmdebstrap: ['.ci/tools --vm', 'mmdebstrap', '--version'],
@@ -138,10 +147,6 @@ const tools = {
     ...[pipPython, '-c', 'import django.core.cache.backends.redis, redis'],
   ],
   sidekiq: [apt('ruby-sidekiq'), 'ruby', '-rsidekiq', '-e', '0'],
-  'laravel-queue': [
-    apt('php-illuminate-queue php-illuminate-redis php-illuminate-events'),
-    ...['php', '-r', laravel('Queue', 'Redis', 'Events')],
-  ],
   go: ['install Go 1.26 or later', 'go', 'version'],
   'go-program': ['go build -C test/harness/clients/go -o target/', 'test', '-e', goProgram],
   'java-program': ['mvn -q -f test/harness/clients/java package', 'test', '-e', javaProgram],

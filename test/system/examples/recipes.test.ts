@@ -6,8 +6,9 @@ import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { TestCluster } from '../../harness/processes/clusters.js';
+import { Redis } from 'ioredis';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { TestCluster, waitFor } from '../../harness/processes/clusters.js';
 import { djangoPython, needs, python, type Tool } from '../../harness/processes/tools.js';
 
 interface Recipe {
@@ -18,6 +19,10 @@ interface Recipe {
   readonly guarded: string;
   /** Whether each of the slow fills must be stored. PHP can't renew a position. */
   readonly slowFills?: Record<string, boolean>;
+  /** The directory in examples/. */
+  readonly example: string;
+  /** Ways to use the cache. The README's prefixes must cover the first list, but not the second. */
+  readonly uses: { readonly cached: readonly string[]; readonly kept: readonly string[] };
 }
 
 /** What one input did. `isStale` tells whether a fill was stored despite an invalidation. */
@@ -46,6 +51,13 @@ const duringPatternDeletion = {
   'rep* with the option': false,
 };
 
+const fills = ['fill', 'fill without a TTL'];
+const kept = ['session', 'lock', 'rate limit'];
+const djangoUses = {
+  cached: ['page', 'fragment', 'plain value'],
+  kept: [...kept, 'counter that began as a fill'],
+};
+
 const recipes: readonly Recipe[] = [
   {
     name: 'Django',
@@ -54,6 +66,8 @@ const recipes: readonly Recipe[] = [
     stock: 'django.core.cache.backends.redis.RedisCache',
     guarded: 'guarded_cache.builtin.GuardedCache',
     slowFills: renewedInDjango,
+    example: 'django',
+    uses: djangoUses,
   },
   {
     name: 'django-redis',
@@ -62,10 +76,12 @@ const recipes: readonly Recipe[] = [
     stock: 'django_redis.cache.RedisCache',
     guarded: 'guarded_cache.django_redis.GuardedCache',
     slowFills: { ...renewedInDjango, ...duringPatternDeletion },
+    example: 'django',
+    uses: djangoUses,
   },
   {
     name: 'Rails',
-    tools: ['rails', 'redis-rb', 'redis-namespace'],
+    tools: ['rails', 'redis-rb', 'redis-namespace', 'railties', 'rack-attack'],
     command: (program) => ['ruby', `rails_${program}.rb`],
     stock: 'ActiveSupport::Cache::RedisCacheStore',
     guarded: 'GuardedCacheStore',
@@ -75,14 +91,25 @@ const recipes: readonly Recipe[] = [
       'in a Redis::Namespace': true,
       'deleted in the namespace that the block switched to': false,
     },
+    example: 'rails',
+    uses: { ...djangoUses, cached: ['fragment', 'plain value'] },
   },
   ...['phpredis', 'serializer', 'predis'].map(
     (client): Recipe => ({
       name: `Laravel (${client})`,
-      tools: ['laravel', 'laravel-events', 'phpredis', 'predis'],
+      tools: [
+        'laravel',
+        'laravel-events',
+        'laravel-session',
+        'laravel-queue',
+        'phpredis',
+        'predis',
+      ],
       command: (program) => ['php', `laravel_${program}.php`, client],
       stock: 'redis',
       guarded: 'tgcache',
+      example: 'laravel',
+      uses: { cached: ['plain value'], kept: [...kept, 'job', 'tag'] },
     }),
   ),
 ];
@@ -104,11 +131,35 @@ async function run<T>(program: string, ...args: string[]): Promise<Record<string
   return JSON.parse(stdout);
 }
 
-describe.each(recipes)('$name', ({ tools, command, stock, guarded, slowFills }) => {
-  async function runWith<T>(backend: string, name: string) {
+/** Returns every key in the databases that the frameworks use, as "DATABASE KEY". */
+async function allKeys(admin: Redis): Promise<string[]> {
+  const keys: string[] = [];
+  for (const database of [0, 1, 2]) {
+    await admin.select(database);
+    keys.push(...(await admin.keys('*')).map((key) => `${database} ${key}`));
+  }
+  return keys;
+}
+
+/** Lowers the limit until the cluster has evicted every key that it may. */
+async function evictEverything(admin: Redis): Promise<void> {
+  await admin.config('SET', 'maxmemory', 1);
+  let before = -1;
+  await waitFor('eviction to stop', async () => {
+    // Each log entry evicts more keys while the data exceeds the limit.
+    await admin.del('nothing');
+    const previous = before;
+    before = (await allKeys(admin)).length;
+    return before === previous || null;
+  });
+  await admin.config('SET', 'maxmemory', 0);
+}
+
+describe.each(recipes)('$name', ({ tools, command, stock, guarded, slowFills, example, uses }) => {
+  async function runWith<T>(backend: string, name: string, ...more: string[]) {
     needs(...tools);
     const [program, ...args] = command(name);
-    return run<T>(program!, ...args, backend, await followerPort());
+    return run<T>(program!, ...args, backend, await followerPort(), ...more);
   }
 
   // In each race, a key is invalidated while a slow reader loads the old row.
@@ -131,6 +182,34 @@ describe.each(recipes)('$name', ({ tools, command, stock, guarded, slowFills }) 
       const expected = outcome.isStale === undefined ? outcome : { ...outcome, isStale: false };
       expect.soft(actual[name], name).toEqual(expected);
     }
+  });
+
+  it("a full cache evicts only the recipe's fills and the README's prefixes", async () => {
+    const admin = new Redis(cluster.address(await cluster.leader()));
+    onTestFinished(async () => {
+      await admin.config('SET', 'maxmemory', 0, 'evict-prefixes', '', 'keep-prefixes', '');
+      admin.disconnect();
+    });
+    await admin.flushall();
+    const keysByUse = new Map<string, string[]>();
+    for (const use of [...fills, ...uses.cached, ...uses.kept]) {
+      const before = await allKeys(admin);
+      await runWith(guarded, 'uses', use);
+      const created = (await allKeys(admin)).filter((key) => !before.includes(key));
+      expect(created, use).not.toEqual([]);
+      keysByUse.set(use, created);
+    }
+    const keysOf = (names: readonly string[]) => names.flatMap((use) => keysByUse.get(use)!).sort();
+
+    await evictEverything(admin);
+    expect((await allKeys(admin)).sort()).toEqual(keysOf([...uses.cached, ...uses.kept]));
+
+    const readme = readFileSync(path.join(root, 'examples', example, 'README.md'), 'utf8');
+    for (const [, name, value] of readme.matchAll(/config set (\S+-prefixes) "(.+)"/g)) {
+      await admin.config('SET', name!, value!);
+    }
+    await evictEverything(admin);
+    expect((await allKeys(admin)).sort()).toEqual(keysOf(uses.kept));
   });
 
   if (slowFills !== undefined) {
