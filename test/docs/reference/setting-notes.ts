@@ -11,7 +11,7 @@ export const settingNotes: Readonly<Record<string, string>> = {
   'command-memory-limit': 'See [Limits](limits.md#work-and-memory-of-one-command).',
   'command-work-limit':
     'After an upgrade, this setting and `command-memory-limit` are 0 until you set them.',
-  'default-ttl': 'See [protected keys](../operate/eviction.md#what-is-never-evicted).',
+  'default-ttl': 'See [protected keys](eviction-policies.md#protected-keys).',
   'read-consistency':
     'With `lease`, only the leader holds a [lease](../guarantees.md#leases). With ' +
     '`lease-all`, every node does.',
