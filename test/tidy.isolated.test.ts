@@ -230,7 +230,9 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   'src/server/': [
     'src/group/',
     'src/server/',
+    'src/settings/prefix-lists',
     'src/settings/settings-access',
+    'src/settings/shard-settings',
     'src/runtime/free-buffers',
     'src/runtime/memory-sizes',
     'src/resp/',

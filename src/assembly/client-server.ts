@@ -70,6 +70,7 @@ export function createClientServer(
     sharedSettings,
     report,
     membership,
+    startValues: services.startValues,
     clock,
     random,
     readDisk,
@@ -169,16 +170,19 @@ function respListeners(
  * Warns if a cluster-wide password overrides this node's `requirepass`. It only warns once, because
  * the old password may stay in the configuration file forever.
  */
-function warnOfRequirepass({ acl, sharedSettings }: Server, logger: NodeHooks['logger']): void {
+function warnOfRequirepass(server: Server, logger: NodeHooks['logger']): void {
+  const { acl, sharedSettings, editedSettings, live } = server;
   let hasWarned = false;
-  sharedSettings.onSettings(() => {
-    if (hasWarned || !acl.ignoresRequirepass) return;
+  const check = () => {
+    if (hasWarned || editedSettings.isUndecided || !acl.ignoresRequirepass) return;
     hasWarned = true;
     logger.warn(
       "ignoring this node's requirepass, because the default user's password was set for " +
-        'the whole cluster with ACL SETUSER or CONFIG SET',
+        'the whole cluster with ACL SETUSER, CONFIG SET or an earlier edit',
     );
-  });
+  };
+  sharedSettings.onSettings(check);
+  live.onRefresh(check);
 }
 
 function rewriteConfig(file: string | null, settings: Settings): string | null {

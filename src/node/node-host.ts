@@ -167,6 +167,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       broadcast,
       peerRpc,
       membership,
+      startValues: directory.startValuesStore(),
     });
   }
 
@@ -334,6 +335,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
   async start(): Promise<void> {
     const { directory, transport, server, config } = this;
     const fromMs = this.clock.monotonicMs();
+    if (directory.identity.clusterId === null) config.settings.refuseMistakes();
     this.governor = this.makeGovernor();
     this.realLimit.checkSetting();
     const lastLeaderMs = await directory.lastLeaderMs(theGroupId);

@@ -10,7 +10,7 @@ import type { Group, GroupReport, SharedSettings } from '../group/group.js';
 import type { Membership } from '../group/membership.js';
 import type { Release } from '../levels.js';
 import type { Logger } from '../log.js';
-import type { Clock, PeerHello, Random, Transport } from '../ports.js';
+import type { Clock, PeerHello, Random, StartValuesStore, Transport } from '../ports.js';
 import type { Heap } from '../runtime/heap.js';
 import type { DataDirectory } from '../storage/data-directory.js';
 import type { Broadcast } from './members/broadcast.js';
@@ -36,6 +36,7 @@ export interface NodeServices {
   readonly broadcast: Broadcast;
   readonly peerRpc: RpcEndpoint;
   readonly membership: Membership;
+  readonly startValues: StartValuesStore;
 }
 
 /** The server for clients. */
@@ -84,6 +85,7 @@ export interface NodeAdapters<Server extends ClientServer = ClientServer> {
     | 'logStore'
     | 'snapshotStore'
     | 'undoStore'
+    | 'startValuesStore'
     | 'freeBytes'
     | 'readTrust'
     | 'saveTrust'

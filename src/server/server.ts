@@ -9,7 +9,7 @@ import type { UncertainWrites } from '../group/leadership-history.js';
 import type { Membership } from '../group/membership.js';
 import type { CertificateFacts, DiskSpace } from '../group/node-reports.js';
 import type { PeerRpc } from '../group/peer-rpc.js';
-import type { Clock, Random } from '../ports.js';
+import type { Clock, Random, StartValuesStore } from '../ports.js';
 import type { SettingsAccess } from '../settings/settings-access.js';
 import { keyspaceSpecs } from '../statemachine/api/commands.js';
 import { Acl } from './acl/acl.js';
@@ -33,6 +33,7 @@ import { withVariants } from './command-variants.js';
 import { localCommands } from './commands/local-commands.js';
 import { Diagnosis } from './diagnosis/diagnosis.js';
 import { Dispatcher } from './dispatcher.js';
+import { EditedSettings } from './edited-settings.js';
 import type { Extension } from './extension.js';
 import { Extensions } from './extensions.js';
 import { Faults } from './faults.js';
@@ -67,6 +68,7 @@ export interface ServerOptions {
   readonly report: GroupReport;
   readonly membership: Membership;
   readonly settings: SettingsAccess;
+  readonly startValues: StartValuesStore;
   readonly clock: Clock;
   readonly random: Random;
   /** Measures the space on the disk that holds the node's data. Null means that it is unknown. */
@@ -180,6 +182,7 @@ function ownChecks(server: Server): readonly (() => void)[] {
       stats.sample(clock.monotonicMs(), used, untouchedBytes);
     }),
     faults.guarded('measuring the machine', () => machineUsage.sample(clock.monotonicMs())),
+    server.editedSettings.check,
     faults.guarded('checking this node', () => server.diagnosis.log()),
     () => server.budget.check(),
     () => clientScheduler.wakeParked(),
@@ -280,7 +283,10 @@ function createParts(options: ServerOptions) {
       extensions,
     ],
   });
-  return { ...basics, ...metrics, ...pushes, pause, maintenance, acl, dispatcher, connections };
+  const editedSettings = new EditedSettings({ ...options, acl, faults });
+  const diagnosis = new Diagnosis({ ...options, ...basics, ...metrics, editedSettings });
+  const commandPath = { pause, maintenance, acl, dispatcher, connections };
+  return { ...basics, ...metrics, ...pushes, ...commandPath, editedSettings, diagnosis };
 }
 
 type Basics = ReturnType<typeof createBasics>;
@@ -322,10 +328,7 @@ function createBasics(options: ServerOptions) {
 }
 
 /** Creates the parts that measure clients and their commands. */
-function createMetrics(
-  options: ServerOptions,
-  { live, clients, activeClients, extensions, table }: Basics,
-) {
+function createMetrics(options: ServerOptions, { live, clients, activeClients, table }: Basics) {
   const { group, report, clock, readDisk, onWarning } = options;
   const stats = new ServerStats(clock);
   const machineUsage = new MachineUsage(readDisk, onWarning);
@@ -350,7 +353,6 @@ function createMetrics(
     usage: new UsageMeter({ group, clock, live, stats, slowLog, latency, table }),
     answerTimes: new ResponseTimes(clock),
     machineUsage,
-    diagnosis: new Diagnosis({ ...options, clients, stats, machineUsage, extensions }),
   };
 }
 

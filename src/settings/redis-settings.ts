@@ -144,6 +144,14 @@ export class RedisSettings implements SettingsAccess {
     return this.own.configured;
   }
 
+  get mistakes(): ReadonlyMap<string, string> {
+    return this.own.mistakes;
+  }
+
+  get changes(): ReadonlyMap<string, string> {
+    return this.own.changes;
+  }
+
   requested(name: string): string | null {
     return this.own.requested(name);
   }
@@ -158,6 +166,10 @@ export class RedisSettings implements SettingsAccess {
 
   remark(name: string, value: string): void {
     if (!metSettings.has(currentName(name))) this.own.remark(name, value);
+  }
+
+  isMutable(name: string): boolean {
+    return metSettings.has(currentName(name)) || this.own.isMutable(name);
   }
 
   isClusterWide(name: string): boolean {

@@ -7,6 +7,10 @@ export interface SettingsAccess {
   redisValue(name: string): string | null;
   /** The values from flags, the environment and the file. CONFIG SET doesn't change them. */
   readonly configured: ReadonlyMap<string, string>;
+  /** An error text for each configured value that CONFIG SET would refuse (prefix-lists.ts). */
+  readonly mistakes: ReadonlyMap<string, string>;
+  /** The values that CONFIG REWRITE saves, because they have changed since the start. */
+  readonly changes: ReadonlyMap<string, string>;
   /** Returns the text that this node was last given for a setting, before it was normalized. */
   requested(name: string): string | null;
   list(): readonly string[];
@@ -23,6 +27,8 @@ export interface SettingsAccess {
    * the Raft log, so it is changed by logging an entry.
    */
   isClusterWide(name: string): boolean;
+  /** Returns whether CONFIG SET can change the setting. */
+  isMutable(name: string): boolean;
 }
 
 /** The settings that the table marks as secret, for code that can't import the table. */

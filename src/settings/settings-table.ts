@@ -245,12 +245,6 @@ function keysRemark(given: string): string | null {
   return `exceeds a node's capacity of ${agreedLimits.keysMax} keys`;
 }
 
-function prefixRemark(given: string): string | null {
-  return /\*(\s|,|$)/.test(given)
-    ? 'has a prefix that ends with *, which is matched literally and not as a wildcard'
-    : null;
-}
-
 function policyRemark(given: string): string | null {
   const name = given.trim().toLowerCase();
   const replacement = policyAliases.get(name);
@@ -441,7 +435,6 @@ const memoryRows: readonly Row[] = [
     name: 'evict-prefixes',
     default: '',
     schema: nameList('prefixes', agreedLimits.keepPrefixesMax),
-    remark: prefixRemark,
     clusterWide: true,
     doc: 'Prefixes of keys that reloadable-tlru may evict, separated by spaces.',
   },
@@ -449,7 +442,6 @@ const memoryRows: readonly Row[] = [
     name: 'keep-prefixes',
     default: '',
     schema: nameList('prefixes', agreedLimits.keepPrefixesMax),
-    remark: prefixRemark,
     clusterWide: true,
     doc: 'Prefixes of keys that are never evicted, separated by spaces.',
   },

@@ -3,6 +3,7 @@
  * CONFIG GET's format, with sizes in bytes. Every stored value has been validated by its schema.
  */
 import { TgError } from '../errors.js';
+import { mistakeIn } from './prefix-lists.js';
 import type { SettingsAccess } from './settings-access.js';
 import { type Relation, relations, type Setting, settingsTable } from './settings-table.js';
 
@@ -41,6 +42,7 @@ export class Settings implements SettingsAccess {
   /** The texts that requested() returns. */
   private readonly requests = new Map<string, string>();
   readonly configured: ReadonlyMap<string, string>;
+  readonly mistakes = new Map<string, string>();
   private readonly setWhileRunning = new Set<string>();
   private readonly ceilings = new Map<string, number>();
   private readonly watchers = new Map<string, ((value: string) => void)[]>();
@@ -67,7 +69,20 @@ export class Settings implements SettingsAccess {
     this.configured = new Map(given.map(({ name }) => [name, this.values.get(name)!]));
     this.checkRelations(given);
     const inForce = new Map([...given].reverse().map((each) => [each.name, each]));
-    for (const { name, value, from } of inForce.values()) this.remark(name, value, `${from}: `);
+    for (const { name, value, from } of inForce.values()) {
+      this.remark(name, value, `${from}: `);
+      const mistake = mistakeIn(name, value);
+      if (mistake === null) continue;
+      const text = `${from}: ${name} ${mistake}`;
+      this.mistakes.set(name, text);
+      this.note({ level: 'warn', text });
+    }
+  }
+
+  /** Call it for a node without a cluster. Throws TgError BAD_CONFIG if there are mistakes. */
+  refuseMistakes(): void {
+    const [text] = this.mistakes.values();
+    if (text !== undefined) throw new TgError('BAD_CONFIG', text);
   }
 
   /** Returns the current value. Throws TgError INVARIANT if there is no such setting. */
@@ -104,6 +119,10 @@ export class Settings implements SettingsAccess {
 
   isClusterWide(name: string): boolean {
     return byName.get(name)?.clusterWide ?? false;
+  }
+
+  isMutable(name: string): boolean {
+    return byName.get(name)?.live ?? false;
   }
 
   set(name: string, value: string): string | null {

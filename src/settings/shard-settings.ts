@@ -1,5 +1,7 @@
 /** The settings that all shards should have in common. */
 
+import { withLiteralStars } from './prefix-lists.js';
+
 /** Limits such as `maxmemory` aren't listed, because shards may differ in size. */
 export const commonSettings: readonly string[] = [
   'databases',
@@ -16,5 +18,5 @@ export const commonSettings: readonly string[] = [
 export function comparable(name: string, value: string): string {
   const isList =
     name === 'keep-prefixes' || name === 'evict-prefixes' || name === 'evictable-queues';
-  return isList ? value.split(' ').sort().join(' ') : value;
+  return isList ? withLiteralStars(name, value).split(' ').sort().join(' ') : value;
 }

@@ -14,6 +14,7 @@
  *   backup-place               where the node last wrote backups, if it writes any
  *   trust                      exists once the node has received a snapshot from a peer, or its
  *                              state has differed from its peers' state
+ *   start-values               digests of the shared settings that the node was last started with
  *   lease                      exists if release 0.4.0 used leases
  *   unfinished                 exists while the contents are being replaced (rebuild.ts)
  */
@@ -22,7 +23,15 @@ import { utimes } from 'node:fs';
 import { mkdir, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { assert, TgError, writeFailed } from '../errors.js';
-import type { LogStore, OnShorterLog, SnapshotStore, Trust, UndoStore } from '../ports.js';
+import type {
+  LogStore,
+  OnShorterLog,
+  SnapshotStore,
+  StartValue,
+  StartValuesStore,
+  Trust,
+  UndoStore,
+} from '../ports.js';
 import type { GroupId, NodeId } from '../raft/types.js';
 import { DurableIndex } from './durable-index.js';
 import { exists, freeBytes } from './files.js';
@@ -220,6 +229,19 @@ export class DataDirectory {
   saveTrust({ copiedIndex, copiedFrom, wrongIndex }: Trust): Promise<void> {
     const fields = [this.identity.incarnation, copiedIndex, wrongIndex, copiedFrom];
     return writeSealedFile(path.join(this.dir, 'trust'), fields, { sync: this.fsync });
+  }
+
+  /** Like `trust`, the file doesn't count if it is from another incarnation. */
+  startValuesStore(): StartValuesStore {
+    const file = path.join(this.dir, 'start-values');
+    return {
+      read: async () => {
+        const fields = await readSealedFile(file);
+        return fields?.[0] === this.identity.incarnation ? (fields[1] as StartValue[]) : [];
+      },
+      save: (values) =>
+        writeSealedFile(file, [this.identity.incarnation, values], { sync: this.fsync }),
+    };
   }
 
   freeBytes(): Promise<number> {

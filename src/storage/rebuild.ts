@@ -24,7 +24,8 @@ const spareBytes = 64 * 1024 * 1024;
 
 const markerPath = (dir: string) => path.join(dir, 'unfinished');
 /** Matches the files that a node creates, as opposed to any that a user has added. */
-const ownFiles = /(identity|lease|trust|(durable|journal|outline)-\d+)(\.new)?|snapshot-\d+-\d+/;
+const ownFiles =
+  /(identity|lease|trust|start-values|(durable|journal|outline)-\d+)(\.new)?|snapshot-\d+-\d+/;
 const ownNames = new RegExp(`^(${ownFiles.source}|log|snapshots|changes|undo)$`);
 
 export const databaseNames: readonly string[] = ['log', 'snapshots'];

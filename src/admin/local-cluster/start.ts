@@ -43,7 +43,9 @@ export async function prepareCluster(
   const before = readClusterFile(dir);
   const wanted = before === null ? newCluster(options) : resumed(before, options);
   // This checks all values before the first node starts.
-  new Settings(gatherSettings(wanted.set, wanted.config).filter(({ name }) => isSettingName(name)));
+  const given = gatherSettings(wanted.set, wanted.config);
+  const settings = new Settings(given.filter(({ name }) => isSettingName(name)));
+  if (before === null) settings.refuseMistakes();
   const { user, password } = options;
   const login = {
     ...(user === undefined ? {} : { user }),

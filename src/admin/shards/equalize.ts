@@ -5,6 +5,7 @@
 
 import type { Reply } from '../../resp/reply.js';
 import type { Word } from '../../resp/words.js';
+import { withEscapedStars } from '../../settings/prefix-lists.js';
 import { commonSettings, comparable } from '../../settings/shard-settings.js';
 import type { NodeFinder } from '../client/nodes.js';
 import { errorForPeople } from '../client/refusals.js';
@@ -68,7 +69,9 @@ export async function equalize(
     await atLeader(nodes, shardNamed(status, shard), async (ask) => {
       // This replaces all libraries in one step, so no call finds a function missing.
       if (libraries.length > 0) await ask('FUNCTION', 'RESTORE', dump, 'FLUSH');
-      const pairs = settings.flatMap(({ name, to }) => (name === fixedSetting ? [] : [name, to]));
+      const pairs = settings.flatMap(({ name, to }) =>
+        name === fixedSetting ? [] : [name, withEscapedStars(name, to)],
+      );
       if (pairs.length > 0) await ask('CONFIG', 'SET', ...pairs);
     }).catch((error: Error) => {
       throw new CommandError(`${error.message}; some shards still differ: repeat the command`);

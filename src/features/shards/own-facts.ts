@@ -25,14 +25,24 @@ export class OwnFacts {
   private known = { version: '', digest: '' };
 
   constructor(
-    private readonly parts: Pick<Server, 'acl' | 'group' | 'live' | 'report' | 'sharedSettings'>,
+    private readonly parts: Pick<
+      Server,
+      'acl' | 'group' | 'live' | 'report' | 'settings' | 'sharedSettings'
+    >,
     /** Provides the shards that have gone silent. */
     private readonly news: { readonly silent: readonly string[] },
   ) {}
 
-  /** A digest of this node's `requirepass`. An empty password has a digest too. */
+  /**
+   * A digest of the `requirepass` that this node was started with. An empty password has one too.
+   * After a CONFIG SET here, it matches no other shard's, because this shard's nodes would disagree
+   * on the password if they went back to their own values.
+   */
   get requirepass(): string {
-    return digestOf(this.parts.live.requirepassHash ?? '');
+    const { live, settings } = this.parts;
+    const atStart = settings.configured.get('requirepass') ?? '';
+    const isChanged = settings.redisValue('requirepass') !== atStart;
+    return digestOf(isChanged ? 'changed' : (live.requirepassHash ?? ''));
   }
 
   /** Whether `requirepass` decides who can log in as the default user. */

@@ -3,8 +3,8 @@
  * all nodes agree. This class keeps them parsed, updates them when a change is applied, and closes
  * the clients of deleted users.
  *
- * `requirepass` is the password of the default user at this node until ACL SETUSER sets one for all
- * nodes. From then on, only the log determines the passwords of that user.
+ * A node's `requirepass` is the default user's password there until ACL SETUSER, CONFIG SET or an
+ * edit sets one for all nodes. From then on, only the log determines that user's passwords.
  */
 
 import {
@@ -82,6 +82,8 @@ const defaultSetting = settingOf('default');
 /** This shared setting exists if the default user's passwords are stored in the log. */
 export const passwordIsShared = 'default-password';
 const sharedPassword = [passwordIsShared, 'yes'] as const;
+/** The value of `passwordIsShared` if `requirepass` was the last to set the passwords. */
+const byRequirepass = 'requirepass';
 
 export class Acl {
   readonly log: AclLog;
@@ -156,9 +158,10 @@ export class Acl {
     return this.parts.sharedSettings.clusterSetting(passwordIsShared) !== null;
   }
 
-  /** Whether CONFIG SET requirepass changes the default user, and not only this node. */
-  get logsRequirepass(): boolean {
-    return this.sharesDefaultPassword || this.reachesOtherShards;
+  /** Whether ACL SETUSER chose the default user's passwords. `nopass` doesn't count. */
+  get hasPasswordFromSetUser(): boolean {
+    const origin = this.parts.sharedSettings.clusterSetting(passwordIsShared);
+    return origin !== byRequirepass && !this.defaultUser.noPassword;
   }
 
   /** Whether changes to users, and to settings that shards keep equal, must reach all shards. */
@@ -433,9 +436,16 @@ export class Acl {
     make: () => SettingPairs | { readonly error: string },
   ): Promise<AclOutcome> {
     const spec = client.lastSpec!;
-    return this.changes.run(() => {
+    return this.changeAsNode(() => {
       const error = client.denied(spec, args);
-      const made = error === null ? make() : { error };
+      return error === null ? make() : { error };
+    });
+  }
+
+  /** Like change(), which reaches the other shards too, but without a client to check. */
+  changeAsNode(make: () => SettingPairs | { readonly error: string }): Promise<AclOutcome> {
+    return this.changes.run(() => {
+      const made = make();
       if ('error' in made) return made;
       return [...made, ...this.lateLogins.historiesFor(made, this.reachesOtherShards)];
     }, this.route);
@@ -481,15 +491,15 @@ export class Acl {
     return withRequirepass ? this.effective(existing) : this.copyOf(existing);
   }
 
-  /**
-   * Returns the change for CONFIG SET requirepass when all nodes share the password (Redis:
-   * updateRequirePass).
-   */
+  /** Returns the change for a new value of `requirepass` (Redis: updateRequirePass). */
   settingsForPassword(password: string): SettingPairs {
     const user = this.copyOf(this.defaultUser);
     user.change('resetpass');
     user.change(password === '' ? 'nopass' : `>${password}`);
-    return [[settingOf(user.name), storedRules(user)], sharedPassword];
+    return [
+      [settingOf(user.name), storedRules(user)],
+      [passwordIsShared, byRequirepass],
+    ];
   }
 
   /** Implements ACL DELUSER. `onCount` receives the number of users that existed. */

@@ -1,47 +1,35 @@
 /** CONFIG, which reads and changes the settings of this node and those that all nodes share. */
 
 import { matchesGlob } from '../../group/glob-names.js';
-import type { Group, GroupReport, SettingPairs, SharedSettings } from '../../group/group.js';
+import type { Group, GroupReport, SharedSettings } from '../../group/group.js';
 import { LogWriter } from '../../group/log-writer.js';
 import { seenBy } from '../../group/nodes.js';
 import { changeRefusal, olderNodes, refusalText } from '../../group/refusals.js';
-import {
-  commandLimits,
-  effectiveValue,
-  evictableQueues,
-  evictPrefixes,
-  keepPrefixes,
-  sharedValue,
-  storedPairs,
-} from '../../group/shared-values.js';
+import { effectiveValue, keepPrefixes, sharedValue } from '../../group/shared-values.js';
 import { Level } from '../../levels.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import { mapOf, writeValue } from '../../resp/reply-fields.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
+import { mistakeIn, withEscapedStars } from '../../settings/prefix-lists.js';
 import {
   bytesOfSetting,
   type SettingsAccess,
   settingOfBytes,
 } from '../../settings/settings-access.js';
-import { policySetting } from '../../statemachine/api/admission.js';
 import { raiseLevelSpec } from '../../statemachine/api/commands.js';
 import { noKeys } from '../../statemachine/api/specs.js';
 import { keepSpec } from '../../statemachine/api/waiting.js';
 import type { Acl } from '../acl/acl.js';
 import { isUncertain } from '../acl/acl-changes.js';
 import type { Client } from '../clients/client.js';
+import type { EditedSettings } from '../edited-settings.js';
 import { clusterEnabled, type LiveSettings } from '../live-settings.js';
 import { container, type LocalSpec, local, type Outcome } from '../local-spec.js';
 import type { ServerStats } from '../metrics/stats.js';
 import type { UsageMeter } from '../metrics/usage.js';
-import {
-  adoptKeyEvents,
-  followKeyEvents,
-  keyEventsSetting,
-  levelOfKeyEvents,
-  sharedKeyEvents,
-} from './key-events-setting.js';
+import { highestLevelOf, isShared, pairsToLog, passwordSetting } from '../shared-change.js';
+import { adoptKeyEvents, followKeyEvents, keyEventsSetting } from './key-events-setting.js';
 
 export interface ConfigCommandParts {
   readonly configFile: string | null;
@@ -53,6 +41,7 @@ export interface ConfigCommandParts {
   readonly settings: SettingsAccess;
   readonly live: LiveSettings;
   readonly acl: Acl;
+  readonly editedSettings: EditedSettings;
   readonly stats: ServerStats;
   readonly usage: UsageMeter;
   readonly clock: Clock;
@@ -136,11 +125,13 @@ export function configCommands(parts: ConfigCommandParts): LocalSpec[] {
 }
 
 /** Writes the settings of this node to the file. Shared settings are stored in the log. */
-function rewrite({ configFile, rewriteConfig }: ConfigCommandParts, reply: ReplySink): void {
+function rewrite(parts: ConfigCommandParts, reply: ReplySink): void {
+  const { configFile, rewriteConfig, editedSettings, settings } = parts;
   if (configFile === null) return reply.error('ERR The server is running without a config file');
   const error = rewriteConfig();
-  if (error === null) reply.ok();
-  else reply.error(`ERR Rewriting config file: ${error}`);
+  if (error !== null) return reply.error(`ERR Rewriting config file: ${error}`);
+  editedSettings.fileRewritten(settings.changes);
+  reply.ok();
 }
 
 /** Returns the current value. A shared setting has the same value at all nodes. */
@@ -148,21 +139,21 @@ function inForce(parts: ConfigCommandParts, name: string): string | null {
   const { settings, sharedSettings } = parts;
   if (name === 'maxmemory') return String(parts.report.memory.maxmemory);
   const shares = settings.isClusterWide(name) ? sharedValue(sharedSettings, name) : null;
-  return shares ?? settings.redisValue(name) ?? factsOf(parts).get(name) ?? null;
+  if (shares !== null) return withEscapedStars(name, shares);
+  return settings.redisValue(name) ?? factsOf(parts).get(name) ?? null;
 }
 
 /**
- * Returns whether the client may read and set `requirepass`. The user of a provisional login may
- * have been revoked, and could use this password to log in as the default user. The default user is
- * exempt, so that it can still change the password on a node that can't reach a leader.
+ * Returns whether the client may read `requirepass`. The user of a provisional login may have been
+ * revoked, and could use this password to log in as the default user.
  */
-function mayUseRequirepass({ acl }: ConfigCommandParts, { session }: Client): boolean {
+function mayReadRequirepass({ acl }: ConfigCommandParts, { session }: Client): boolean {
   return !session.isProvisional || session.user === acl.defaultUser;
 }
 
 function get(parts: ConfigCommandParts, client: Client, args: Args, reply: ReplySink): void {
   const names = new Set([...parts.settings.list(), ...factsOf(parts).keys()]);
-  if (!mayUseRequirepass(parts, client)) names.delete('requirepass');
+  if (!mayReadRequirepass(parts, client)) names.delete('requirepass');
   const found = new Map<string, string>();
   for (let index = 2; index < args.count; index++) {
     const pattern = args.text(index).toLowerCase();
@@ -190,26 +181,20 @@ function set(parts: ConfigCommandParts, client: Client, args: Args, reply: Reply
     // Refuse shared settings from a provisional login right here, because its user may have been
     // revoked. share() checks the user again, but before that, it may raise the cluster's level if
     // the new value needs a higher one.
-    const needsLeader = isShared(parts, name)
-      ? client.session.isProvisional
-      : name === 'requirepass' && !mayUseRequirepass(parts, client);
+    const needsLeader = isShared(parts.settings, name) && client.session.isProvisional;
     if (needsLeader) return reply.error(changeRefusal('no-leader', parts.group, args));
     const value = settingOfBytes(args.text(index + 1));
     if (value === null) return reply.error(failed(name, 'argument must be UTF-8'));
+    const mistake = mistakeIn(name, value);
+    if (mistake !== null) return reply.error(failed(name, `argument ${mistake}`));
     // Setting the current value again is a no-op, even for immutable settings. File settings are
     // the exception, because the file's contents may have changed.
     const isSame = value === (before ?? fact) && !parts.settings.isFile(name);
-    if (isSame && !isShared(parts, name)) continue;
+    if (isSame && !isShared(parts.settings, name)) continue;
     if (before === null) return reply.error(failed(name, immutables.get(name) ?? immutable));
     changes.push({ name, before, value });
   }
   return change(parts, client, changes, args, reply);
-}
-
-/** Returns whether the setting is stored in the log and has one value for all nodes. */
-function isShared({ acl, settings }: ConfigCommandParts, name: string): boolean {
-  if (name === 'requirepass') return acl.logsRequirepass;
-  return name === keyEventsSetting || settings.isClusterWide(name);
 }
 
 interface Change {
@@ -239,24 +224,21 @@ function change(
     return reply.error(failed(changes[0]!.name, conflict));
   }
   // This node's own password may still be in use, so keep it until the shared one is stored.
-  const password = sharedPasswordIn(parts, changes);
+  const password = changes.find(({ name }) => name === passwordSetting);
   if (password !== undefined) settings.set(password.name, password.before);
   parts.live.refresh();
-  if (!changes.some(({ name }) => isShared(parts, name))) return succeed(parts, changes, reply);
+  if (!changes.some(({ name }) => isShared(parts.settings, name)))
+    return succeed(parts, changes, reply);
   if (client.session.queued === null) return share(parts, client, changes, args);
   // A transaction can't wait for the log, so it changes `notify-keyspace-events` on this node only.
   // That isn't allowed if shards share their settings, where OK must mean that all of them have it.
   const isLocal = (name: string) => name === keyEventsSetting && !parts.acl.reachesOtherShards;
-  const other = changes.find(({ name }) => !isLocal(name) && isShared(parts, name));
+  const other = changes.find(({ name }) => !isLocal(name) && isShared(parts.settings, name));
   if (other === undefined) return succeed(parts, changes, reply);
   revert(parts, changes);
   reply.error(
     failed(other.name, 'a setting that all nodes share cannot be changed in a transaction'),
   );
-}
-
-function sharedPasswordIn(parts: ConfigCommandParts, changes: readonly Change[]) {
-  return changes.find(({ name }) => name === 'requirepass' && isShared(parts, name));
 }
 
 async function share(
@@ -266,11 +248,11 @@ async function share(
   args: Args,
 ): Promise<void> {
   const { acl, settings, group } = parts;
-  const password = sharedPasswordIn(parts, changes);
+  const password = changes.find(({ name }) => name === passwordSetting);
   // settings.set() has checked and normalized the values, for example "1gb" to a number of bytes.
   const values = new Map(
     changes
-      .filter(({ name }) => isShared(parts, name))
+      .filter(({ name }) => isShared(parts.settings, name))
       .map(({ name }) => [name, settings.redisValue(name) ?? '']),
   );
   const error =
@@ -287,11 +269,10 @@ async function share(
       : `${name} from '${before(name)}' to '${effectiveValue(parts.sharedSettings, name, value)}'`,
   );
   const outcome = await acl.change(client, args, () =>
-    [...values].flatMap(([name, value]): SettingPairs => {
-      if (name === password?.name) return acl.settingsForPassword(bytesOfSetting(password.value));
-      if (name === 'maxmemory') return parts.report.memory.settingsFor(value);
-      return name === keyEventsSetting ? sharedKeyEvents(value) : storedPairs(name, value);
-    }),
+    [...values].flatMap(([name, value]) => [
+      ...pairsToLog(parts, name, name === password?.name ? password.value : value),
+      ...parts.editedSettings.cancel(name),
+    ]),
   );
   if (outcome !== null && !isUncertain(outcome)) revert(parts, changes);
   else {
@@ -316,17 +297,6 @@ function maxmemoryError(
   const value = values.get('maxmemory');
   const problem = value === undefined ? null : report.memory.problemWith(value);
   return problem === null ? null : failed('maxmemory', problem);
-}
-
-/** Returns the setting whose new value needs the highest level. */
-function highestLevelOf(values: ReadonlyMap<string, string>): { name: string; level: number } {
-  if (values.get(policySetting) === 'reloadable-tlru')
-    return { name: 'reloadable-tlru', level: Level.reloadableKeys };
-  if (values.get(evictPrefixes)) return { name: evictPrefixes, level: Level.reloadableKeys };
-  if (values.get(evictableQueues)) return { name: evictableQueues, level: Level.evictableQueues };
-  const limit = commandLimits.find((name) => (values.get(name) ?? '0') !== '0');
-  if (limit !== undefined) return { name: limit, level: Level.commandBudgets };
-  return { name: keyEventsSetting, level: levelOfKeyEvents(values.get(keyEventsSetting) ?? '') };
 }
 
 /**

@@ -34,12 +34,17 @@ export function sharedKeyEvents(value: string): SettingPairs {
   return [[keyEventsSetting, mark + value]];
 }
 
+/** Returns the value that is in the log, or null if each node uses its own. */
+export function loggedKeyEvents(sharedSettings: SharedSettings): string | null {
+  return sharedSettings.clusterSetting(keyEventsSetting)?.slice(mark.length) ?? null;
+}
+
 /** Gives this node the value that is in the log, if there is one. */
 export function adoptKeyEvents({ sharedSettings, settings, live }: Parts): void {
-  const stored = sharedSettings.clusterSetting(keyEventsSetting);
-  if (stored === null) return;
+  const value = loggedKeyEvents(sharedSettings);
+  if (value === null) return;
   // This only fails if the value has a letter from a newer release. The current value then stays.
-  if (settings.set(keyEventsSetting, stored.slice(mark.length)) === null) live.refresh();
+  if (settings.set(keyEventsSetting, value) === null) live.refresh();
 }
 
 export function followKeyEvents(parts: Parts): void {

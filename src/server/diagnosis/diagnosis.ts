@@ -5,11 +5,13 @@
 
 import { finding } from '../../group/findings.js';
 import type { Finding, Notice } from '../../group/node-reports.js';
+import type { EditedSettings } from '../edited-settings.js';
 import type { Extensions } from '../extensions.js';
 import { type CheckedParts, runChecks } from './checks.js';
 import { findNotices, findSmallDisk, type NoticeParts } from './notices.js';
 
 interface DiagnosisParts extends CheckedParts, Omit<NoticeParts, 'group'> {
+  readonly editedSettings: Pick<EditedSettings, 'notices' | 'isUndecided'>;
   readonly extensions: Pick<Extensions, 'all'>;
   readonly onWarning: (fields: Record<string, unknown>, text: string) => void;
   readonly onNotice: (fields: Record<string, unknown>, text: string) => void;
@@ -63,7 +65,7 @@ export class Diagnosis {
 
   notices(): readonly Notice[] {
     const added = this.parts.extensions.all.flatMap((extension) => extension.notices?.() ?? []);
-    return [...findNotices(this.parts), ...added];
+    return [...findNotices(this.parts), ...this.parts.editedSettings.notices(), ...added];
   }
 
   /**
@@ -71,11 +73,13 @@ export class Diagnosis {
    * after startup, because a later CONFIG SET is deliberate, and is logged separately.
    */
   private logIgnoredSettings(): void {
-    const { sharedSettings, onWarning } = this.parts;
+    const { sharedSettings, editedSettings, onWarning } = this.parts;
     if (this.hasCheckedSettings || sharedSettings.settingsKnown !== 'current') return;
+    if (editedSettings.isUndecided) return;
     this.hasCheckedSettings = true;
-    for (const { check, cause, remedy } of findNotices(this.parts))
-      if (check === 'ignored-setting') onWarning({ check }, `${cause} ${remedy}`);
+    const ignored = findNotices(this.parts).filter(({ check }) => check === 'ignored-setting');
+    for (const { check, cause, remedy } of [...ignored, ...editedSettings.notices()])
+      onWarning({ check }, `${cause} ${remedy}`);
   }
 
   /** Warns each time that the disk becomes too small, which a change of `maxmemory` can cause. */

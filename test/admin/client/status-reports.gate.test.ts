@@ -10,7 +10,7 @@ import {
 } from '../../../src/admin/client/status.js';
 import { version } from '../../../src/version.js';
 import { hostApplications } from '../../harness/scenario/applications.js';
-import { pass, startCluster } from '../../harness/scenario/index.js';
+import { pass, startCluster, until } from '../../harness/scenario/index.js';
 import { down, follower } from './statuses.js';
 
 beforeEach(hostApplications);
@@ -113,14 +113,15 @@ it('works for a user who may only read the INFO sections that 0.11.0 needed', as
 });
 
 it('points out that only some nodes need a password, without failing the check', async () => {
-  const cluster = await startCluster();
-  await cluster.leader.command('CONFIG', 'SET', 'requirepass', 'secret');
+  const cluster = await startCluster({
+    set: (id) => ({ requirepass: id === 'n1' ? 'secret' : '' }),
+  });
   const status = await statusAt(cluster.leader, 'secret');
   expect(status.notices).toMatchObject([{ check: 'mixed-passwords', nodes: ['n2', 'n3'] }]);
   expect(status.check).not.toThrow();
   expect((await statusAt(cluster.leader)).text).toMatch(/TGCACHE_REQUIREPASS\. Fix that/);
 
-  for (const node of cluster.followers)
-    await node.command('CONFIG', 'SET', 'requirepass', 'secret');
+  await cluster.followers[0]!.command('CONFIG', 'SET', 'requirepass', 'secret');
+  await until(() => cluster.nodes.every(({ server }) => !server.acl.defaultIsOpen));
   expect((await statusAt(cluster.leader, 'secret')).notices).toEqual([]);
 });

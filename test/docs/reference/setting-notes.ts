@@ -40,10 +40,7 @@ export const settingNotes: Readonly<Record<string, string>> = {
     '[client-side caches](../develop/watching-keys.md). ' +
     'Distant nodes [need more](../guarantees.md#reads).',
   'replace-after': 'See [Spare nodes](../operate/production.md#spare-nodes).',
-  requirepass:
-    '`CONFIG SET` changes it on one node. Once `ACL SETUSER` has set a password, or if ' +
-    'shards share their users, it changes on [all ' +
-    'nodes](../operate/access.md#set-a-password).',
+  requirepass: '`CONFIG SET` changes it on [all nodes](../operate/access.md#set-a-password).',
   'protected-mode': "Only the default user's password counts.",
   maxclients: 'The open file limit (`ulimit -n`) can lower it.',
   'io-processes':

@@ -20,8 +20,8 @@ const changes = [
   [
     'shared',
     'The value is stored in the log and applies to all nodes. Change it with `CONFIG SET` ' +
-      'on any node. Flags, environment variables and the configuration file only set it when ' +
-      'the cluster is created.',
+      'on any node, or [restart a majority](../operate/configuration.md#edit-a-shared-setting) ' +
+      'of the voters with a new value.',
   ],
   ['becomes shared', 'Each node has its own value, until a command sets one for all nodes.'],
   ['first start', 'The value is shared, and can only be set when the cluster is created.'],

@@ -79,13 +79,30 @@ it('refuses a cluster with keys, another secret or a name that is taken', async 
 it('needs the same requirepass, and reports when it differs later', async () => {
   const [a] = await startShards(1, one);
   const b = await startCluster({ ...one, seed: 2 });
-  const [atA, atB] = [await a.leader.connect(), await b.leader.connect()];
   const join = ['TGCACHE', 'SHARD', 'JOIN', 'b', String(await shard(a, 'INVITE'))];
+  const logIn = async ({ leader }: Cluster) => {
+    const client = await leader.connect();
+    await client.call('AUTH', 'pw');
+    return client;
+  };
+  /** The node is like one that has had this password since its first start. */
+  const startWithPassword = async (cluster: Cluster) => {
+    const node = cluster.leader;
+    await node.stop();
+    node.disk.startValues = [];
+    node.given = { ...node.given, requirepass: 'pw' };
+    await node.start();
+    await cluster.ready();
+    return logIn(cluster);
+  };
+  const atA = await startWithPassword(a);
+  await expect(b.leader.command(...join)).rejects.toThrow('with the requirepass of the shards');
+  // Joining would remove this password, and leave the nodes with the one that they started with.
+  await b.leader.command('CONFIG', 'SET', 'requirepass', 'pw');
+  await expect((await logIn(b)).call(...join)).rejects.toThrow('the requirepass of the shards');
+  const atB = await startWithPassword(b);
   const different = async () =>
     JSON.parse(String(await atB.call('TGCACHE', 'SHARD', 'STATUS'))).differentUsers;
-  await atA.call('CONFIG', 'SET', 'requirepass', 'pw');
-  await expect(b.leader.command(...join)).rejects.toThrow('with the requirepass of the shards');
-  await atB.call('CONFIG', 'SET', 'requirepass', 'pw');
   await atB.call('ACL', 'SETUSER', 'default', '>own');
   await atB.call(...join);
   expect([b.leader.server.acl.defaultIsOpen, await different()]).toEqual([false, []]);

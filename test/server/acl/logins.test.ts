@@ -53,10 +53,10 @@ describe('requirepass', () => {
     expect(await accepted('other', 'another', 'new')).toEqual(['new']);
   });
 
-  it('set by a client then applies to all nodes', async () => {
-    await start();
-    await ask(admin, 'CONFIG SET requirepass own');
-    expect(node.machine.clusterSetting('user:default')).toBeNull();
+  it('set by a client applies to all nodes', async () => {
+    await start({ requirepass: 'own' });
+    await ask(admin, 'AUTH own', 'CONFIG SET requirepass own');
+    expect(node.machine.clusterSetting('user:default')).toContain(`#${hashPassword('own')}`);
     await ask(admin, 'ACL SETUSER default >new', 'CONFIG SET requirepass last');
     expect(node.machine.clusterSetting('user:default')).toContain(`#${hashPassword('last')}`);
     await fileSays('own', 'last');

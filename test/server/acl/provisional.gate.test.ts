@@ -238,7 +238,9 @@ it('neither shows nor sets the password of another user while there is no leader
   const confirmed = await logIn(n2);
   await confirmed.call('CONFIG', 'SET', 'requirepass', 'first');
   cluster.isolate(n2);
-  await n1.command('ACL', 'DELUSER', 'ops');
+  const admin = await n1.connect();
+  await admin.call('AUTH', 'first');
+  await admin.call('ACL', 'DELUSER', 'ops');
   await until(() => n2.group.leader() === null);
   const client = await logIn(n2);
   expect(await client.call('CONFIG', 'GET', 'require*')).toEqual([]);
@@ -248,8 +250,8 @@ it('neither shows nor sets the password of another user while there is no leader
     );
   expect(await client.call('CONFIG', 'SET', 'slowlog-max-len', 5)).toBe('OK');
   await client.call('AUTH', 'first');
-  expect(await client.call('CONFIG', 'SET', 'requirepass', 'next')).toBe('OK');
-  expect(await confirmed.call('CONFIG', 'GET', 'requirepass')).toEqual(['requirepass', 'next']);
+  await expect(client.call('CONFIG', 'SET', 'requirepass', 'next')).rejects.toThrow('CLUSTERDOWN');
+  expect(await client.call('CONFIG', 'GET', 'requirepass')).toEqual(['requirepass', 'first']);
 });
 
 it('logs nothing for a shared setting when the leader returns', async () => {

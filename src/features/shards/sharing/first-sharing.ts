@@ -11,6 +11,7 @@ import { tokenPrefix } from '../../../server/acl/tokens.js';
 import { historyPrefix } from '../../../server/acl/user-history.js';
 import { userNameOf } from '../../../server/acl/user-settings.js';
 import { keyEventsSetting, sharedKeyEvents } from '../../../server/commands/key-events-setting.js';
+import { settledEditsPrefix } from '../../../server/edit-votes.js';
 import type { Server } from '../../../server/server.js';
 import { policyFlags, policySetting } from '../../../statemachine/api/admission.js';
 import { otherShards, type Shard } from '../../../statemachine/api/shards.js';
@@ -110,9 +111,10 @@ function planFor({ store, facts }: FirstSharingParts, { name }: Shard, other: Un
     );
   }
   const had = new Set(other.settings.flatMap(([setting, value]) => (value ? [setting] : [])));
-  // Leave out the settings that only record users' earlier rules and histories.
+  // Leave out the settings that only record users' earlier rules and histories, or earlier edits.
+  const records = [lastRulesPrefix, historyPrefix, settledEditsPrefix];
   const changes = changesBetween(other.settings, store.settings).filter(
-    ([setting]) => !setting.startsWith(lastRulesPrefix) && !setting.startsWith(historyPrefix),
+    ([setting]) => !records.some((prefix) => setting.startsWith(prefix)),
   );
   const labels = (kind: string) => {
     const all = changes
