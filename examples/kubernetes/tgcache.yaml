@@ -154,7 +154,7 @@ spec:
             - name: CONNECT
               value: --connect $(TGCACHE_CLIENT_ADVERTISE) $(TLS)
             - { name: TGCACHE_SHARD_NAME, value: "" }
-            # A full cache evicts any key by default. For locks and jobs, see docs/operate/eviction.md.
+            # By default, a full cache only evicts reloadable keys. See docs/operate/eviction.md.
             - { name: TGCACHE_MAINT_NOTIFICATIONS, value: "no" }
             - { name: TGCACHE_MAXMEMORY, value: "auto" }
           ports:

@@ -29,8 +29,9 @@ allowLessMemory: false
 # Allows an upgrade while a pod is down, although the restart of another then stops the service.
 allowDowntime: false
 
-# Further settings of the nodes. A full cache evicts any key by default: for locks and jobs, set
-# keep-prefixes or maxmemory-policy. An upgrade also applies the shared settings that it changes.
+# Further settings of the nodes. By default, a full cache only evicts keys that can be loaded again,
+# so list the prefixes of a plain Redis client's cached values in evict-prefixes. An upgrade also
+# applies the shared settings that it changes.
 settings: {}
 
 # Further requests and limits, which win over `cpu` and `memory`. Jobs get them too, but keep their

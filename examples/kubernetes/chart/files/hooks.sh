@@ -43,33 +43,44 @@ check_removed() {
     fail "$1 has fewer than $3 voters. Run 'tgcache-node member promote', and upgrade again"
 }
 
+# Succeeds if each prefix in the second list begins with one from the first.
+covers() {
+  local wide narrow wides narrows
+  read -ra wides <<<"$1"
+  read -ra narrows <<<"$2"
+  for narrow in "${narrows[@]}"; do
+    for wide in "${wides[@]}"; do [[ $narrow != "$wide"* ]] || continue 2; done
+    return 1
+  done
+}
+
 # CONFIG SET may have changed a setting, so only the cluster knows whether a new value evicts keys.
 check_evictions() {
-  local now old new olds news evicts=''
+  local now new news evicts=''
   now=$(send "$1" config get "$2" | sed -n 2p)
   case $2 in
     maxmemory | maxkeys) (($3 == 0 || (now > 0 && $3 >= now))) || evicts=yes ;;
     maxmemory-policy)
       case $now,${3,,} in
-        *,noeviction | volatile-*,volatile-*) ;;
-        noeviction,* | volatile-*) evicts=yes ;;
+        *,noeviction | volatile-*,volatile-* | reloadable-*,reloadable-*) ;;
+        noeviction,* | volatile-* | reloadable-*) evicts=yes ;;
       esac
       ;;
+    evict-prefixes) covers "$now" "$3" || evicts=yes ;;
     evictable-queues)
       read -ra news <<<"$3"
       for new in "${news[@]}"; do [[ " $now " == *" $new "* ]] || evicts=yes; done
       ;;
-    keep-prefixes)
-      read -ra olds <<<"$now"
-      read -ra news <<<"$3"
-      for old in "${olds[@]}"; do
-        for new in "${news[@]}"; do [[ $old != "$new"* ]] || continue 2; done
-        evicts=yes
-      done
-      ;;
+    keep-prefixes) covers "$3" "$now" || evicts=yes ;;
   esac
   [[ -z $evicts ]] ||
-    fail "$2 is '$now' in $1, so '$3' may evict keys. To accept that, set allowLessMemory"
+    fail "$2 is '$now' in $1, so '$3' may evict keys. To accept that, ${4:-set allowLessMemory}"
+}
+
+# The nodes apply a value that a rollback changes. DEPLOYED has the values of the current revision,
+# so a rollback that changes none of them doesn't need a running cluster.
+check_rollback() {
+  grep -qxF -- "$2 $3" <<<"${DEPLOYED:-}" || check_evictions "$@" 'roll back with --no-hooks'
 }
 
 set_shared() { send "$1" config set "${@:2}"; }

@@ -98,3 +98,8 @@ the value. It is set before the pods get more memory, so `auto` stands for what 
   {{- include "tgcache.number" (last .) }}
 {{- end }}
 {{- end }}
+
+{{/* The shared settings that decide which keys may be evicted, separated by spaces. */}}
+{{- define "tgcache.protections" -}}
+maxmemory-policy evict-prefixes keep-prefixes evictable-queues
+{{- end }}

@@ -94,6 +94,11 @@
       {{- $to := include "tgcache.limit" (list $ $installed $new) | int64 }}
       {{- $evicts = and $to (or (not $from) (lt $to $from)) }}
     {{- end }}
+    {{- /* The nodes apply a new value as soon as they are back, before the job could check it. */}}
+    {{- $isProtection := include "tgcache.protections" $ | splitList " " | has $key }}
+    {{- if and $isProtection (get $settings $key) (not $installed.isServing) (not $values.allowLessMemory) }}
+      {{- fail (printf "settings.%s may evict keys, which can't be checked while no pod of %s is ready. Change it later, or set allowLessMemory" $key $name) }}
+    {{- end }}
     {{- if and $evicts (not $values.allowLessMemory) }}
       {{- fail (printf "settings.%s: %s is less than %s, which evicts the keys that no longer fit. To accept that, set allowLessMemory" $key $new $old) }}
     {{- end }}

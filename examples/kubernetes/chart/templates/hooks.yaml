@@ -1,7 +1,8 @@
-{{- /* Chooses the functions of files/hooks.sh that run before and after the StatefulSets change. */}}
+{{- /* Chooses the functions of files/hooks.sh that run before and after the StatefulSets change, and before a rollback. */}}
 {{- $values := .Values }}
 {{- $hasShards := gt (int $values.shards) 1 }}
 {{- $sets := include "tgcache.shards" . | fromYaml | values | sortAlpha }}
+{{- $protections := include "tgcache.protections" . | splitList " " }}
 
 {{- $checks := list }}
 {{- $changes := list }}
@@ -22,7 +23,7 @@
       {{- $word := last $change | replace "'" "'\\''" | squote }}
       {{- if ne $key "databases" }}{{ $words = concat $words (list $key $word) }}{{ end }}
       {{- if has $key (list "maxmemory" "maxkeys") }}{{ $word = include "tgcache.limit" (list $ $installed (last $change)) }}{{ end }}
-      {{- if and (not $values.allowLessMemory) (has $key (list "maxmemory" "maxkeys" "keep-prefixes" "evictable-queues" "maxmemory-policy")) }}
+      {{- if and (not $values.allowLessMemory) (has $key (concat $protections (list "maxmemory" "maxkeys"))) }}
         {{- $limits = printf "check_evictions %s %s %s" $name $key $word | append $limits }}
       {{- end }}
     {{- end }}
@@ -50,14 +51,44 @@
   {{- $setup = print "create_monitoring_user " (first $sets) | append $setup }}
 {{- end }}
 
-{{- range $job, $steps := dict "prepare" (concat $checks $changes) "setup" (concat $setup $late) }}
+{{- /*
+A rollback renders nothing, and runs the hooks that were stored with its target. So each revision
+brings a job that compares its limits with those of the revision that is deployed by then. This lookup
+is empty for `helm template`, whose output is never rolled back by Helm.
+*/}}
+{{- $rollback := list }}
+{{- $deployed := print (first $sets) "-limits" }}
+{{- if lookup "apps/v1" "StatefulSet" .Release.Namespace "" }}
+  {{- $settings := include "tgcache.settings" . | fromJson }}
+  {{- $limits := dict "maxmemory" (include "tgcache.keyBytes" .) }}
+  {{- with get $settings "maxkeys" }}{{ $_ := include "tgcache.number" . | set $limits "maxkeys" }}{{ end }}
+  {{- range $key := $protections }}
+    {{- with get $settings $key | trim }}{{ $_ := regexReplaceAll "\\s+" . " " | set $limits $key }}{{ end }}
+  {{- end }}
+  {{- $lines := list }}
+  {{- range $key, $value := $limits }}
+    {{- $lines = print $key " " $value | append $lines }}
+    {{- range $name := $sets }}
+      {{- $rollback = printf "check_rollback %s %s %s" $name $key (replace "'" "'\\''" $value | squote) | append $rollback }}
+    {{- end }}
+  {{- end }}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  {{- include "tgcache.metadata" (dict "root" $ "name" $deployed) | nindent 2 }}
+data:
+  limits: {{ join "\n" $lines | quote }}
+{{- end }}
+
+{{- $hooks := dict "prepare" "pre-install,pre-upgrade" "setup" "post-install,post-upgrade" "rollback" "pre-rollback" }}
+{{- range $job, $steps := dict "prepare" (concat $checks $changes) "setup" (concat $setup $late) "rollback" $rollback }}
 {{- if $steps }}
 ---
 apiVersion: batch/v1
 kind: Job
 metadata:
-  {{- $hook := ternary "pre-install,pre-upgrade" "post-install,post-upgrade" (eq $job "prepare") }}
-  {{- $annotations := dict "helm.sh/hook" $hook "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" }}
+  {{- $annotations := dict "helm.sh/hook" (get $hooks $job) "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" }}
   {{- include "tgcache.metadata" (dict "root" $ "name" (print (first $sets) "-" $job) "annotations" $annotations) | nindent 2 }}
 spec:
   backoffLimit: 0
@@ -75,6 +106,11 @@ spec:
               {{- join "\n" $steps | nindent 14 }}
           env:
             {{- include "tgcache.login" $ | nindent 12 }}
+            {{- if eq $job "rollback" }}
+            - name: DEPLOYED
+              valueFrom:
+                configMapKeyRef: { name: {{ quote $deployed }}, key: limits, optional: true }
+            {{- end }}
             {{- if and $values.monitoring.enabled (eq $job "setup") }}
             - name: MONITORING_PASSWORD
               valueFrom:

@@ -101,7 +101,7 @@ spec:
             - name: CONNECT
               value: --connect $(TGCACHE_CLIENT_ADVERTISE) $(TLS)
             - { name: TGCACHE_SHARD_NAME, value: {{ ternary $shard "" $hasShards | quote }} }
-            # A full cache evicts any key by default. For locks and jobs, see docs/operate/eviction.md.
+            # By default, a full cache only evicts reloadable keys. See docs/operate/eviction.md.
             {{- range $key, $value := $settings }}
             - { name: TGCACHE_{{ upper $key | replace "-" "_" }}, value: {{ quote $value }} }
             {{- end }}

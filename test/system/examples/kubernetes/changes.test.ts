@@ -98,6 +98,31 @@ it('upgrades from the last release, and applies only the shared settings that ch
   expect(values).toEqual([String(2 ** 29), undefined, '0']);
 });
 
+it('guards against evictions in upgrades and rollbacks', async () => {
+  const { box } = cache;
+  const setting = async (name: string) => (await cache.ask(`config get ${name}`)).split('\n')[1];
+  const rollBack = (flags: string) => box.run(`helm rollback tgcache ${flags} --wait`);
+  const first = 'settings.maxmemory=100mb,settings.evict-prefixes=c:';
+  await box.run(`helm install tgcache ${chart} --wait --set ${first}`);
+  for (const more of ['maxmemory-policy=volatile-ttl', 'evict-prefixes=c'])
+    await expect(upgrade(`${first},settings.${more}`)).rejects.toThrow('tgcache-prepare');
+
+  const second = 'settings.maxmemory=200mb,settings.evict-prefixes=c:1';
+  await upgrade(second);
+  const revision = JSON.parse(await box.run('helm status tgcache -o json')).version;
+  await expect(rollBack('1')).rejects.toThrow('tgcache-rollback');
+  expect(await box.run('cat logs/tgcache-rollback-*')).toContain('roll back with --no-hooks');
+  // The rollback doesn't change maxmemory, so it neither checks nor overrides this value.
+  await cache.ask('config set maxmemory 300mb');
+  await rollBack(revision);
+  expect(await setting('maxmemory')).toBe(String(300 * 2 ** 20));
+
+  await rollBack('1 --no-hooks');
+  await box.run('kubectl rollout status statefulset tgcache');
+  expect(await setting('maxmemory')).toBe(String(100 * 2 ** 20));
+  expect(await setting('evict-prefixes')).toBe('c:');
+});
+
 it('installs as a dependency under a quota, without a fixed user and with only IPv6', async () => {
   const { box } = cache;
   await enterNamespace(box, 'ipv6');

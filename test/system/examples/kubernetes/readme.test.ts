@@ -40,7 +40,7 @@ it('installs, secures, restores and recovers a cluster, and undoes a flush', asy
   expect(await type(upTo('cluster status'))).toContain('leader');
   useValues(1);
   const keys = await cache.writeDuring('plain', () => type(upTo('helm upgrade')));
-  expect(await cache.ask('config get keep-prefixes')).toContain('lock: jobs:');
+  expect(await cache.ask('config get evict-prefixes')).toContain('cache: page:');
 
   useValues(2);
   await type(upTo('generic tgcache-store'));

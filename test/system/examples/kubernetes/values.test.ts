@@ -56,7 +56,8 @@ it.each([
   const text = await box.run('helm get manifest tgcache; helm get hooks tgcache');
   const objects = parseAllDocuments(text).map((each) => each.toJS());
   const found = objects.filter((each) => each?.kind.endsWith('Job'));
-  expect(found).toHaveLength(jobs);
+  // Every revision also has the job that checks a rollback.
+  expect(found).toHaveLength(jobs + 1);
   for (const job of found) {
     await apply(box, job, '--dry-run=server');
     await admit((job.spec.jobTemplate ?? job).spec.template.spec);
@@ -113,6 +114,7 @@ describe('an installation', () => {
     ['resources.limits.memory=1.5Gi', 'less than 2Gi evicts'],
     ['settings.maxmemory=1289mb', 'set allowLessMemory'],
     ['settings.maxkeys=1000', 'set allowLessMemory'],
+    ['settings.evict-prefixes=a:', "can't be checked while no pod"],
     ['settings.databases=4', 'cannot change'],
     ['fullnameOverride=other', 'would get empty disks'],
     ['disk=5Gi', 'cannot change'],
