@@ -138,7 +138,7 @@ async function serve(config: NodeConfig, logger: Logger, configFile: string | nu
   if (Object.keys(settings).length > 0) logger.info({ settings }, 'non-default settings');
   const shared = config.settings.describe('shared');
   if (Object.keys(shared).length > 0)
-    logger.info({ settings: shared }, 'shared settings, which apply only to a new cluster');
+    logger.info({ settings: shared }, 'shared settings, for a new cluster or as edits');
   const fault = await Promise.race([node.failed, stop.promise]);
   // A node that was removed from the cluster can still answer its pending requests, so it stops
   // gracefully too. After any other error, the node isn't drained.
