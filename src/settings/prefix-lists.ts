@@ -1,21 +1,15 @@
-/** Catches lists of key prefixes that were written as patterns, or with commas between them. */
+/** Catches lists of key prefixes that were written as patterns. */
 
 const prefixLists = ['keep-prefixes', 'evict-prefixes'];
 
 /**
- * Returns an error text to follow the setting's name, or null. These checks aren't in the schemas,
+ * Returns an error text to follow the setting's name, or null. This check isn't in the schemas,
  * because older releases accepted such lists, and a node with one in its file must still start.
  */
 export function mistakeIn(name: string, text: string): string | null {
-  if (!prefixLists.includes(name)) return null;
-  const example = "as in 'lock: sess:'";
-  if (text.includes('*')) {
-    const remedy = 'remove each *, or write %2A for a literal one';
-    return `must be prefixes and not patterns, ${example}: ${remedy}`;
-  }
-  if (text.includes(','))
-    return `must be prefixes separated by spaces, ${example}: write %2C for a literal comma`;
-  return null;
+  if (!prefixLists.includes(name) || !text.includes('*')) return null;
+  const remedy = 'remove each *, or write %2A for a literal one';
+  return `must be prefixes and not patterns, as in 'lock: sess:': ${remedy}`;
 }
 
 /** Escapes each `*` that an older release has stored, so that CONFIG SET accepts the value. */

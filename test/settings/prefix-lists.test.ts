@@ -1,13 +1,12 @@
-/** A list of prefixes is refused if it is plainly a list of patterns, or has commas. */
+/** A list of prefixes is refused if it is plainly a list of patterns. */
 import { describe, expect, it } from 'vitest';
-import { Settings } from '../../src/settings/settings.js';
 import { comparable } from '../../src/settings/shard-settings.js';
 import { placeCluster, startNode, until } from '../harness/scenario/index.js';
 
 const mistakes = [
   ['lock:* sess:*', 'write %2A'],
   ['*:lock', 'write %2A'],
-  ['lock:,sess:', 'write %2C'],
+  ['lock:*,sess:*', 'write %2A'],
 ] as const;
 
 describe.each(['keep-prefixes', 'evict-prefixes'])('%s', (name) => {
@@ -56,8 +55,10 @@ it("doesn't start a new node with a mistake", async () => {
   });
 });
 
-it("keeps the meaning of an existing node's list with commas", () => {
-  const settings = new Settings([{ name: 'keep-prefixes', value: 'a:,b:', from: 'node.yaml:1' }]);
-  expect(settings.get('keep-prefixes')).toBe('a: b:');
-  expect(() => settings.refuseMistakes()).toThrow(/^node.yaml:1: keep-prefixes must be/);
+it('takes commas as separators, so that such a list has its obvious effect', async () => {
+  const node = await startNode({ 'keep-prefixes': 'lock:,sess:' });
+  await node.command('CONFIG', 'SET', 'evict-prefixes', 'page:, row:');
+  await node.command('MSET', 'lock:1', 1, 'sess:1', 1, 'page:1', 1, 'row:1', 1, 'other', 1);
+  const { protectedKeys, unevictable } = node.machine.keyspace;
+  expect([protectedKeys, unevictable.keys]).toEqual([2, 3]);
 });

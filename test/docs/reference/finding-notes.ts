@@ -46,6 +46,9 @@ export const relatedFindings: Readonly<Record<string, Check>> = {
 export const notices = {
   'ignored-setting':
     "A node was started with a value for a shared setting that differs from the cluster's value.",
+  'pending-edit':
+    'A node was restarted with an [edited shared ' +
+    "setting](../operate/configuration.md#edit-a-shared-setting) that isn't in force yet.",
   'replaced-policy':
     'A node was given a Redis [eviction policy](../operate/eviction.md) that is not available, ' +
     'so the cluster uses TLRU instead.',

@@ -36,7 +36,7 @@ it.each([
 it('keep-prefixes has one spelling, and is empty at all nodes when it was removed', async () => {
   const get = () => ask(client, 'CONFIG GET keep-prefixes');
   const set = (value: string) => client.ask([['CONFIG', 'SET', 'keep-prefixes', value]]);
-  await set('bull: {a}b%2f  stra\xc3\x9fe:');
+  await set('bull:, {a}b%2f  stra\xc3\x9fe:');
   expect(node.machine.clusterSetting('keep-prefixes')).toBe('bull: {a}b%2F stra%C3%9Fe:');
   expect(await get()).toEqual(['[keep-prefixes bull: {a}b%2F stra%C3%9Fe:]']);
   const [wrong] = await ask(client, 'CONFIG SET keep-prefixes 100%');

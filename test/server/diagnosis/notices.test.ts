@@ -41,7 +41,12 @@ it('names a shared setting that is ignored, once for all nodes', async () => {
     },
   });
   expect(await noticesAt(leader)).toEqual([]);
-  for (const node of nodes.slice(1)) await restart(node, { 'keep-prefixes': 'lock:' });
+  await pass(1500);
+  for (const node of nodes.slice(1)) {
+    // As at the first start after an upgrade, the node can't tell that the value is an edit.
+    node.disk.startValues = [];
+    await restart(node, { 'keep-prefixes': 'lock:' });
+  }
   const cause = "The configured keep-prefixes 'lock:' is ignored: the cluster uses ''.";
   const notices = await noticesAt(leader);
   expect(notices).toMatchObject([{ nodes: ['n2', 'n3'], cause }]);
