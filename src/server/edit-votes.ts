@@ -21,9 +21,10 @@ interface Vote {
 const settledMax = 8;
 
 /**
- * Returns the name of the shared setting that lists the settled values, whose edits were applied or
- * cancelled. The remaining nodes may be restarted with such a value much later, and mustn't
- * override a CONFIG SET from the meantime. Shards that share a setting share this list too.
+ * Returns the name of the shared setting that lists the settled values, which CONFIG SET has set or
+ * whose edits were applied or cancelled. The remaining nodes may be restarted with such a value
+ * much later, and mustn't override a CONFIG SET from the meantime. Shards that share a setting
+ * share this list too.
  */
 export const settledEditsSetting = (name: string): string => `${settledEditsPrefix}${name}`;
 export const settledEditsPrefix = 'settled-edits/';
@@ -73,11 +74,21 @@ export class EditVotes {
     return this.changes(settled, [[node, { cluster: this.cluster, from, to: value, basis }]]);
   }
 
-  /** Cancels pending edits, by default those of all nodes. */
-  cancel(votes: Iterable<readonly [string, Vote]> = this.votes): SettingPairs {
+  /**
+   * Returns the changes for a CONFIG SET of this value, which cancels all pending edits. The value
+   * is settled too: operators copy it to their files, where it may still be after the next change.
+   */
+  override(value: string): SettingPairs {
+    return this.cancel(this.votes, value === '' ? [] : [value]);
+  }
+
+  private cancel(
+    votes: Iterable<readonly [string, Vote]>,
+    alsoSettled: string[] = [],
+  ): SettingPairs {
     const open = [...votes].filter(([, { basis }]) => basis !== null);
     return this.changes(
-      [...this.settled, ...open.map(([, { to }]) => to)],
+      [...this.settled, ...open.map(([, { to }]) => to), ...alsoSettled],
       open.map(([node, vote]) => [node, { ...vote, basis: null }]),
     );
   }

@@ -89,9 +89,9 @@ export class EditedSettings {
     return !this.hasReported || this.isBusy;
   }
 
-  /** Returns the changes that cancel the pending edits of a setting, for CONFIG SET. */
-  cancel(name: string): SettingPairs {
-    return this.votesOn(name).cancel();
+  /** Returns the changes that keep earlier edits from overriding a CONFIG SET of this value. */
+  override(name: string, value: string): SettingPairs {
+    return this.votesOn(name).override(digestOf(name, value));
   }
 
   /** Call it after CONFIG REWRITE, whose changes to the file aren't an operator's edits. */

@@ -29,7 +29,7 @@ import {
 import { decodeTouches } from './entries/touches.js';
 import { Steps } from './keyspace/compaction/steps.js';
 import {
-  policyFlagsBetween,
+  policyFlagsToClear,
   policyInForce,
   policySetting,
 } from './keyspace/eviction/policy-setting.js';
@@ -473,7 +473,7 @@ export class StateMachine {
     // policy. A new cluster logs its settings before its level, so flags up to the level at which
     // it was formed stay.
     const earlier = Math.max(before, Number(this.settings.get(formedSetting)));
-    for (const flag of policyFlagsBetween(earlier, level)) this.settings.set(flag, '');
+    for (const flag of policyFlagsToClear(earlier, level)) this.settings.set(flag, '');
     this.settingsEntries++;
     this.useLevel(level);
     this.useSettings();

@@ -77,7 +77,7 @@ it('the finding says so if protected keys fill the cache', async () => {
 });
 
 it('a worker can still finish jobs with a script once the cache is full', async () => {
-  const node = await startNode({ maxmemory: '10kb' });
+  const node = await startNode({ maxkeys: '10' });
   await expect(write(node, 'job:', 20)).rejects.toThrow('OOM');
   const finish = "redis.call('DEL', 'lock'); return redis.call('SET', 'result', ARGV[1])";
   expect(await node.command('EVAL', finish, 0, value)).toBe('OK');
@@ -111,7 +111,7 @@ it('lists the largest prefixes that stay in all databases, if the user may read 
   });
 });
 
-it('a cluster that was formed with an older member has noeviction until it switches', async () => {
+it('a cluster formed with an older member has noeviction until its level rises', async () => {
   const cluster = await startMixed(Level.reloadableKeys - 1, { maxkeys: '5' });
   const { leader } = cluster;
   for (const node of cluster.nodes) expect(await policyAt(node)).toBe('noeviction');
@@ -130,10 +130,26 @@ it('a cluster that was formed with an older member has noeviction until it switc
   await leader.command('CONFIG', 'SET', 'evict-prefixes', 'page:');
   expect([leader.group.level, await policyAt(leader)]).toEqual([
     Level.reloadableKeys,
-    'noeviction',
+    'reloadable-tlru',
   ]);
-  await leader.command('CONFIG', 'SET', 'maxmemory-policy', 'reloadable-tlru');
   await write(leader, 'page:', 10);
+});
+
+it('a sharing shard follows the switch once its own level has risen', async () => {
+  const set = { 'maxmemory-policy': 'allkeys-tlru' };
+  const level = Level.reloadableKeys - 1;
+  const [a, b] = await startShards(2, { nodes: 1, level, isShared: true, set });
+  for (const shard of [a, b]) {
+    const node = shard.leader;
+    await node.stop();
+    node.sim.level = Level.reloadableKeys;
+    await node.start();
+    await shard.ready();
+  }
+  await a.leader.command('CONFIG', 'SET', 'maxmemory-policy', 'reloadable-tlru');
+  expect(await policyAt(b.leader)).toBe('noeviction');
+  await b.leader.command('TGCACHE', 'RAISE-LEVEL');
+  expect(await policyAt(b.leader)).toBe('reloadable-tlru');
 });
 
 it('marks move with their slot, for small and large values', async () => {

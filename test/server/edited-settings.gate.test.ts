@@ -278,6 +278,16 @@ describe('CONFIG SET', () => {
     expect(await valueAt(n1, 'maxkeys')).toBe('300');
   });
 
+  it("isn't overridden by an earlier one's value that was copied to the file", async () => {
+    const node = await startNode({ maxmemory: '10mb', requirepass: 'a' });
+    await pass(1500);
+    await withPassword(node, 'a', 'CONFIG', 'SET', 'maxmemory', '20mb', 'requirepass', 'b');
+    await withPassword(node, 'b', 'CONFIG', 'SET', 'maxmemory', '1000', 'requirepass', 'c');
+    await restart([node], { maxmemory: '20mb', requirepass: 'b' });
+    expect(await accepted(node, 'a', 'b', 'c')).toEqual(['c']);
+    expect(node.machine.keyspace.maxmemory).toBe(1000);
+  });
+
   it("isn't overridden by a value that CONFIG REWRITE has put in the file", async () => {
     const node = await startNode({ requirepass: 'first' });
     await withPassword(node, 'first', 'CONFIG', 'SET', 'requirepass', 'second');

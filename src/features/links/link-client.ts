@@ -77,7 +77,9 @@ interface NextBatch {
   readonly keys: number;
 }
 
-const fullText = 'the memory of this cluster is full';
+const fullText =
+  'the memory of this cluster is full: raise its limit, or let it evict the keys that their home ' +
+  'evicts';
 
 export class LinkClient {
   private state: LinkStatus['state'] = 'waits';

@@ -269,10 +269,10 @@ async function share(
       : `${name} from '${before(name)}' to '${effectiveValue(parts.sharedSettings, name, value)}'`,
   );
   const outcome = await acl.change(client, args, () =>
-    [...values].flatMap(([name, value]) => [
-      ...pairsToLog(parts, name, name === password?.name ? password.value : value),
-      ...parts.editedSettings.cancel(name),
-    ]),
+    [...values].flatMap(([name, normalized]) => {
+      const value = name === password?.name ? password.value : normalized;
+      return [...pairsToLog(parts, name, value), ...parts.editedSettings.override(name, value)];
+    }),
   );
   if (outcome !== null && !isUncertain(outcome)) revert(parts, changes);
   else {

@@ -107,16 +107,37 @@ function movedTreeBytes(context: ReadContext, args: Args): number {
   return keyspace.charge(record) - chargeFor(args.length(1), keyspace.valueLength(record));
 }
 
+/** A string is large if it takes more than one part in this many of `maxmemory`. */
+const largeStringsPerLimit = 100;
+
+/**
+ * Returns true if `reloadable-tlru` has to check that this write fits beside all keys that stay.
+ * Other writes may exceed the limit once, as in Redis. Scripts and transactions rely on that, for
+ * example to finish a job in a full cache.
+ */
+function isLargeStringAlone(
+  keyspace: ApplyContext['keyspace'],
+  spec: WriteSpec,
+  args: Args,
+): boolean {
+  if (args.byteLength * largeStringsPerLimit <= keyspace.maxmemory) return false;
+  const isAlone = !keyspace.savepoints.isUndoable;
+  return isAlone && spec.group === 'string' && keyspace.policy === 'reloadable-tlru';
+}
+
 /**
  * Returns false if the value wouldn't fit even after evicting every unprotected key. Such a write
  * would empty the cache for nothing.
  */
 export function fitsBesideProtected(context: ApplyContext, spec: WriteSpec, args: Args): boolean {
   const { keyspace, database } = context;
-  const { maxmemory, protectedBytes } = keyspace;
-  if (protectedBytes === 0 || maxmemory === 0 || keyspace.policy === 'noeviction') return true;
+  const { maxmemory } = keyspace;
+  if (maxmemory === 0) return true;
+  const countsAll = isLargeStringAlone(keyspace, spec, args);
+  const stayingBytes = countsAll ? keyspace.unevictable.bytes : keyspace.protectedBytes;
+  if (stayingBytes === 0 || keyspace.policy === 'noeviction') return true;
   const needed = resultCharge(context, spec, args) ?? args.byteLength + CHARGE_OVERHEAD_BYTES;
-  const missing = needed - (maxmemory - protectedBytes);
+  const missing = needed - (maxmemory - stayingBytes);
   if (missing <= 0) return true;
   // Only commands that may need memory are refused. That excludes EVAL and its relatives
   // (`noscript`), because each write that a script makes is checked separately.
@@ -125,9 +146,11 @@ export function fitsBesideProtected(context: ApplyContext, spec: WriteSpec, args
   const written = spec.movesValue ? [2] : keyPositions(spec, args);
   const replaced = written.map((key) => {
     const record = keyspace.find(args.bytes, args.start(key), args.end(key), database);
-    return record === ABSENT || keyspace.protection(record) === Protection.none
-      ? 0
-      : keyspace.charge(record);
+    if (record === ABSENT) return 0;
+    const stays = countsAll
+      ? !keyspace.isEvictable(record)
+      : keyspace.protection(record) !== Protection.none;
+    return stays ? keyspace.charge(record) : 0;
   });
   return missing <= replaced.reduce((sum, bytes) => sum + bytes, 0);
 }

@@ -20,6 +20,9 @@ let node: ScenarioNode;
 let redis: Redis;
 
 const eu = { home: 'eu', epoch: 1, via: ['eu'] };
+const fullText =
+  'the memory of this cluster is full: raise its limit, or let it evict the keys that their home ' +
+  'evicts';
 
 async function start(): Promise<void> {
   node = await startNode();
@@ -140,7 +143,7 @@ describe('a link', () => {
     await redis.config('SET', 'maxmemory-policy', 'noeviction', 'maxkeys', '1');
     home.send({ at: '11', behind: 1 }, 's 0 0', 'k:3', 'a', 'x 0 0', 'k:1', '');
     home.send({ at: '12' }, 'x 0 0', 'k:2', '');
-    await eventually(error, 'the memory of this cluster is full');
+    await eventually(error, fullText);
     expect(await redis.exists('k:1', 'k:2', 'k:3')).toBe(0);
     expect(position()!.at).toBe('c 10');
   });
@@ -161,7 +164,7 @@ describe('a link', () => {
       'k:1',
       '',
     );
-    await eventually(error, 'the memory of this cluster is full');
+    await eventually(error, fullText);
     expect(await redis.keys('k:*')).toEqual(['k:2']);
     expect(position()!.at).toBe('c 10');
   });

@@ -80,7 +80,7 @@ describe('CONFIG', () => {
       /^maxmemory_policy:(.*)$/m.exec(String(await ask(client, 'INFO memory')))?.[1]?.trim();
     expect(await policy()).toBe('noeviction');
     await ask(client, 'CONFIG SET maxkeys 5');
-    expect(await policy()).toBe('allkeys-tlru');
+    expect(await policy()).toBe('reloadable-tlru');
     await ask(client, 'CONFIG SET maxkeys 0 maxmemory 1mb maxmemory-policy volatile-tlru');
     expect(await policy()).toBe('volatile-tlru');
     await ask(client, 'CONFIG SET maxmemory 0');

@@ -43,11 +43,12 @@ check_removed() {
     fail "$1 has fewer than $3 voters. Run 'tgcache-node member promote', and upgrade again"
 }
 
-# Succeeds if each prefix in the second list begins with one from the first.
+# Succeeds if each prefix in the second list begins with one from the first. Commas
+# separate prefixes, as spaces do.
 covers() {
   local wide narrow wides narrows
-  read -ra wides <<<"$1"
-  read -ra narrows <<<"$2"
+  read -ra wides <<<"${1//,/ }"
+  read -ra narrows <<<"${2//,/ }"
   for narrow in "${narrows[@]}"; do
     for wide in "${wides[@]}"; do [[ $narrow != "$wide"* ]] || continue 2; done
     return 1
@@ -68,7 +69,7 @@ check_evictions() {
       ;;
     evict-prefixes) covers "$now" "$3" || evicts=yes ;;
     evictable-queues)
-      read -ra news <<<"$3"
+      read -ra news <<<"${3//,/ }"
       for new in "${news[@]}"; do [[ " $now " == *" $new "* ]] || evicts=yes; done
       ;;
     keep-prefixes) covers "$3" "$now" || evicts=yes ;;

@@ -22,9 +22,9 @@ if redis.call('GET', KEYS[2]) ~= ARGV[1] then return 0 end
 if redis.call('GET', KEYS[1]) ~= (ARGV[4] or false) then return 0 end
 local expiry = ARGV[3] == '0' and {} or {'PX', ARGV[3]}
 -- Older clusters have no RELOADABLE.
-if redis.pcall('SET', KEYS[1], ARGV[2], 'RELOADABLE', unpack(expiry)).err then
-  redis.call('SET', KEYS[1], ARGV[2], unpack(expiry))
-end
+local marked = redis.pcall('SET', KEYS[1], ARGV[2], 'RELOADABLE', unpack(expiry))
+if marked.err == 'ERR syntax error' then redis.call('SET', KEYS[1], ARGV[2], unpack(expiry))
+elseif marked.err then return marked end
 return 1`);
 
 export class LeasedFill<T> implements Fill<T> {

@@ -4,7 +4,7 @@
  * of different releases pass their settings to each other. So a newer policy is stored as an older
  * one that evicts no other keys, plus a flag that such nodes ignore.
  */
-import { firstLevel, Level } from '../../../levels.js';
+import { Level } from '../../../levels.js';
 
 export const policySetting = 'maxmemory-policy';
 
@@ -26,17 +26,22 @@ const newerPolicies = [
   },
 ];
 
-/** Returns the flags that take effect when the cluster goes from one level to the other. */
-export function policyFlagsBetween(before: number, level: number): string[] {
+const flagsOf = (policies: typeof newerPolicies): string[] => [
+  ...new Set(policies.map(({ flag }) => flag)),
+];
+
+/**
+ * Returns the flags to clear when the cluster goes from one level to the other, because they would
+ * take effect and change its policy. The flag of `reloadable-tlru` stays. A shard may have received
+ * it from another one, and would otherwise be left with `noeviction`, which nobody chose.
+ */
+export function policyFlagsToClear(before: number, level: number): string[] {
   const added = newerPolicies.filter(({ since }) => before < since && since <= level);
-  return [...new Set(added.map(({ flag }) => flag))];
+  return flagsOf(added.filter(({ name }) => name !== 'reloadable-tlru'));
 }
 
 /** The shared settings that choose the policy, together with `policySetting`. */
-export const policyFlags: readonly string[] = policyFlagsBetween(
-  firstLevel,
-  Number.POSITIVE_INFINITY,
-);
+export const policyFlags: readonly string[] = flagsOf(newerPolicies);
 
 /** Returns the policy that a name means at this level. */
 export function policyAtLevel(name: string, level: number): string {

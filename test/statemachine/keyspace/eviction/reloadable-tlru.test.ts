@@ -164,15 +164,15 @@ it('a change of evict-prefixes takes effect before its sweep has ended', () => {
   expect(commands.run('EXISTS', ...names('old', count))).toBe(`:${count}\r\n`);
 });
 
-it('below its level there are no marks, and raising the level keeps noeviction', () => {
+it('below its level there are no marks, and the policy is noeviction', () => {
   const commands = start({ 'evict-prefixes': 'page' }, Level.reloadableKeys - 1);
   const { keyspace } = commands.machine;
   fill(commands, 'row');
   for (const line of ['SET k v RELOADABLE', 'SET k v NX RETAIN'])
     expect(run(commands, line)).toBe('-ERR syntax error\r\n');
-  commands.replay(encodeLevel(commands.nowMs, 0, Level.reloadableKeys));
   expect(keyspace.policy).toBe('noeviction');
-  configure(commands, { policy: 'reloadable-tlru' });
+  commands.replay(encodeLevel(commands.nowMs, 0, Level.reloadableKeys));
+  expect(keyspace.policy).toBe('reloadable-tlru');
   expect(evictAll(commands)).toBe(1);
 });
 
@@ -201,6 +201,25 @@ it('is full once the other keys have reached the limit, even if a fill is still 
   expect(commands.once(commands.openSession(), 1, 'SET', 'd', 'v')).toMatch(
     /^-OOM command not allowed when used memory > 'maxmemory'\. .*evict-prefixes.*allkeys-tlru/,
   );
+});
+
+it('refuses a large string that would only fit if other keys than reloadable ones went', () => {
+  const commands = start({ maxmemory: '10000' });
+  const value = (bytes: number) => 'x'.repeat(bytes);
+  commands.run('SET', 'session', value(5000));
+  fill(commands, 'row', value(3000));
+  for (const options of [['RELOADABLE'], []])
+    expect(commands.run('SET', 'large', value(6000), ...options)).toMatch(/^-OOM .*evict-prefixes/);
+  expect(run(commands, 'EXISTS row')).toBe(':1\r\n');
+  expect(commands.run('SET', 'session', value(6000))).toBe('+OK\r\n');
+  fill(commands, 'large', value(3500));
+  expect(run(commands, 'EXISTS session large')).toBe(':2\r\n');
+  // As in Redis, a transaction that has begun isn't stopped.
+  const writes = [
+    ['SET', 'a', 'v'],
+    ['SET', 'b', value(6000)],
+  ];
+  expect(commands.exec(transactionOf(writes))).toBe('*2\r\n+OK\r\n+OK\r\n');
 });
 
 it('flushed keys do not count as unevictable while they are being freed', () => {
