@@ -38,6 +38,14 @@ async function see(place: string, name: string, ready: (page: Page) => Promise<v
 
 const evil = '<img src=x onerror="document.title=1">\n\u202e';
 
+async function writePages(): Promise<void> {
+  await command('FLUSHALL');
+  for (let at = 0; at < 60; at++) {
+    const key = at === 9 ? evil : `page:${at}`;
+    await command('SET', key, 'x'.repeat(2000), 'EX', '5000');
+  }
+}
+
 describe('in the console', () => {
   let open: ConsolePage;
   beforeAll(async () => {
@@ -50,10 +58,7 @@ describe('in the console', () => {
 
   describe('the page Eviction', () => {
     beforeAll(async () => {
-      for (let at = 0; at < 60; at++) {
-        const key = at === 9 ? evil : `page:${at}`;
-        await command('SET', key, 'x'.repeat(2000), 'EX', '5000');
-      }
+      await writePages();
       open = await openConsole(browser, nodes.urlOf('n2'), 'eviction');
     });
     afterAll(async () => {
@@ -99,6 +104,8 @@ describe('in the console', () => {
 
     it('lists the next keys with the reasons, and shows their names as text', async () => {
       const { page } = open;
+      // Only keys that were evictable from the start are on probation.
+      await writePages();
       await command('GET', 'page:1');
       await command('CONFIG', 'SET', 'maxmemory', '120kb');
       await stat(page, 'Limit used', /^(99|1\d\d)(\.\d)?%$/).waitFor();

@@ -62,6 +62,9 @@ async function findsNoDifference(nodes: TestCluster): Promise<void> {
   const rows = (await nodes.command(leader, 'TGCACHE', 'VERIFY')) as unknown[][];
   expect(rows.map(([, result]) => String(result))).toEqual(['equal', 'equal', 'equal']);
   expect(nodes.mismatches()).toEqual([]);
+  // The cluster never chose a policy, and keeps the default of its release.
+  const policy = (await nodes.command(leader, 'CONFIG', 'GET', 'maxmemory-policy')) as unknown[];
+  expect(String(policy[1])).toBe('allkeys-tlru');
 }
 
 const title = 'of release %s is upgraded under load and back, and loses no write';
