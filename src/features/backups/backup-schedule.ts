@@ -3,7 +3,7 @@
  * old ones. The names of the files tell when the last one was written, so a restart neither delays
  * the next one nor adds one.
  */
-import { access, constants, readdir, rm, stat } from 'node:fs/promises';
+import { access, constants, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
 import type { Group, GroupReport, SharedSettings } from '../../group/group.js';
 import { limits } from '../../limits.js';
@@ -16,6 +16,7 @@ import { missingSpace } from '../../storage/disk-space.js';
 import { storageLimits } from '../../storage/limits.js';
 import { openBackupDirectory } from './backup-directory.js';
 import { recordBackup } from './last-backup.js';
+import { type BackupOwner, backupName, ownBackups } from './own-backups.js';
 
 export interface BackupScheduleOptions {
   readonly nodeId: string;
@@ -23,7 +24,7 @@ export interface BackupScheduleOptions {
   readonly dataDir: string;
   readonly settings: Settings;
   readonly group: Pick<Group, 'catchUp' | 'nodes'>;
-  readonly report: Pick<GroupReport, 'openBackup' | 'keyspaceInfo'>;
+  readonly report: Pick<GroupReport, 'openBackup' | 'keyspaceInfo' | 'clusterId'>;
   readonly sharedSettings: SharedSettings;
   readonly clock: Pick<Clock, 'after' | 'wallMs'>;
   readonly logger: Pick<Logger, 'info' | 'warn'>;
@@ -33,11 +34,6 @@ export interface BackupScheduleOptions {
 const retryMs = 60_000;
 /** Time until the first check, and the next one while there is no leader. */
 const leaderlessMs = 1000;
-
-interface StoredBackup {
-  readonly name: string;
-  readonly takenAtMs: number;
-}
 
 export class BackupSchedule {
   private cancel: () => void = () => {};
@@ -124,16 +120,20 @@ export class BackupSchedule {
 
   /** Returns the time until the next backup is due. */
   private async writeIfDue(): Promise<number> {
-    const { clock } = this.options;
+    const { clock, nodeId, report } = this.options;
     if (this.settingError !== null) throw new Error(this.settingError);
     await openBackupDirectory(this.dir, this.options.dataDir);
-    this.newestMs = (await this.stored()).at(-1)?.takenAtMs ?? Number.NEGATIVE_INFINITY;
+    const { clusterId } = report;
+    if (clusterId === null) return leaderlessMs;
+    const owner = { nodeId, clusterId };
+    const { complete } = await ownBackups(this.dir, owner);
+    this.newestMs = complete.at(-1)?.takenAtMs ?? Number.NEGATIVE_INFINITY;
     const leftMs = Math.min(this.newestMs, clock.wallMs()) + this.intervalMs - clock.wallMs();
     if (leftMs > 0) return leftMs;
     await this.waitForOthers();
     // A missing leader isn't logged, because the node's health checks already report it.
     if (!(await this.options.group.catchUp())) return leaderlessMs;
-    if (!this.isStopped) await this.write();
+    if (!this.isStopped) await this.write(owner);
     return this.intervalMs;
   }
 
@@ -148,16 +148,16 @@ export class BackupSchedule {
     if (ms >= 1) await new Promise<void>((resolve) => clock.after(ms, resolve));
   }
 
-  private async write(): Promise<void> {
+  private async write(owner: BackupOwner): Promise<void> {
     const { report, sharedSettings, logger } = this.options;
-    await this.deleteOld();
+    await this.deleteOld(owner);
     await access(this.dir, constants.W_OK);
     // Without space the node should not even write the snapshot.
     await this.checkSpace(Math.max(report.keyspaceInfo().usedBytes, this.snapshotBytes));
     const backup = await report.openBackup();
     if (backup === null) throw new Error('the snapshot could not be written');
     this.snapshotBytes = backup.bytes;
-    const file = path.join(this.dir, this.nameOf(backup.takenAtMs));
+    const file = path.join(this.dir, backupName(owner, backup.takenAtMs));
     const written = this.checkSpace(backup.bytes)
       .then(() => writeBackupFile(file, this.untilStop(backup.pieces)))
       .finally(backup.close);
@@ -165,7 +165,7 @@ export class BackupSchedule {
     await written;
     this.newestMs = backup.takenAtMs;
     logger.info({ file, index: backup.index }, 'wrote a backup');
-    await this.deleteOld();
+    await this.deleteOld(owner);
     // If this fails, the nodes keep reporting the previous backup until the next one.
     await recordBackup(sharedSettings, backup);
   }
@@ -190,40 +190,11 @@ export class BackupSchedule {
     }
   }
 
-  private get prefix(): string {
-    return `tgcache-${this.options.nodeId}-`;
-  }
-
-  /** Colons are not allowed in the names of files on some systems. */
-  private nameOf(takenAtMs: number): string {
-    const time = new Date(takenAtMs).toISOString().slice(0, 19).replaceAll(':', '-');
-    return `${this.prefix}${time}Z.backup`;
-  }
-
-  /** Returns the backups of this node, oldest first. Nodes may share a directory. */
-  private async stored(): Promise<StoredBackup[]> {
-    const names = (await readdir(this.dir)).filter((name) => name.startsWith(this.prefix));
-    const found = names.flatMap((name) => {
-      const time = /^(\d{4}-\d\d-\d\d)T(\d\d)-(\d\d)-(\d\d)Z\.backup$/.exec(
-        name.slice(this.prefix.length),
-      );
-      if (time === null) return [];
-      const [, day, hour, minute, second] = time;
-      return [{ name, takenAtMs: Date.parse(`${day}T${hour}:${minute}:${second}Z`) }];
-    });
-    return found.sort((a, b) => a.takenAtMs - b.takenAtMs);
-  }
-
   /** Also deletes files that a crash left incomplete. */
-  private async deleteOld(): Promise<void> {
+  private async deleteOld(owner: BackupOwner): Promise<void> {
     const kept = this.options.settings.number('backup-keep');
-    const old = (await this.stored()).slice(0, -kept).map(({ name }) => name);
-    // The id of another node can begin with that of this node, so the rest is compared too.
-    const partial = (await readdir(this.dir)).filter(
-      (name) =>
-        name.startsWith(this.prefix) &&
-        /^[\d-]+T[\d-]+Z\.backup\.\d+\.part$/.test(name.slice(this.prefix.length)),
-    );
-    for (const name of [...old, ...partial]) await rm(path.join(this.dir, name), { force: true });
+    const { complete, partial } = await ownBackups(this.dir, owner);
+    for (const { file } of [...complete.slice(0, -kept), ...partial])
+      await rm(file, { force: true });
   }
 }
