@@ -58,8 +58,7 @@ export async function restore(name: string, options: RestoreOptions): Promise<vo
   if (pausedLinks.length > 0) {
     say(
       `The links from ${pausedLinks.join(', ')} are paused. If this cluster replaces the ` +
-        `old one, run \`${ownCommand()} link resume NAME\` for each link before applications ` +
-        'start writing',
+        `old one, run \`${ownCommand()} link resume NAME\` for each link`,
     );
   }
 }

@@ -11,6 +11,7 @@ const typedWords: Readonly<Record<string, string>> = {
   DROP: '--drop',
   FORCE: '--force',
   INCOMPLETE: '--incomplete',
+  'LINK COPY': '`link copy`',
   'LINK LIST': '`link list`',
   'TGCACHE LINK REMOVE': '`link remove`',
 };

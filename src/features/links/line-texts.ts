@@ -48,3 +48,11 @@ export function refusedText(
   const more = others.length === 0 ? '' : ` (other prefixes that are refused: ${others.length})`;
   return reasonText(first[1], first[0], source, reader) + more;
 }
+
+/** Explains why a link takes no keys from a source that has been restored or recovered. */
+export function replacedText(source: string): string {
+  return (
+    `the cluster '${source}' was restored or recovered, so the keys here may be newer than its ` +
+    'own. To keep them, take over with FORCE. To discard them, run LINK COPY'
+  );
+}

@@ -91,9 +91,19 @@ export function conflictOf(one: Home, other: Home): Reason | null {
  */
 export function withHomeSettled(state: PrefixState): PrefixState {
   const { home, links, readers } = state;
+  const removed = home?.unconfirmed?.find((name) => !links.includes(name));
+  if (removed !== undefined) return withHomeSettled(withHomeConfirmed(state, removed));
   if (links.length === 0) return readers.length === 0 ? withoutLineage(state) : state;
   if (home !== null && (home.epoch > 0 || links.includes(home.home))) return state;
   return { ...state, home: { ...home, home: links[0]!, epoch: 0, via: [] } };
+}
+
+/** Stops a restored home from waiting for this link. */
+export function withHomeConfirmed(state: PrefixState, link: string): PrefixState {
+  const { home } = state;
+  if (home?.unconfirmed === undefined) return state;
+  const left = home.unconfirmed.filter((name) => name !== link);
+  return { ...state, home: { ...home, unconfirmed: left.length > 0 ? left : undefined } };
 }
 
 /** Leaves the lineage, and records in `past` its last epoch and whether we were the home. */

@@ -29,7 +29,7 @@ import {
 import { deletionsIn, faultIn } from './copied-batch.js';
 import { LackingKeys } from './lacking-keys.js';
 import { linkLimits } from './limits.js';
-import { refusedText } from './line-texts.js';
+import { refusedText, replacedText } from './line-texts.js';
 import { foundEmpty } from './lines.js';
 import { LinkConnection, type LinkConnectionParts } from './link-connection.js';
 import { LinkHomes, type LinkHomesParts, Outdated } from './link-homes.js';
@@ -250,6 +250,11 @@ export class LinkClient {
     const linkHomes = new LinkHomes(this.name, this.definition.prefixes, this.parts);
     const opened = this.isStopped ? null : await this.open(connection, linkHomes);
     if (opened === null || this.isStopped || this.leaves(opened)) return;
+    if (this.wouldLoseKeys(opened, linkHomes)) {
+      // Take no keys, but still learn whether a home has moved.
+      await linkHomes.open({ ...opened, served: [] });
+      throw new Error(replacedText(this.name));
+    }
     this.session = { ...opened, connection, linkHomes, wanted: opened.served.map(decodePrefix) };
     // A home may have moved while we were waiting for the answer.
     this.check();
@@ -271,6 +276,18 @@ export class LinkClient {
     this.hasContact = true;
     this.parts.onContact();
     await this.readBatches(this.session);
+  }
+
+  /**
+   * Returns true if the source would replace keys that we copied from its predecessor. A restored
+   * or recovered cluster has a new ID and may lack writes, which then only exist here. The link
+   * waits until the operator clears its position (COPY) or makes this cluster the home (FORCE).
+   */
+  private wouldLoseKeys({ cluster, served }: Opened, { asked, continued }: LinkHomes): boolean {
+    const { at, prefixes, copy } = this.position;
+    if (served.length === 0 || at === '' || at.startsWith(`${cluster} `)) return false;
+    const copied = [...prefixes, ...(copy?.prefixes ?? [])];
+    return copied.some((prefix) => asked.includes(prefix) && continued.has(prefix));
   }
 
   /**

@@ -17,6 +17,7 @@ import {
   continues,
   isPending,
   type PrefixState,
+  withHomeConfirmed,
 } from './lines.js';
 import type { LinkChanges } from './link-changes.js';
 import { type Opened, originsIn, type SentHome } from './link-messages.js';
@@ -115,7 +116,11 @@ export class LinkHomes {
     const found = this.usable(opened.homes ?? opened.moved);
     return this.store([...this.bases.keys()], (state, prefix) => {
       const theirs = found.get(prefix);
-      const next = afterAnswer(state, link, theirs, opened.served.includes(prefix));
+      const answered = afterAnswer(state, link, theirs, opened.served.includes(prefix));
+      // With these refusals, the source names another home that may be the real one.
+      const reason = opened.refused?.[prefix];
+      const isDisputed = reason === 'tie' || reason === 'stranger';
+      const next = isDisputed ? answered : withHomeConfirmed(answered, link);
       return theirs ? withOrigins(next, link, theirs.home, originsIn(opened, prefix)) : next;
     });
   }

@@ -3,6 +3,7 @@ import { duration, finding } from '../../group/findings.js';
 import type { Finding, LinkStatus, Notice } from '../../group/node-reports.js';
 import type { InfoFields } from '../../server/extension.js';
 import { counter, gauge, type Metric, type Sample, secondsOf } from '../http/metric.js';
+import { replacedText } from './line-texts.js';
 import type { Settings } from './link-settings.js';
 import { allPrefixStates } from './prefix-states.js';
 
@@ -17,8 +18,9 @@ export function linkInfo(statuses: readonly LinkStatus[]): InfoFields {
 
 const behindMsMax = 30_000;
 
-export function linkFindings({ name, state, behindMs, server }: LinkStatus): Finding[] {
+export function linkFindings({ name, state, behindMs, server, error }: LinkStatus): Finding[] {
   const is = (what: string) => [finding('link', null, `The link ${name} is ${what}.`)];
+  if (error === replacedText(name)) return is('waiting for a decision: its source was restored');
   if (state === 'waits') return is(server ? 'refused' : 'interrupted');
   if (state === 'paused') return is('paused');
   return state === 'follows' && (behindMs ?? 0) > behindMsMax

@@ -63,7 +63,7 @@ export class Restorer {
     if (links.length > 0) {
       logger.warn(
         `the links from ${links.join(', ')} are paused: if this cluster replaces the old one, ` +
-          "run 'tgcache-node link resume NAME' for each, before applications write",
+          "run 'tgcache-node link resume NAME' for each",
       );
     }
     return true;

@@ -42,6 +42,7 @@ import {
 import { keyPositions, withKeysOfLevel } from '../../specs/key-arguments.js';
 import { refusalOfSlot, slotRefusal } from '../../specs/slot-guard.js';
 import { noCheck, noKeys, writeSpec } from '../../specs/spec-helpers.js';
+import { LinkState } from '../links/link-state.js';
 import { AnswerRecorder, isNil } from '../once/answers.js';
 import { isHeld, noSpaceToWait } from '../once/held-answers.js';
 import { Sessions } from '../once/sessions.js';
@@ -241,8 +242,8 @@ function putBack(context: ApplyContext, handed: Handed): void {
   if (undo === 'zadd') elements.unshift('NX');
   const argsWith = (name: string) => new ScriptArgs().of([undo, name, ...elements]);
   const renamed = (name: string) => returnedName(context, name);
-  // A part only refuses this write if the key's home is another cluster.
-  const isElsewhere = context.parts.refusal(spec, argsWith(key!), context.level) !== null;
+  const keyBytes = latin1Bytes(key!);
+  const isElsewhere = context.parts.get(LinkState).homes.isElsewhere(keyBytes, 0, keyBytes.length);
   const recorder = new AnswerRecorder();
   context.database = database;
   context.returnsElements = true;

@@ -16,7 +16,7 @@ export class HomeGuard implements WriteGuard {
   constructor(private readonly homes: Homes) {}
 
   get mayRefuse(): boolean {
-    return this.homes.elsewhere.length > 0;
+    return this.homes.elsewhere.length > 0 || this.homes.unconfirmed.length > 0;
   }
 
   refusal(spec: WriteSpec, args: Args, level: number): string | null {
@@ -24,15 +24,18 @@ export class HomeGuard implements WriteGuard {
   }
 }
 
-/** Returns the error for a command that writes keys whose home is another cluster, or null. */
+/** Returns the error for a command that writes keys whose home is or may be elsewhere, or null. */
 export function homeRefusal(
-  { elsewhere }: Homes,
+  { elsewhere, unconfirmed }: Homes,
   spec: SpecBase,
   args: Args,
   level: number,
 ): string | null {
   const found = writtenOf(elsewhere, spec, args, level);
-  return found === undefined ? null : notHome(found, level);
+  if (found !== undefined) return notHome(found, level);
+  if (level < Level.reloadableKeys) return null;
+  const doubted = writtenOf(unconfirmed, spec, args, level);
+  return doubted === undefined ? null : notConfirmed(doubted);
 }
 
 /** Returns whether the command may write keys that other clusters copy from this one. */
@@ -72,4 +75,11 @@ function notHome({ prefix, home, servers, epoch }: LinkedPrefix, level: number):
   const isPending = epoch === 0 && level >= Level.homeLineages;
   const doubt = isPending ? ' or come through it: the link is pending' : '';
   return `NOTHOME ${keys} are written in the cluster '${home}'${where}${doubt}`;
+}
+
+function notConfirmed({ prefix, unconfirmed }: LinkedPrefix): string {
+  return (
+    `NOTHOME keys that begin with '${encodePrefix(prefix)}' may have a new home since this ` +
+    `cluster was restored: resume the link '${unconfirmed![0]}' to find out, or force the home here`
+  );
 }

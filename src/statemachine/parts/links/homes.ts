@@ -61,6 +61,11 @@ export interface Home {
    * changes.
    */
   readonly since?: number;
+  /**
+   * Set in a restored home: the links that have yet to confirm that the home hasn't moved since the
+   * backup. Until they have, clients can't write the keys.
+   */
+  readonly unconfirmed?: readonly string[] | undefined;
 }
 
 const isCount = (found: unknown) => Number.isSafeInteger(found) && (found as number) >= 0;
@@ -78,8 +83,9 @@ export function homeIn(value: string): Home | null {
   return isHome(found) ? found : null;
 }
 
-export function homeText({ home, epoch, via, isLast, since, line, link, keepsKeys }: Home): string {
-  return jsonText({ home, epoch, via, isLast, since, line, link, keepsKeys });
+export function homeText(found: Home): string {
+  const { home, epoch, via, isLast, since, line, link, keepsKeys, unconfirmed } = found;
+  return jsonText({ home, epoch, via, isLast, since, line, link, keepsKeys, unconfirmed });
 }
 
 export interface LinkedPrefix extends Home {
@@ -103,6 +109,8 @@ export class Homes {
   here: readonly LinkedPrefix[] = [];
   /** The prefixes whose keys only another cluster may write. */
   elsewhere: readonly LinkedPrefix[] = [];
+  /** The prefixes in `here` that are waiting for a link to confirm their home. */
+  unconfirmed: readonly LinkedPrefix[] = [];
 
   /** Reloads the homes from the settings. Call this whenever one of them has changed. */
   use(settings: SharedSettingsMap): void {
@@ -119,6 +127,7 @@ export class Homes {
     });
     this.here = linked.filter(({ home }) => home === ownName);
     this.elsewhere = linked.filter(({ home }) => home !== ownName);
+    this.unconfirmed = this.here.filter(({ unconfirmed }) => Array.isArray(unconfirmed));
   }
 
   isHere(bytes: Uint8Array, start: number, end: number): boolean {

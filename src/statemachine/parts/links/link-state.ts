@@ -3,9 +3,11 @@
  * changed by commands, because a link's position must change atomically with the keys that it has
  * copied.
  */
+import { encodePrefix } from '../../bytes/prefixes.js';
 import type { Keyspace } from '../../keyspace/keyspace.js';
 import type { SharedSettingsMap } from '../shared-settings.js';
-import { Homes } from './homes.js';
+import { Homes, homePrefix, homeText, linkPrefix } from './homes.js';
+import { jsonIn } from './stored-texts.js';
 
 /** A link's position is stored in the setting `link-position:NAME`. */
 export const positionPrefix = 'link-position:';
@@ -38,6 +40,24 @@ export class LinkState {
     this.readHomes();
     // If we no longer copy some prefix, its keys are now our own.
     if (this.homes.elsewhere.length < copied) this.keyspace.exemptProtectedKeys();
+  }
+
+  /**
+   * Marks the homes here that have paused links as unconfirmed. Call it when this state starts a
+   * new cluster: a home may have moved in the lost part of the log, and a paused link can't tell.
+   */
+  doubtHomes(): void {
+    const links = this.settings.startingWith(linkPrefix);
+    for (const home of this.homes.here) {
+      const prefix = encodePrefix(home.prefix);
+      const unconfirmed = links.flatMap(([name, text]) => {
+        const link: { isPaused?: boolean; prefixes?: readonly string[] } | null = jsonIn(text);
+        return link?.isPaused && link.prefixes?.includes(prefix)
+          ? name.slice(linkPrefix.length)
+          : [];
+      });
+      if (unconfirmed.length > 0) this.set(homePrefix + prefix, homeText({ ...home, unconfirmed }));
+    }
   }
 
   private readHomes(): void {

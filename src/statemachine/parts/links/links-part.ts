@@ -11,4 +11,5 @@ export const linksPart: Part<LinkState> = {
   commands: [linkSetSpec, linkApplySpec],
   create: ({ settings, keyspace }) => new LinkState(settings, keyspace),
   writeGuard: ({ homes }) => new HomeGuard(homes),
+  beginLog: (links) => links.doubtHomes(),
 };
