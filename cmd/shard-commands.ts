@@ -4,7 +4,12 @@ import { CommandError } from '../src/admin/command-error.js';
 import { localShardAddresses } from '../src/admin/local-cluster/named-nodes.js';
 import { sizeText } from '../src/admin/operator.js';
 import { differenceLines } from '../src/admin/shards/equalize.js';
-import { addShard, enableShards, removeShard } from '../src/admin/shards/membership.js';
+import {
+  type AddOptions,
+  addShard,
+  enableShards,
+  removeShard,
+} from '../src/admin/shards/membership.js';
 import {
   cancelMoves,
   moveSlots,
@@ -54,6 +59,7 @@ export function addShardCommands(program: Command): void {
     .action(enable);
   verb('add', 'add an empty cluster as a shard, and copy the users and functions to it')
     .argument('<NAME=ADDRESSES>', 'an optional name, then HOST:PORT,... or URLs with credentials')
+    .option('--allow-unnamed', 'continue even if some nodes were started without shard-name')
     .action(add);
   verb('rebalance', 'migrate slots until the load is spread evenly across the shards')
     .option('--dry-run', 'show the planned migrations without starting them')
@@ -92,6 +98,7 @@ export function addShardCommands(program: Command): void {
       'one node from each other shard whose addresses have changed',
       [],
     )
+    .option('--shards <NAME...>', 'the names of all shards; required if all of them were restored')
     .option('--token <N>', 'the highest fencing token in use; restored shards continue above it')
     .option('--dry-run', 'show what each shard would get, keep and drop, without changing anything')
     .action(repair);
@@ -129,9 +136,9 @@ async function enable(wanted: string | undefined, options: JsonOptions & { share
   for (const line of missingNames((await shardStatus(nodesOf(options))).shards)) say(line);
 }
 
-async function add(given: string, options: JsonOptions): Promise<void> {
+async function add(given: string, options: JsonOptions & AddOptions): Promise<void> {
   const [, wanted, servers = given] = /^([^=:]+)=(.+)$/.exec(given) ?? [];
-  const name = await addShard(anyShardOf(options), servers, wanted);
+  const name = await addShard(anyShardOf(options), servers, wanted, options);
   report(options, { name }, `Added shard ${name}. Run 'shard rebalance' to give it slots`);
   const { shards } = await shardStatus(anyShardOf(options));
   for (const line of [...missingNames(shards), ...missingLimit(shards, name)]) say(line);

@@ -95,7 +95,7 @@ async function refuseOldData(dir: string, clusters: readonly LocalCluster[]): Pr
 /** Runs the repair that lets restored shards serve. Call it once their nodes are running. */
 export async function resumeShards(clusters: readonly LocalCluster[], say: Say): Promise<void> {
   const via = clusters.map(({ locations }) => formatHostPort(locations[0]!.client));
-  await repairShards(clusters[0]!.nodes, { lost: [], via }, (shards) => {
+  await repairShards(clusters[0]!.nodes, { lost: [], via, isIsolated: true }, (shards) => {
     if (shards.some(({ hasOldUsers }) => hasOldUsers)) say(oldUsersText);
   });
   for (const cluster of clusters) {

@@ -3,10 +3,12 @@ import { type NodeFinder, parseConnect } from '../client/nodes.js';
 import { CommandError } from '../command-error.js';
 import type { Operator } from '../operator.js';
 import { planMoves, runMoves } from './moves.js';
-import { isShardAlready, nameIn, outsiderOrder } from './outsiders.js';
+import { isShardAlready, type NameReport, nameIn, outsiderOrder } from './outsiders.js';
 import {
   askedShard,
   findProblem,
+  missingNames,
+  missingNameText,
   nodesAt,
   nodesOfShards,
   type ShardsReport,
@@ -42,15 +44,26 @@ export async function enableShards(
   return name;
 }
 
+export interface AddOptions {
+  /** Whether to continue even if some nodes weren't started with `shard-name`. */
+  readonly allowUnnamed?: boolean | undefined;
+}
+
 /**
  * Adds the cluster at `servers`, in the format of --connect, as a shard. Returns its name once all
  * other shards know about it.
  */
-export async function addShard(nodes: NodeFinder, servers: string, name?: string): Promise<string> {
+export async function addShard(
+  nodes: NodeFinder,
+  servers: string,
+  name?: string,
+  { allowUnnamed }: AddOptions = {},
+): Promise<string> {
   const added = nodesAt(nodes, parseConnect(servers));
   const before = await shardStatus(nodes);
-  const chosen =
-    name ?? ((await nameIn(outsiderOrder(added, servers, 'NAME'))).name || freeName(before));
+  const newcomer = await nameIn(outsiderOrder(added, servers, 'NAME'));
+  const chosen = name ?? (newcomer.name || freeName(before));
+  if (!allowUnnamed) checkNames(before, newcomer, chosen);
   // The invitation holds an existing shard's addresses, and the secret key that all shards share.
   const invitation = await shardOrder(nodes, 'INVITE');
   await outsiderOrder(added, servers, 'JOIN', chosen, invitation).catch((error) => {
@@ -74,6 +87,17 @@ export async function addShard(nodes: NodeFinder, servers: string, name?: string
       : null;
   });
   return shard.name;
+}
+
+/** Throws unless all nodes, old and new, would still know their shard after losing their disks. */
+export function checkNames({ shards }: ShardsReport, newcomer: NameReport, name: string): void {
+  const { startupNames = { 'the nodes': newcomer.name } } = newcomer;
+  const unnamed = Object.keys(startupNames).filter((id) => startupNames[id] !== name);
+  const problems = missingNames(shards);
+  if (unnamed.length > 0) problems.push(missingNameText(name, unnamed));
+  if (problems.length === 0) return;
+  const override = 'Nothing was changed. To add the shard anyway, pass --allow-unnamed';
+  throw new CommandError([...problems, override].join('\n  '));
 }
 
 function freeName({ shards }: ShardsReport): string {

@@ -34,6 +34,10 @@ export interface RepairOptions {
    */
   readonly token?: string | undefined;
   readonly dryRun?: boolean | undefined;
+  /** The names of all shards, according to the operator. */
+  readonly shards?: readonly string[] | undefined;
+  /** True if the shards were restored with a new key, so that no other shard can belong to them. */
+  readonly isIsolated?: boolean;
 }
 
 export interface Repaired {
@@ -61,10 +65,11 @@ const indexBits = 49n;
 /** Calls `onResult` with the changes, or the planned changes, even if the repair then fails. */
 export async function repairShards(
   nodes: NodeFinder,
-  { lost, via, token, dryRun }: RepairOptions,
+  request: RepairOptions,
   onResult: (shards: readonly Repaired[]) => void,
   onUsersSent: () => void = () => {},
 ): Promise<void> {
+  const { lost, via, token, dryRun } = request;
   const options = [...lost.flatMap((name) => ['LOST', name]), ...epochOption(token)];
   const named = via.flatMap((list) => list.split(','));
   const found = await findShards(nodes, named, lost).catch(async (error: Error) => {
@@ -74,6 +79,7 @@ export async function repairShards(
     return findShards(nodes, named, lost);
   });
   const plan = await checkedPlan(nodes, found, options);
+  checkNoneOverlooked(found, request);
   if (dryRun) {
     if (plan === null) throw new CommandError('the shards do not support --dry-run: upgrade them');
     return onResult(plan);
@@ -135,6 +141,34 @@ export async function repairShards(
  * only takes part if it has been restored from a backup.
  */
 const takesPart = ({ isRemoved, report }: ShardRow) => !isRemoved || report?.isRestored === true;
+
+/**
+ * Throws if the repair may have missed a shard, which would leave two owners for its slots. An
+ * intact shard knows all the others, but a backup doesn't know those that were added later. So
+ * without an intact shard, only the operator can tell whether all of them were found.
+ */
+export function checkNoneOverlooked(
+  { running, returning }: FoundShards,
+  { shards: listed, lost, dryRun, isIsolated }: RepairOptions,
+): void {
+  const members = running.filter(takesPart);
+  const found = [...members, ...returning].map(({ name }) => name).sort();
+  if (listed === undefined) {
+    if (dryRun || isIsolated || members.some(({ report }) => report?.isRestored === false)) return;
+    throw new CommandError(
+      `all the shards that were found (${found.join(', ')}) are restored, so they don't know ` +
+        'about any that were added after their backups: list every shard that should exist with ' +
+        '--shards NAME...',
+    );
+  }
+  const names = listed.flatMap((list) => list.split(','));
+  const missing = names.find((name) => !found.includes(name) && !lost.includes(name));
+  if (missing !== undefined) {
+    throw new CommandError(`shard ${missing} was not found: pass one of its nodes with --via`);
+  }
+  const extra = found.find((name) => !names.includes(name));
+  if (extra !== undefined) throw new CommandError(`shard ${extra} is missing from --shards`);
+}
 
 function epochOption(token: string | undefined): string[] {
   if (token === undefined) return [];

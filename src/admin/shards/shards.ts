@@ -50,7 +50,7 @@ export interface ShardRow {
     readonly isEvicting?: boolean;
     /** The slots that another shard claims too. */
     readonly contestedSlots?: SlotRanges;
-    /** The nodes that lack the `shard-name` setting. */
+    /** The nodes that weren't started with the shard's name in `shard-name`. */
     readonly unnamedNodes?: readonly string[];
     /** True until a new shard has received the shared users. */
     readonly awaitsUsers?: boolean;
@@ -168,12 +168,14 @@ export function problemsIn({
 export function missingNames(shards: readonly ShardRow[]): string[] {
   return shards
     .filter(({ report, isRemoved }) => !isRemoved && report?.unnamedNodes?.length)
-    .map(
-      ({ name, report }) =>
-        `Add 'shard-name: ${name}' to the settings of ${report!.unnamedNodes!.join(', ')} ` +
-        `in shard ${name}. Without it, a shard that loses its data would serve every other ` +
-        "shard's keys",
-    );
+    .map(({ name, report }) => missingNameText(name, report!.unnamedNodes!));
+}
+
+export function missingNameText(shard: string, nodes: readonly string[]): string {
+  return (
+    `Add 'shard-name: ${shard}' to the settings of ${nodes.join(', ')} in shard ${shard}, and ` +
+    "restart each node. Without it, a shard that loses its data would serve other shards' keys"
+  );
 }
 
 /** Returns a warning if this shard has no `maxmemory`, which isn't copied from other shards. */

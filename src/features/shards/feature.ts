@@ -42,7 +42,7 @@ declare module '../../group/peer-rpc.js' {
     'slot-moves': { params: null; result: readonly MoveStatus[] | null };
     /** Starts, renews or ends a `SHARD-CHECK` (see Checks.answer()). */
     'shard-check': { params: { id: string; isLast: boolean }; result: NodeFindings | null };
-    /** Returns the node's `shard-name` setting. */
+    /** Returns the `shard-name` that the node was started with, and so would have after a loss. */
     'shard-name': { params: null; result: string };
   }
 }
@@ -126,7 +126,7 @@ function create(host: FeatureHost): ShardParts {
     rpcHandlers: {
       'slot-moves': () => log.state && mover.statuses(log.state),
       'shard-check': (params) => checks.answer(params),
-      'shard-name': () => server.live.shardName,
+      'shard-name': () => server.settings.configured.get('shard-name') ?? '',
     },
     info: [{ section: 'raft', fields: () => (log.state === null ? [] : peers.infoFields()) }],
     checks: [check, () => checks.endAbandoned(), forwarding.check],

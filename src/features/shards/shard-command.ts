@@ -11,7 +11,7 @@ import { replyLater } from './replies.js';
 import { ShardError } from './shard-log.js';
 import { type FirstSharingParts, share } from './sharing/first-sharing.js';
 import type { SharingOrders } from './sharing/sharing-orders.js';
-import { type StatusParts, statusOfAll } from './status.js';
+import { type StatusParts, startupNames, statusOfAll } from './status.js';
 
 type CommandParts = JoiningParts &
   StatusParts &
@@ -87,6 +87,7 @@ async function run(
       await log.catchUp();
       return {
         name: live.shardName,
+        startupNames: await startupNames(parts),
         isUnassigned: shardName.isUnassigned,
         keys: group.keyspace().size,
       };

@@ -45,12 +45,20 @@ export interface StatusParts
   readonly store: SharedStore;
 }
 
+/** Returns the `shard-name` that each running node was started with, by node ID. */
+export async function startupNames({ clusterRpc }: StatusParts): Promise<Record<string, string>> {
+  // Use a short timeout, so that a hung node can't make the shard that asked us time out.
+  const names = await clusterRpc.callAll('shard-name', null, shardLimits.shardAnswerMs / 5);
+  return Object.fromEntries(
+    [...names].flatMap(([id, name]) => (typeof name === 'string' ? [[id, name]] : [])),
+  );
+}
+
 export async function ownReport(parts: StatusParts): Promise<ShardMethods['report']['result']> {
   const { group, clusterRpc, log, facts, mover } = parts;
   const leader = group.leader();
   const ofLeader = leader && (await clusterRpc.call(leader.id, 'slot-moves', null));
-  // Use a short timeout, so that a hung node can't make the shard that asked us time out.
-  const names = await clusterRpc.callAll('shard-name', null, shardLimits.shardAnswerMs / 5);
+  const names = await startupNames(parts);
   const state = await log.current();
   const {
     size: keys,
@@ -73,9 +81,7 @@ export async function ownReport(parts: StatusParts): Promise<ShardMethods['repor
     indexBytes: Number(parts.sharedSettings.clusterSetting('maxmemory')) - maxmemory,
     isEvicting: policy !== 'noeviction' && evicted > 0 && isHalfFull,
     contestedSlots: state.contested ?? [],
-    unnamedNodes: [...names]
-      .filter(([, name]) => typeof name === 'string' && name !== ownShard(state).name)
-      .map(([id]) => id),
+    unnamedNodes: Object.keys(names).filter((id) => names[id] !== ownShard(state).name),
     knows: [...new Set([...otherShards(state).map(({ id }) => id), ...awaited])],
     awaitsUsers: parts.store.isShared && parts.store.sharing.isJoining,
     moves: ofLeader ?? mover.statuses(state),

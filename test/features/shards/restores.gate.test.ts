@@ -85,6 +85,13 @@ it('the calls of shards do not stop a cluster without shard-name', async () => {
   await expectNoService(b);
 });
 
+it('a shard-name that would not survive a restart counts as missing', async () => {
+  const [a] = await startShards(1, one);
+  await a.leader.command('CONFIG', 'SET', 'shard-name', 'a');
+  expect((await statusAt(a.leader)).shards[0]!.report!.unnamedNodes).toEqual(['n1']);
+  expect(JSON.parse(await shard(a, 'NAME')).startupNames).toEqual({ n1: '' });
+});
+
 it('disable overrides shard-name, but not in a backup', async () => {
   const [a] = await startShards(1, { ...one, set: { 'shard-name': 'a' } });
   const node = a.leader;

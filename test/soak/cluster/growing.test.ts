@@ -147,8 +147,8 @@ it('stock clients see no error while shards come and go, and lose no write', asy
     // Some clients report the end of a connection when their node restarts.
     const errorsBefore = [...fleet.errors, ...workerErrors];
     await shard('enable', 'a');
-    await shard('add', `b=${addressesOf(b)}`);
-    await shard('add', `c=${addressesOf(c)}`);
+    await shard('add', `b=${addressesOf(b)}`, '--allow-unnamed');
+    await shard('add', `c=${addressesOf(c)}`, '--allow-unnamed');
     await shard('rebalance');
     await progress('three shards');
     await shard('remove', 'c');
@@ -157,7 +157,7 @@ it('stock clients see no error while shards come and go, and lose no write', asy
 
     const d = await TestCluster.start();
     onTestFinished(() => d.destroy());
-    await shard('add', `d=${addressesOf(d)}`);
+    await shard('add', `d=${addressesOf(d)}`, '--allow-unnamed');
     await Promise.all([shard('rebalance'), killLeaders([a, d])]);
     await Promise.all([a, d].map((cluster) => cluster.ready(120_000)));
     await Promise.all([shard('remove', 'b'), killLeaders([b, d])]);

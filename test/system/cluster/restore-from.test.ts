@@ -83,14 +83,18 @@ it('a node that loses its disk later gets the present data, and needs no file', 
 
 it('shards take their parts of a folder, and serve after one repair', async () => {
   await run('shard', 'enable', 'a');
-  await run('shard', 'add', `b=${addressOf(b)}`);
+  const add = ['shard', 'add', `b=${addressOf(b)}`];
+  await expect(run(...add)).rejects.toThrow("Add 'shard-name: a' to the settings");
+  await run(...add, '--allow-unnamed');
   await run('shard', 'rebalance');
   await run('shard', 'backup', fileOf('shards'));
   settingsOfA.push('shard-name=a');
   env.TGCACHE_RESTORE_FROM = fileOf('shards');
   await Promise.all([startEmpty(a), startEmpty(b)]);
   const leaders = await Promise.all([a.ready(), b.ready()]);
-  await run('shard', 'repair', '--via', addressOf(b));
+  const repair = ['shard', 'repair', '--via', addressOf(b)];
+  await expect(run(...repair)).rejects.toThrow('--shards NAME');
+  await run(...repair, '--shards', 'a', 'b');
   const reads = [a, b].map((shard, at) => shard.command(leaders[at]!, 'GET', 'k1'));
   expect(await Promise.any(reads)).toBe('newer');
   await waitFor('all keys', async () => (await sizeOf(a)) + (await sizeOf(b)) === keys || null);

@@ -83,7 +83,9 @@ it.each([
 
 it('refuses a cluster that anybody could use', async () => {
   const open = await startLocal();
-  const { error } = await run('shard', 'add', open.url).finally(() => open.stop());
+  const { error } = await run('shard', 'add', open.url, '--allow-unnamed').finally(() =>
+    open.stop(),
+  );
   expect(error).toContain('must be started with the requirepass of the shards');
   expect(await ranges()).toHaveLength(2);
 });
@@ -96,8 +98,10 @@ it('adds a cluster, and balances', async () => {
   }
   const refused = await run('shard', 'add', new URL(added.url).host, ...admin);
   expect(refused.error).toContain('the new cluster refuses the login');
-  expect(await shard('add', `third=${added.url}`, ...admin)).toContain('Added shard third');
-  await shard('add', `third=${added.url}`);
+  expect(await shard('add', `third=${added.url}`, '--allow-unnamed', ...admin)).toContain(
+    'Added shard third',
+  );
+  await shard('add', `third=${added.url}`, '--allow-unnamed');
   expect(await shard('rebalance', '--dry-run')).toMatch(/^Would move .* from s1 to third/);
   expect((await ranges())[2]).toBe('-');
   await shard('rebalance');

@@ -76,7 +76,7 @@ it('says that the restore of all shards brings old users back', async () => {
     expect((await call('restore', backup(name), ...node)).code).toBe(0);
   }
   await start('--shared');
-  expect(await shard('repair')).toContain('revoke it again');
+  expect(await shard('repair', '--shards', 's1', 's2')).toContain('revoke it again');
   expect(await at(ports[0], 'AUTH', 'app', 'old')).toBe('OK');
 });
 

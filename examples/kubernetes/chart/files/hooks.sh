@@ -107,26 +107,28 @@ disable_shards() {
 
 # Repairs the shards that were restored, and adds those that are new.
 join_shards() {
-  local name new=() restored=() via=()
+  local name new=() restored=() via=() shards=()
   for name; do
     wait_for_leader "$name"
     if ! is_shard "$name"; then
       new+=("$name")
     else
       via+=("$name-0.$name-peers.$DOMAIN:7001")
+      if [[ $name == "$1" ]]; then shards+=(a); else shards+=("${name##*-}"); fi
       [[ ! $status =~ \"isRestored\":\ ?true ]] || restored+=("$name")
     fi
   done
   if [[ ${new[0]:-} == "$1" ]] && ((${#new[@]} < $#)); then
     fail "The shard a has lost its data. Restore it, or run 'tgcache-node shard repair' at another"
   fi
-  if ((${#restored[@]} > 0)); then run_at "$1" shard repair --via "${via[@]}"; fi
+  if ((${#restored[@]} > 0)); then run_at "$1" shard repair --via "${via[@]}" --shards "${shards[@]}"; fi
   ((${#new[@]} > 0)) || return 0
   for name in "${new[@]}"; do
     if [[ $name == "$1" ]]; then
       enable_shards "$1"
     else
-      run_at "$1" shard add "$(addresses "$name")"
+      # The pod template has the shard's name, but some pods may not have restarted yet.
+      run_at "$1" shard add "$(addresses "$name")" --allow-unnamed
     fi
   done
   run_at "$1" shard rebalance || fail "The shards are added. Run 'tgcache-node shard rebalance'"

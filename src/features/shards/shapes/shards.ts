@@ -69,7 +69,7 @@ export interface ShardReport {
    */
   readonly contestedSlots?: SlotList;
   /**
-   * The IDs of the shard's running nodes whose `shard-name` setting doesn't match the shard's name.
+   * The IDs of the shard's running nodes that weren't started with its name in `shard-name`.
    */
   readonly unnamedNodes?: readonly string[];
   /** True if the shard hasn't received the shared users yet. It can't take slots until it has. */
