@@ -1,4 +1,8 @@
-/** Reads the backup that the setting `restore-from` names, for a node that forms its cluster. */
+/**
+ * Reads the backup that the setting `restore-from` names, for a node that forms its cluster. A
+ * marker next to the backup records that it was used. Otherwise, a forgotten setting would bring
+ * the old data back whenever all data directories are lost.
+ */
 import { createReadStream, existsSync } from 'node:fs';
 import path from 'node:path';
 import { CommandError } from '../admin/command-error.js';
@@ -7,6 +11,7 @@ import { backupAt, isDirectory, partFor } from '../admin/shard-backup/backup-dir
 import { checkEntry } from '../admin/shard-backup/manifest.js';
 import { TgError } from '../errors.js';
 import type { Settings } from '../settings/settings.js';
+import { readSealedFile, writeSealedFile } from '../storage/sealed-file.js';
 
 type OnProgress = Parameters<typeof readBackup>[2];
 
@@ -16,7 +21,7 @@ type OnProgress = Parameters<typeof readBackup>[2];
 export async function loadBackup(
   settings: Pick<Settings, 'get'>,
   onProgress?: OnProgress,
-): Promise<ReadBackup> {
+): Promise<ReadBackup & { readonly markUsed: () => Promise<void> }> {
   try {
     return await read(
       backupAt(settings.get('restore-from')),
@@ -46,6 +51,16 @@ async function read(from: string, shardName: string, onProgress: OnProgress) {
   if (part !== null) checkEntry(part.entry, backup.head.index, backup.digest);
   const { state } = backup.machine.shards;
   const name = state?.shards.find(({ id }) => id === state.id)?.name ?? shardName;
-  if (shardName === '' || name === shardName) return backup;
-  throw new CommandError(`${file} is a backup of shard ${name}, but shard-name is ${shardName}`);
+  if (shardName !== '' && name !== shardName) {
+    throw new CommandError(`${file} is a backup of shard ${name}, but shard-name is ${shardName}`);
+  }
+  // The marker holds the digest, so that it doesn't apply to a newer backup with the same name.
+  const marker = `${file}.restored`;
+  if ((await readSealedFile(marker))?.[0] === backup.digest) {
+    throw new CommandError(
+      `${file} has been restored before, so the setting may be left over. Remove the setting, ` +
+        `point it at a newer backup, or delete ${marker} to restore this one again`,
+    );
+  }
+  return { ...backup, markUsed: () => writeSealedFile(marker, [backup.digest], { sync: true }) };
 }

@@ -96,7 +96,7 @@ export class LogOpener {
     if (!hasRestoreFrom(config)) return;
     logger.warn(
       'ignoring restore-from because this node already belongs to a cluster. Remove the ' +
-        'setting, or that backup will be restored again if all members lose their data. To ' +
+        'setting, or that backup may be restored again if all members lose their data. To ' +
         'restore it now, stop all nodes and empty their data directories',
     );
   }

@@ -22,7 +22,14 @@ import { restoredIdOf } from './formation.js';
  */
 export type BackupLoader = (
   onProgress: (head: BackupHead, readBytes: number) => void,
-) => Promise<{ readonly head: BackupHead; readonly machine: StateMachine }>;
+) => Promise<LoadedBackup>;
+
+export interface LoadedBackup {
+  readonly head: BackupHead;
+  readonly machine: StateMachine;
+  /** Makes later attempts to load this backup fail, until the operator allows them. */
+  readonly markUsed?: () => Promise<void>;
+}
 
 export interface RestorerOptions {
   readonly loadBackup: BackupLoader;
@@ -42,7 +49,7 @@ export class Restorer {
    */
   async restore(configuration: Configuration, isWanted: () => boolean): Promise<boolean> {
     const { loadBackup, snapshotStore, state, logger, isStopped } = this.options;
-    const { head, machine } = await loadBackup((_, readBytes) => {
+    const { head, machine, markUsed } = await loadBackup((_, readBytes) => {
       if (isStopped()) throw new Error('the node has stopped');
       state.loadingProgress.restoredBytes = readBytes;
     });
@@ -58,6 +65,13 @@ export class Restorer {
     state.loadingProgress.restoredBytes = 0;
     state.onKeysReleased?.(allocatedBytes);
     if (!isStored) return false;
+    // Backups are often on read-only storage, which must not prevent a restore.
+    await markUsed?.().catch((error: unknown) =>
+      logger.warn(
+        { error: String(error) },
+        "can't mark the backup as used: remove restore-from once the cluster has a leader",
+      ),
+    );
     const takenAt = new Date(head.takenAtMs).toISOString();
     logger.info({ takenAt, index: head.index, bytes: head.bytes }, 'restored the backup');
     if (links.length > 0) {

@@ -12,7 +12,8 @@ describe('shard add', () => {
   function add(unnamedNodes: string[], name: string, startupNames?: Record<string, string>) {
     const shards = [row('a', { unnamedNodes }), row('gone', { unnamedNodes: ['n1'] }, true)];
     const newcomer = { name, isUnassigned: true, keys: 0, ...(startupNames && { startupNames }) };
-    return () => checkNames({ self: 'a', shards, unservedSlots: [], differentUsers: [] }, newcomer, 'b');
+    return () =>
+      checkNames({ self: 'a', shards, unservedSlots: [], differentUsers: [] }, newcomer, 'b');
   }
 
   it('refuses if an old or a new node was started without its shard name', () => {

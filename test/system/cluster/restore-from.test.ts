@@ -58,10 +58,29 @@ it('a damaged file ends the first node, and the others wait for a good one', asy
   await a.equalDigest();
 });
 
+it('a leftover setting does not restore the backup again after all disks are lost', async () => {
+  await startEmpty(a);
+  expect(await a.ending('n1')).toBe(2);
+  expect(a.log('n1')).toMatch(/given has been restored before.* delete .*given\.restored/);
+  await expect(a.command('n2', 'GET', 'k1')).rejects.toThrow('CLUSTERDOWN');
+});
+
+it('restores a backup that cannot be marked as used, with a warning', async () => {
+  cpSync(fileOf('whole'), fileOf('unmarked'));
+  // A directory in place of the marker's temporary file makes the write fail, even for root.
+  mkdirSync(fileOf('unmarked.restored.new'));
+  env.TGCACHE_RESTORE_FROM = fileOf('unmarked');
+  await startEmpty(a);
+  env.TGCACHE_RESTORE_FROM = fileOf('given');
+  expect(await sizeOf(a)).toBe(keys);
+  expect(a.log('n1')).toContain("can't mark the backup as used");
+});
+
 it.each(['restoring the backup', 'restored the backup', 'sent the restored data'])(
   'all nodes are killed after "%s", and continue',
   async (text) => {
     const { length } = a.log('n1');
+    rmSync(fileOf('given.restored'), { force: true });
     await startEmpty(a);
     await waitFor(text, () => a.log('n1').includes(text, length) || null);
     await a.killAll();
@@ -111,6 +130,16 @@ it('reads a backup in gzip, and in the folder that rclone downloads', async () =
   const { digest } = await load('whole');
   for (const name of ['whole.gz', 'downloaded']) expect((await load(name)).digest).toBe(digest);
   await expect(load('cut.gz')).rejects.toThrow('cut.gz is a damaged gzip file');
+});
+
+it('ignores the marker of an earlier backup with the same name', async () => {
+  const load = () =>
+    loadBackup({ get: (each) => (each === 'restore-from' ? fileOf('reused') : '') });
+  cpSync(fileOf('whole'), fileOf('reused'));
+  await (await load()).markUsed();
+  await expect(load()).rejects.toThrow('has been restored before');
+  cpSync(fileOf('shards/b.backup'), fileOf('reused'));
+  await expect(load()).resolves.toBeDefined();
 });
 
 it('a backup that cannot be used is refused with the cause', async () => {
