@@ -313,6 +313,8 @@ const table = {
    * only such keys. SET has the options RELOADABLE and RETAIN.
    */
   reloadableKeys: 15,
+  /** A restored home refuses writes until its links have confirmed that it hasn't moved. */
+  confirmedHomes: 15,
 };
 
 /** The level of the cluster from which each feature or behavior is on. */

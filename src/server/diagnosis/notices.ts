@@ -84,7 +84,7 @@ function* leftoverRestore({ nodeId, settings }: NoticeParts): Iterable<Notice> {
     check: 'leftover-restore',
     nodes: [nodeId],
     cause:
-      'restore-from is still set, so that backup would be restored again if all members lost ' +
+      'restore-from is still set, so that backup might be restored again if all members lost ' +
       'their data.',
     remedy: 'Remove the setting, and restart the node.',
   };

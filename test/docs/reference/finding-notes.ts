@@ -55,7 +55,7 @@ export const notices = {
   'no-command-limits':
     'A limit is still off [after an upgrade](../operate/upgrading.md#after-the-upgrade).',
   'leftover-restore':
-    'A member still has `restore-from`. If all disks are lost, that old backup is restored again.',
+    'A member still has `restore-from`. If all disks are lost, that backup may be restored again.',
   'small-disk':
     "A node's [disk](../operate/monitoring.md#disk) can't hold two snapshots of a full cache.",
   'missing-link':

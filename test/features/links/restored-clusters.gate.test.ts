@@ -151,7 +151,7 @@ describe('a restored home', () => {
     const { homes } = clusters.eu.leader.machine;
     const refusalAt = (level: number) =>
       homeRefusal(homes, specByName('set')!, commandOfLatin1(['set', 'k:3', 'v']), level);
-    expect(refusalAt(Level.reloadableKeys)).toMatch(/^NOTHOME/);
-    expect(refusalAt(Level.reloadableKeys - 1)).toBeNull();
+    expect(refusalAt(Level.confirmedHomes)).toMatch(/^NOTHOME/);
+    expect(refusalAt(Level.confirmedHomes - 1)).toBeNull();
   });
 });
