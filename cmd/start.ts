@@ -9,13 +9,13 @@ import { type Command, Option } from 'commander';
 import { CommandError } from '../src/admin/command-error.js';
 import { TgError } from '../src/errors.js';
 import { type Logger, makeLogger, pinoLevel } from '../src/log.js';
-import { formatHostPort, type HostPort, isLoopback } from '../src/net/host-port.js';
+import { formatHostPort, isLoopback } from '../src/net/host-port.js';
 import type { RunningNode } from '../src/node/node-host.js';
 import { ignoreUserSignals } from '../src/runtime/user-signals.js';
 import { tuneForLoading, tuneForServing } from '../src/runtime/v8-flags.js';
 import { machineAddresses } from '../src/settings/advertised-addresses.js';
-import { clusterSecrets } from '../src/settings/cluster-secrets.js';
 import { type NodeConfig, nodeConfig, nodeOptions } from '../src/settings/node-config.js';
+import { guardPeerPort } from '../src/settings/peer-port.js';
 import type { Given, Note, Settings } from '../src/settings/settings.js';
 import { gatherSettings } from '../src/settings/sources.js';
 import { ownBundle } from './bundle.js';
@@ -43,6 +43,7 @@ the configuration file. Flags override the environment, which overrides the file
   --join HOST:PEERPORT                   join a running cluster
   --join HOST:PEERPORT --spare           join as a spare that can replace a lost member
   --join HOST:PEERPORT --learner         join without a vote, to serve reads in a remote region
+Nodes on different machines also need the same TGCACHE_CLUSTER_SECRET, or tls-replication yes.
 'tgcache-node cluster start' runs three nodes on this machine without these options.`;
 
 export function addStartCommand(program: Command): void {
@@ -55,9 +56,10 @@ export function addStartCommand(program: Command): void {
     .option('--config <FILE>', 'YAML file with settings and any of the options above')
     .addOption(settingOption('any setting; repeatable'))
     .addHelpText('after', ({ command }) => `${settingsHelp(command)}\n${startNotes}`)
-    .action((options: Options) =>
-      run(nodeConfig(gatherOptions(options), machineAddresses()), configFileOf(options)),
-    );
+    .action((options: Options) => {
+      const config = nodeConfig(gatherOptions(options), machineAddresses());
+      return run(guardPeerPort(config), configFileOf(options));
+    });
 }
 
 type Options = Readonly<Record<string, string | true | readonly string[] | undefined>>;
@@ -147,26 +149,18 @@ async function serve(config: NodeConfig, logger: Logger, configFile: string | nu
 }
 
 /**
- * Warns about ports that listen beyond loopback without authentication. A required TLS certificate
- * counts as authentication.
+ * Warns if the client port listens beyond loopback without authentication. A required TLS
+ * certificate counts as authentication.
  */
-function warnWhenOpen(config: NodeConfig, log: Logger) {
-  const { settings, clientListen, clientTlsListen, peerListen } = config;
+function warnWhenOpen({ settings, clientListen, clientTlsListen }: NodeConfig, log: Logger): void {
   const isTlsOnly = clientTlsListen?.port === clientListen.port;
   const isCertified = isTlsOnly && settings.get('tls-auth-clients') === 'yes';
-  const isPlain = settings.get('requirepass') === '' && !isCertified;
-  // Without a cluster secret or TLS, peers don't have to prove that they belong to the cluster.
-  const hasNoProof =
-    clusterSecrets(settings).includes('') && settings.get('tls-replication') !== 'yes';
-  const tell = (address: HostPort, applies: boolean, what: string) => {
-    if (isLoopback(address.host) || !applies) return;
-    log.warn(`${formatHostPort(address)} ${what}`);
-  };
-  const isProtected = settings.get('protected-mode') === 'yes';
-  const open = 'is open to other machines without a password';
-  const closed = 'refuses clients from other machines until the default user has a password';
-  tell(clientListen, isPlain, isProtected ? closed : open);
-  tell(peerListen, hasNoProof, 'accepts peers without a cluster-secret');
+  if (isLoopback(clientListen.host) || isCertified || settings.get('requirepass') !== '') return;
+  const what =
+    settings.get('protected-mode') === 'yes'
+      ? 'refuses clients from other machines until the default user has a password'
+      : 'is open to other machines without a password';
+  log.warn(`${formatHostPort(clientListen)} ${what}`);
 }
 
 /**

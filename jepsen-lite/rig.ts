@@ -86,8 +86,9 @@ async function wires(ids: readonly string[], { network, random }: RigOptions): P
     // Returns the command prefix that runs a program in the node's namespace.
     launcher: (id: string) => made.launcher(id),
   };
-  // The clients connect from outside of the namespaces of the nodes.
-  const set = ['protected-mode=no'];
+  // The clients connect from outside of the namespaces of the nodes, and the peer ports aren't
+  // on loopback.
+  const set = ['protected-mode=no', 'cluster-secret=the-secret-of-jepsen-lite'];
   return { links, set, options, problem: null, remove: async () => made.remove() };
 }
 

@@ -15,6 +15,7 @@ import type { Clock, LogStore, PeerHello, SnapshotStore, Trust } from '../ports.
 import type { RaftCore } from '../raft/raft.js';
 import type { GroupId, NodeId } from '../raft/types.js';
 import type { NodeConfig } from '../settings/node-config.js';
+import { checkWithheldPeerPort } from '../settings/peer-port.js';
 import { version } from '../version.js';
 import type { RaftDriver } from './consensus/raft-driver.js';
 import { RoleLog } from './consensus/role-log.js';
@@ -354,8 +355,10 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     await this.waitOutOldLeasePromise();
     this.logOpener = this.makeLogOpener(stores);
     const recovered = await this.logOpener.open();
-    const hasMembership =
-      recovered.log.snapshot !== null || recovered.log.configurations.length > 0;
+    const { snapshot, configurations } = recovered.log;
+    const hasMembership = snapshot !== null || configurations.length > 0;
+    const latest = configurations.at(-1)?.configuration ?? snapshot?.configuration;
+    checkWithheldPeerPort(config, latest?.members.length ?? 0);
     server.onPortOpened(() => transport.refreshHello());
     await transport.start(this.makePeerEvents(this.logOpener));
     // Wait an iteration, because CONFIG SET reverts the value if another of its values is invalid.

@@ -32,6 +32,8 @@ export interface NodeConfig {
    */
   readonly clientTlsListen: HostPort | null;
   readonly peerListen: HostPort;
+  /** The configured peer address, if `peerListen` was moved to loopback (peer-port.ts). */
+  readonly withheldPeerListen?: HostPort;
   /** Null if HTTP is off. */
   readonly httpListen: HostPort | null;
   /** Whether the HTTP address was configured. If it was, the node must not start without HTTP. */

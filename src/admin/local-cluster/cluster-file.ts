@@ -34,6 +34,8 @@ const schema = z.object({
   basePort: z.int().min(1).max(65535),
   /** NAME=VALUE, as given with --set. */
   set: z.array(z.string()),
+  /** The generated `cluster-secret`, which the nodes use unless their settings have one. */
+  secret: z.string().optional(),
   /** The absolute path of the YAML file, or null. */
   config: z.string().nullable(),
   /** The HTTP port of each node. If absent, the nodes use the default ports. */

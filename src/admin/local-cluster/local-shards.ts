@@ -84,7 +84,8 @@ export async function prepareShards(
     if (options.tls === true) shareCertificates(dir);
     const set = isNew ? [...options.set, `shard-name=${given?.[at] ?? name}`] : options.set;
     try {
-      clusters.push(await prepareCluster({ ...options, dir, basePort, set }, sayFor(dir, say)));
+      const own = { ...options, dir, basePort, set };
+      clusters.push(await prepareCluster(own, sayFor(dir, say), clusters[0]?.file));
     } catch (error) {
       // On a first start, no node has run yet, so discard the shards that we have prepared. Their
       // files record their ports, and the next attempt may ask for different ones.

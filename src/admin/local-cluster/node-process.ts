@@ -22,6 +22,7 @@ import { CommandError } from '../command-error.js';
 import { ownScript } from '../own-command.js';
 import { type ClusterFile, type NodeLocation, nodeArguments } from './cluster-file.js';
 import { inspectProcess, type ProcessInfo, ps, usesPs } from './inspect-process.js';
+import { secretVariables } from './node-secrets.js';
 import { readShardsFile } from './shards-file.js';
 
 interface PidFile {
@@ -143,6 +144,7 @@ export function spawnNode(
   cluster: ClusterFile,
   script: string = ownScript,
 ): ChildProcess {
+  const secrets = secretVariables(cluster);
   mkdirSync(path.dirname(location.logFile), { recursive: true, mode: 0o700 });
   const log = openSync(location.logFile, 'a', 0o600);
   const child = spawn(process.execPath, [script, ...nodeArguments(location, locations, cluster)], {
@@ -151,6 +153,7 @@ export function spawnNode(
     stdio: ['ignore', log, log],
     env: {
       ...process.env,
+      ...secrets,
       [localNodesVariable]: String(locations.length * shardsAround(location)),
     },
   });

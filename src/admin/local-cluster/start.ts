@@ -9,12 +9,14 @@ import { CommandError } from '../command-error.js';
 import { clusterCommand } from '../own-command.js';
 import {
   type ClusterFile,
+  clusterFileIn,
   nodeLocations,
   readClusterFile,
   writeClusterFile,
 } from './cluster-file.js';
 import { LocalCluster } from './local-cluster.js';
 import { freeHttpPorts, refuseUsedPorts } from './local-ports.js';
+import { generatedSecret } from './node-secrets.js';
 
 export interface StartOptions extends Pick<LoginOptions, 'user' | 'password'> {
   /** Undefined if the flag was not given. */
@@ -34,14 +36,19 @@ export const isShardName = (setting: string) => setting.startsWith('shard-name='
 const defaultNodes = 3;
 export const defaultBasePort = 7001;
 
-/** Validates the options and writes cluster.json, so that the nodes can then be started. */
+/**
+ * Validates the options and writes cluster.json, so that the nodes can then be started. A new shard
+ * takes the generated secret of `firstShard`, because shards must share theirs.
+ */
 export async function prepareCluster(
   options: StartOptions,
   say: (line: string) => void,
+  firstShard?: ClusterFile,
 ): Promise<LocalCluster> {
   const dir = path.resolve(options.dir);
   const before = readClusterFile(dir);
-  const wanted = before === null ? newCluster(options) : resumed(before, options);
+  const wanted =
+    before === null ? withSecret(newCluster(options), firstShard) : resumed(before, options);
   // This checks all values before the first node starts.
   const given = gatherSettings(wanted.set, wanted.config);
   const settings = new Settings(given.filter(({ name }) => isSettingName(name)));
@@ -66,6 +73,8 @@ export async function prepareCluster(
   const count = cluster.locations.length;
   const nodes = count === 1 ? '1 node' : `${count} nodes`;
   cluster.say(`${before === null ? 'Starting' : 'Resuming'} a cluster of ${nodes} in ${dir}`);
+  if (before === null && firstShard === undefined && file.secret !== undefined)
+    cluster.say(`  generated a cluster-secret, which is stored in ${clusterFileIn(dir)}`);
   for (const note of httpNotes(wanted, httpPorts)) cluster.say(note);
   return cluster;
 }
@@ -79,6 +88,11 @@ function newCluster(options: StartOptions): ClusterFile {
   const config = options.config === undefined ? null : path.resolve(options.config);
   const { tls = false } = options;
   return { version: 1, nodes, basePort, set: [...options.set], config, tls, state: 'running' };
+}
+
+function withSecret(cluster: ClusterFile, firstShard: ClusterFile | undefined): ClusterFile {
+  const secret = firstShard === undefined ? generatedSecret(cluster) : firstShard.secret;
+  return secret === undefined ? cluster : { ...cluster, secret };
 }
 
 /**

@@ -98,7 +98,7 @@ export function AddNode({ cluster, onClose }: DialogProps) {
       </label>
       {isWhole && (
         <div>
-          <p class="hint">Start the node with this command:</p>
+          <p class="hint">Give the node the same cluster-secret as the others, and start it:</p>
           <StartCommand id={id} address={address} cluster={cluster} />
         </div>
       )}
@@ -118,7 +118,10 @@ export function AddNode({ cluster, onClose }: DialogProps) {
 export function HowToStart({ cluster, node, onClose }: NodeDialogProps) {
   return (
     <Dialog title={`Start ${node.id}`} onClose={onClose} onDo={onClose}>
-      <p>The other nodes expect it at {node.peerAddress}. Run this on that machine:</p>
+      <p>
+        The other nodes expect it at {node.peerAddress}. Run this on that machine, with the same
+        cluster-secret:
+      </p>
       <StartCommand id={node.id} address={node.peerAddress} cluster={cluster} />
       <footer>
         <button class="btn first" type="submit" data-focus>

@@ -26,7 +26,7 @@ export class VersionedCluster {
   /** Starts nodes of one version, by default three. */
   static async start(
     version: Version,
-    options: Pick<NodeClusterOptions, 'nodes' | 'set' | 'httpPort' | 'env'> = {},
+    options: Pick<NodeClusterOptions, 'nodes' | 'set' | 'httpPort' | 'env' | 'host'> = {},
   ): Promise<VersionedCluster> {
     const versions = new Map<string, Version>();
     const versionOf = (id: string) => versions.get(id) ?? version;

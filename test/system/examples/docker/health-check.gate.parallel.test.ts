@@ -12,6 +12,7 @@ const image = {
   TGCACHE_ID: 'n1',
   // The second member never starts, so the node is alive but not ready.
   TGCACHE_INITIAL_CLUSTER: 'n1=127.0.0.1:17001,n2=127.0.0.1:17002',
+  TGCACHE_CLUSTER_SECRET: 'another-long-secret',
 };
 const tls = {
   TGCACHE_HTTP_TLS: 'yes',

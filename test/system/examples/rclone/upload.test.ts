@@ -30,6 +30,9 @@ beforeAll(async () => {
   }
   const file = box.read('etc/tgcache/backup').replaceAll('10.0.0.', '127.0.0.');
   for (const [, name, value] of file.matchAll(/^(\w+)="?(.*?)"?$/gm)) box.env[name!] = value!;
+  // Nodes refuse the example's password, and shards that start separately need the same secret.
+  box.env.TGCACHE_REQUIREPASS = 'a-long-password';
+  box.env.TGCACHE_CLUSTER_SECRET = 'another-long-secret';
   Object.assign(box.env, storeVariables, { BACKUP_KEEP: '3' });
   await box.run(`tgcache-node cluster start --nodes 1 --base-port 7001 --detach
     export REDISCLI_AUTH=$TGCACHE_REQUIREPASS
