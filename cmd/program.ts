@@ -12,11 +12,13 @@ import { adviceForEntry, EntryError, TgError } from '../src/errors.js';
 import { formatHostPort } from '../src/net/host-port.js';
 import { isSettingName } from '../src/settings/known-names.js';
 import { ownBundle } from './bundle.js';
+import { hideSecrets } from './process-title.js';
 import { addStartCommand } from './start.js';
 import { suggestCommands } from './suggest-commands.js';
 
 /** Runs a command with the arguments after the name of the program. Returns the exit code. */
 export async function runProgram(words: readonly string[], version: string): Promise<number> {
+  hideSecrets(words);
   try {
     // A node starts faster if the operator commands are not loaded.
     const program = await makeProgram(version, words[0] !== 'start');

@@ -14,6 +14,7 @@ import type { RunningNode } from '../src/node/node-host.js';
 import { ignoreUserSignals } from '../src/runtime/user-signals.js';
 import { tuneForLoading, tuneForServing } from '../src/runtime/v8-flags.js';
 import { machineAddresses } from '../src/settings/advertised-addresses.js';
+import { refuseExampleSecrets } from '../src/settings/example-secrets.js';
 import { type NodeConfig, nodeConfig, nodeOptions } from '../src/settings/node-config.js';
 import { guardPeerPort } from '../src/settings/peer-port.js';
 import type { Given, Note, Settings } from '../src/settings/settings.js';
@@ -58,6 +59,7 @@ export function addStartCommand(program: Command): void {
     .addHelpText('after', ({ command }) => `${settingsHelp(command)}\n${startNotes}`)
     .action((options: Options) => {
       const config = nodeConfig(gatherOptions(options), machineAddresses());
+      refuseExampleSecrets(config.settings);
       return run(guardPeerPort(config), configFileOf(options));
     });
 }

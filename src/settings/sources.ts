@@ -3,7 +3,7 @@
  * value records its source for error messages. Names are validated here, and values later.
  */
 import { checkName, checkSettingName } from './known-names.js';
-import { badConfig, type Given } from './settings.js';
+import { badConfig, type Given, isSecret } from './settings.js';
 import { readConfigFile } from './settings-file.js';
 
 /** `set` contains the arguments of --set. If a name occurs more than once, the last one counts. */
@@ -49,6 +49,12 @@ export function parseSet(text: string): Given {
   const from = `--set ${name}`;
   checkSettingName(name, from);
   return { name, value: text.slice(at + 1), from };
+}
+
+/** Returns whether the NAME=VALUE of --set contains a password or another secret. */
+export function setsSecret(text: string): boolean {
+  const at = text.indexOf('=');
+  return at > 0 && isSecret(text.slice(0, at));
 }
 
 /**

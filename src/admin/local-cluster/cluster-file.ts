@@ -9,6 +9,7 @@ import { z } from 'zod';
 import { formatHostPort, type HostPort } from '../../net/host-port.js';
 import { httpPortOffset, peerPortOffset } from '../../settings/node-config.js';
 import { replaceFile } from '../../settings/replace-file.js';
+import { setsSecret } from '../../settings/sources.js';
 import { CommandError } from '../command-error.js';
 import { clusterCommand } from '../own-command.js';
 import { tlsSettings } from './cluster-tls.js';
@@ -176,6 +177,8 @@ export function nodeArguments(
   const seeds = others.map(({ peer }) => formatHostPort(peer));
   const settingsForTls =
     cluster.tls === true ? tlsSettings(path.dirname(location.dataDir), location) : [];
+  // The secrets go into the environment instead (node-secrets.ts).
+  const publicSettings = cluster.set.filter((text) => !setsSecret(text));
   return [
     'start',
     ...['--id', location.id],
@@ -185,6 +188,6 @@ export function nodeArguments(
     ...['--http-listen', formatHostPort(location.http)],
     ...(joins ? ['--join', seeds.join(',')] : ['--initial-cluster', members.join(',')]),
     ...(cluster.config === null ? [] : ['--config', cluster.config]),
-    ...[...settingsForTls, ...cluster.set].flatMap((text) => ['--set', text]),
+    ...[...settingsForTls, ...publicSettings].flatMap((text) => ['--set', text]),
   ];
 }

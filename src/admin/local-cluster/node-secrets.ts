@@ -1,6 +1,9 @@
-/** Gives the nodes of a local cluster their secrets. */
+/**
+ * Gives the nodes of a local cluster their secrets. These travel in the environment, because every
+ * user of the machine can read a command line.
+ */
 import { randomBytes } from 'node:crypto';
-import { gatherSettings } from '../../settings/sources.js';
+import { gatherSettings, parseSet, setsSecret } from '../../settings/sources.js';
 import type { ClusterFile } from './cluster-file.js';
 
 /** Returns the value that the operator's settings give the nodes, or ''. */
@@ -18,9 +21,14 @@ export function generatedSecret(cluster: ClusterFile): string | undefined {
   return isNeeded ? randomBytes(24).toString('hex') : undefined;
 }
 
-/** Returns the environment variables that carry the nodes' secrets. */
+/** Returns the environment variables that carry the nodes' secrets. They override our own. */
 export function secretVariables(cluster: ClusterFile): Record<string, string> {
-  const { secret } = cluster;
-  const isUsed = secret !== undefined && configured(cluster, 'cluster-secret') === '';
-  return isUsed ? { TGCACHE_CLUSTER_SECRET: secret } : {};
+  const variables: Record<string, string> = {};
+  for (const { name, value } of cluster.set.filter(setsSecret).map(parseSet)) {
+    variables[`TGCACHE_${name.toUpperCase().replaceAll('-', '_')}`] = value;
+  }
+  if (cluster.secret !== undefined && configured(cluster, 'cluster-secret') === '') {
+    variables.TGCACHE_CLUSTER_SECRET = cluster.secret;
+  }
+  return variables;
 }

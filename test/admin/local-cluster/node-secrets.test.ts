@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
+import { nodeArguments } from '../../../src/admin/local-cluster/cluster-file.js';
 import { prepareShards } from '../../../src/admin/local-cluster/local-shards.js';
 import { secretVariables } from '../../../src/admin/local-cluster/node-secrets.js';
 import { prepareCluster } from '../../../src/admin/local-cluster/start.js';
@@ -47,4 +48,16 @@ it('gives all shards the same secret', async () => {
   const shards = (await prepareShards({ ...options([password]), shards: 2 }, () => {}))!;
   expect(shards[0]!.file.secret).toBeDefined();
   expect(shards[1]!.file.secret).toBe(shards[0]!.file.secret);
+});
+
+it('passes secrets in the environment, and other settings as arguments', async () => {
+  const set = ['requirepass=earlier', 'requirepass=a=b', 'tls-key-file-pass=hush', 'maxkeys=5'];
+  const { file, locations } = await prepareCluster(options(set), () => {});
+  const words = nodeArguments(locations[0]!, locations, file);
+  expect(words.slice(words.indexOf('--set'))).toEqual(['--set', 'maxkeys=5']);
+  expect(secretVariables(file)).toEqual({
+    TGCACHE_REQUIREPASS: 'a=b',
+    TGCACHE_TLS_KEY_FILE_PASS: 'hush',
+    TGCACHE_CLUSTER_SECRET: file.secret,
+  });
 });

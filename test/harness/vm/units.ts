@@ -8,6 +8,11 @@ import type { Server } from './ledger.js';
 
 const example = (name: string) => readFileSync(`${root}/examples/systemd/${name}`, 'utf8');
 
+/** Replaces the example's password or secret in a line, since nodes refuse those. */
+export const withOwnSecrets = (text: string) => text.replaceAll('=change-this-', '=our-very-own-');
+/** A command that does the same to the installed file. */
+export const editSecrets = "sed -i 's/=change-this-/=our-very-own-/' /etc/tgcache/secrets";
+
 export class Unit {
   /** The first node has the example's own names, and the others add their number. */
   readonly name: string;
@@ -20,7 +25,7 @@ export class Unit {
     this.name = `tgcache${suffix}`;
     this.config = `/etc/tgcache/node${suffix}.yaml`;
     this.dataDir = `/var/lib/${this.name}`;
-    const password = /REQUIREPASS=(.*)/.exec(example('secrets'))![1]!;
+    const password = /REQUIREPASS=(.*)/.exec(withOwnSecrets(example('secrets')))![1]!;
     this.server = { host: guestAddresses[number - 1]!, port: 7001, password };
   }
 

@@ -65,10 +65,13 @@ afterAll(async () => {
   rmSync(home, { recursive: true, force: true });
 });
 
+/** Replaces the example's password and secret, as the page says. */
+const withOwnSecrets = (text: string) => text.replaceAll('=change-this-', '=our-very-own-');
+
 /** Files of the machine are in a folder of its own. */
 function fitted(text: string, machine: string): string {
   const port = (node: string, known: string) => basePort + Number(node) - 1 + Number(known) - 7001;
-  return text
+  return withOwnSecrets(text)
     .replace(/\b10\.0\.0\.(\d):(\d+)/g, (_, node, known) => `127.0.0.1:${port(node, known)}`)
     .replace(/-h 10\.0\.0\.(\d) -p (\d+)/g, (_, node, known) => `-p ${port(node, known)}`)
     .replace(/(?<=^|[\s"'=])\/(etc|var\/lib)\//gm, `${home}/${machine}/$1/`);
@@ -94,7 +97,7 @@ async function follow(text: string, machine: string): Promise<string> {
     expect(command).not.toMatch(/\b(npm|useradd) /);
     const [, action] = /^sudo systemctl (.*)$/.exec(command) ?? [];
     if (action !== undefined) await systemctl(action, machine);
-    else if (command.startsWith('export ')) variables.push(command);
+    else if (command.startsWith('export ')) variables.push(withOwnSecrets(command));
     else {
       const line = fitted(command.replaceAll('sudo ', ''), machine);
       const PATH = `${home}:${process.env.PATH}`;
@@ -160,6 +163,8 @@ async function setUp(machine: string, change = (settings: string) => settings): 
     .replace(/^id: n1$/m, `id: ${machine}`)
     .replace(/^(\w+-listen: 10\.0\.0\.)1:/gm, `$1${number}:`);
   writeFileSync(file, fitted(change(text), machine));
+  const secrets = path.join(home, machine, 'etc/tgcache/secrets');
+  writeFileSync(secrets, withOwnSecrets(readFileSync(secrets, 'utf8')));
   await follow('systemctl enable', machine);
 }
 
@@ -186,7 +191,7 @@ it('leads to a cluster that survives the loss of a machine, and to an alert', as
       labels.alertname === 'TgcacheNodeDown' && labels.instance === `127.0.0.1:${basePort + 1002}`;
     return alerts.some(isExpected) || null;
   });
-  const [, variable] = /(REDISCLI_AUTH=\S+)/.exec(page)!;
+  const [, variable] = /(REDISCLI_AUTH=\S+)/.exec(withOwnSecrets(page))!;
   const write = `${variable} redis-cli -e -p ${basePort + 1} set k v`;
   expect((await run('sh', ['-c', write])).stdout).toBe('OK\n');
 

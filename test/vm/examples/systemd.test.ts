@@ -6,7 +6,7 @@ import { Sandbox } from '../../harness/deployment/sandbox.js';
 import { reportFailures } from '../../harness/vm/failures.js';
 import { eventually, Guest, hostAddress } from '../../harness/vm/guest.js';
 import { Ledger, noDamage, untilServing, withServer } from '../../harness/vm/ledger.js';
-import { clusterUnits, type Unit } from '../../harness/vm/units.js';
+import { clusterUnits, editSecrets, type Unit, withOwnSecrets } from '../../harness/vm/units.js';
 
 const [n1, n2, n3] = clusterUnits;
 const servers = clusterUnits.map(({ server }) => server);
@@ -39,6 +39,7 @@ it('forms a cluster after the commands in the production guide', async () => {
   await guest.run('cp /srv/package/tgcache-*.tgz .');
   const steps = ['npm install', 'useradd', 'tgcache.service', 'node.yaml', 'secrets'];
   for (const step of steps) await guest.run(page.take(step));
+  await guest.run(editSecrets);
   for (const unit of clusterUnits) await unit.configure(guest);
   for (const unit of [n2, n3]) await unit.installService(guest);
   await n2.extend(guest, 'Environment=PATH=/opt/node-20/bin:/usr/local/bin');
@@ -47,7 +48,9 @@ it('forms a cluster after the commands in the production guide', async () => {
   await guest.run(`systemctl enable --now ${n2.name} ${n3.name}`);
   for (const server of servers) await untilServing(server);
 
-  const status = await guest.run(`${page.take('export')}\n${page.take('cluster status')}`);
+  const status = await guest.run(
+    `${withOwnSecrets(page.take('export'))}\n${page.take('cluster status')}`,
+  );
   expect(status.match(/^n\d +(leader|follower) /gm)).toHaveLength(3);
   for (const unit of clusterUnits) expect(await show(unit, 'NRestarts')).toBe('0');
 });
@@ -90,7 +93,8 @@ it('uploads a backup through the backup unit, and enables its timer', async () =
     await startStore(box, 9000, `--addr ${hostAddress}:9000`);
     for (const step of ['bin/', '.service', '.timer', '/backup']) await guest.run(page.take(step));
     const endpoint = `s|https://s3.example|http://${hostAddress}:9000|`;
-    await guest.run(`sed -i '${endpoint}; /^RCLONE/s/change-this/test/' /etc/tgcache/backup`);
+    const secrets = '/^RCLONE/s/change-this/test/; s/=change-this-/=our-very-own-/';
+    await guest.run(`sed -i '${endpoint}; ${secrets}' /etc/tgcache/backup`);
     // An emulated guest's clock falls behind, and S3 only tolerates a difference of 15 minutes.
     await guest.run(`date --set ${new Date().toISOString()}`);
     for (const step of ['daemon-reload', 'start', 'enable']) await guest.run(page.take(step));

@@ -6,7 +6,7 @@ import { eventually, Guest } from '../../harness/vm/guest.js';
 import { Ledger, noDamage, untilServing, withServer } from '../../harness/vm/ledger.js';
 import type { RecordedDisk } from '../../harness/vm/recorded-disk.js';
 import { replayCuts, singleNode } from '../../harness/vm/replay.js';
-import { clusterUnits, Unit } from '../../harness/vm/units.js';
+import { clusterUnits, editSecrets, Unit } from '../../harness/vm/units.js';
 import type { Epoch } from '../../harness/vm/write-log.js';
 import { findCompactions, findJournalReuse } from './phases.js';
 
@@ -21,6 +21,7 @@ beforeAll(async () => {
   guest = await Guest.start(4);
   await guest.run(`useradd --system tgcache
     install -D -m 600 examples/systemd/secrets /etc/tgcache/secrets
+    ${editSecrets}
     ln -s ${installed}/bin/tgcache-node /usr/local/bin`);
 });
 afterAll(() => guest?.close());
