@@ -10,7 +10,7 @@ import type { IoProcesses } from '../net/io/io-processes.js';
 import { respRefusal } from '../net/refuse.js';
 import { checkPort } from '../net/sockets.js';
 import { RefusalLog } from '../net/tls/refusal-log.js';
-import type { TlsPort } from '../net/tls/server-tls.js';
+import type { ClientCertificates, TlsPort } from '../net/tls/server-tls.js';
 import type { ClientServer, NodeHooks, NodeServices } from '../node/node-ports.js';
 import type { Clock, Random } from '../ports.js';
 import type { ClientListener } from '../server/clients/connections.js';
@@ -44,11 +44,13 @@ export interface ServerEnvironment extends Omit<Machine, 'tlsFor'> {
 
 export const allFeatures: readonly Feature[] = Object.values(listed);
 
-const clientPort: TlsPort = {
-  name: 'client port',
-  clientsSetting: 'tls-auth-clients',
-  refusalText: respRefusal,
-};
+function clientPortOf(settings: NodeConfig['settings']): TlsPort {
+  return {
+    name: 'client port',
+    clientCertificates: settings.watch('tls-auth-clients') as () => ClientCertificates,
+    refusalText: respRefusal,
+  };
+}
 
 /** Levels of redis.log(), from LOG_DEBUG to LOG_WARNING. */
 const scriptLogLevels = ['trace', 'debug', 'info', 'warn'] as const;
@@ -145,13 +147,14 @@ async function checkDeferredPorts(
 
 /** Returns one listener for each client port: plain text, TLS or both. */
 function respListeners(
-  { clientListen, clientTlsListen }: NodeConfig,
+  { clientListen, clientTlsListen, settings }: NodeConfig,
   server: Server,
   logger: Logger,
   { network, ioProcesses, tls }: ServerEnvironment,
 ): ClientListener[] {
   const onError = (what: string, error: unknown) => logger.warn({ error: String(error) }, what);
   const common = { network, ioProcesses, onError };
+  const clientPort = clientPortOf(settings);
   const refusals = new RefusalLog(logger, clientPort.name);
   const isTlsOnly = clientTlsListen?.port === clientListen.port;
   const open = { ...clientListen, ...common, refusals };

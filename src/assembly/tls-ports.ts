@@ -6,7 +6,7 @@ import { credentialSettings } from '../net/tls/credential-files.js';
 import { Credentials } from '../net/tls/credentials.js';
 import { RefusalLog } from '../net/tls/refusal-log.js';
 import type { TlsPort } from '../net/tls/server-tls.js';
-import { type ClientCertificates, ServerTls } from '../net/tls/server-tls.js';
+import { ServerTls } from '../net/tls/server-tls.js';
 import type { Clock } from '../ports.js';
 import type { Connections } from '../server/clients/connections.js';
 import type { NodeConfig } from '../settings/node-config.js';
@@ -99,12 +99,12 @@ export class TlsPorts {
   /** Sets up TLS for a client port. */
   forPort(
     connections: Pick<Connections, 'surplus'>,
-    { name, clientsSetting, refusalText }: TlsPort,
+    { name, clientCertificates, refusalText }: TlsPort,
   ): ServerTls {
-    const { config, logger } = this.options;
+    const { logger } = this.options;
     return new ServerTls({
       credentials: this.credentials,
-      clientCertificates: config.settings.watch(clientsSetting) as () => ClientCertificates,
+      clientCertificates,
       refusalText,
       refusals: new RefusalLog(logger, name),
       // A client above `maxclients` must complete the handshake to receive the error that says so,

@@ -185,15 +185,13 @@ function oneOfAliases(words: readonly string[], aliases: ReadonlyMap<string, str
     .refine((text) => words.includes(text), { message: `must be one of ${words.join(', ')}` });
 }
 
-const yesOrNo = oneOfAliases(
-  ['yes', 'no'],
-  new Map([
-    ['true', 'yes'],
-    ['on', 'yes'],
-    ['false', 'no'],
-    ['off', 'no'],
-  ]),
-);
+const yesOrNoAliases = new Map([
+  ['true', 'yes'],
+  ['on', 'yes'],
+  ['false', 'no'],
+  ['off', 'no'],
+]);
+const yesOrNo = oneOfAliases(['yes', 'no'], yesOrNoAliases);
 
 /**
  * The Redis policies that we don't implement, and the most similar policy for the same keys. TLRU
@@ -1022,16 +1020,20 @@ const tlsRows: readonly Row[] = [
   },
   {
     name: 'http-tls',
-    default: 'no',
-    schema: yesOrNo,
+    default: 'auto',
+    schema: oneOfAliases(['auto', 'yes', 'no'], yesOrNoAliases),
     fixed: true,
-    doc: 'Whether the HTTP port uses TLS.',
+    doc:
+      'Whether the HTTP port uses TLS; auto is plain text, but only for probes and metrics if ' +
+      'the client port requires TLS.',
   },
   {
     name: 'http-tls-auth-clients',
-    default: 'no',
-    schema: clientCertificates,
-    doc: 'Whether HTTP clients need a certificate; browsers and Prometheus often have none.',
+    default: 'auto',
+    schema: oneOfAliases(['auto', 'yes', 'no', 'optional'], yesOrNoAliases),
+    doc:
+      'Whether HTTP clients need a certificate; with auto they do if all Redis clients do, ' +
+      'except for probes and metrics.',
   },
 ];
 
@@ -1075,7 +1077,8 @@ export function usesTls(get: Get): boolean {
 /** Returns whether any port of the node checks the certificates of its clients. */
 function checksCertificates(get: Get): boolean {
   const byClients = get('tls-port') !== '0' && get('tls-auth-clients') !== 'no';
-  const byHttp = get('http-tls') === 'yes' && get('http-tls-auth-clients') !== 'no';
+  const byHttp =
+    get('http-tls') === 'yes' && ['yes', 'optional'].includes(get('http-tls-auth-clients'));
   return byClients || byHttp || get('tls-replication') !== 'no';
 }
 

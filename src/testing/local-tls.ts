@@ -35,6 +35,8 @@ export function tlsFlags(dir: string, id: string, clientPort: number): string[] 
     'tls-key-file': fileIn(dir, `${id}.key`),
     'tls-ca-cert-file': fileIn(dir, 'ca.crt'),
     'tls-replication': 'yes',
+    // Tests reach `httpUrls` in plain text.
+    'http-tls': 'no',
   };
   return Object.entries(settings).flatMap(([name, value]) => ['--set', `${name}=${value}`]);
 }

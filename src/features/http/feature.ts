@@ -11,6 +11,7 @@ import type { ForwardedSocket } from './forwarding/forwarded-socket.js';
 import type { HttpFeature } from './http-feature.js';
 import { HttpListener } from './http-listener.js';
 import { handleMemberRequest, type UserMemberRequest } from './member-requests.js';
+import { checkTls, httpCertificates } from './required-tls.js';
 import { routesOf } from './routes.js';
 
 declare module '../../group/peer-rpc.js' {
@@ -62,12 +63,6 @@ function commonOptions({ features, use, machine, logger }: FeatureHost) {
   };
 }
 
-const tlsPort: TlsPort = {
-  name: 'HTTP port',
-  clientsSetting: 'http-tls-auth-clients',
-  refusalText,
-};
-
 /** Returns one listener, or none if the node does not serve HTTP. */
 function listenersOf(host: FeatureHost): readonly HttpListener[] {
   const { server, config, logger, machine } = host;
@@ -86,12 +81,18 @@ function listenersOf(host: FeatureHost): readonly HttpListener[] {
       `${formatHostPort(httpListen)} is in use, so this node does not serve HTTP: choose another ` +
         'port with --http-listen, or turn it off with --http-listen off',
     );
+  const tlsPort: TlsPort = {
+    name: 'HTTP port',
+    clientCertificates: () => httpCertificates(config),
+    refusalText,
+  };
   const listener = new HttpListener(server, {
     ...httpListen,
     ...commonOptions(host),
     names: advertised.flatMap((address) => (address === null ? [] : [address.host.toLowerCase()])),
     ...(httpIsAsked ? {} : { onTaken }),
     tls: settings.get('http-tls') === 'yes' ? machine.tlsFor(tlsPort) : null,
+    checkTls: (socket) => checkTls(config, socket),
     refusals: new RefusalLog(logger, tlsPort.name),
   });
   return [listener];

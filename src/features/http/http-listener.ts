@@ -50,6 +50,8 @@ export interface HttpListenerOptions {
   readonly names: readonly string[];
   /** If null, the port serves plain text. */
   readonly tls?: ServerTls | null;
+  /** Throws HttpError if the connection may only be used for monitoring (required-tls.ts). */
+  readonly checkTls?: (socket: Socket) => void;
   /** Logs connections that are refused because they use TLS on a plain-text port. */
   readonly refusals?: Pick<RefusalLog, 'refused'>;
   /**
@@ -261,6 +263,8 @@ export class HttpListener implements ClientListener {
       sender !== null && path === forwardedCommandsPath
         ? { route: forwardedCommandsRoute, named: {} }
         : this.choose(path, request.method ?? 'GET');
+    // A forwarded request was checked by the node that received it.
+    if (sender === null && !route.isForMonitoring) this.options.checkTls?.(request.socket);
     const given = Query.of(query);
     const shard = takesShard(route) ? given.text('shard') : null;
     const { server, bodies, access } = this;

@@ -47,6 +47,8 @@ export interface Route<Parts = unknown> {
    * them. For a command that takes keys, permission for some keys is enough.
    */
   readonly rights?: readonly string[];
+  /** Probes and scrapers may use the route without the client port's TLS (required-tls.ts). */
+  readonly isForMonitoring?: true;
   /** Requires a token even when there is no password, so that other sites can't forge requests. */
   readonly wantsToken?: true;
   /**

@@ -56,8 +56,8 @@ const plainTextReason = 'this port accepts only TLS connections, and the client 
 export interface TlsPort {
   /** The name of the port in the log. */
   readonly name: string;
-  /** The setting that says whether clients must show a certificate. */
-  readonly clientsSetting: string;
+  /** Returns whether clients must show a certificate, which can change while the node runs. */
+  readonly clientCertificates: () => ClientCertificates;
   /** Returns what a refused client receives. */
   readonly refusalText: (reason: string) => string;
 }

@@ -26,7 +26,7 @@
 {{- if and $values.restore.from (not $values.backup.remote) }}
   {{- fail "restore.from needs backup.remote, where the backup is" }}
 {{- end }}
-{{- $own := "id|data-dir|.*-listen|.*-advertise|initial-cluster|join|spare|learner|shard-name|restore-from|requirepass|.*cluster-secret|http-tls.*|tls-(port|replication|peer-names|.*-file)" }}
+{{- $own := "id|data-dir|.*-listen|.*-advertise|initial-cluster|join|spare|learner|shard-name|restore-from|requirepass|.*cluster-secret|http-tls|tls-(port|replication|peer-names|.*-file)" }}
 {{- range keys (default dict $values.settings) }}
   {{- if regexMatch (printf "^(%s)$" $own) . }}
     {{- fail (printf "settings.%s is managed by the chart: remove it" .) }}

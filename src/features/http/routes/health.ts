@@ -37,6 +37,7 @@ export const healthRoutes: readonly Route[] = [
   {
     method: 'GET',
     path: '/livez',
+    isForMonitoring: true,
     operation: 'getLiveness',
     about: 'Whether the process is alive. The state of the cluster does not matter.',
     access: 'anyone',
@@ -47,6 +48,7 @@ export const healthRoutes: readonly Route[] = [
   {
     method: 'GET',
     path: '/readyz',
+    isForMonitoring: true,
     operation: 'getReadiness',
     about: 'Whether this node is ready for requests.',
     access: 'anyone',

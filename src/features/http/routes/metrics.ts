@@ -387,6 +387,7 @@ export function metricsRoute(sources: readonly MetricSource[]): Route {
   return {
     method: 'GET',
     path: '/metrics',
+    isForMonitoring: true,
     operation: 'getMetrics',
     allowsProvisional: true,
     about: 'The metrics of this node, for Prometheus.',
