@@ -54,7 +54,7 @@ interface Effects {
   /**
    * `confirmed` logins wait to be checked against the leader's users. `provisional` ones are
    * decided by the users that this node knows, which may be outdated. `local` ones are provisional
-   * too, but may see all of this node's data (server/acl/provisional.ts).
+   * too, on a node that only lacks a leader, and may do a little more (server/acl/provisional.ts).
    */
   readonly logins: 'confirmed' | 'provisional' | 'local';
   /** True if there is no point in waiting for this node to apply an entry. */

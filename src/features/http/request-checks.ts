@@ -37,13 +37,10 @@ export async function checkRequest(exchange: Exchange, route: Route): Promise<vo
   for (const name of route.rights ?? []) await checkRight(exchange, name);
 }
 
-/**
- * Returns true if the route refuses a provisional login. Such logins may still read this node's
- * data if the operator has enabled local reads.
- */
+/** Returns true if the route refuses a provisional login. */
 function needsConfirmation({ server }: Exchange, route: Route): boolean {
   if (route.access === 'anyone' || route.onlyCommands || route.allowsProvisional) return false;
-  return route.method !== 'GET' || server.group.status.logins !== 'local';
+  return !route.beginsWithRead || server.group.status.logins !== 'local';
 }
 
 function checkQuery(query: Query, parameters: readonly Parameter[]): void {

@@ -58,6 +58,12 @@ export interface Route<Parts = unknown> {
    */
   readonly allowsProvisional?: true;
   /**
+   * The handler first runs a Redis read or subscription, which waits for the login's confirmation
+   * unless the operator has enabled local reads. So a provisional login may use the route on a node
+   * that only lacks a leader.
+   */
+  readonly beginsWithRead?: true;
+  /**
    * The response only contains the results of Redis commands. The route needn't reject a
    * provisional login, because each command is checked against the current users when it runs.
    */

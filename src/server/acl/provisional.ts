@@ -33,18 +33,19 @@ const always = listOf(
 );
 
 /**
- * Repair commands, which only affect this node. They are allowed while there is no leader, because
- * no login can be confirmed then.
+ * These help an operator while there is no leader, when no login can be confirmed. They must not
+ * change settings, stop the node, disturb other clients or show what those send.
  */
 const forRepairs = listOf(
-  `config client shutdown save bgsave bgrewriteaof memory|purge latency|reset slowlog|reset
-  script|kill function|kill`,
+  'config|get save bgsave bgrewriteaof memory|purge script|kill function|kill',
 );
 
-/** These reveal this node's data. They require a node whose only problem is a missing leader. */
+/**
+ * These require a node whose only problem is a missing leader. They reveal at most a count, or, in
+ * the case of XREAD, check the login again like other reads.
+ */
 const forLocalLogins = listOf(
-  `subscribe psubscribe ssubscribe pubsub monitor slowlog debug xread
-  acl|log acl|list acl|users acl|getuser acl|dryrun acl|cat acl|genpass`,
+  'xread pubsub|numsub pubsub|numpat pubsub|shardnumsub acl|cat acl|genpass',
 );
 
 /** Only the leader executes these, and only if it still leads. Other nodes redirect the client. */

@@ -143,17 +143,10 @@ function inForce(parts: ConfigCommandParts, name: string): string | null {
   return settings.redisValue(name) ?? factsOf(parts).get(name) ?? null;
 }
 
-/**
- * Returns whether the client may read `requirepass`. The user of a provisional login may have been
- * revoked, and could use this password to log in as the default user.
- */
-function mayReadRequirepass({ acl }: ConfigCommandParts, { session }: Client): boolean {
-  return !session.isProvisional || session.user === acl.defaultUser;
-}
-
 function get(parts: ConfigCommandParts, client: Client, args: Args, reply: ReplySink): void {
   const names = new Set([...parts.settings.list(), ...factsOf(parts).keys()]);
-  if (!mayReadRequirepass(parts, client)) names.delete('requirepass');
+  // The user of a provisional login may have been revoked, and could log in with this password.
+  if (client.session.isProvisional) names.delete('requirepass');
   const found = new Map<string, string>();
   for (let index = 2; index < args.count; index++) {
     const pattern = args.text(index).toLowerCase();
@@ -178,11 +171,6 @@ function set(parts: ConfigCommandParts, client: Client, args: Args, reply: Reply
     }
     if (named.has(name)) return reply.error(failed(name, 'duplicate parameter'));
     named.add(name);
-    // Refuse shared settings from a provisional login right here, because its user may have been
-    // revoked. share() checks the user again, but before that, it may raise the cluster's level if
-    // the new value needs a higher one.
-    const needsLeader = isShared(parts.settings, name) && client.session.isProvisional;
-    if (needsLeader) return reply.error(changeRefusal('no-leader', parts.group, args));
     const value = settingOfBytes(args.text(index + 1));
     if (value === null) return reply.error(failed(name, 'argument must be UTF-8'));
     const mistake = mistakeIn(name, value);

@@ -197,7 +197,7 @@ describe('a follower whose disk hangs', () => {
   });
 });
 
-it('logins in a minority get local reads and reports', async () => {
+it('logins in a minority get local reads, but see no commands of other clients', async () => {
   const set = { 'read-consistency': 'local', 'max-staleness-ms': '60000' };
   const cluster = await startCluster({ nodes: 4, set: { ...set, 'slowlog-log-slower-than': '0' } });
   const n1 = cluster.leader;
@@ -217,15 +217,15 @@ it('logins in a minority get local reads and reports', async () => {
   await pass(1000);
   for (const client of [late, early]) {
     expect(await client.call('GET', 'secret')).toBe('kept');
-    expect(String(await client.call('SLOWLOG', 'GET'))).toContain('secret');
-    expect(await client.call('MONITOR')).toBe('OK');
+    await expect(client.call('SLOWLOG', 'GET')).rejects.toThrow('CLUSTERDOWN');
+    await expect(client.call('MONITOR')).rejects.toThrow('CLUSTERDOWN');
   }
   const headers = { authorization: `Basic ${btoa('ops:pass')}` };
   const get = (path: string) => node.http('GET', `/v1/${path}`, { headers });
-  for (const path of ['log', 'slow-commands'])
-    expect(String((await get(path)).body), path).toContain('secret');
-  for (const path of ['key-history/secret', 'busiest-keys', 'eviction', 'queues'])
-    expect((await get(path)).status, path).toBe(200);
+  const log = await get('log');
+  expect([log.status, String(log.body).includes('secret')]).toEqual([200, false]);
+  for (const path of ['slow-commands', 'key-history/secret', 'busiest-keys', 'eviction', 'queues'])
+    expect((await get(path)).status, path).toBe(503);
 });
 
 it('a stuck node closes its subscribers, and keeps the other idle clients', async () => {

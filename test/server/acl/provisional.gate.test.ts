@@ -85,17 +85,13 @@ it('allows only the listed commands, and more while there is no leader', async (
   await until(() => n2.group.leader() === null && n3.group.leader() === null);
   const forRepairs = allowedAt(n2);
   expect(wrapped(forRepairs.filter((name) => !atStuck.includes(name)))).toMatchInlineSnapshot(`
-    "bgrewriteaof bgsave client|list client|kill client|pause client|unpause client|unblock
-    config|get config|set config|resetstat config|rewrite function|kill latency|reset
-    memory|purge save script|kill shutdown slowlog|reset
+    "bgrewriteaof bgsave config|get function|kill memory|purge save script|kill
     "
   `);
   expect(
     wrapped(allowedAt(n3).filter((name) => !forRepairs.includes(name))),
   ).toMatchInlineSnapshot(`
-    "acl|cat acl|dryrun acl|genpass acl|getuser acl|list acl|users acl|log debug monitor
-    psubscribe pubsub|channels pubsub|numsub pubsub|numpat pubsub|shardchannels
-    pubsub|shardnumsub slowlog|get ssubscribe subscribe xread
+    "acl|cat acl|genpass pubsub|numsub pubsub|numpat pubsub|shardnumsub xread
     "
   `);
 });
@@ -173,8 +169,8 @@ it('changes nothing through a node that reaches a follower, but not the leader',
   await n1.command('ACL', 'SETUSER', 'ops', '<old');
   await until(() => n2.group.leader() === null);
   await expect((await logIn(n2)).call('PUBLISH', 'news', 'x')).rejects.toThrow('CLUSTERDOWN');
-  expect((await n2.http('DELETE', path, basic('old'))).status).toBe(403);
-  expect((await n2.http('DELETE', path, basic('kept'))).status).toBe(204);
+  expect((await n2.http('DELETE', path, basic('old'))).status).toBe(503);
+  expect(await bystander.call('PING')).toBe('PONG');
 });
 
 it('leaves confirmed logins and clients without a login alone', async () => {
@@ -233,7 +229,7 @@ it('answers no read that has waited until the node learned of the revocation', {
   for (const reply of await Promise.all(replies)) expect(reply).toMatch(/NOAUTH|closed after ""/);
 });
 
-it('neither shows nor sets the password of another user while there is no leader', async () => {
+it('neither shows nor sets the password while there is no leader', async () => {
   const { cluster, n1, n2 } = await start();
   const confirmed = await logIn(n2);
   await confirmed.call('CONFIG', 'SET', 'requirepass', 'first');
@@ -248,10 +244,9 @@ it('neither shows nor sets the password of another user while there is no leader
     await expect(client.call('CONFIG', 'SET', 'requirepass', password)).rejects.toThrow(
       'CLUSTERDOWN',
     );
-  expect(await client.call('CONFIG', 'SET', 'slowlog-max-len', 5)).toBe('OK');
   await client.call('AUTH', 'first');
   await expect(client.call('CONFIG', 'SET', 'requirepass', 'next')).rejects.toThrow('CLUSTERDOWN');
-  expect(await client.call('CONFIG', 'GET', 'requirepass')).toEqual(['requirepass', 'first']);
+  expect(await client.call('CONFIG', 'GET', 'requirepass')).toEqual([]);
 });
 
 it('logs nothing for a shared setting when the leader returns', async () => {
@@ -264,5 +259,79 @@ it('logs nothing for a shared setting when the leader returns', async () => {
   const reply = client.call('CONFIG', 'SET', 'keep-prefixes', 'a').then(String, String);
   await pass(100);
   cluster.heal();
-  expect([await reply, write.mock.calls.length]).toEqual([expect.stringMatching('CLUSTERDOWN'), 0]);
+  expect([await reply, write.mock.calls.length]).toEqual([expect.stringMatching('NOAUTH'), 0]);
+});
+
+/** `n2` is cut off, so it misses that the password `old` is revoked. */
+async function revokeWhileCutOff(set = {}) {
+  const started = await start(set);
+  const { cluster, n1, n2 } = started;
+  cluster.isolate(n2);
+  await n1.command('ACL', 'SETUSER', 'ops', '<old');
+  await until(() => n2.group.leader() === null);
+  return started;
+}
+
+it('keeps a revoked administrator from taking over a node that is cut off', async () => {
+  const { n2 } = await revokeWhileCutOff();
+  const lines = [
+    'CONFIG SET read-consistency local',
+    'CONFIG REWRITE',
+    'SHUTDOWN',
+    'CLIENT KILL TYPE normal',
+    'MONITOR',
+    'SLOWLOG GET',
+    'ACL LIST',
+    'GET secret',
+  ];
+  const client = await logIn(n2);
+  for (const line of lines)
+    await expect(client.call(...line.split(' ')), line).rejects.toThrow('CLUSTERDOWN');
+  expect(await client.call('CONFIG', 'GET', 'read-consistency')).toContain('linearizable');
+});
+
+it('only shows the health of the cluster over HTTP at a node that is cut off', async () => {
+  const { n2 } = await revokeWhileCutOff();
+  const allowed: string[] = [];
+  for (const { method, path, access, operation } of routes) {
+    if (access === 'anyone' || method !== 'GET' || path.includes('subscribe')) continue;
+    const url = path.replace('{command...}', 'mget/secret').replace(/\{\w+\}/g, '1');
+    const { status, body } = await n2.http(method, url, basic('old'));
+    expect(String(body), operation).not.toMatch(/"secret"/);
+    if (status !== 503) allowed.push(operation);
+  }
+  expect(wrapped(allowed)).toMatchInlineSnapshot(`
+    "getMetrics getMetricHistory listLogEntries listNodes listLeaders listLinks
+    listShardNames listShards getCluster listClosestMembers getCurrentUser
+    "
+  `);
+});
+
+it('serves local reads at a node that is cut off, if they are enabled', async () => {
+  const { n2 } = await revokeWhileCutOff({
+    'read-consistency': 'local',
+    'max-staleness-ms': '60000',
+  });
+  expect(await (await logIn(n2)).call('GET', 'secret')).toBe('value');
+  expect(String((await n2.http('GET', '/v1/keys', basic('old'))).body)).toContain('"secret"');
+});
+
+it('lets subscriptions wait for a leader, and then only starts those of valid logins', async () => {
+  const { cluster, n1, n2 } = await revokeWhileCutOff();
+  const [revoked, valid] = [await logIn(n2), await n2.connect()];
+  await valid.call('AUTH', 'ops', 'kept');
+  const replies = [revoked, valid].map((each) =>
+    each.call('SUBSCRIBE', 'news').then(String, String),
+  );
+  const overHttp = n2.http('GET', '/subscribe/news', basic('old'));
+  await pass(20_000);
+  expect(await n2.command('PUBSUB', 'CHANNELS')).toEqual([]);
+  cluster.heal();
+  expect(await Promise.all(replies)).toEqual([
+    expect.stringMatching(/NOAUTH|closed after ""/),
+    'subscribe,news,1',
+  ]);
+  expect((await overHttp).status).toBe(401);
+  await pass(1000);
+  expect(await n1.command('PUBLISH', 'news', 'x')).toBe(1);
 });

@@ -54,9 +54,10 @@ async function subscribe(exchange: Exchange, command: string): Promise<void> {
   const early: Reply[] = [];
   caller.onPush = (push) => early.push(push);
   const over = new Promise<void>((resolve) => {
-    response.once('close', resolve);
     caller.onClose = resolve;
   });
+  // This also ends a subscription that is still waiting for its login to be confirmed.
+  response.once('close', () => caller.end());
   const first = await ask(caller, command, named.channel!);
   request.resume();
   beginStream(response, 'text/event-stream');
@@ -78,6 +79,7 @@ function route(method: Method, path: string, command: string, about: string): Ro
     access: 'user',
     wantsToken: true,
     hasOwnClient: true,
+    beginsWithRead: true,
     gives: { type: 'text/event-stream' },
     answers: { 200: 'Events, one for each message.' },
     handle: (exchange) => subscribe(exchange, command),

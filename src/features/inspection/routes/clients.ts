@@ -4,7 +4,6 @@ import type { ClientWait } from '../../../group/node-reports.js';
 import { limits } from '../../../limits.js';
 import { collect } from '../../http/all-nodes.js';
 import { ask } from '../../http/ask.js';
-import { confirmAt } from '../../http/confirm-login.js';
 import { type Exchange, sendJson, sendNoContent } from '../../http/exchange.js';
 import { HttpError } from '../../http/http-error.js';
 import { countParameter, type Route } from '../../http/route.js';
@@ -83,8 +82,6 @@ async function endClient(exchange: Exchange): Promise<void> {
   const member = server.group.nodes().find((each) => each.id === node);
   if (member === undefined) throw new HttpError(404, 'no such node');
   if (!member.connected) throw new HttpError(503, `${node} cannot be reached; nothing was done`);
-  const refusal = await confirmAt(exchange, node, 'client|kill');
-  if (refusal !== null) throw refusal;
   // The other node may itself wait for the leader.
   const msMax = limits.waitMsMax + limits.rpcTimeoutMs;
   const ended = await server.peerRpc.call(node, 'end-client', Number(id), msMax);
@@ -124,7 +121,6 @@ export const clientRoutes: readonly Route[] = [
     method: 'DELETE',
     path: '/v1/clients/{node}/{id}',
     operation: 'closeClient',
-    allowsProvisional: true,
     about: 'Closes the connection of a client at any node.',
     access: 'user',
     rights: ['client|kill'],

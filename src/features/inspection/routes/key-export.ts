@@ -235,6 +235,7 @@ export const exportRoutes: readonly Route<ScanParts>[] = [
   {
     method: 'GET',
     path: '/v1/export',
+    beginsWithRead: true,
     operation: 'exportKeys',
     about:
       'All keys that match, as lines of JSON: `key`, percent-encoded as in a path, which ' +

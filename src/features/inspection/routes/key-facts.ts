@@ -98,6 +98,7 @@ export const keyFactRoutes: readonly Route<Parts>[] = [
   {
     method: 'GET',
     path: '/v1/key-facts/{key}',
+    beginsWithRead: true,
     operation: 'getKeyFacts',
     gives: { shape: 'KeyFacts' },
     about:

@@ -191,6 +191,7 @@ export const keyPageRoutes: readonly Route<ScanParts>[] = [
   {
     method: 'GET',
     path: '/v1/keys',
+    beginsWithRead: true,
     operation: 'listKeys',
     gives: { shape: 'ListedKeys' },
     about:
@@ -226,6 +227,7 @@ export const keyPageRoutes: readonly Route<ScanParts>[] = [
   {
     method: 'GET',
     path: '/v1/folders',
+    beginsWithRead: true,
     operation: 'listFolders',
     gives: { shape: 'Folders' },
     about:

@@ -67,7 +67,7 @@ function patternIn({ query }: Exchange, kind: Kind | null): Buffer | null {
 
 function readableKeys({ caller, server }: Exchange): KeyFilter['mayRead'] {
   const { user, isProvisional } = caller.client.session;
-  if (isProvisional && server.group.status.logins !== 'local') return () => false;
+  if (isProvisional) return () => false;
   const reading = server.table.named('type')!;
   const key = new Args();
   return (args, index) => {
