@@ -57,10 +57,11 @@ export function tlsConnectionHelp(
   const login = hasPassword ? ' --user default' : '';
   return [
     `Web console: https://${formatHostPort(http)}/ (its certificate is signed by ${ca})`,
+    '  the browser needs the client certificate, unless you set http-tls-auth-clients=no',
     '',
     'Connect:',
     `  redis-cli -c --tls --cacert ${ca} ${pair}${hasPassword ? ' --askpass' : ''} -p ${port}`,
-    `  HTTP: curl --cacert ${ca}${login} https://${formatHostPort(http)}/v1/keys`,
+    `  HTTP: curl --cacert ${ca} ${pair}${login} https://${formatHostPort(http)}/v1/keys`,
     `  other clients: rediss://${formatHostPort(client)}, with the same three files`,
   ].join('\n');
 }

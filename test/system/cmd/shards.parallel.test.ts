@@ -1,7 +1,7 @@
 /** The life of shards on real processes, as an operator types it. The tests follow each other. */
 
 import { execFile } from 'node:child_process';
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { promisify } from 'node:util';
@@ -91,7 +91,9 @@ it('refuses a cluster that anybody could use', async () => {
 });
 
 it('adds a cluster, and balances', async () => {
-  added = await startLocal({ nodes: 3, settings: { requirepass: password } });
+  const { secret } = JSON.parse(readFileSync(path.join(dir, 's1', 'cluster.json'), 'utf8'));
+  const settings = { requirepass: password, 'cluster-secret': secret };
+  added = await startLocal({ nodes: 3, settings });
   const admin = ['--user', 'admin', '--password', 'other'];
   for (const each of [port, port + 100]) {
     await at(each, 'ACL', 'SETUSER', 'admin', 'on', '>other', '+@all', '~*', '&*');
