@@ -497,7 +497,7 @@ const replicationRows: readonly Row[] = [
   },
   {
     name: 'maint-notifications',
-    default: 'yes',
+    default: 'no',
     schema: yesOrNo,
     doc: 'Whether to send clients that opt in to the leader with MOVING; set to no behind a proxy.',
   },

@@ -22,10 +22,7 @@ const transfers = byTier({ usual: 2, full: 6 });
 
 let cluster: Cluster;
 
-const enabled = nodeRedis({ RESP: 3, maintNotifications: 'enabled' });
-const disabled = nodeRedis({ RESP: 3, maintNotifications: 'disabled' });
-
-const stock = [enabled, ioredis];
+const moving: Given = { 'maint-notifications': 'yes' };
 
 async function start(set: Given = {}): Promise<void> {
   cluster = await startCluster({ set });
@@ -55,7 +52,7 @@ async function restartAll(clients: CountingClients): Promise<void> {
 
 /** The stock clients at this node have gone to the leader. */
 async function haveMoved(node: ScenarioNode) {
-  const libraries = /lib-name=(node-redis|ioredis)/;
+  const libraries = /lib-name=ioredis/;
   await waitFor(`the clients of ${node.id} to move`, async () =>
     libraries.test(String(await node.command('CLIENT', 'LIST'))) ? null : true,
   );
@@ -65,8 +62,8 @@ describe('with maintenance notifications', () => {
   it('all nodes restarted in turn: no command fails, the counters are exact', {
     tags: 'release',
   }, async () => {
-    await start();
-    const clients = await CountingClients.start(addressesOf(cluster.nodes), ...stock);
+    await start(moving);
+    const clients = await CountingClients.start(addressesOf(cluster.nodes), ioredis);
     await restartAll(clients);
     const values = await clients.stop();
     expect([...clients.errors]).toEqual([]);
@@ -77,12 +74,12 @@ describe('with maintenance notifications', () => {
   it('a leader that stops while clients are on their way to it: no command fails', {
     tags: 'release',
   }, async () => {
-    await start();
+    await start(moving);
     for (let round = 0; round < 5; round++) {
       const leader = cluster.leader;
       const clients = await CountingClients.start(
         addressesOf([...cluster.nodes, ...cluster.nodes]),
-        enabled,
+        ioredis,
       );
       await leader.stop();
       await leader.start();
@@ -97,9 +94,10 @@ describe('with maintenance notifications', () => {
   });
 
   it('no command fails while leadership is transferred repeatedly', async () => {
-    await start();
+    await start({ ...moving, 'follower-writes': 'redirect' });
     const first = cluster.leader;
-    const clients = await CountingClients.start(addressesOf([first]), ...stock);
+    // node-redis asks to be moved too, but has its commands forwarded instead.
+    const clients = await CountingClients.start(addressesOf([first]), ioredis, nodeRedis({}));
     for (let round = 0; round < transfers; round++) {
       await moreCommands(clients, 'load before the transfer');
       const old = cluster.leader;
@@ -117,10 +115,10 @@ describe('clients of followers', () => {
   it('follower-writes forward: restarts fail no command, wherever the client is', {
     tags: 'release',
   }, async () => {
-    await start({ 'follower-writes': 'forward' });
+    await start({ ...moving, 'follower-writes': 'forward' });
     const clients = await CountingClients.start(
       addressesOf([...cluster.nodes, ...cluster.nodes]),
-      enabled,
+      ioredis,
     );
     for (let round = 0; round < 3; round++) {
       await moreCommands(clients, 'load before the transfer');
@@ -171,12 +169,33 @@ describe('clients of followers', () => {
   );
 });
 
+it.each(['no', 'yes'])(
+  'node-redis reconnects after a restart and a later crash, with maint-notifications %s',
+  async (value) => {
+    await start({ 'maint-notifications': value });
+    const first = cluster.leader;
+    const clients = await CountingClients.start(addressesOf([first]), nodeRedis({}));
+    await moreCommands(clients, 'load before the restart');
+    await first.stop();
+    await first.start();
+    await cluster.ready();
+    await moreCommands(clients, 'load after the restart');
+    const second = cluster.leader;
+    second.crash();
+    await second.start();
+    await cluster.ready();
+    await moreCommands(clients, 'load after the crash');
+    expect(await first.command('CLIENT', 'LIST')).toContain('lib-name=node-redis');
+    await clients.stop();
+  },
+);
+
 describe('without maintenance notifications', { tags: 'release' }, () => {
   it('all nodes restarted in turn: only errors that clients retry, nothing lost', {
     tags: 'release',
   }, async () => {
     await start();
-    const clients = await CountingClients.start(addressesOf(cluster.nodes), disabled);
+    const clients = await CountingClients.start(addressesOf(cluster.nodes), nodeRedis({}));
     await restartAll(clients);
     const values = await clients.stop();
     // Nothing whose outcome would be unknown: UNCERTAIN.

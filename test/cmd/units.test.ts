@@ -90,9 +90,7 @@ describe('commands that messages suggest', () => {
       'Connect:',
       '  redis-cli -c --askpass -p 2',
       expect.stringMatching(/\(\['redis:..h:2'\], .*, redisOptions: { password: PASSWORD } }\)$/),
-      expect.stringMatching(
-        /h:2' }\], defaults: { maintNotifications: 'disabled', password: PASSWORD } }\)$/,
-      ),
+      expect.stringMatching(/h:2' }\], defaults: { password: PASSWORD } }\)$/),
       '  HTTP:       curl --user default http://h:3/v1/keys',
     ]);
   });

@@ -17,7 +17,7 @@ export function connectionHelp(
   const addresses = nodes.filter(({ role }) => role !== 'removed').map(({ address }) => address);
   const urls = addresses.map((address) => `'redis://${address}'`);
   const rootNodes = urls.map((url) => `{ url: ${url} }`).join(', ');
-  const password = hasPassword ? ', password: PASSWORD' : '';
+  const defaults = hasPassword ? ', defaults: { password: PASSWORD }' : '';
   const redisOptions = hasPassword ? ', redisOptions: { password: PASSWORD }' : '';
   const login = hasPassword ? ' --user default' : '';
   const askpass = hasPassword ? ' --askpass' : '';
@@ -28,8 +28,7 @@ export function connectionHelp(
     `  redis-cli -c${askpass} -p ${readHostPort(addresses[0]!)!.port}`,
     `  ioredis:    new Redis.Cluster([${urls.join(', ')}], ` +
       `{ retryDelayOnFailover: 0${redisOptions} })`,
-    `  node-redis: createCluster({ rootNodes: [${rootNodes}], ` +
-      `defaults: { maintNotifications: 'disabled'${password} } })`,
+    `  node-redis: createCluster({ rootNodes: [${rootNodes}]${defaults} })`,
     `  HTTP:       curl${login} http://${formatHostPort(http)}/v1/keys`,
   ].join('\n');
 }

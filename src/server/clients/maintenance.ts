@@ -10,7 +10,7 @@
  * transaction, with watched keys or subscriptions, or with settings changed since its handshake
  * would lose those without noticing. Such clients are served here and closed when the node stops,
  * which they notice. So are clients that would connect to another address than the one they are
- * given, and all clients with `maint-notifications no`.
+ * given, libraries that don't survive a move, and all clients unless `maint-notifications` is on.
  */
 
 import type { Group, NodeAddress } from '../../group/group.js';
@@ -62,6 +62,15 @@ function isRedisPy({ session }: Client): boolean {
   return session.libraryName.startsWith('redis-py');
 }
 
+/**
+ * Once node-redis has moved, it no longer reconnects after its node crashes. If MOVING and MULTI
+ * cross on the wire, Lettuce sends the rest of the transaction to the new node, which executes
+ * those commands one by one.
+ */
+function breaksWhenMoved({ session }: Client): boolean {
+  return /^(node-redis|lettuce)/i.test(session.libraryName);
+}
+
 export class Maintenance {
   /** Clients that have to move, or whose commands are forwarded to another node. */
   private readonly leaving = new Set<Client>();
@@ -78,7 +87,7 @@ export class Maintenance {
     const setUp = this.setUpOf(client);
     const onSinceMs = this.parts.clock.monotonicMs();
     client.session.maintenance = { endpoint, setUp, onSinceMs, used: false, notifiedAtMs: null };
-    if (this.draining) this.leaving.add(client);
+    if (this.draining && this.mayMove(client)) this.leaving.add(client);
   }
 
   /**
@@ -108,7 +117,7 @@ export class Maintenance {
    */
   forwardsToLeader(client: Client): boolean {
     if (client.session.maintenance === null) return false;
-    if (this.parts.live.movesClients) this.leaving.add(client);
+    if (this.mayMove(client)) this.leaving.add(client);
     return true;
   }
 
@@ -139,12 +148,17 @@ export class Maintenance {
   canLeave(client: Client): boolean {
     const { maintenance } = client.session;
     return (
-      this.parts.live.movesClients &&
+      this.mayMove(client) &&
       maintenance !== null &&
       !client.listens &&
       (maintenance.endpoint === 'none' || this.findsLeader(client)) &&
       maintenance.setUp === this.setUpOf(client)
     );
+  }
+
+  /** Returns whether this node moves clients of this kind at all. */
+  private mayMove(client: Client): boolean {
+    return this.parts.live.movesClients && !breaksWhenMoved(client);
   }
 
   /** Returns whether the client would reach the leader at the address that it is given. */
@@ -220,8 +234,8 @@ export class Maintenance {
     if (queued !== null || watchCount > 0 || watchMissing) return false;
     // A wait without a timeout could only be interrupted with an error, and works on a follower.
     if (blocked?.isLimited === false && !this.draining) return false;
-    // node-redis prepares a connection with a temporary client and hands it over at its first use.
-    // Messages sent before that would not reach the final client.
+    // A library may prepare a connection with a temporary client, and hand it over at its first
+    // use. Messages sent before that would not reach the final client.
     const onMs = this.parts.clock.monotonicMs() - onSinceMs;
     return (used || onMs >= movingUnusedMsMax) && this.canLeave(client);
   }

@@ -109,36 +109,6 @@ export function findSmallDisk({ nodeId, group, machineUsage }: NoticeParts): Not
   };
 }
 
-/** Maximum number of clients that a notice names, and of the characters of each name. */
-const namedClientsMax = 3;
-const nameCharsMax = 60;
-
-/**
- * Warns about node-redis clients that have enabled maintenance notifications. Once node-redis has
- * followed a MOVING message to another node, it no longer reconnects if that node crashes.
- */
-function* movableNodeRedis({ nodeId, settings, clients }: NoticeParts): Iterable<Notice> {
-  if (settings.redisValue('maint-notifications') !== 'yes') return;
-  const names = new Set<string>();
-  for (const { session, address } of clients.values()) {
-    if (session.maintenance === null || !session.libraryName.startsWith('node-redis')) continue;
-    names.add(session.name.slice(0, nameCharsMax) || address.replace(/:\d+$/, ''));
-    if (names.size === namedClientsMax) break;
-  }
-  if (names.size === 0) return;
-  yield {
-    check: 'movable-node-redis',
-    nodes: [nodeId],
-    cause:
-      `Some node-redis clients, such as ${[...names].sort().join(', ')}, have enabled ` +
-      'maintenance notifications. After being moved to another node, they may not reconnect ' +
-      'if it crashes.',
-    remedy:
-      "Set maintNotifications: 'disabled' in those clients, or set maint-notifications to " +
-      'no on every node.',
-  };
-}
-
 /** Returns no notices until the node knows its cluster's current settings. */
 export function findNotices(parts: NoticeParts): Notice[] {
   const { sharedSettings } = parts;
@@ -150,6 +120,5 @@ export function findNotices(parts: NoticeParts): Notice[] {
     ...missingLimits(parts),
     ...leftoverRestore(parts),
     ...(smallDisk === null ? [] : [smallDisk]),
-    ...movableNodeRedis(parts),
   ];
 }

@@ -60,8 +60,6 @@ export const notices = {
     "A node's [disk](../operate/monitoring.md#disk) can't hold two snapshots of a full cache.",
   'missing-link':
     'A [former home](../scale/regions.md#move-the-home) has stale keys and no link back.',
-  'movable-node-redis':
-    'A client may [not reconnect](../develop/redis-clients.md#when-the-leader-changes) later.',
   'unread-lists':
     'Protected lists that nobody is waiting for take half of `maxmemory`. They may be ' +
     '[late replies](../develop/queues.md#let-late-replies-be-evicted).',

@@ -160,6 +160,7 @@ describe('in a cluster', () => {
   );
 
   it('a worker without a time-out keeps waiting when the leader changes', async () => {
+    await leader.command('CONFIG', 'SET', 'maint-notifications', 'yes');
     const worker = await leader.connect();
     worker.send('HELLO 3\r\nCLIENT MAINT_NOTIFICATIONS ON\r\nGET k\r\nBLPOP k 0\r\n');
     await until(() => blockedAt(leader).length === 1);

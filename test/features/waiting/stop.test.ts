@@ -30,7 +30,7 @@ it.each([
   ['tells a worker with a time-out to move', 2, 60, /MOVING.*\r\n_\r\n$/s],
   ['ends the wait of a worker that has no other node to move to', 1, 60, /_\r\n$/],
 ])('%s before it closes other connections', async (_, nodes, seconds, told) => {
-  const node = (await startCluster({ nodes })).leader;
+  const node = (await startCluster({ nodes, set: { 'maint-notifications': 'yes' } })).leader;
   const recorder = node.ioredis({ protocol: 2 });
   const worker = await node.connect();
   await recorder.rpush('jobs', 'last');

@@ -59,6 +59,7 @@ describe('follower-writes auto', () => {
   });
 
   it('does not send MOVING to clients that connected to it as a follower', async () => {
+    await node.command('CONFIG', 'SET', 'maint-notifications', 'yes');
     await follow();
     const client = await connect();
     client.send('HELLO 3\r\nCLIENT MAINT_NOTIFICATIONS ON\r\nINCR n\r\n');

@@ -22,7 +22,8 @@ let node: ScenarioNode;
 let client: Client;
 
 async function start(nodes = 2, ofSecond: Given = {}): Promise<void> {
-  const set = (id: string) => ({ 'follower-writes': 'redirect', ...(id === 'n2' && ofSecond) });
+  const common = { 'follower-writes': 'redirect', 'maint-notifications': 'yes' };
+  const set = (id: string) => ({ ...common, ...(id === 'n2' && ofSecond) });
   cluster = await startCluster({ nodes, set });
   node = cluster.leader;
   client = await node.connect();
@@ -192,6 +193,37 @@ describe('CLIENT MAINT_NOTIFICATIONS', () => {
     const invalidated = (key: string) => `>2\r\n$10\r\ninvalidate\r\n*1\r\n$1\r\n${key}\r\n`;
     await hears(invalidated('k'), 'MOVING', movingTo);
     await says('GET b\r\n', `_\r\n${invalidated('b')}`);
+  });
+});
+
+it('moves no client by default', async () => {
+  cluster = await startCluster({ nodes: 2 });
+  node = cluster.leader;
+  client = await node.connect();
+  await turnOn();
+  await node.stop();
+  expect(await client.rest()).toBe('');
+});
+
+describe('a library', () => {
+  beforeEach(() => start());
+
+  it.each(['node-redis', 'node-redis(keyv_v5)', 'Lettuce', 'Lettuce(spring-data-redis_v4.0.1)'])(
+    'that a move would break is served until its node stops: %s',
+    async (library) => {
+      await turnOn(`CLIENT SETINFO lib-name ${library}\r\n`);
+      await loseLeadership();
+      client.send('INCR n\r\n');
+      await pass(3000);
+      await node.stop();
+      expect(await client.rest()).toBe(':1\r\n');
+    },
+  );
+
+  it.each(['ioredis', 'go-redis(,go1.24)'])('that can move is notified: %s', async (library) => {
+    await turnOn(`CLIENT SETINFO lib-name ${library}\r\n`);
+    await loseLeadership();
+    await hears('MOVING', movingTo);
   });
 });
 

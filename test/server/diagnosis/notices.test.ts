@@ -76,20 +76,3 @@ it('names a shard without shard-name, and a leftover restore-from', async () => 
   await restart(node, { 'shard-name': 'a', 'restore-from': 'old.backup' });
   expect(await noticesAt(node)).toMatchObject([{ check: 'leftover-restore', nodes: ['n1'] }]);
 });
-
-it('names a client of node-redis while it may be moved', async () => {
-  const node = await startNode();
-  const client = await node.connect();
-  await client.call('HELLO', 3, 'SETNAME', 'shop');
-  await client.call('CLIENT', 'MAINT_NOTIFICATIONS', 'ON');
-  expect(await noticesAt(node)).toEqual([]);
-  await client.call('CLIENT', 'SETINFO', 'LIB-NAME', 'node-redis');
-  expect(await noticesAt(node)).toMatchObject([
-    { check: 'movable-node-redis', cause: expect.stringContaining('shop') },
-  ]);
-  await node.command('CONFIG', 'SET', 'maint-notifications', 'no');
-  expect(await noticesAt(node)).toEqual([]);
-  await node.command('CONFIG', 'SET', 'maint-notifications', 'yes');
-  await client.call('CLIENT', 'MAINT_NOTIFICATIONS', 'OFF');
-  expect(await noticesAt(node)).toEqual([]);
-});

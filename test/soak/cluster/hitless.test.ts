@@ -5,6 +5,8 @@ import { redisPyStock } from '../../harness/clients/redis-py-kinds.js';
 import { TestCluster, waitFor } from '../../harness/processes/clusters.js';
 import { throughRestarts } from '../../harness/processes/elections.js';
 
+const set = ['maint-notifications=yes'];
+
 let cluster: TestCluster;
 afterEach(() => cluster.destroy());
 
@@ -15,7 +17,11 @@ async function moreCommands(clients: CountingClients): Promise<void> {
 
 it('all nodes restarted in turn: no command fails, the counters are exact', async () => {
   // The nodes are like machines of their own: redis-py goes to another host, but to no other port.
-  cluster = await TestCluster.start({ host: (id) => `127.0.0.${id.slice(1)}`, samePort: true });
+  cluster = await TestCluster.start({
+    host: (id) => `127.0.0.${id.slice(1)}`,
+    samePort: true,
+    set,
+  });
   const clients = await CountingClients.start(cluster.addresses, redisPyStock);
   await moreCommands(clients);
   await throughRestarts(cluster, () => moreCommands(clients));
@@ -26,7 +32,7 @@ it('all nodes restarted in turn: no command fails, the counters are exact', asyn
 });
 
 it('no command fails while leadership is transferred repeatedly', async () => {
-  cluster = await TestCluster.start();
+  cluster = await TestCluster.start({ set });
   const first = await cluster.leader();
   const clients = await CountingClients.start([cluster.address(first)], redisPyStock);
   const connectionId = async () => {

@@ -1,8 +1,10 @@
 /** A restart of all nodes on real sockets. test/cluster has the other planned changes. */
 import { afterEach, expect, it } from 'vitest';
-import { CountingClients, ioredis, nodeRedis } from '../../harness/clients/counting-clients.js';
+import { CountingClients, ioredis } from '../../harness/clients/counting-clients.js';
 import { TestCluster, waitFor } from '../../harness/processes/clusters.js';
 import { throughRestarts } from '../../harness/processes/elections.js';
+
+const set = ['maint-notifications=yes'];
 
 let cluster: TestCluster;
 afterEach(() => cluster.destroy());
@@ -13,9 +15,8 @@ async function moreCommands(clients: CountingClients): Promise<void> {
 }
 
 it('all nodes restarted in turn: no command fails, the counters are exact', async () => {
-  cluster = await TestCluster.start();
-  const kinds = [nodeRedis({ RESP: 3, maintNotifications: 'enabled' }), ioredis];
-  const clients = await CountingClients.start(cluster.addresses, ...kinds);
+  cluster = await TestCluster.start({ set });
+  const clients = await CountingClients.start(cluster.addresses, ioredis);
   await moreCommands(clients);
   await throughRestarts(cluster, () => moreCommands(clients));
   const values = await clients.stop();
