@@ -90,7 +90,6 @@ it('a count with a fence stops loads under the literal prefix, or says why not',
   const [position] = (await node.command('TGCACHE', 'GET', 'k')) as string[];
   const fill = (key: string) => node.command('SET', key, 'v', 'IFUNCHANGED', position!);
   expect(await count('match=s*')).not.toHaveProperty('whyNotFenced');
-  expect((await count('match=*s&fence')).whyNotFenced).toContain('no literal prefix');
   await run('ACL', 'SETUSER', 'unfenced', 'on', '>pw', '~*', '+@all', '-tgcache|fence');
   const headers = logIn('unfenced');
   const { body } = await node.http('GET', '/v1/key-count?match=s*&fence', { headers });
@@ -98,6 +97,28 @@ it('a count with a fence stops loads under the literal prefix, or says why not',
   expect(await fill('s*:1')).toBe('OK');
   expect((await count('match=s%5C*:%5B12%5D*&fence')).whyNotFenced).toBeNull();
   expect([await fill('s*:2'), await fill('s:2')]).toEqual([null, 'OK']);
+  expect((await count('match=*s&fence')).whyNotFenced).toBeNull();
+  expect(await fill('rows')).toBeNull();
+});
+
+it.each([
+  [{ action: 'delete', match: 's:*' }, [null, 'OK']],
+  [{ action: 'delete', match: '*:1' }, [null, null]],
+  [{ action: 'delete', match: 's:*', fence: false }, ['OK', 'OK']],
+  [{ action: 'persist', match: 's:*' }, ['OK', 'OK']],
+])('after the job %j, loads in progress get %j', async (order, replies) => {
+  const [position] = (await node.command('TGCACHE', 'GET', 's:1')) as string[];
+  const fill = (key: string) => node.command('SET', key, 'v', 'IFUNCHANGED', position!);
+  await ended(await begin(order));
+  expect([await fill('s:1'), await fill('t:1')]).toEqual(replies);
+});
+
+it('a user who may not fence can still delete, and is told about the fence', async () => {
+  await run('ACL', 'SETUSER', 'unfenced', 'on', '>pw', '~*', '+@all', '-tgcache|fence');
+  await setMany('s:', 2);
+  const job = await begin({ action: 'delete', match: 's:*' }, logIn('unfenced'));
+  expect(job.whyNotFenced).toMatch(/^NOPERM/);
+  expect(await ended(job)).toMatchObject({ state: 'done', done: 2 });
 });
 
 it('a count with a fence raises no level', async () => {
@@ -251,6 +272,7 @@ it.each([
   [{ action: 'delete', match: '*', db: 99 }, 400],
   [{ action: 'delete', match: '*', mtach: '*' }, 400],
   [{ action: 'delete', match: '*', until: 7 }, 400],
+  [{ action: 'delete', match: '*', fence: 'no' }, 400],
   [{ action: 'delete', match: '*', until: '7-7' }, 409],
 ])('%j is refused with the cause', async (order, status) => {
   const answer = await node.http('POST', '/v1/jobs', { body: JSON.stringify(order) });

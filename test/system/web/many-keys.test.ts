@@ -117,8 +117,9 @@ describe('many keys', () => {
 
   it('are exported as they are, and imported again', async () => {
     const { page, errors, close } = await openConsole(browser, url, 'many?match=*b*&action=delete');
-    await page.getByText('may still store them: the pattern has no literal prefix').waitFor();
     const link = page.getByRole('link', { name: 'Export them first' });
+    await link.waitFor();
+    expect(await page.getByText('may still store them').count()).toBe(0);
     const [download] = await Promise.all([page.waitForEvent('download'), link.click()]);
     const [line] = readFileSync(await download.path(), 'utf8')
       .trimEnd()

@@ -36,21 +36,26 @@ function literalPrefix(pattern: Buffer): Buffer {
 }
 
 /**
- * Rejects guarded fills in progress for matching keys. Returns null, or the reason that it failed.
+ * Rejects guarded fills in progress for matching keys. Returns null, or the reason why this cluster
+ * or user can't. It throws after errors that would stop the rest of the request too.
  */
-async function fence({ caller, query, server }: Exchange): Promise<string | null> {
-  const prefix = literalPrefix(query.bytes('match') ?? Buffer.alloc(0));
-  if (prefix.length === 0) return 'the pattern has no literal prefix';
+async function fence({ caller, server }: Exchange, pattern: Buffer): Promise<string | null> {
   // TGCACHE FENCE would raise the cluster's level, which rules out a downgrade.
   if (server.group.level < Level.guardedFills) return `that needs level ${Level.guardedFills}`;
-  const reply = await caller.ask(commandOf('TGCACHE', 'FENCE', prefix));
-  return reply instanceof Error ? reply.message : null;
+  const reply = await caller.ask(commandOf('TGCACHE', 'FENCE', literalPrefix(pattern)));
+  if (!(reply instanceof Error)) return null;
+  const error = errorOfReply(reply);
+  // Even if the fence may have been set, the request itself has done nothing yet.
+  if (error.status === 504) throw busy('the leader was lost');
+  if ([401, 500, 503].includes(error.status)) throw error;
+  return reply.message;
 }
 
 async function countKeys(exchange: Exchange<Parts>): Promise<void> {
-  const { response, server } = exchange;
+  const { query, response, server } = exchange;
   await select(exchange);
-  const fenced = exchange.query.flag('fence') ? { whyNotFenced: await fence(exchange) } : {};
+  const pattern = query.bytes('match') ?? Buffer.alloc(0);
+  const fenced = query.flag('fence') ? { whyNotFenced: await fence(exchange, pattern) } : {};
   const figures = new KeyStats(server.random);
   // The count also says how many of the keys this user couldn't export.
   const isLeftOut = undumpable(exchange);
@@ -93,7 +98,8 @@ const isWhole = (value: unknown, least: number): value is number =>
 /** Parses and checks the body. `until` stays a string. */
 async function orderIn(exchange: Exchange) {
   const body = await parseJsonObject(exchange);
-  const { action: given, db = 0, match, type = null, ttlMs = null, until, ...others } = body;
+  const { action: given, db = 0, match, type = null, ttlMs = null, until, ...rest } = body;
+  const { fence: isFenced = given === 'delete', ...others } = rest;
   const [unknown] = Object.keys(others);
   if (unknown !== undefined) throw new HttpError(400, `unknown field '${unknown}' in the body`);
   const action = actions.find((each) => each === given);
@@ -103,6 +109,7 @@ async function orderIn(exchange: Exchange) {
   if (until !== undefined && typeof until !== 'string') {
     throw new HttpError(400, 'until must be a string from /v1/key-count');
   }
+  if (typeof isFenced !== 'boolean') throw new HttpError(400, 'fence must be true or false');
   const ttl = isWhole(ttlMs, 1) ? ttlMs : null;
   if (ttl === null ? action === 'expire' || ttlMs !== null : action !== 'expire') {
     throw new HttpError(
@@ -110,7 +117,7 @@ async function orderIn(exchange: Exchange) {
       'ttlMs must be a whole number from 1 on; expire needs it, other actions do not allow it',
     );
   }
-  return { action, database: db, match: patternIn(match), type, ttlMs: ttl, until };
+  return { action, database: db, match: patternIn(match), type, ttlMs: ttl, until, isFenced };
 }
 
 /**
@@ -121,14 +128,16 @@ const needed = ['multi', 'exec'];
 
 async function beginJob(exchange: Exchange<Parts>): Promise<void> {
   const { caller, response, server, parts } = exchange;
-  const { until, ...order } = await orderIn(exchange);
+  const { until, isFenced, ...order } = await orderIn(exchange);
   // The job's scan skips keys on which the user may not run TYPE, so that is required too.
   await checkRight(exchange, commandOfAction[order.action]);
   await checkRight(exchange, 'type');
   // Everything that was counted at another node must be applied here too.
   await catchUp(caller);
-  const keyspace = server.group.keyspace();
   refuseForeign(exchange, until ?? null, 409);
+  // The fence comes first, so that the job finds every fill that got in before it.
+  const fenced = isFenced ? { whyNotFenced: await fence(exchange, order.match) } : {};
+  const keyspace = server.group.keyspace();
   const changes = changesAt(withoutLabel(until ?? momentNow(keyspace)), keyspace);
   if (changes === null) throw new HttpError(409, 'the count is too old: count again');
   if (parts.jobs.isFull) throw busy('this node is running too many jobs');
@@ -139,7 +148,8 @@ async function beginJob(exchange: Exchange<Parts>): Promise<void> {
     throw errorOfReply(selected);
   }
   const report = parts.jobs.begin({ ...order, until: changes }, worker);
-  sendJson(response, 201, shapeOf(server.nodeId, report));
+  const job: Job = { ...shapeOf(server.nodeId, report), ...fenced };
+  sendJson(response, 201, job);
 }
 
 /**
@@ -233,6 +243,12 @@ const order: Schema = {
       type: 'string',
       description: 'The value from a count. Keys that were set or changed later are left alone.',
     },
+    fence: {
+      type: 'boolean',
+      description:
+        'Whether to stop guarded fills under the literal prefix of `match` first. This is the ' +
+        'default for `delete`.',
+    },
   },
   required: ['action', 'match'],
   additionalProperties: false,
@@ -282,8 +298,8 @@ export const jobRoutes: readonly Route<Parts>[] = [
     about:
       'Starts to delete, expire or persist all keys that match, with the permissions of the ' +
       'user. An example of a body is {"action": "expire", "match": "session:*", "ttlMs": ' +
-      '60000}; `db`, `type` and `until` are optional. The job runs at this node until it is ' +
-      'done or stopped.',
+      '60000}; `db`, `type`, `until` and `fence` are optional. The job runs at this node ' +
+      'until it is done or stopped.',
     access: 'user',
     rights: needed,
     parameters: [],

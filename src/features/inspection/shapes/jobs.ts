@@ -47,6 +47,11 @@ export interface JobOrder {
    * skipped.
    */
   readonly until?: string;
+  /**
+   * Whether to stop the guarded fills in progress under the pattern's literal prefix first. This is
+   * the default for `delete`.
+   */
+  readonly fence?: boolean;
 }
 
 /** A job that has been started, with its progress. */
@@ -91,6 +96,11 @@ export interface Job {
    * again at the end.
    */
   readonly notKnown: number;
+  /**
+   * Only present in the response that starts a job with a fence. Null if the fence was set.
+   * Otherwise, the reason why it wasn't set.
+   */
+  readonly whyNotFenced?: string | null;
 }
 
 export interface Jobs {
