@@ -67,6 +67,30 @@ describe('publish and subscribe', () => {
     }
   });
 
+  it('counts each subscriber once for a cluster client that asks every node', async () => {
+    const { nodes, leader } = await startCluster();
+    const subscriber = clientAt(nodes[1]!);
+    await subscriber.subscribe('news');
+    await subscriber.psubscribe('n*');
+    await subscriber.ssubscribe('news');
+    await pass(1000);
+    async function countsAt(node: ScenarioNode, mode: string): Promise<unknown[]> {
+      const client = clientAt(node);
+      await client.call(mode);
+      const [, channels] = await client.pubsub('NUMSUB', 'news');
+      const [, shards] = await client.pubsub('SHARDNUMSUB', 'news');
+      return [channels, shards, await client.pubsub('NUMPAT')];
+    }
+    for (const node of nodes) {
+      // Some cluster clients send READONLY to the master too.
+      expect(await countsAt(node, 'READONLY')).toEqual(node === leader ? [1, 1, 1] : [0, 0, 0]);
+      expect(await countsAt(node, 'READWRITE')).toEqual([1, 1, 1]);
+    }
+    await leader.command('CONFIG', 'SET', 'cluster-enabled', 'no');
+    await pass(1000);
+    expect(await countsAt(nodes[2]!, 'READONLY')).toEqual([1, 1, 1]);
+  });
+
   it('with pubsub-counts node, the counts of all nodes add up to the subscribers', async () => {
     const { nodes, leader } = await startCluster({ set: { 'pubsub-counts': 'node' } });
     await clientAt(leader).subscribe('news');

@@ -4,16 +4,20 @@
 
 import type { PublishedMessage, SubscriptionKind } from '../../group/cluster-subscribers.js';
 import { matchesGlob } from '../../group/glob-names.js';
+import type { Group } from '../../group/group.js';
 import { encodePush } from '../../resp/push.js';
 import { writeValue } from '../../resp/reply-fields.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import type { SettingsAccess } from '../../settings/settings-access.js';
 import { allKeys, oneKey } from '../../statemachine/api/specs.js';
 import type { Client } from '../clients/client.js';
+import type { LiveSettings } from '../live-settings.js';
 import { container, type LocalSpec, local } from '../local-spec.js';
 import type { PubSub } from '../pushes/pubsub.js';
 
 export interface PubSubCommandParts {
+  readonly group: Pick<Group, 'isLeader'>;
+  readonly live: Pick<LiveSettings, 'isStandalone'>;
   readonly pubsub: PubSub;
   readonly settings: SettingsAccess;
 }
@@ -60,7 +64,7 @@ export function pubsubCommands(parts: PubSubCommandParts): LocalSpec[] {
           'numpat',
           2,
           { ...shared, summary: 'Counts the patterns that have subscribers.' },
-          (_client, _args, reply) => reply.integer(countPatterns(parts)),
+          (client, _args, reply) => reply.integer(countPatterns(parts, client)),
         ),
         channelsSpec(pubsub, 'shardchannels', 'shards'),
         countsSpec(parts, 'shardnumsub', 'shards'),
@@ -173,15 +177,23 @@ function channelsSpec(pubsub: PubSub, name: string, kind: SubscriptionKind): Loc
 }
 
 /**
- * Returns true if PUBSUB should only count this node's subscribers, as Redis Cluster does. That
- * suits clients that ask every node and add up the answers. By default, it counts all nodes.
+ * Returns whose subscribers PUBSUB counts. Cluster clients add up the answers of all nodes, or only
+ * those of the masters. Both sums are right if the leader reports the total, and a follower reports
+ * nothing on the connections that such clients have marked with READONLY.
  */
-const countsOwnOnly = ({ settings }: PubSubCommandParts) =>
-  settings.redisValue('pubsub-counts') === 'node';
+function countedScope(
+  { group, live, settings }: PubSubCommandParts,
+  { session }: Client,
+): 'cluster' | 'node' | 'none' {
+  if (settings.redisValue('pubsub-counts') === 'node') return 'node';
+  return session.readOnly && !group.isLeader && !live.isStandalone ? 'none' : 'cluster';
+}
 
-function countPatterns(parts: PubSubCommandParts): number {
+function countPatterns(parts: PubSubCommandParts, client: Client): number {
   const { pubsub } = parts;
-  return countsOwnOnly(parts) ? pubsub.nameCount('patterns') : pubsub.clusterNames('patterns').size;
+  const scope = countedScope(parts, client);
+  if (scope === 'none') return 0;
+  return scope === 'node' ? pubsub.nameCount('patterns') : pubsub.clusterNames('patterns').size;
 }
 
 function countsSpec(parts: PubSubCommandParts, name: string, kind: SubscriptionKind): LocalSpec {
@@ -190,9 +202,12 @@ function countsSpec(parts: PubSubCommandParts, name: string, kind: SubscriptionK
     summary: `Counts the subscribers of each given ${kind === 'shards' ? 'shard ' : ''}channel.`,
     syntax: '[channel [channel ...]]',
   };
-  return local(name, -2, described, (_client, args, reply) => {
-    const count = countsOwnOnly(parts) ? 'listeners' : 'clusterCount';
-    const counts = args.texts(2).map((name) => [name, parts.pubsub[count](kind, name)]);
+  return local(name, -2, described, (client, args, reply) => {
+    const scope = countedScope(parts, client);
+    const count = scope === 'node' ? 'listeners' : 'clusterCount';
+    const counts = args
+      .texts(2)
+      .map((name) => [name, scope === 'none' ? 0 : parts.pubsub[count](kind, name)]);
     writeValue(reply, counts.flat());
   });
 }

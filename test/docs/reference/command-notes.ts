@@ -163,7 +163,10 @@ export const notes: readonly (readonly [names: string, note: string])[] = [
     'Changes [shared settings](settings.md) on all nodes, and other settings on this node only.',
   ],
   ['publish spublish', 'Delivers to and counts the subscribers on all reachable nodes.'],
-  ['pubsub|numsub', 'Includes all nodes, unless `pubsub-counts` is `node`.'],
+  [
+    'pubsub|numsub',
+    'Includes [all nodes](../develop/redis-clients.md#clients-that-count-subscribers).',
+  ],
   ['select', 'Clients in cluster mode use only database 0.'],
   ['client|list client|kill', 'Supports all Valkey 9.1 filters, including the `NOT-` forms.'],
   [
