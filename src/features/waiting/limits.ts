@@ -8,6 +8,11 @@ export const waitingLimits = {
    */
   endedWaitMsMax: 5000,
   /**
+   * How many election timeouts a client may wait on a node without a leader before it is
+   * disconnected. That is longer than a failover, but shorter than a proxy takes to give up.
+   */
+  leaderlessElectionsMax: 3,
+  /**
    * Maximum number of keys for which clients wait in the whole cluster, counted once for each
    * client. Above it, clients get TRYAGAIN.
    */

@@ -38,7 +38,7 @@ import {
 } from '../../statemachine/api/waiting.js';
 import { waitingLimits } from './limits.js';
 import type { WaitAnswer, WaitChanges } from './messages.js';
-import { Settlement } from './settlement.js';
+import { lostOutcome, Settlement } from './settlement.js';
 import { SharedTimers } from './shared-timers.js';
 import { WaitQueue } from './wait-queue.js';
 import type { WaitedKeys } from './waited-keys.js';
@@ -77,6 +77,8 @@ interface WaitingClient {
   usersMark: number;
   /** True if the command must take nothing any more, even if there are elements. */
   isWithdrawn: boolean;
+  /** True if the node has been without a leader for so long that the client may have left. */
+  isStranded: boolean;
   /** The error that the client of a withdrawn wait gets, or null. */
   refusal: string | null;
   /** True if the client has its reply, or needs none. */
@@ -172,6 +174,8 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
   private usersMark = 0;
   /** Monotonic time at which a client was last given an element that left its key. */
   private lastElementMs = Number.NEGATIVE_INFINITY;
+  /** Monotonic time of the last periodic check at which this node knew a leader. */
+  private leaderSeenMs = Number.NEGATIVE_INFINITY;
   /** Called for each client that begins to wait. It is set when the node stops. */
   private dismiss: ((client: Client) => void) | null = null;
 
@@ -247,6 +251,7 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
       if (isEmpty && wait.hasFailed(client.reply)) return;
       if (found === null) {
         if (waiting.refusal !== null) client.reply.error(waiting.refusal);
+        else if (waiting.isStranded) client.finish();
         else if (isNumbered(waiting)) client.reply.error(unanswered);
         else replyNothing(client, wait);
       } else {
@@ -284,6 +289,7 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
       messages: 0,
       usersMark: group.usersMark,
       isWithdrawn: false,
+      isStranded: false,
       refusal: null,
       isAnswered: false,
       endedMs: null,
@@ -353,11 +359,32 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
 
   /** No leader has confirmed the end of this wait in time. */
   private giveUp(waiting: WaitingClient): void {
-    const error = waiting.messages === 0 ? noLeaderInTime : unconfirmed;
-    this.answer(waiting, `-${isNumbered(waiting) ? unanswered : error}\r\n`);
-    if (!waiting.isWithdrawn) return this.withdraw(waiting);
-    if (waiting.messages > 0) this.abandoned.add(waiting.wait);
+    const { client, messages, isAnswered, isWithdrawn } = waiting;
+    const error = isNumbered(waiting) ? unanswered : messages === 0 ? noLeaderInTime : unconfirmed;
+    const isPutBack = !mayHaveMoved(waiting) && lostOutcome(this.parts.settings) === 'return';
+    // Workers such as Celery's exit after an error that they don't know, but reconnect after this.
+    if (!isAnswered && error === unconfirmed && isPutBack) client.close();
+    this.answer(waiting, `-${error}\r\n`);
+    if (!isWithdrawn) return this.withdraw(waiting);
+    if (messages > 0) this.abandoned.add(waiting.wait);
     this.stop(waiting, null);
+  }
+
+  /**
+   * Ends the waits that have lasted too long without a leader. If this node is cut off, their
+   * clients may have moved on without us hearing of it, and a job that we send them would be lost.
+   */
+  private endStranded(nowMs: number): void {
+    const electionMs = Number(this.parts.settings.redisValue('election-timeout-ms'));
+    const beforeMs = nowMs - waitingLimits.leaderlessElectionsMax * electionMs;
+    if (this.leaderSeenMs > beforeMs) return;
+    for (const waiting of this.waits.values()) {
+      if (waiting.isAnswered || waiting.sinceMs > beforeMs) continue;
+      // If the command may already have moved a job, the client must stay to hear about it. Its
+      // wait is withdrawn as soon as there is a leader to tell.
+      if (mayHaveMoved(waiting)) waiting.isStranded = true;
+      else waiting.client.close();
+    }
   }
 
   /** Only the first answer counts. */
@@ -474,7 +501,9 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
     this.sendAtMs = Number.POSITIVE_INFINITY;
     if (group.leader() === null) return;
     // We aren't notified if a client half-closes after its wait has timed out, so check here.
-    for (const waiting of this.unsent) if (waiting.client.isGone) this.withdraw(waiting);
+    for (const waiting of this.unsent) {
+      if (waiting.client.isGone || waiting.isStranded) this.withdraw(waiting);
+    }
     const { era } = this;
     const unsent = [...this.unsent];
     this.unsent.clear();
@@ -699,6 +728,8 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
     const { clock, group } = this.parts;
     const nowMs = clock.monotonicMs();
     if (group.usersMark !== this.usersMark) this.checkRights();
+    if (group.leader() === null) this.endStranded(nowMs);
+    else this.leaderSeenMs = nowMs;
     for (const waiting of this.ending) {
       // A numbered command can be sent again to a node that has a leader.
       const msMax = isNumbered(waiting) ? limits.waitMsMax : waitingLimits.endedWaitMsMax;

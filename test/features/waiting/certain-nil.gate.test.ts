@@ -97,12 +97,12 @@ describe('in a cluster', () => {
   });
 
   describe('at a node that is cut off', () => {
-    it('a command that no leader has seen is refused, and takes nothing later', {
+    it('a command that no leader has seen is disconnected, and takes nothing later', {
       tags: 'release',
     }, async () => {
       await addJobs();
       await cutOff(cluster, follower);
-      expect(await run(follower, move(0.1))).toEqual(error('^TRYAGAIN no leader'));
+      await expect(run(follower, move(0.1))).rejects.toThrow('the connection was closed');
       cluster.heal();
       await pass(3000);
       expect(await leader.command('LLEN', 'k')).toBe(1);
@@ -189,7 +189,11 @@ describe('in a cluster', () => {
 it('a client hears UNCERTAIN if a snapshot hides whether it has moved a job', {
   tags: 'release',
 }, async () => {
-  onTestFinished(useLimits({ logTailBytes: 0, logWindowBytesMax: 100_000 }));
+  // The follower must still have both clients when the snapshot arrives.
+  const leaderlessElectionsMax = 30;
+  onTestFinished(
+    useLimits({ logTailBytes: 0, logWindowBytesMax: 100_000, leaderlessElectionsMax }),
+  );
   await start({ 'snapshot-threshold-bytes': '64kb' });
   const replies = [run(follower, move(0)), run(follower, 'BLPOP other 0')];
   await pass(20);
