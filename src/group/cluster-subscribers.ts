@@ -90,6 +90,11 @@ export class ClusterSubscribers {
     return count;
   }
 
+  /** Returns the other nodes that have clients which receive the message. */
+  nodesReached(message: Destination): string[] {
+    return [...this.nodes.keys()].filter((node) => this.reachedAt(node, message) > 0);
+  }
+
   /** Returns the number of one node's clients that receive it, directly or through patterns. */
   reachedAt(node: string, { kind, channel }: Destination): number {
     const tables = this.nodes.get(node);

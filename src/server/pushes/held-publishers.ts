@@ -1,7 +1,8 @@
 /**
  * Makes PUBLISH and SPUBLISH wait while their subscribers can't take more messages: because they
  * read slowly, because this node is still writing earlier messages to them, or because their own
- * node is behind. Publishers continue in the order in which they began to wait.
+ * node is behind. They also wait for an earlier script's messages (script-order.ts). Publishers
+ * continue in the order in which they began to wait.
  */
 import type { Destination, MessageBroadcast } from '../../group/cluster-subscribers.js';
 import type { Clock } from '../../ports.js';
@@ -10,6 +11,7 @@ import type { SpecBase } from '../../statemachine/api/specs.js';
 import type { Client } from '../clients/client.js';
 import { serverLimits } from '../limits.js';
 import type { PubSub } from './pubsub.js';
+import type { ScriptOrder } from './script-order.js';
 
 export interface HeldPublishersParts {
   readonly clock: Pick<Clock, 'monotonicMs' | 'endOfIteration'>;
@@ -19,7 +21,15 @@ export interface HeldPublishersParts {
   readonly pubsub: Pick<PubSub, 'hasSlowSubscriber' | 'isBackedUp'>;
 }
 
+const isPublish = ({ name }: SpecBase): boolean => name === 'publish' || name === 'spublish';
+
+function destinationOf({ name }: SpecBase, args: Args): Destination {
+  return { kind: name === 'publish' ? 'channel' : 'shard', channel: args.text(1) };
+}
+
 export class HeldPublishers {
+  /** Null until the node hosts scripts. */
+  scriptOrder: ScriptOrder | null = null;
   /** The monotonic time at which each client began to wait, oldest first. */
   private readonly waiting = new Map<Client, number>();
   private willWake = false;
@@ -27,17 +37,34 @@ export class HeldPublishers {
   constructor(private readonly parts: HeldPublishersParts) {}
 
   /** Returns whether the command must wait. If so, the client is resumed later. */
-  holds(client: Client, { name }: SpecBase, args: Args): boolean {
-    if (name !== 'publish' && name !== 'spublish') return false;
+  holds(client: Client, spec: SpecBase, args: Args): boolean {
+    const isExec = spec.name === 'exec';
+    if (!isExec && !isPublish(spec)) return false;
     const { broadcast, deliveries, budget, clock } = this.parts;
     const mayHold = broadcast.isCongested || deliveries.isBehind || budget.eviction.holdsPublishers;
-    const kind = name === 'publish' ? 'channel' : 'shard';
-    if (mayHold && this.mustWait(client, { kind, channel: args.text(1) })) {
+    const isBackedUp = mayHold && !isExec && this.mustWait(client, destinationOf(spec, args));
+    if (isBackedUp || this.followsScript(client, spec, args)) {
       if (!this.waiting.has(client)) this.waiting.set(client, clock.monotonicMs());
       return true;
     }
     if (this.waiting.size > 0) this.waiting.delete(client);
     return false;
+  }
+
+  /** Returns whether the command would send a message that must wait for a script's. */
+  private followsScript(client: Client, spec: SpecBase, args: Args): boolean {
+    const { scriptOrder } = this;
+    if (scriptOrder === null || !scriptOrder.isInUse) return false;
+    const { queued } = client.session;
+    if (queued === null) {
+      return isPublish(spec) && scriptOrder.mustWait(client, [destinationOf(spec, args)]);
+    }
+    if (spec.name !== 'exec' || !queued.someSpec(isPublish)) return false;
+    const messages: Destination[] = [];
+    for (const each of queued) {
+      if (isPublish(each.spec)) messages.push(destinationOf(each.spec, each.args));
+    }
+    return scriptOrder.mustWait(client, messages);
   }
 
   private mustWait(client: Client, message: Destination): boolean {

@@ -19,16 +19,19 @@ import type { Acl } from '../acl/acl.js';
 import { rightsOf, senderIn } from '../acl/script-rights.js';
 import type { CommandTable } from '../command-table.js';
 import type { ServerStats } from '../metrics/stats.js';
+import type { HeldPublishers } from './held-publishers.js';
 import type { Monitors } from './monitors.js';
 import type { PeerMessages } from './peer-messages.js';
 import type { PubSub } from './pubsub.js';
+import { ScriptOrder, type ScriptOrderParts } from './script-order.js';
 
-interface Outside {
+interface Outside extends ScriptOrderParts {
   readonly acl: Acl;
   readonly clock: Clock;
   readonly group: Group;
   readonly monitors: Monitors;
   readonly peerMessages: PeerMessages;
+  readonly publishers: HeldPublishers;
   readonly pubsub: PubSub;
   readonly stats: ServerStats;
   readonly table: CommandTable;
@@ -36,11 +39,15 @@ interface Outside {
 
 export class ServerScriptHost implements ScriptHost {
   private waiting: ScriptMessage[] = [];
+  private readonly order: ScriptOrder;
 
   constructor(
     private readonly server: Outside,
     private readonly log: (level: number, text: string) => void,
-  ) {}
+  ) {
+    this.order = new ScriptOrder(server);
+    server.publishers.scriptOrder = this.order;
+  }
 
   rightsOf(stored: string, isApplied: boolean, level: number): Rights {
     const { acl, table } = this.server;
@@ -78,6 +85,7 @@ export class ServerScriptHost implements ScriptHost {
 
   /** Sends messages at the end of the event loop iteration, so that none ends up inside a reply. */
   published(message: ScriptMessage): void {
+    this.order.published(message);
     if (this.waiting.push(message) === 1) this.server.clock.endOfIteration(this.deliver);
   }
 
@@ -90,6 +98,7 @@ export class ServerScriptHost implements ScriptHost {
       peerMessages.deliverAfterQueued(message);
       if (kind === 'channel' && group.isLeader) pubsub.toOtherShards?.(message);
     }
+    this.order.delivered();
   };
 
   logged(level: number, text: string, isApplied: boolean): void {
