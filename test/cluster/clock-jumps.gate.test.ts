@@ -1,6 +1,6 @@
 /** Wall clocks that jump while nodes run. */
 import { expect, it } from 'vitest';
-import { now, pass, startCluster } from '../harness/scenario/index.js';
+import { now, pass, startCluster, until } from '../harness/scenario/index.js';
 import { byTier } from '../harness/tiers/by-tier.js';
 import { Writers } from './writers.js';
 
@@ -32,6 +32,26 @@ it('absolute deadlines follow the wall clock, relative TTLs keep their length', 
   expect(await leader.command('EXPIRETIME', 'day')).toBe(end);
   await expectEnd('life', 6);
   await cluster.equalDigest();
+});
+
+it('a key expires on time if a follower that was paused after an idle period leads', async () => {
+  const cluster = await startCluster();
+  const [leader, follower] = [cluster.leader, cluster.node('n2')];
+  await leader.command('SET', 'first', 'x');
+  await pass(60_000);
+  follower.pause();
+  await leader.command('SET', 'lock', 'x', 'PX', 10_000);
+  const setMs = now();
+  await pass(800);
+  follower.resume();
+  // The old leader has no chance to answer another clock request.
+  cluster.links.cut(follower.id, leader.id);
+  await until(() => follower.group.appliedIndex === leader.group.appliedIndex);
+  expect(Math.abs(follower.group.clockMs - leader.group.clockMs)).toBeLessThan(50);
+  cluster.heal();
+  await cluster.changeLeader(follower);
+  await pass(setMs + 10_150 - now());
+  expect(await follower.command('GET', 'lock')).toBeNull();
 });
 
 it.each(byTier({ quick: 1 }, ['linearizable', 'lease']))(

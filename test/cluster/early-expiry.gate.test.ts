@@ -1,6 +1,7 @@
 /** How early a key can expire, and that the library's locks allow for it. */
 import { connect, locks } from 'tgcache';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { ClockStarter } from '../../src/node/time/clock-starter.js';
 import { hostApplications } from '../harness/scenario/applications.js';
 import { type Cluster, now, pass, startCluster } from '../harness/scenario/index.js';
 
@@ -41,7 +42,10 @@ it.each(['stays', 'crashes'])(
 
 const aheadMs = 300;
 
-/** Starts a cluster in which the log clock of the follower `fast` is `aheadMs` ahead. */
+/**
+ * Starts a cluster in which the log clock of the follower `fast` is `aheadMs` ahead. Clock requests
+ * get no answer, as if the leader failed right after the follower came back.
+ */
 async function startWithFastFollower() {
   const cluster = await startCluster();
   const [leader, fast, other] = [cluster.leader, cluster.node('n2'), cluster.node('n3')];
@@ -49,12 +53,14 @@ async function startWithFastFollower() {
   await cluster.equalDigest();
   // A node that hears no other clocks drifts toward its own.
   fast.sim.wallOffsetMs = aheadMs;
+  const asking = vi.spyOn(ClockStarter.prototype, 'receivedRequest').mockReturnValue();
+  onTestFinished(() => asking.mockRestore());
   cluster.isolate(fast);
   await pass(40_000);
   expect(fast.group.clockMs - leader.group.clockMs).toBeGreaterThan(0.9 * aheadMs);
   cluster.heal();
   await cluster.ready();
-  return { cluster, leader, fast, other };
+  return { cluster, leader, fast, other, answerAgain: () => asking.mockRestore() };
 }
 
 it('a new leader with a fast clock keeps the TTL of a write that it received', async () => {
@@ -70,17 +76,28 @@ it('a new leader with a fast clock keeps the TTL of a write that it received', a
   expect(lifeMs).toBeLessThan(ttlMs + 50);
 });
 
-it('a failover shortens a TTL by at most the difference between the wall clocks', async () => {
-  const { cluster, leader, fast } = await startWithFastFollower();
+/** Returns how long a key lives whose stamp arrives too late to correct the next leader's clock. */
+async function lifeAfterCatchingUp({ isAnswered }: { isAnswered: boolean }): Promise<number> {
+  const { cluster, leader, fast, answerAgain } = await startWithFastFollower();
   cluster.isolate(fast);
+  if (isAnswered) answerAgain();
   const sentMs = now();
   await leader.command('SET', 'k', 'v', 'PX', ttlMs);
-  // The stamp arrives too late to correct the node's clock.
   await pass(3000);
   cluster.heal();
   await cluster.equalDigest();
   await cluster.changeLeader(fast);
-  const lifeMs = (await untilExpired(cluster, 'k')) - sentMs;
+  return (await untilExpired(cluster, 'k')) - sentMs;
+}
+
+it('a node that has caught up sets its clock by the leader before it leads', async () => {
+  const lifeMs = await lifeAfterCatchingUp({ isAnswered: true });
+  expect(lifeMs).toBeGreaterThanOrEqual(shortestLifeMs);
+  expect(lifeMs).toBeLessThan(ttlMs + 50);
+});
+
+it('a failover shortens a TTL by at most the difference between the wall clocks', async () => {
+  const lifeMs = await lifeAfterCatchingUp({ isAnswered: false });
   expect(lifeMs).toBeGreaterThanOrEqual(shortestLifeMs - aheadMs);
   expect(lifeMs).toBeLessThan(shortestLifeMs);
 });

@@ -41,13 +41,13 @@ async function countsOf(words: string[], set = {}) {
 
 it('a SET', async () => {
   expect(await countsOf(['SET', 'k', 'v'])).toMatchInlineSnapshot(
-    `"2.5 messages, 2.2 writes, 0.3 timers, 13.5 stages, 0.0 immediates"`,
+    `"2.6 messages, 2.2 writes, 0.3 timers, 13.8 stages, 0.0 immediates"`,
   );
 });
 
 it('a GET', async () => {
   expect(await countsOf(['GET', 'k'])).toMatchInlineSnapshot(
-    `"2.2 messages, 0.0 writes, 0.4 timers, 10.3 stages, 0.0 immediates"`,
+    `"2.2 messages, 0.0 writes, 0.4 timers, 10.1 stages, 0.0 immediates"`,
   );
 });
 

@@ -3,7 +3,8 @@
  * has started, the node polls its peers for their clocks. A follower adopts its leader's time. A
  * leader continues from the time of a voter that kept running, or from the time that a majority of
  * the wall clocks has reached. Entry timestamps and unsolicited clock reports are only lower
- * bounds, because the node may read them late.
+ * bounds, because the node may read them late. For the same reason, a follower keeps asking its
+ * leader once its clock has started.
  */
 import {
   ApplicationKind,
@@ -42,6 +43,11 @@ interface Reading {
 /** How many election timeouts a node waits for missing clocks that could settle a disagreement. */
 const waitTimeouts = 10;
 const askEveryMsMax = 200;
+/**
+ * How often a follower asks its leader for the time. LogClock takes a timestamp for a fresh one if
+ * it is late by less than 2% of this.
+ */
+const compareEveryMs = 1000;
 /** A longer time between two rounds of requests means that this node has stalled. */
 const roundMsMax = 500;
 
@@ -53,6 +59,8 @@ export class ClockStarter {
   /** For each connected peer whose answers are arriving late, when that began. */
   private readonly lateSinceMs = new Map<NodeId, number>();
   private askedAtMs = 0;
+  /** The leader that was last asked after the clock had started. */
+  private askedLeader: NodeId | null = null;
   /**
    * How long this node has been polling, not counting stalls of its own process. Answers expire by
    * this measure. If they expired in real time, a stall just after the node's election would expire
@@ -84,12 +92,22 @@ export class ClockStarter {
 
   tick(): void {
     const { clock, logClock, electionTimeoutMs } = this.options;
-    if (logClock.isRunning || this.followLeader()) return;
+    if (logClock.isRunning) return this.compareWithLeader();
+    if (this.followLeader()) return;
     const nowMs = clock.elapsedMs();
     if (nowMs - this.askedAtMs < Math.min(askEveryMsMax, electionTimeoutMs / 2)) return;
     this.askingMs += Math.min(nowMs - this.askedAtMs, roundMsMax);
     this.askedAtMs = nowMs;
     for (const id of this.peers.keys()) this.ask(id);
+  }
+
+  private compareWithLeader(): void {
+    const leader = this.options.leader();
+    const nowMs = this.options.clock.elapsedMs();
+    if (leader === this.askedLeader && nowMs - this.askedAtMs < compareEveryMs) return;
+    this.askedLeader = leader;
+    this.askedAtMs = nowMs;
+    if (leader !== null) this.ask(leader);
   }
 
   private ask(id: NodeId): void {
@@ -108,7 +126,10 @@ export class ClockStarter {
   receivedResponse(from: NodeId, reader: ByteReader): void {
     const { clock, logClock, electionTimeoutMs } = this.options;
     const { askedMs, unixMs, logMs } = decodeClockResponse(reader);
-    if (logClock.isRunning) return;
+    if (logClock.isRunning) {
+      if (logMs === null || from !== this.options.leader()) return;
+      return logClock.answered(logMs, clock.elapsedMs() - askedMs);
+    }
     const ownMs = clock.wallMs();
     const atMs = clock.elapsedMs();
     const delayMsMax = atMs - askedMs;

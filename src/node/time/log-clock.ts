@@ -13,13 +13,6 @@ const slewMax = 0.01;
  */
 const slowest = 1 - 2 * slewMax;
 
-/**
- * If timestamps keep lagging for longer than this, slow commits aren't the cause. The log time
- * itself has fallen behind, because most machines were frozen along with all their clocks, as can
- * happen to virtual machines.
- */
-const lateMsMax = 20_000;
-
 export class LogClock {
   /** This clock showed `value` when Clock.elapsedMs() was `atMs`. */
   private value = 0;
@@ -27,8 +20,6 @@ export class LogClock {
   private live = false;
   /** The log time was at least `value` when Clock.elapsedMs() was `atMs`. */
   private lowerBound: { readonly value: number; readonly atMs: number } | null = null;
-  /** When timestamps began to fall below that lower bound, or NaN if the newest one didn't. */
-  private behindSinceMs = Number.NaN;
   /** True if the newest timestamp was delayed by its commit and does not show the current time. */
   private isLate = false;
 
@@ -83,6 +74,18 @@ export class LogClock {
   }
 
   /**
+   * Handles the leader's answer to a clock request that was sent `delayMsMax` ago. Unlike a
+   * timestamp, it also gives an upper bound. So only an answer can reveal that the log time has
+   * fallen behind, as it does when virtual machines are frozen along with their clocks.
+   */
+  answered(logMs: number, delayMsMax: number): void {
+    // The answer is rounded down to whole milliseconds.
+    const latestMs = logMs + 1 + delayMsMax / slowest;
+    if (this.lowerBoundAt(this.clock.elapsedMs()) > latestMs) this.lowerBound = null;
+    this.observed(logMs);
+  }
+
+  /**
    * Moves the clock forward to a timestamp if it is behind, and never sets it back. A leader needs
    * this because its predecessor's clock may have been ahead, and the log's time would otherwise
    * stand still until this clock had caught up.
@@ -95,7 +98,7 @@ export class LogClock {
   }
 
   /**
-   * Returns the log time in whole Unix ms. Only a call to observed() or start() can set it back.
+   * Returns the log time in whole Unix ms. Only start() or the leader's time can set it back.
    */
   now(): number {
     return this.advanceTo(this.clock.elapsedMs());
@@ -116,15 +119,16 @@ export class LogClock {
   /** Updates the lower bound of the log time with a timestamp, and returns the bound at `atMs`. */
   private lowerBoundAfter(madeMs: number, cameMs: number, atMs: number): number {
     const stampMs = madeMs + (atMs - cameMs) * slowest;
-    const { lowerBound } = this;
-    const before = lowerBound === null ? 0 : lowerBound.value + (atMs - lowerBound.atMs) * slowest;
-    if (stampMs >= before) this.behindSinceMs = Number.NaN;
-    else if (Number.isNaN(this.behindSinceMs)) this.behindSinceMs = atMs;
-    // This is false if `behindSinceMs` is NaN.
-    this.isLate = atMs - this.behindSinceMs <= lateMsMax;
-    const value = this.isLate ? before : stampMs;
+    const before = this.lowerBoundAt(atMs);
+    this.isLate = stampMs < before;
+    const value = Math.max(before, stampMs);
     this.lowerBound = { value, atMs };
     return value;
+  }
+
+  private lowerBoundAt(atMs: number): number {
+    const { lowerBound } = this;
+    return lowerBound === null ? 0 : lowerBound.value + (atMs - lowerBound.atMs) * slowest;
   }
 
   private set(value: number, atMs: number): void {

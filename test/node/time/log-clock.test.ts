@@ -109,7 +109,7 @@ describe('LogClock', () => {
     }
   });
 
-  it('goes with stamps that stay behind: that is the time of the log', () => {
+  it('goes back to stamps that stay behind once the leader confirms them', () => {
     const clock = new FakeClock();
     const log = logClockOf(clock);
     log.observed(clock.wall);
@@ -119,11 +119,30 @@ describe('LogClock', () => {
       expect(log.now()).toBeGreaterThan(clock.wall - 1000);
       clock.pass(1000);
     }
-    log.observed(behind());
+    log.answered(behind(), 2);
     expect(log.now()).toBe(behind());
     clock.pass(1000);
     log.observed(behind());
     expect(log.now()).toBe(behind());
+  });
+
+  it('ignores a late stamp, even if the previous one was late too and came long ago', () => {
+    const clock = new FakeClock();
+    const log = logClockOf(clock);
+    log.observed(clock.wall);
+    log.observed(clock.wall - 1000);
+    clock.pass(30_000);
+    log.observed(clock.wall - 1300);
+    expect(log.now()).toBe(clock.wall);
+  });
+
+  it('is not set back by an answer that was merely delayed', () => {
+    const clock = new FakeClock();
+    const log = logClockOf(clock);
+    log.observed(clock.wall);
+    clock.pass(5000);
+    log.answered(clock.wall - 4000, 4001);
+    expect(log.now()).toBe(clock.wall);
   });
 
   it('takes its own wall clock back when a leader turns up that is an hour behind', () => {
