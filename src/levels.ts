@@ -315,6 +315,11 @@ const table = {
   reloadableKeys: 15,
   /** A restored home refuses writes until its links have confirmed that it hasn't moved. */
   confirmedHomes: 15,
+  /**
+   * The leader records a forward step of the wall clocks immediately, so that a restart before the
+   * correction doesn't count it as downtime.
+   */
+  pendingWallSteps: 15,
 };
 
 /** The level of the cluster from which each feature or behavior is on. */

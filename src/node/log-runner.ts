@@ -19,7 +19,7 @@ import { formedSetting } from '../statemachine/api/entries.js';
 import { KeyLosses } from './consensus/key-losses.js';
 import { RaftDriver } from './consensus/raft-driver.js';
 import { SlowEntries } from './consensus/slow-entries.js';
-import { WallCorrection } from './consensus/wall-correction.js';
+import { lastWallAheadMs, WallCorrection } from './consensus/wall-correction.js';
 import { BusyFollowers } from './health/busy-followers.js';
 import type { SpaceUse } from './health/space-watch.js';
 import { nodeLimits } from './limits.js';
@@ -149,7 +149,7 @@ export class LogRunner {
     this.busyFollowers = new BusyFollowers({ ...options, health: parts.health });
     const { space } = parts.health;
     this.pulse = new Pulse({ state, consensus, queue, space, now: () => logClock.now() });
-    this.correction = new WallCorrection({ state, consensus, clock, wallMs: options.wallMs });
+    this.correction = new WallCorrection({ ...parts, clock, wallMs: options.wallMs });
     this.touches = new Touches({
       state,
       consensus,
@@ -452,7 +452,7 @@ export class LogRunner {
     if (startsClock) {
       // This had to wait for the earlier leaders' entries, because any of them may have changed the
       // offset between the wall clock and the log's time.
-      clockStarter.lead(state.machine.keyspace);
+      clockStarter.lead({ nowMs: state.machine.nowMs, wallAheadMs: lastWallAheadMs(state) });
       // Reads that are waiting on any node may run just before the first write. Log the current
       // time ahead of it, so that they don't see expired keys.
       parts.readTime.floor();

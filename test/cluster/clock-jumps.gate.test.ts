@@ -1,6 +1,6 @@
 /** Wall clocks that jump while nodes run. */
 import { expect, it } from 'vitest';
-import { now, pass, startCluster, until } from '../harness/scenario/index.js';
+import { now, pass, startCluster } from '../harness/scenario/index.js';
 import { byTier } from '../harness/tiers/by-tier.js';
 import { Writers } from './writers.js';
 
@@ -34,11 +34,38 @@ it('absolute deadlines follow the wall clock, relative TTLs keep their length', 
   await cluster.equalDigest();
 });
 
+it.each([
+  ['a forward step', hourMs, hourMs, 5000],
+  ['a forward step that was undone', hourMs, 0, 5000],
+  ['a backward step that was undone', -hourMs, 0, 5000],
+  ['a forward step that a reboot undid', hourMs, 0, 0],
+  ['a backward step that a reboot undid', -hourMs, 0, 0],
+])('a restart soon after %s shortens no TTL', async (_, stepMs, laterMs, upMs) => {
+  const cluster = await startCluster();
+  const setClocks = (offsetMs: number) => {
+    for (const node of cluster.nodes) node.sim.wallOffsetMs = offsetMs;
+  };
+  setClocks(stepMs);
+  await pass(1000);
+  await cluster.leader.command('SET', 'session', 'ann', 'EX', 600);
+  const endMs = now() + 600_000;
+  setClocks(laterMs);
+  await pass(upMs);
+  for (const node of cluster.nodes) node.crash();
+  await pass(30_000);
+  await Promise.all(cluster.nodes.map((node) => node.start()));
+  const leader = await cluster.ready();
+  const lateMs = Number(await leader.command('PTTL', 'session')) + now() - endMs;
+  expect(lateMs).toBeGreaterThan(-100);
+  // The downtime can't be measured if the clocks were set back during it.
+  expect(lateMs).toBeLessThan(stepMs > 0 && upMs === 0 ? 35_000 : 100);
+});
+
 it('a key expires on time if a follower that was paused after an idle period leads', async () => {
   const cluster = await startCluster();
   const [leader, follower] = [cluster.leader, cluster.node('n2')];
   await leader.command('SET', 'first', 'x');
-  await pass(60_000);
+  await pass(50_000);
   follower.pause();
   await leader.command('SET', 'lock', 'x', 'PX', 10_000);
   const setMs = now();
@@ -46,7 +73,7 @@ it('a key expires on time if a follower that was paused after an idle period lea
   follower.resume();
   // The old leader has no chance to answer another clock request.
   cluster.links.cut(follower.id, leader.id);
-  await until(() => follower.group.appliedIndex === leader.group.appliedIndex);
+  await pass(20);
   expect(Math.abs(follower.group.clockMs - leader.group.clockMs)).toBeLessThan(50);
   cluster.heal();
   await cluster.changeLeader(follower);

@@ -3,8 +3,12 @@
  * the two, and the leader logs a new one when that is off. This happens if a wrong clock has been
  * set, or if the log's time stood still while the machines were down. Small differences are left to
  * LogClock, which gradually slews toward the wall clock.
+ *
+ * A correction waits until the new offset has proved stable. A restart in the meantime must not
+ * take a forward step for downtime, so such a step is recorded in a shared setting immediately.
  */
 
+import type { SettingOutcome, SettingPairs } from '../../group/group.js';
 import { Level } from '../../levels.js';
 import type { Clock } from '../../ports.js';
 import { encodeWallClock } from '../../statemachine/api/entries.js';
@@ -15,6 +19,7 @@ import type { Consensus } from './consensus.js';
 export interface WallCorrectionOptions {
   readonly state: AppliedState;
   readonly consensus: Consensus;
+  readonly sharedSettings: { propose(pairs: SettingPairs): Promise<SettingOutcome> };
   readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly wallMs: AgreedWallMs;
 }
@@ -33,7 +38,21 @@ export function clockSlewMaxMs(level: number): number {
   return level < Level.wallClockDeadlines ? Number.POSITIVE_INFINITY : clockToleranceMs;
 }
 
+/** The shared setting that holds the offset after a forward step, until that is corrected. */
+const pendingOffsetSetting = 'pending-wall-offset';
+
+/**
+ * Returns how far the wall clock was last known to be ahead of the log's time, including a forward
+ * step that hasn't been corrected yet. If the clocks have since been set back, keys expire late
+ * rather than early.
+ */
+export function lastWallAheadMs({ machine }: AppliedState): number {
+  const pending = machine.clusterSetting(pendingOffsetSetting);
+  return pending === null ? machine.keyspace.wallAheadMs : Number(pending);
+}
+
 export class WallCorrection {
+  private isRecording = false;
   /** The offset that should be logged, and since when it has had roughly that value. */
   private wanted: { readonly aheadMs: number; readonly sinceMs: number } | null = null;
 
@@ -42,7 +61,9 @@ export class WallCorrection {
   /** Call it regularly. */
   check(): void {
     const { consensus, clock } = this.options;
-    const aheadMs = this.wantedMs();
+    const measuredMs = this.measure();
+    if (measuredMs !== null) this.recordStep(measuredMs);
+    const aheadMs = measuredMs === null ? null : this.wantedMs(measuredMs);
     if (aheadMs === null) {
       this.wanted = null;
       return;
@@ -56,18 +77,40 @@ export class WallCorrection {
     consensus.log((stamp, seed) => encodeWallClock(stamp, seed, aheadMs), consensus.laterStamp());
   }
 
-  /**
-   * Returns how far the wall clock is ahead of the log's time, or null if no correction is due. An
-   * offset within `clockToleranceMs` of zero becomes 0, because slewing removes the rest.
-   */
-  private wantedMs(): number | null {
+  /** Records a forward step that is waiting for its correction, or removes that record. */
+  private recordStep(aheadMs: number): void {
+    const { state, sharedSettings } = this.options;
+    const { machine } = state;
+    if (this.isRecording || machine.level < Level.pendingWallSteps) return;
+    const isPending = aheadMs - machine.keyspace.wallAheadMs > clockToleranceMs;
+    const isRecorded = isPending
+      ? Math.abs(aheadMs - lastWallAheadMs(state)) <= clockToleranceMs
+      : machine.clusterSetting(pendingOffsetSetting) === null;
+    if (isRecorded) return;
+    this.isRecording = true;
+    // If this fails, the next check tries again.
+    void sharedSettings
+      .propose([[pendingOffsetSetting, isPending ? `${aheadMs}` : '']])
+      .then(() => {
+        this.isRecording = false;
+      });
+  }
+
+  /** Returns how far the wall clock is ahead of the log's time, or null unless we lead and know. */
+  private measure(): number | null {
     const { state, consensus, wallMs } = this.options;
-    const { keyspace } = state.machine;
-    if (!consensus.isLeader || state.loading || keyspace.level < Level.wallClockDeadlines)
-      return null;
+    if (!consensus.isLeader || !consensus.hasTime || state.loading) return null;
     const wall = wallMs();
-    if (wall === null || keyspace.isCorrecting) return null;
-    const aheadMs = Math.round(wall - consensus.stamp());
+    return wall === null ? null : Math.round(wall - consensus.stamp());
+  }
+
+  /**
+   * Returns the offset to log, or null if no correction is due. An offset within `clockToleranceMs`
+   * of zero becomes 0, because slewing removes the rest.
+   */
+  private wantedMs(aheadMs: number): number | null {
+    const { keyspace } = this.options.state.machine;
+    if (keyspace.level < Level.wallClockDeadlines || keyspace.isCorrecting) return null;
     if (Math.abs(aheadMs - keyspace.wallAheadMs) <= clockToleranceMs) return null;
     return Math.abs(aheadMs) <= clockToleranceMs ? 0 : aheadMs;
   }

@@ -1,7 +1,7 @@
 /**
  * Finds the wall clock time that a majority of the voters agrees on. As long as a majority agrees,
  * a clock that is hours off or is changed while its node runs has no effect. Nodes send each other
- * their wall clock time when they connect, and every few seconds after that.
+ * their wall clock time when they connect, every few seconds after that, and whenever it jumps.
  */
 import { decodeWallClock, encodeWallClock } from '../../codec/application.js';
 import type { ByteReader } from '../../codec/byte-cursor.js';
@@ -44,6 +44,8 @@ export class WallClocks {
   /** The connected peers, which this node sends its time to. */
   private readonly peers = new Set<NodeId>();
   private reportedAtMs = 0;
+  /** This node's offset at that time. */
+  private reportedOffset: number;
   /** The majority's cached offset, or null if no majority agrees. */
   private found: Report['aheadMs'] | null = null;
   private foundAtMs = Number.NEGATIVE_INFINITY;
@@ -51,7 +53,9 @@ export class WallClocks {
   private wrongSinceMs: number | null = null;
   private hasWarned = false;
 
-  constructor(private readonly options: WallClocksOptions) {}
+  constructor(private readonly options: WallClocksOptions) {
+    this.reportedOffset = this.ownOffset;
+  }
 
   peerUp(nodeId: NodeId): void {
     this.peers.add(nodeId);
@@ -65,8 +69,11 @@ export class WallClocks {
 
   tick(): void {
     const nowMs = this.options.clock.monotonicMs();
-    if (nowMs - this.reportedAtMs < reportEveryMs) return;
+    const { ownOffset } = this;
+    const hasJumped = Math.abs(ownOffset - this.reportedOffset) > clockToleranceMs;
+    if (nowMs - this.reportedAtMs < reportEveryMs && !hasJumped) return;
     this.reportedAtMs = nowMs;
+    this.reportedOffset = ownOffset;
     for (const id of this.peers) this.sendTime(id);
     this.checkOwn(nowMs);
   }

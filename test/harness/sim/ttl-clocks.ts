@@ -31,8 +31,6 @@ interface Written {
    * early.
    */
   excused: boolean;
-  /** How much earlier it may expire, because a restart counted a halt as time that passed. */
-  haltedMs: number;
 }
 
 const kinds = [
@@ -172,8 +170,6 @@ export class TtlClocks {
       // down.
       if (this.isUnsettled) return;
       this.downSinceMs ??= scheduler.now;
-      // The wall clocks decide how much time has passed, and they include the halts.
-      for (const one of this.written) if (!one.byWall) one.haltedMs += this.uncorrectedHaltsMs;
     }
     for (const node of some) node.crash(true);
     this.startLater(some, 500 + this.random(3000));
@@ -204,15 +200,9 @@ export class TtlClocks {
 
   private wrongUntilMs = Number.NEGATIVE_INFINITY;
   private sleptMs = 0;
-  /** The latest halts of all nodes, and the value of `awakeMs` by which the log records them. */
-  private halts = { totalMs: 0, correctedAtMs: 0 };
 
   private get awakeMs(): number {
     return this.simulation.scheduler.now - this.sleptMs;
-  }
-
-  private get uncorrectedHaltsMs(): number {
-    return this.awakeMs < this.halts.correctedAtMs ? this.halts.totalMs : 0;
   }
 
   /**
@@ -253,16 +243,16 @@ export class TtlClocks {
         if (halted) node.lostMs += (scheduler.now - fromMs) * node.rate;
         node.resume();
       }
+      // This restart comes before the leader would correct the wall clock.
+      if (halted && some.length === nodes.length && this.random(4) > 0) {
+        scheduler.after(1000 + this.random(believedMs - 1000), () => this.restart(nodes));
+      }
     });
   }
 
   /** The nodes cannot know that time has passed for the TTLs while all of them were halted. */
   private countHalt(forMs: number): void {
     for (const one of this.written) if (!one.byWall) one.endMs += forMs;
-    this.halts = {
-      totalMs: this.uncorrectedHaltsMs + forMs,
-      correctedAtMs: this.awakeMs + believedMs + toleranceMs,
-    };
   }
 
   private write(): void {
@@ -277,7 +267,7 @@ export class TtlClocks {
     const time = byWall ? ['PXAT', String(epochMs + nowMs + lifeMs)] : ['PX', String(lifeMs)];
     this.simulation.pool.ask(leader, ['set', key, 'v', ...time], (reply) => {
       if (reply !== 'OK') return;
-      this.written.push({ key, byWall, endMs: nowMs + lifeMs, excused: false, haltedMs: 0 });
+      this.written.push({ key, byWall, endMs: nowMs + lifeMs, excused: false });
     });
   }
 
@@ -287,7 +277,7 @@ export class TtlClocks {
     const { state, consensus } = leader.parts!;
     const { machine } = state;
     const stampMs = consensus.stamp();
-    for (const { key, byWall, endMs, excused, haltedMs } of this.written) {
+    for (const { key, byWall, endMs, excused } of this.written) {
       const bytes = Buffer.from(key);
       const slot = machine.keyspace.find(bytes, 0, bytes.length);
       const what = `${key}, ${byWall ? 'by the wall clock' : 'with a length of life'},`;
@@ -295,7 +285,7 @@ export class TtlClocks {
       if (slot < 0) throw new SimFailure('lives', `${what} ended too early`);
       const offMs = machine.keyspace.dueMs(slot) - stampMs - (endMs - simulation.scheduler.now);
       const laterMs = byWall ? 0 : this.unknownMs;
-      if (offMs >= -toleranceMs - haltedMs && offMs <= toleranceMs + laterMs) continue;
+      if (offMs >= -toleranceMs && offMs <= toleranceMs + laterMs) continue;
       const direction = offMs < 0 ? 'early' : 'late';
       throw new SimFailure(
         'lives',

@@ -12,3 +12,7 @@ describe('a minute after the clocks are correct again', () => {
     expect(lives.written.length).toBeGreaterThan(20);
   });
 });
+
+it.each([1, 3, 5])('a restart after a halt of all %i nodes shortens no TTL', async (voters) => {
+  for (const seed of [1, 2]) await new TtlClocks(seed, { voters, kind: 'halt-all' }).run();
+});
