@@ -320,6 +320,11 @@ const table = {
    * correction doesn't count it as downtime.
    */
   pendingWallSteps: 15,
+  /**
+   * EXEC aborts if a key that was missing at WATCH has come and gone since. For this, the history
+   * of removals also records the versions of the removed keys.
+   */
+  missingKeyWatches: 15,
 };
 
 /** The level of the cluster from which each feature or behavior is on. */

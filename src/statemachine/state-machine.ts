@@ -363,8 +363,9 @@ export class StateMachine {
 
   private applied(index: number): void {
     this.appliedIndex = index;
-    if (this.level >= Level.guardedFills)
-      this.keyspace.history.endEntry(index, this.keyspace.changes);
+    if (this.level < Level.guardedFills) return;
+    const keepsRemovedVersions = this.level >= Level.missingKeyWatches;
+    this.keyspace.history.endEntry(index, this.keyspace.changes, keepsRemovedVersions);
   }
 
   /**

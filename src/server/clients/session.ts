@@ -3,7 +3,7 @@
 import type { Origin, SessionReadSpec } from '../../group/group.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
-import { TransactionBuilder } from '../../statemachine/api/commands.js';
+import { type HistoryMark, TransactionBuilder } from '../../statemachine/api/commands.js';
 import type { KeyspaceSpec, SpecBase } from '../../statemachine/api/specs.js';
 import type { Login } from '../acl/login.js';
 import type { User } from '../acl/user.js';
@@ -198,9 +198,9 @@ export class Session {
     return null;
   }
 
-  watch(key: Uint8Array, version: number): void {
+  watch(key: Uint8Array, version: number, mark: HistoryMark | null = null): void {
     this.unwatched.delete(this.watchedName(Buffer.from(key).toString('latin1')));
-    this.transaction.watch(key, version, this.database);
+    this.transaction.watch(key, version, this.database, mark);
     this.watchCount++;
   }
 

@@ -8,7 +8,12 @@ import type { PublishedMessage } from '../../group/cluster-subscribers.js';
 import type { Group, Origin, SessionReadSpec } from '../../group/group.js';
 import { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
-import { execReadSpec, execSpec, watchVersion } from '../../statemachine/api/commands.js';
+import {
+  execReadSpec,
+  execSpec,
+  missingKeyMark,
+  watchVersion,
+} from '../../statemachine/api/commands.js';
 import { allKeys, type ReadContext, withKeyUses } from '../../statemachine/api/specs.js';
 import type { Acl } from '../acl/acl.js';
 import { withRights } from '../acl/script-rights.js';
@@ -30,7 +35,7 @@ import type { Monitors } from '../pushes/monitors.js';
 import type { PubSub } from '../pushes/pubsub.js';
 
 export interface TransactionCommandParts {
-  readonly missingWatches: Pick<MissingWatches, 'add'>;
+  readonly missingWatches: Pick<MissingWatches, 'add' | 'vouchFor'>;
   readonly nodeId: string;
   readonly group: Group;
   readonly dispatcher: Dispatcher;
@@ -134,7 +139,7 @@ function watchSpec(parts: TransactionCommandParts): SessionReadSpec {
       for (let index = 1; index < args.count; index++) {
         const key = new Uint8Array(args.view(index));
         const version = watchVersion(context, args, index);
-        origin.session.watch(key, version);
+        origin.session.watch(key, version, version === 0 ? missingKeyMark(context) : null);
         // Version 0 means that the key doesn't exist, so EXEC must fail if it is created.
         if (version === 0 && !origin.closed) parts.missingWatches.add(origin.session, key);
       }
@@ -272,6 +277,7 @@ function prepare(parts: TransactionCommandParts, client: Client, queued: Command
   const { database: databaseBefore, protocol: protocolBefore } = client;
   const subscribes = queued.someSpec(({ name }) => name.endsWith('subscribe'));
   const restoreSubscriptions = subscribes ? pubsub.saveSubscriptions(client) : null;
+  parts.missingWatches.vouchFor(client.session);
   const messages: PublishedMessage[] = [];
   const args = pubsub.withholding(messages, () => build(parts, client, queued));
   const publishAll = () => {

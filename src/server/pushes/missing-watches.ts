@@ -1,8 +1,8 @@
 /**
  * Makes EXEC fail if a watched key that didn't exist is created, even if it is then deleted again.
- * EXEC can't detect that by comparing versions, because a deleted key has none, yet the client may
- * have read the key in between. The client can only have read what this node has applied, so the
- * check is local and needs nothing in the log.
+ * Comparing versions can't detect that, because a deleted key has none. This check covers the
+ * entries that this node has applied when the client sends EXEC. From Level.missingKeyWatches on,
+ * EXEC looks up the remaining ones in the history of removals, which is shorter and less exact.
  */
 
 import type { Group } from '../../group/group.js';
@@ -46,6 +46,13 @@ export class MissingWatches implements KeyListener {
     });
   }
 
+  /** Called before EXEC is built, so that it only checks the entries that we haven't seen. */
+  vouchFor({ missingWatches, transaction }: Session): void {
+    if (missingWatches.length === 0 || transaction.hasMissedEntries) return;
+    const keyspace = this.group.keyspace();
+    if (!keyspace.isReleased) transaction.advanceMarks(keyspace.historyMark());
+  }
+
   forget({ session }: { readonly session: Session }): void {
     session.endMissingWatches();
   }
@@ -77,7 +84,7 @@ export class MissingWatches implements KeyListener {
   }
 
   settled(): void {
-    if (this.hasSwapped) this.replaced();
+    if (this.hasSwapped) this.lookUpAll();
     if (this.created.size === 0) return;
     for (const missing of this.created) failWatches(missing);
     this.created.clear();
@@ -90,11 +97,18 @@ export class MissingWatches implements KeyListener {
     }
   }
 
+  replaced(): void {
+    for (const { sessions } of this.keys.values()) {
+      for (const { transaction } of sessions) transaction.hasMissedEntries = true;
+    }
+    this.lookUpAll();
+  }
+
   /**
    * A snapshot and SWAPDB can both create keys without an event for each, so this looks up every
    * watched key.
    */
-  replaced(): void {
+  private lookUpAll(): void {
     this.hasSwapped = false;
     const keyspace = this.group.keyspace();
     for (const missing of this.keys.values()) {

@@ -19,10 +19,12 @@ export {
   execOpcode,
   forEachQueued,
   hasQueued,
+  missingKeyMark,
   TransactionBuilder,
   watchName,
   watchVersion,
 } from '../commands/transaction.js';
+export type { HistoryMark } from '../keyspace/state/removal-history.js';
 export {
   execReadSpec,
   execSpec,

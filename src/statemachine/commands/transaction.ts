@@ -14,17 +14,21 @@ import { Level } from '../../levels.js';
 import { limits } from '../../limits.js';
 import { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
-import { copyBytes } from '../bytes/byte-ranges.js';
+import { ByteRange, copyBytes } from '../bytes/byte-ranges.js';
 import { textOfBytes } from '../bytes/latin1.js';
 import { commandCode, databaseOf, opcodeOf, varintBytesMax } from '../entries/batch-format.js';
-import { ABSENT } from '../keyspace/keyspace-view.js';
+import { ABSENT, type MissingKey } from '../keyspace/keyspace-view.js';
 import { databaseOfKey, keyLengthOf, keyWord } from '../keyspace/records/record-table.js';
+import type { HistoryMark } from '../keyspace/state/removal-history.js';
 import { wordAt } from '../keyspace/trees/nodes.js';
 import type { KeyspaceSpec, ReadContext } from '../specs/command-spec.js';
 
 const kindCommand = 1;
 const kindReply = 2;
 const commandHeaderBytes = 7;
+/** Takes the place of a watch's key length and database to announce a mark. No key has this. */
+const markWord = 0xffffffff;
+const markBytes = 12;
 
 export const execOpcode = 70;
 /**
@@ -37,11 +41,20 @@ interface Watch {
   readonly key: Uint8Array;
   readonly version: number;
   readonly database: number;
+  mark: HistoryMark | null;
 }
 
 /** Returns a number that changes with every change of the key, or 0 if the key does not exist. */
 export function watchVersion(context: ReadContext, args: Args, index: number): number {
   return versionAt(context, context.peek(args, index));
+}
+
+/**
+ * Returns what EXEC needs to tell whether a missing key has come and gone, since its version would
+ * be 0 again. Returns null if the cluster's level is too low for that.
+ */
+export function missingKeyMark({ keyspace, level }: ReadContext): HistoryMark | null {
+  return level >= Level.missingKeyWatches ? keyspace.historyMark() : null;
 }
 
 /**
@@ -220,6 +233,8 @@ export class TransactionBuilder {
    * again if it were deleted before EXEC.
    */
   hasChangedKey = false;
+  /** True if the server may have missed such a creation, because it skipped entries. */
+  hasMissedEntries = false;
 
   get watchCount(): number {
     return this.watches.size;
@@ -231,10 +246,15 @@ export class TransactionBuilder {
   }
 
   /** Watches a key. As in Redis, the first WATCH of a key counts. `key` is kept without a copy. */
-  watch(key: Uint8Array, version: number, database = 0): void {
+  watch(key: Uint8Array, version: number, database = 0, mark: HistoryMark | null = null): void {
     const name = watchName(key, database);
     if (this.watches.has(name)) return;
-    this.watches.set(name, { key, version, database });
+    this.watches.set(name, { key, version, database, mark });
+  }
+
+  /** Called when the missing keys are known to have stayed missing up to `mark`. */
+  advanceMarks(mark: HistoryMark): void {
+    for (const watch of this.watches.values()) if (watch.mark !== null) watch.mark = mark;
   }
 
   watchedVersion(key: Uint8Array, database: number): number {
@@ -289,6 +309,7 @@ export class TransactionBuilder {
   clear(): void {
     this.watches.clear();
     this.hasChangedKey = false;
+    this.hasMissedEntries = false;
     this.newest = [];
     this.blocks.length = 0;
     this.count = 0;
@@ -309,18 +330,24 @@ export class TransactionBuilder {
 
   /**
    * Encodes each watch as its version (u32), a u32 that combines the key's length and database, and
-   * the key itself.
+   * the key itself. A mark precedes its watch, as three u32: removals, `markWord` and version.
    */
   private watchBytes(): Uint8Array {
     const watches = [...this.watches.values()];
     // Force an abort by watching one key at two versions. This works on nodes of every release.
     if (this.hasChangedKey) watches.push({ ...watches[0]!, version: watches[0]!.version + 1 });
     let total = 0;
-    for (const { key } of watches) total += 8 + key.length;
+    for (const { key, mark } of watches) total += 8 + key.length + (mark === null ? 0 : markBytes);
     const bytes = new Uint8Array(total);
     const view = new DataView(bytes.buffer);
     let at = 0;
-    for (const { key, version, database } of watches) {
+    for (const { key, version, database, mark } of watches) {
+      if (mark !== null) {
+        view.setUint32(at, mark.removals, true);
+        view.setUint32(at + 4, markWord, true);
+        view.setUint32(at + 8, mark.version >>> 0, true);
+        at += markBytes;
+      }
       view.setUint32(at, version >>> 0, true);
       view.setUint32(at + 4, keyWord(key.length, database) >>> 0, true);
       bytes.set(key, at + 8);
@@ -330,10 +357,16 @@ export class TransactionBuilder {
   }
 }
 
-/** Returns true if every watched key still has its version, and is served by this shard. */
+/** Returns true if no watched key has changed, and all are served by this shard. */
 export function watchesHold(context: ReadContext, args: Args): boolean {
   const { bytes } = args;
+  const missing: MissingKey[] = [];
   for (let at = args.start(1); at < args.end(1); ) {
+    let mark: HistoryMark | null = null;
+    if (wordAt(bytes, at + 4) >>> 0 === markWord) {
+      mark = { removals: wordAt(bytes, at) >>> 0, version: wordAt(bytes, at + 8) >>> 0 };
+      at += markBytes;
+    }
     const version = wordAt(bytes, at) >>> 0;
     const keyStart = at + 8;
     const word = wordAt(bytes, at + 4);
@@ -341,9 +374,13 @@ export function watchesHold(context: ReadContext, args: Args): boolean {
     const record = context.keyspace.find(bytes, keyStart, keyEnd, databaseOfKey(word));
     if (versionAt(context, record) !== version) return false;
     if (!context.keyspace.slots.serves(bytes, keyStart, keyEnd)) return false;
+    if (mark !== null) {
+      const key = new ByteRange(bytes, keyStart, keyEnd);
+      missing.push({ key, database: databaseOfKey(word), mark });
+    }
     at = keyEnd;
   }
-  return true;
+  return missing.length === 0 || context.keyspace.haveStayedMissing(missing);
 }
 
 /** Finds a queued command by its opcode. */

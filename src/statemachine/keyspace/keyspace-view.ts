@@ -16,7 +16,7 @@ import type { KeyListener } from './records/key-listener.js';
 import type { Capacity } from './state/capacity.js';
 import type { KeyspaceStats } from './state/keyspace-stats.js';
 import type { PolicyName } from './state/policy-numbers.js';
-import type { RemovalHistory } from './state/removal-history.js';
+import type { HistoryMark, RemovalHistory } from './state/removal-history.js';
 import type { Savepoints } from './state/savepoints.js';
 import type { ServedSlots } from './state/served-slots.js';
 import type { HeldValue, KeyWalk, VisitKey } from './state/streamed-reads.js';
@@ -108,6 +108,10 @@ export interface StreamedView extends KeyspaceView {
   isUnchanged(record: number, validAt: number): boolean;
   /** Returns true if the key has definitely not been written or invalidated since entry `index`. */
   isUnchangedSince(index: number, key: ByteRange, database: number): boolean;
+  /** Returns the current point in the history of removals, for haveStayedMissing(). */
+  historyMark(): HistoryMark;
+  /** Returns true if none of these keys, which are missing now, has existed since its mark. */
+  haveStayedMissing(keys: readonly MissingKey[]): boolean;
   /** Limit for the number of keys; 0 means no limit. */
   readonly maxkeys: number;
   readonly policy: PolicyName;
@@ -255,4 +259,11 @@ export interface UseCounting {
   /** Returns the use count that a renamed key keeps. The rename itself counts as a use. */
   usesToCarry(record: number): number;
   addCarriedUses(record: number, uses: number): void;
+}
+
+/** A key that was missing, or had expired, at `mark`. */
+export interface MissingKey {
+  readonly key: ByteRange;
+  readonly database: number;
+  readonly mark: HistoryMark;
 }

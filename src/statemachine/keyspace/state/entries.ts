@@ -279,8 +279,22 @@ export class Entries {
 
   drop(record: number, why: Removal): void {
     if (this.listener !== null) this.reportRemoval(record, why);
-    if (!this.isHidden(record)) this.history.removed(this.records.get(record, Field.hash));
+    if (!this.isHidden(record)) this.recordRemoval(record);
     this.free(record, this.state.chargeOf(record));
+  }
+
+  /**
+   * A key that is still alive must have appeared after any WATCH that found it missing, so it is
+   * recorded with the next version. An expired one only has if it was written after that WATCH.
+   */
+  private recordRemoval(record: number): void {
+    const { records, state } = this;
+    const { ints, nums } = state.header;
+    const hasExpired = records.hasDue(record) && records.dueMs(record) <= nums[Num.nowMs]!;
+    const version = hasExpired
+      ? records.get(record, Field.version)
+      : (ints[Int.changes]! + 1) | 0 || 1;
+    this.history.removed(records.get(record, Field.hash), version);
   }
 
   /** Frees a flushed key and returns its charge. The flush has already reported the removal. */
@@ -327,7 +341,7 @@ export class Entries {
     const { records, state } = this;
     const { databases, index, streamedReads, timers } = state;
     if (streamedReads.active) streamedReads.beforeKeyLeaves(record);
-    this.history.removed(records.get(record, Field.hash));
+    this.recordRemoval(record);
     const before = records.database(record);
     const ttl = records.hasDue(record) ? 1 : 0;
     const timed = timers.has(record) ? 1 : 0;

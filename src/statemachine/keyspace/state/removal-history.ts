@@ -5,6 +5,9 @@
  * under a prefix, leaves that prefix. The history is bounded, and anything forgotten or ambiguous
  * counts as a change.
  *
+ * It also tells EXEC whether a key that was missing at WATCH has existed in the meantime. Unlike a
+ * fill, a watch ignores fences and the invalidation of missing keys.
+ *
  * Applying an entry only appends to the history, so undoing a script just truncates it.
  */
 import { agreedLimits } from '../../../agreed-limits.js';
@@ -19,12 +22,24 @@ export interface Fence {
   readonly prefix: Uint8Array;
 }
 
+/** A point in the history, which can lie inside an entry. Both numbers wrap at 32 bits. */
+export interface HistoryMark {
+  /** The number of removals so far. */
+  readonly removals: number;
+  /** The newest version that any key had received. */
+  readonly version: number;
+}
+
 /** How many recent log entries, removed keys and fences the history remembers. */
 type HistoryLimits = Readonly<
   Record<'historyEntriesMax' | 'historyRemovalsMax' | 'historyFencesMax', number>
 >;
 
 const allKeys = new Uint8Array(0);
+/** The hash of a removal that may have taken any key, such as a flush. */
+const anyHash = 0;
+/** The version of a removal that found no key. */
+const noVersion = 0;
 /** The number of hashes that are compared in one step of a budget. */
 const hashesPerStep = 64;
 
@@ -39,18 +54,22 @@ export class RemovalHistory {
   readonly removalCounts: IntRing;
   /** The hashes of the keys that these entries have removed. */
   readonly removals: IntRing;
+  /** The version that removed() was given for each. It may cover only the newest of them. */
+  readonly removedVersions: IntRing;
   readonly fences: Fence[] = [];
   /**
    * The hashes of the keys that the current entry has removed. The list stops growing at one more
    * than `removals` can hold, which marks an overflow.
    */
   private readonly pending: number[] = [];
+  private readonly pendingVersions: number[] = [];
   private readonly savepoints: (readonly [pending: number, fences: number])[] = [];
 
   constructor(private readonly limits: HistoryLimits = agreedLimits) {
     this.versions = new IntRing(limits.historyEntriesMax);
     this.removalCounts = new IntRing(limits.historyEntriesMax);
     this.removals = new IntRing(limits.historyRemovalsMax);
+    this.removedVersions = new IntRing(limits.historyRemovalsMax);
   }
 
   /** False until an entry has been applied at a cluster level that supports guarded fills. */
@@ -58,9 +77,56 @@ export class RemovalHistory {
     return this.versions.length > 0;
   }
 
-  removed(hash: number): void {
+  /** Records a removal. It only breaks the watches whose mark is older than `version`. */
+  removed(hash: number, version = noVersion): void {
     const { pending } = this;
-    if (this.hasBegun && pending.length <= this.limits.historyRemovalsMax) pending.push(hash);
+    if (!this.hasBegun || pending.length > this.limits.historyRemovalsMax) return;
+    pending.push(hash);
+    this.pendingVersions.push(version);
+  }
+
+  /** Records that any key up to this version may have disappeared without a removal of its own. */
+  removedAny(version: number): void {
+    this.removed(anyHash, version);
+  }
+
+  /** Returns the current point. `version` is the newest version that any key has received. */
+  mark(version: number): HistoryMark {
+    const { length } = this.pending;
+    // After an overflow, the entry's further removals aren't counted, so mark its beginning.
+    const counted = length > this.limits.historyRemovalsMax ? 0 : length;
+    return { removals: (this.removalCounts.at(0) + counted) >>> 0, version };
+  }
+
+  /**
+   * Returns true if any of these keys, given by hash, may have existed and been removed since its
+   * mark. It takes one pass over the history, however many keys there are.
+   */
+  mayHaveRemoved(marks: ReadonlyMap<number, HistoryMark>, newestVersion: number): boolean {
+    const { pending, pendingVersions, removals, removedVersions } = this;
+    if (pending.length > this.limits.historyRemovalsMax) return true;
+    const total = this.removalCounts.at(0) + pending.length;
+    const countSince = (mark: HistoryMark) => (total - mark.removals) >>> 0;
+    const ageOf = (version: number) => (newestVersion + 1 - version) >>> 0;
+    let oldest: HistoryMark = { removals: total, version: newestVersion };
+    for (const mark of marks.values()) {
+      oldest = {
+        removals: (countSince(mark) > countSince(oldest) ? mark : oldest).removals,
+        version: (ageOf(mark.version) > ageOf(oldest.version) ? mark : oldest).version,
+      };
+    }
+    const count = countSince(oldest);
+    if (count > pending.length + removedVersions.length) return true;
+    for (let age = 0; age < count; age++) {
+      const at = pending.length - 1 - age;
+      const version = at >= 0 ? pendingVersions[at]! : removedVersions.at(-1 - at);
+      if (version === noVersion) continue;
+      const hash = at >= 0 ? pending[at]! : removals.at(-1 - at);
+      const mark = hash === anyHash ? oldest : marks.get(hash);
+      if (mark === undefined || age >= countSince(mark)) continue;
+      if (ageOf(version) < ageOf(mark.version)) return true;
+    }
+    return false;
   }
 
   /** Invalidates all keys with this prefix, by default all. */
@@ -76,7 +142,7 @@ export class RemovalHistory {
   }
 
   /** Call after each entry. `version` is the newest version that any key has received. */
-  endEntry(index: number, version: number): void {
+  endEntry(index: number, version: number, keepsRemovedVersions = true): void {
     const { pending, fences, versions, removalCounts } = this;
     const before = this.hasBegun ? removalCounts.at(0) : 0;
     const count = before + pending.length;
@@ -84,7 +150,9 @@ export class RemovalHistory {
     // compared. To rule that out, invalidate all keys whenever either passes a multiple of 2^30.
     if (this.hasBegun && ((version ^ versions.at(0)) | (count ^ before)) >>> 30 !== 0) this.fence();
     for (const hash of pending) this.removals.push(hash);
-    pending.length = 0;
+    if (keepsRemovedVersions)
+      for (const each of this.pendingVersions) this.removedVersions.push(each);
+    pending.length = this.pendingVersions.length = 0;
     versions.push(version);
     removalCounts.push(count);
     this.index = index;
@@ -99,9 +167,10 @@ export class RemovalHistory {
    * unrelated to those recorded here.
    */
   clear(): void {
-    for (const ring of [this.versions, this.removalCounts, this.removals]) ring.clear();
+    const { versions, removalCounts, removals, removedVersions } = this;
+    for (const ring of [versions, removalCounts, removals, removedVersions]) ring.clear();
     this.fences.length = 0;
-    this.pending.length = 0;
+    this.pending.length = this.pendingVersions.length = 0;
   }
 
   /**
@@ -138,5 +207,6 @@ export class RemovalHistory {
 
   undoChanges(): void {
     [this.pending.length, this.fences.length] = this.savepoints.pop()!;
+    this.pendingVersions.length = this.pending.length;
   }
 }

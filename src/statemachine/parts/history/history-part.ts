@@ -29,17 +29,20 @@ interface Head {
 
 /**
  * The history's ring buffers: for each recent entry, the newest key version and the number of
- * removals so far, and then the hashes of the removed keys.
+ * removals so far, and then the hashes and versions of the removed keys.
  */
-const ringsOf = ({ versions, removalCounts, removals }: RemovalHistory) => [
+const ringsOf = ({ versions, removalCounts, removals, removedVersions }: RemovalHistory) => [
   versions,
   removalCounts,
   removals,
+  removedVersions,
 ];
 
 function openView(history: RemovalHistory): PartView {
   if (!history.hasBegun) return tableView(chunkKind, 0, []);
   const rings = ringsOf(history).map((ring) => new Uint8Array(ring.copy().buffer));
+  // The last ring is empty until Level.missingKeyWatches, and older releases don't write it.
+  if (history.removedVersions.length === 0) rings.pop();
   const head: Head = {
     index: history.index,
     lengths: rings.map(({ length }) => length),
@@ -68,7 +71,7 @@ class HistoryRestorer extends ChunkedText {
     for (const [index, prefix] of head.fences)
       history.fences.push({ index, prefix: latin1Bytes(prefix) });
     for (const [nth, ring] of ringsOf(history).entries()) {
-      const bytes = latin1Bytes(text.slice(at, at + head.lengths[nth]!));
+      const bytes = latin1Bytes(text.slice(at, at + (head.lengths[nth] ?? 0)));
       for (const value of new Int32Array(bytes.buffer)) ring.push(value);
       at += bytes.length;
     }
