@@ -396,7 +396,9 @@ export class Simulation implements Recovered {
   private report(): Report {
     const { scheduler, invariants, history, links, nemesis, nodes } = this;
     for (const node of nodes) {
-      if (node.core !== null) scheduler.traceText(invariants.checkDigest(node));
+      // A spare may still be loading a snapshot, and has no keys until it is done.
+      if (node.core === null || node.parts!.state.machine.keyspace.isReleased) continue;
+      scheduler.traceText(invariants.checkDigest(node));
     }
     scheduler.trace(invariants.safety.highestCommit);
     return {
