@@ -5,12 +5,10 @@ import { commandLimits, effectiveValue, isFormed, sharedValue } from '../../grou
 import { MiB } from '../../limits.js';
 import type { SettingsAccess } from '../../settings/settings-access.js';
 import { policySetting } from '../../statemachine/api/admission.js';
-import type { Client } from '../clients/client.js';
 import type { MachineUsage } from '../metrics/machine-usage.js';
 
 export interface NoticeParts {
   readonly nodeId: string;
-  readonly clients: ReadonlyMap<number, Client>;
   readonly group: Pick<Group, 'keyspace'>;
   readonly machineUsage: Pick<MachineUsage, 'disk'>;
   readonly report: GroupReport;
