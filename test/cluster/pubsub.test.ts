@@ -86,6 +86,11 @@ describe('publish and subscribe', () => {
       expect(await countsAt(node, 'READONLY')).toEqual(node === leader ? [1, 1, 1] : [0, 0, 0]);
       expect(await countsAt(node, 'READWRITE')).toEqual([1, 1, 1]);
     }
+    // With `useReplicas`, node-redis asks any one node.
+    const other = clientAt(nodes[2]!);
+    await other.call('CLIENT', 'SETINFO', 'LIB-NAME', 'node-redis');
+    await other.call('READONLY');
+    expect(await other.pubsub('NUMSUB', 'news')).toEqual(['news', 1]);
     await leader.command('CONFIG', 'SET', 'cluster-enabled', 'no');
     await pass(1000);
     expect(await countsAt(nodes[2]!, 'READONLY')).toEqual([1, 1, 1]);

@@ -162,12 +162,14 @@ export function checkNoneOverlooked(
     );
   }
   const names = listed.flatMap((list) => list.split(','));
-  const missing = names.find((name) => !found.includes(name) && !lost.includes(name));
+  const known = [...running, ...returning].map(({ name }) => name);
+  const missing = names.find((name) => !known.includes(name) && !lost.includes(name));
   if (missing !== undefined) {
     throw new CommandError(`shard ${missing} was not found: pass one of its nodes with --via`);
   }
-  const extra = found.find((name) => !names.includes(name));
-  if (extra !== undefined) throw new CommandError(`shard ${extra} is missing from --shards`);
+  // An emptied cluster that rejoins has no slots, so it doesn't have to be listed.
+  const extra = members.find(({ name }) => !names.includes(name));
+  if (extra !== undefined) throw new CommandError(`shard ${extra.name} is missing from --shards`);
 }
 
 function epochOption(token: string | undefined): string[] {

@@ -180,7 +180,9 @@ export class BackupSchedule {
     const sharesDisk = (await stat(this.dir)).dev === (await stat(dataDir)).dev;
     const needed = sharesDisk ? 3 * bytes + storageLimits.journalBytesMax : bytes;
     const missing = await missingSpace(this.dir, needed);
-    if (missing !== null) throw new Error(`no space left: ${missing}`);
+    if (missing === null) return;
+    const hint = "backups from before a restore or recovery aren't deleted automatically";
+    throw new Error(`no space left: ${missing}; ${hint}`);
   }
 
   private async *untilStop(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {

@@ -179,14 +179,17 @@ function channelsSpec(pubsub: PubSub, name: string, kind: SubscriptionKind): Loc
 /**
  * Returns whose subscribers PUBSUB counts. Cluster clients add up the answers of all nodes, or only
  * those of the masters. Both sums are right if the leader reports the total, and a follower reports
- * nothing on the connections that such clients have marked with READONLY.
+ * nothing on the connections that ioredis has marked with READONLY. Other libraries may ask a
+ * single replica, and must get the total.
  */
 function countedScope(
   { group, live, settings }: PubSubCommandParts,
   { session }: Client,
 ): 'cluster' | 'node' | 'none' {
   if (settings.redisValue('pubsub-counts') === 'node') return 'node';
-  return session.readOnly && !group.isLeader && !live.isStandalone ? 'none' : 'cluster';
+  // Many versions of ioredis don't send their name.
+  const isSummed = session.readOnly && /^(ioredis|iovalkey|$)/.test(session.libraryName);
+  return isSummed && !group.isLeader && !live.isStandalone ? 'none' : 'cluster';
 }
 
 function countPatterns(parts: PubSubCommandParts, client: Client): number {

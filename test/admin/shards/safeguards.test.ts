@@ -49,4 +49,10 @@ describe('shard repair', () => {
     expect(repair({ shards: ['a'] }, b)).toThrow('shard b is missing from --shards');
     expect(repair({ shards: ['a,b', 'c'], lost: ['c'] }, b)).not.toThrow();
   });
+
+  it('accepts a list that has a removed shard, or lacks an emptied one', () => {
+    expect(repair({ shards: ['a', 'b'] }, row('b', { isRestored: false }, true))).not.toThrow();
+    const found = { running: [restored], returning: [{ name: 'c' }] } as unknown as FoundShards;
+    expect(() => checkNoneOverlooked(found, { lost: [], via: [], shards: ['a'] })).not.toThrow();
+  });
 });

@@ -146,12 +146,12 @@ describe('a restored home', () => {
     expect(await run('eu', 'SET', 'k:3', 'v')).toBe('OK');
   });
 
-  it('accepts writes at the level of older members, which would not refuse them', async () => {
-    await restore('eu');
-    const { homes } = clusters.eu.leader.machine;
-    const refusalAt = (level: number) =>
-      homeRefusal(homes, specByName('set')!, commandOfLatin1(['set', 'k:3', 'v']), level);
-    expect(refusalAt(Level.confirmedHomes)).toMatch(/^NOTHOME/);
-    expect(refusalAt(Level.confirmedHomes - 1)).toBeNull();
+  it("never starts to refuse writes later if the backup's level was too low", async () => {
+    const { keyspace } = backup;
+    keyspace.level = Level.confirmedHomes - 1;
+    pauseLinks(backup);
+    backup.beginLog(backup.appliedIndex + 1);
+    const write = commandOfLatin1(['set', 'k:3', 'v']);
+    expect(homeRefusal(backup.homes, specByName('set')!, write, Level.confirmedHomes)).toBeNull();
   });
 });

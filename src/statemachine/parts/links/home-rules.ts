@@ -33,7 +33,6 @@ export function homeRefusal(
 ): string | null {
   const found = writtenOf(elsewhere, spec, args, level);
   if (found !== undefined) return notHome(found, level);
-  if (level < Level.confirmedHomes) return null;
   const doubted = writtenOf(unconfirmed, spec, args, level);
   return doubted === undefined ? null : notConfirmed(doubted);
 }

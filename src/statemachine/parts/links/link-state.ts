@@ -3,6 +3,7 @@
  * changed by commands, because a link's position must change atomically with the keys that it has
  * copied.
  */
+import { Level } from '../../../levels.js';
 import { encodePrefix } from '../../bytes/prefixes.js';
 import type { Keyspace } from '../../keyspace/keyspace.js';
 import type { SharedSettingsMap } from '../shared-settings.js';
@@ -22,7 +23,7 @@ export class LinkState {
 
   constructor(
     private readonly settings: SharedSettingsMap,
-    private readonly keyspace: Pick<Keyspace, 'shared' | 'exemptProtectedKeys'>,
+    private readonly keyspace: Pick<Keyspace, 'level' | 'shared' | 'exemptProtectedKeys'>,
   ) {
     this.readHomes();
   }
@@ -47,6 +48,7 @@ export class LinkState {
    * new cluster: a home may have moved in the lost part of the log, and a paused link can't tell.
    */
   doubtHomes(): void {
+    if (this.keyspace.level < Level.confirmedHomes) return;
     const links = this.settings.startingWith(linkPrefix);
     for (const home of this.homes.here) {
       const prefix = encodePrefix(home.prefix);

@@ -206,7 +206,7 @@ it('refuses a move that does not fit, and ends one when the target has filled up
 });
 
 it('counts a key that changes during its move only once towards maxkeys', async () => {
-  const [a, b] = await pair();
+  const [a, b] = await startShards(2, { nodes: 1, set: { 'maxmemory-policy': 'allkeys-tlru' } });
   const client = await a.leader.connect();
   await client.call('INCR', 'k');
   await b.leader.command('CONFIG', 'SET', 'maxkeys', 1);
