@@ -590,8 +590,8 @@ export class NearStore<T> implements FeedsUser {
   }
 
   private takeLibraryChange(key: string, event: string, position: LogPosition): void {
-    // Changing a version key's TTL doesn't change the version.
-    if (isVersionKey(key) && (event === 'expire' || event === 'persist')) return;
+    // Changing a version key's TTL or its reloadable mark doesn't change the version.
+    if (isVersionKey(key) && ['expire', 'persist', 'retain'].includes(event)) return;
     this.watches.changed(key, position);
     const loaded = loadedKeyOf(key);
     const noted = loaded === null ? undefined : this.entries.get(loaded);

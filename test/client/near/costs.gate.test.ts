@@ -83,7 +83,7 @@ it.each(['delete', 'clear'] as const)('%s of an evicted key arrives at once', as
   const [cache, other] = [await cacheAt(node, { maxStaleness: '10s' }), await cacheAt(node)];
   await node.command('SET', 'p:k', '1');
   await cache.get('k');
-  await node.command('CONFIG', 'SET', 'maxkeys', 1);
+  await node.command('CONFIG', 'SET', 'maxmemory-policy', 'allkeys-tlru', 'maxkeys', 1);
   await node.command('SET', 'other', '1');
   await pass(200);
   expect([await node.command('EXISTS', 'p:k'), cache.peek('k')]).toEqual([0, 1]);

@@ -75,6 +75,18 @@ it('a process takes the mark from a tag once, and again for its next version', a
   }
 });
 
+it('taking the mark from a tag disturbs neither near copies nor running loads', async () => {
+  const node = await startNode();
+  const [loader, writer] = [await cacheAt(node), await cacheAt(node)];
+  const tags = ['shared'];
+  await loader.getOrLoad('row', () => 1, { tags });
+  const slow = loader.getOrLoad('slow', () => pass(500).then(() => 2), { tags });
+  await pass(100);
+  await writer.set('own', 3, { tags });
+  await slow;
+  expect([loader.peek('row'), loader.peek('slow'), loader.stats.fillsRefused]).toEqual([1, 2, 0]);
+});
+
 it('an update starts over if the tag of the loaded value is evicted meanwhile', async () => {
   const node = await startNode();
   const cache = await cacheAt(node);

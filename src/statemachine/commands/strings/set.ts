@@ -140,7 +140,7 @@ function applySet(context: ApplyContext, args: Args, reply: ReplySink): void {
     keyspace.misses?.fillRefused(keyspace.hashOf(args, 1, database));
   } else if (options.retain && context.keyspace.isMarkedReloadable(record)) {
     context.keyspace.retain(record);
-    context.notify('$', 'set', args, 1);
+    context.notify('g', 'retain', args, 1);
   }
   if (options.get) return;
   if (!allowed) reply.nil();

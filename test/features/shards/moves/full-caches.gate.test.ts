@@ -53,7 +53,11 @@ it.each([
   [8, 2],
   [7, 0],
 ])('at level %i a key with two uses arrives with %i', async (level, uses) => {
-  const [a, b] = await startShards(2, { nodes: 1, level });
+  const [a, b] = await startShards(2, {
+    nodes: 1,
+    level,
+    set: { 'maxmemory-policy': 'allkeys-tlru' },
+  });
   for (let writes = 0; writes < 3; writes++) await a.leader.command('INCR', 'b');
   if (level === 7) await expect(beginEvicting(a, b)).rejects.toThrow('needs level 8 in both');
   await moveSlots(a, b, slot);
