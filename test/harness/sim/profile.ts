@@ -78,11 +78,11 @@ export function stream(seed: number, number: number): Random {
 }
 
 const reloadStream = 1_000_002;
-export const evictPrefix = 'k2';
 /** The limit leaves space beside the few keys that the clients don't make reloadable. */
 export const reloadableSettings = {
   'maxmemory-policy': 'reloadable-tlru',
-  'evict-prefixes': evictPrefix,
+  // The clients of users write a new key for each grant, and its name starts with g.
+  'evict-prefixes': 'k2 g',
   maxkeys: '11',
 };
 

@@ -44,7 +44,7 @@ export interface ClientOptions extends WorkloadOptions {
   /** True if any key may be evicted, because maxkeys is low. */
   readonly evicting: boolean;
   /** The value of `evict-prefixes` if the policy is `reloadable-tlru`, and otherwise null. */
-  readonly evictPrefix: string | null;
+  readonly evictPrefixes: readonly string[] | null;
   /** Returns the minimum time in ms after sending its SET for which a key with a TTL exists. */
   readonly earliestExpiry: (ttlMs: number) => number;
   /**
@@ -306,12 +306,12 @@ export class SimClient implements Recorder, Workload {
   }
 
   private onMany(): Request {
-    const { random, evictPrefix } = this.options;
+    const { random, evictPrefixes } = this.options;
     const key = manyKeys[random(manyKeys.length)]!;
     if (random(2) === 0) return this.get(key);
     const value = this.fresh();
     const set = record(this, 'write', key, value);
-    const isEvictableName = evictPrefix === null || key.startsWith(evictPrefix);
+    const isEvictableName = evictPrefixes?.some((prefix) => key.startsWith(prefix)) ?? true;
     // Any other value must stay, so the linearizability check fails if it is evicted.
     const isMarked = !isEvictableName && (!mixedKeys.includes(key) || random(3) === 0);
     if (isEvictableName || isMarked) this.vanishes(set, set.call, null);

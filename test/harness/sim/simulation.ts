@@ -222,7 +222,7 @@ export class Simulation implements Recovered {
           patienceMs,
           reads,
           evicting,
-          evictPrefix: settings['evict-prefixes'] ?? null,
+          evictPrefixes: settings['evict-prefixes']?.split(' ') ?? null,
           earliestExpiry: (ttlMs) => this.earliestExpiry(ttlMs),
           latestExpiry: (ttlMs) => this.latestExpiry(ttlMs),
         },

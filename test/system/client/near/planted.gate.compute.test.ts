@@ -33,7 +33,7 @@ const bugs: readonly Bug[] = [
   [
     1,
     'the deletion of an absent key does not count',
-    6,
+    10,
     replace(Keyspace, 'invalidate', doNothing),
   ],
   [
@@ -71,21 +71,21 @@ const bugs: readonly Bug[] = [
   ],
   [1, 'packed changes are left out', 24, replace(FeedRead, 'pack', () => () => 1)],
   [3, 'a batch does not wait for its keys', 4, replace(BatchSource, 'preparing', doNothing)],
-  [3, 'queued fills are dropped', 5, replace(FillQueue, 'add', doNothing)],
-  [1, 'caughtUp does not wait', 76, replace(NearStore, 'caughtUp', doNothing)],
+  [3, 'queued fills are dropped', 8, replace(FillQueue, 'add', doNothing)],
+  [1, 'caughtUp does not wait', 126, replace(NearStore, 'caughtUp', doNothing)],
   [1, 'failed invalidations are forgotten', 23, replace(PendingInvalidations, 'add', doNothing)],
   [2, 'batches wait for each other', 18, replace(LoaderNode, 'canWaitFor', () => () => true)],
   [
     2,
     'tagged writes take a round trip each',
-    58,
+    70,
     replace(
       WriteOrder,
       'run',
       withArgument(0, (write) => ({ ...write, overwrites: false })),
     ),
   ],
-  [3, 'tags and leases are evicted first', 1, replace(EvictionShield, 'evicted', doNothing)],
+  [3, 'tags and leases are evicted first', 2, replace(EvictionShield, 'evicted', doNothing)],
   [4, 'leases are not released', 1, replace(Lease, 'release', doNothing)],
   [
     4,
