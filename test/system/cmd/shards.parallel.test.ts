@@ -36,6 +36,7 @@ async function shard(...words: string[]): Promise<string> {
 
 const status = async (): Promise<ShardsReport> => JSON.parse(await shard('status', '--json'));
 const ranges = async () => (await status()).shards.map(({ slots }) => slotsText(slots));
+const secret = () => JSON.parse(readFileSync(path.join(dir, 's1', 'cluster.json'), 'utf8')).secret;
 const atFirst = (...command: string[]) => at(port, ...command);
 const at = (port: number, ...command: string[]) =>
   ask({ address: { host: '127.0.0.1', port }, password, commands: [command], timeoutMs: 30_000 });
@@ -81,18 +82,20 @@ it.each([
   });
 });
 
-it('refuses a cluster that anybody could use', async () => {
-  const open = await startLocal();
+it.each([
+  ['secret', () => ({ requirepass: password }), 'cluster-secret'],
+  ['password', () => ({ 'cluster-secret': secret() }), 'with the requirepass of the shards'],
+])('refuses a cluster without the %s of the shards', async (_, settings, advice) => {
+  const open = await startLocal({ settings: settings() });
   const { error } = await run('shard', 'add', open.url, '--allow-unnamed').finally(() =>
     open.stop(),
   );
-  expect(error).toContain('must be started with the requirepass of the shards');
+  expect(error).toContain(advice);
   expect(await ranges()).toHaveLength(2);
 });
 
 it('adds a cluster, and balances', async () => {
-  const { secret } = JSON.parse(readFileSync(path.join(dir, 's1', 'cluster.json'), 'utf8'));
-  const settings = { requirepass: password, 'cluster-secret': secret };
+  const settings = { requirepass: password, 'cluster-secret': secret() };
   added = await startLocal({ nodes: 3, settings });
   const admin = ['--user', 'admin', '--password', 'other'];
   for (const each of [port, port + 100]) {
