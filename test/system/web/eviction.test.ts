@@ -100,6 +100,7 @@ describe('in the console', () => {
       await page.getByRole('button', { name: 'Save' }).click();
       await stat(page, 'Can be evicted', '(60 keys)').waitFor();
       await prefixes.waitFor({ state: 'detached' });
+      await command('CONFIG', 'SET', 'maxmemory', '1mb');
     });
 
     it('lists the next keys with the reasons, and shows their names as text', async () => {
