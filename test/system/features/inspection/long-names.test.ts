@@ -15,7 +15,7 @@ const names = Array.from({ length: 12 }, (_, at) => Buffer.from(`${beginning}${a
 
 let node: ScenarioNode;
 beforeAll(async () => {
-  node = await startNode();
+  node = await startNode({ 'maxmemory-policy': 'allkeys-tlru' });
   for (const name of names) {
     node.machine.keyspace.put(new ByteRange(name), new ByteRange(Buffer.from('v')), 0);
   }
@@ -58,7 +58,7 @@ it('other views leave out what is too long to show', async () => {
   const folders = await get<Folders>('/v1/folders?separator=0');
   expect(folders).toMatchObject({ folders: [], ownKeys: names.length });
   expect(await get('/v1/key-count?match=*')).toMatchObject({ keys: names.length, samples: [] });
-  await node.command('CONFIG', 'SET', 'maxmemory-policy', 'allkeys-tlru', 'maxkeys', names.length);
+  await node.command('CONFIG', 'SET', 'maxkeys', names.length);
   const { next, hidden } = await get<Eviction>('/v1/eviction?count=12');
   expect(next.length).toBeLessThan(names.length);
   expect(next.length + hidden).toBe(names.length);
