@@ -69,7 +69,8 @@ export class Desk implements Operator {
       await restart(clusters.at(-1)!, backup.machine, { 'shard-name': entry.name });
     }
     const via = clusters.map(({ leader }) => `127.0.0.1:${leader.port}`);
-    await repairShards(nodesOf(clusters[0]!), { lost: [], via }, () => {});
+    const names = shards.map(({ name }) => name);
+    await repairShards(nodesOf(clusters[0]!), { lost: [], via, shards: names }, () => {});
     return clusters;
   }
 }

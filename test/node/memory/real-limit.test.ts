@@ -59,7 +59,7 @@ it('warns of a memory-limit above the real limit, but still obeys it', async () 
 });
 
 it("fits a smaller container after the manual's steps", { tags: 'release' }, async () => {
-  const cluster = placeCluster({ nodes: 1, set: { maxmemory: 'auto' } });
+  const cluster = placeCluster({ nodes: 1, set: { maxmemory: 'auto', 'evict-prefixes': 'k' } });
   const node = cluster.node('n1');
   node.sim.memoryBytes = 512 * MiB;
   await node.start();

@@ -13,6 +13,7 @@ import {
 import { byTier } from '../../../harness/tiers/by-tier.js';
 
 const oldLevel = 8;
+const oldDefaults = { 'maxmemory-policy': 'allkeys-tlru' };
 const slot = rangeOfKey('k');
 
 async function upgrade(node: Cluster['leader'], given: Given = {}) {
@@ -27,7 +28,7 @@ async function grown(upgraded: number, given: Given = {}) {
   const [old] = await startShards(1, {
     nodes: 2,
     level: oldLevel,
-    set: { 'maxmemory-policy': 'allkeys-tlru' },
+    set: oldDefaults,
   });
   for (const node of old.nodes.slice(0, upgraded)) {
     await upgrade(node, given);
@@ -71,7 +72,7 @@ it.each([
   'a move to two targets raises no level if one says $error',
   { tags: 'release' },
   async ({ isDown, error }) => {
-    const olds = await startShards(2, { nodes: 3, level: oldLevel });
+    const olds = await startShards(2, { nodes: 3, level: oldLevel, set: oldDefaults });
     const [upgraded, behind] = olds;
     if (isDown) await behind.node('n3').stop();
     for (const shard of olds) {
