@@ -74,17 +74,20 @@ describe('publish and subscribe', () => {
     await subscriber.psubscribe('n*');
     await subscriber.ssubscribe('news');
     await pass(1000);
-    async function countsAt(node: ScenarioNode, mode: string): Promise<unknown[]> {
+    async function countsAt(node: ScenarioNode, name: string, mode: string): Promise<unknown[]> {
       const client = clientAt(node);
+      await client.call('CLIENT', 'SETINFO', 'LIB-NAME', name);
       await client.call(mode);
       const [, channels] = await client.pubsub('NUMSUB', 'news');
       const [, shards] = await client.pubsub('SHARDNUMSUB', 'news');
       return [channels, shards, await client.pubsub('NUMPAT')];
     }
     for (const node of nodes) {
+      // ioredis may still take the old leader for the master, and the new one for a replica.
+      expect(await countsAt(node, 'ioredis', 'READONLY')).toEqual([0, 0, 0]);
+      expect(await countsAt(node, 'ioredis', 'READWRITE')).toEqual([1, 1, 1]);
       // Some cluster clients send READONLY to the master too.
-      expect(await countsAt(node, 'READONLY')).toEqual(node === leader ? [1, 1, 1] : [0, 0, 0]);
-      expect(await countsAt(node, 'READWRITE')).toEqual([1, 1, 1]);
+      expect(await countsAt(node, '', 'READONLY')).toEqual(node === leader ? [1, 1, 1] : [0, 0, 0]);
     }
     // With `useReplicas`, node-redis asks any one node.
     const other = clientAt(nodes[2]!);
@@ -93,7 +96,7 @@ describe('publish and subscribe', () => {
     expect(await other.pubsub('NUMSUB', 'news')).toEqual(['news', 1]);
     await leader.command('CONFIG', 'SET', 'cluster-enabled', 'no');
     await pass(1000);
-    expect(await countsAt(nodes[2]!, 'READONLY')).toEqual([1, 1, 1]);
+    expect(await countsAt(nodes[2]!, 'ioredis', 'READONLY')).toEqual([1, 1, 1]);
   });
 
   it('with pubsub-counts node, the counts of all nodes add up to the subscribers', async () => {

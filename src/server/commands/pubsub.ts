@@ -178,18 +178,19 @@ function channelsSpec(pubsub: PubSub, name: string, kind: SubscriptionKind): Loc
 
 /**
  * Returns whose subscribers PUBSUB counts. Cluster clients add up the answers of all nodes, or only
- * those of the masters. Both sums are right if the leader reports the total, and a follower reports
- * nothing on the connections that ioredis has marked with READONLY. Other libraries may ask a
- * single replica, and must get the total.
+ * those of the masters. ioredis sends READONLY to all nodes but the one that it takes for the
+ * master, so its sums are right if those connections report nothing, even after a leader change
+ * that it hasn't noticed. Other libraries may ask a single replica, and must get the total.
  */
 function countedScope(
   { group, live, settings }: PubSubCommandParts,
   { session }: Client,
 ): 'cluster' | 'node' | 'none' {
   if (settings.redisValue('pubsub-counts') === 'node') return 'node';
-  // Many versions of ioredis don't send their name.
-  const isSummed = session.readOnly && /^(ioredis|iovalkey|$)/.test(session.libraryName);
-  return isSummed && !group.isLeader && !live.isStandalone ? 'none' : 'cluster';
+  if (!session.readOnly || live.isStandalone) return 'cluster';
+  // Many versions of ioredis don't send their name, but nor do clients that send READONLY to all.
+  if (session.libraryName === '') return group.isLeader ? 'cluster' : 'none';
+  return /^(ioredis|iovalkey)/.test(session.libraryName) ? 'none' : 'cluster';
 }
 
 function countPatterns(parts: PubSubCommandParts, client: Client): number {
