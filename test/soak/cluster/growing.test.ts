@@ -111,7 +111,7 @@ async function killLeaders(clusters: readonly TestCluster[]): Promise<void> {
 }
 
 it('stock clients see no error while shards come and go, and lose no write', async () => {
-  const old = await VersionedCluster.start('0.5.0');
+  const old = await VersionedCluster.start('last');
   const [a, b, c] = [old.nodes, await TestCluster.start(), await TestCluster.start()];
   for (const cluster of [a, b, c]) onTestFinished(() => cluster.destroy());
   const shard = (...words: string[]) =>

@@ -1,4 +1,4 @@
-/** Shards of release 0.6.0 are upgraded one node at a time under load, and slots move meanwhile. */
+/** Shards are upgraded one node at a time under load, and slots move meanwhile. */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -10,8 +10,7 @@ import type { ShardsReport } from '../../../src/admin/shards/shards.js';
 import { slotsText } from '../../../src/admin/shards/slot-lists.js';
 import { newestLevel } from '../../../src/levels.js';
 import { program, type TestCluster, waitFor } from '../../harness/processes/clusters.js';
-import { releaseFolder } from '../../system/cluster/upgrade/releases.js';
-import { VersionedCluster } from '../../system/cluster/upgrade/versions.js';
+import { programOf, VersionedCluster } from '../../system/cluster/upgrade/versions.js';
 
 const [writers, countersOfWriter] = [4, 250];
 
@@ -47,7 +46,7 @@ async function startLoad({ addresses }: TestCluster) {
 }
 
 it('no write fails or is lost, and slots move between both releases', async () => {
-  const [a, b] = [await VersionedCluster.start('0.6.0'), await VersionedCluster.start('0.6.0')];
+  const [a, b] = [await VersionedCluster.start('last'), await VersionedCluster.start('last')];
   const cwd = mkdtempSync(path.join(tmpdir(), 'tgcache-upgrade-shards-'));
   onTestFinished(async () => {
     await Promise.all([a, b].map(({ nodes }) => nodes.destroy()));
@@ -57,7 +56,7 @@ it('no write fails or is lost, and slots move between both releases', async () =
     const words = [script, 'shard', ...line.split(' '), '--connect', addressesOf(a.nodes)];
     return (await promisify(execFile)(process.execPath, words, { cwd })).stdout;
   };
-  const released = shardWith(`${releaseFolder('0.6.0')}/dist/cmd/tgcache-node.js`);
+  const released = shardWith(programOf('last'));
   const shard = shardWith(program);
   await released('enable a');
   await released(`add b=${addressesOf(b.nodes)}`);
@@ -73,9 +72,10 @@ it('no write fails or is lost, and slots move between both releases', async () =
   };
   await progress();
 
+  let backups = 0;
   for (const cluster of [a, b]) {
     for (const [nth, id] of cluster.nodes.ids.entries()) {
-      await expect(shard('backup refused')).rejects.toThrow(/upgrade it|runs an older version/);
+      expect(await shard(`backup before-${++backups}`)).toContain('Saved all shards');
       await cluster.replace(id, 'this');
       // In a shard with both releases, first an upgraded node leads, and then one that is not.
       await cluster.lead(nth === 1 ? 'n3' : id);

@@ -1,4 +1,4 @@
-/** Release 0.4.0 has another kind of lease than this version, and both must be safe together. */
+/** Leases stay safe while nodes of this version and of the last release lead in turn. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterEach, expect, it } from 'vitest';
 import { judge } from '../../../jepsen-lite/judge.js';
@@ -37,9 +37,9 @@ async function work(
   }
 }
 
-it('a cluster of 0.4.0 with a lease stays linearizable while it is upgraded', async () => {
+it('a cluster with a lease stays linearizable while it is upgraded', async () => {
   const set = ['read-consistency=lease', 'follower-writes=forward'];
-  cluster = await VersionedCluster.start('0.4.0', { set });
+  cluster = await VersionedCluster.start('last', { set });
   const { nodes } = cluster;
   const history = new Recorder();
   let isOver = false;

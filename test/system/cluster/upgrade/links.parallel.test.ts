@@ -1,16 +1,12 @@
-/** Links between a cluster of this version and one of a release, and their upgrade. */
+/** Links between this version and the last release, and the upgrade of linked clusters. */
 
-import { once } from 'node:events';
-import { type AddressInfo, connect, createServer } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
-import { Redis } from 'ioredis';
 import { expect, it, onTestFinished } from 'vitest';
 import { newestLevel } from '../../../../src/levels.js';
 import { TestCluster, waitFor } from '../../../harness/processes/clusters.js';
 import { program } from '../../../harness/processes/shared/compiled.js';
 import { byTier } from '../../../harness/tiers/by-tier.js';
-import { type Release, releaseFolder } from './releases.js';
-import { VersionedCluster } from './versions.js';
+import { programOf, VersionedCluster } from './versions.js';
 
 async function start(name: string, file: string) {
   const cluster = await TestCluster.start({ nodes: 1, program: () => file });
@@ -21,34 +17,6 @@ async function start(name: string, file: string) {
 }
 
 type Place = Pick<Awaited<ReturnType<typeof start>>, 'name' | 'send' | 'server'>;
-
-/**
- * Relays connections to a port, and stops at the first answer that contains the text. `held`
- * resolves with the function that continues.
- */
-async function holdBack(port: number, text: string) {
-  let hold: ((release: () => Promise<void>) => void) | null = null;
-  const held = new Promise<() => Promise<void>>((resolve) => {
-    hold = resolve;
-  });
-  const relay = createServer({ noDelay: true }, (near) => {
-    const far = connect({ port, host: '127.0.0.1', noDelay: true });
-    near.on('error', () => far.destroy()).pipe(far);
-    far.on('error', () => near.destroy()).on('end', () => near.end());
-    far.on('data', (chunk) => {
-      if (hold === null || !chunk.includes(text)) return void near.write(chunk);
-      far.pause();
-      hold(async () => {
-        await new Promise((written) => near.write(chunk, written));
-        far.resume();
-      });
-      hold = null;
-    });
-  }).listen(0, '127.0.0.1');
-  onTestFinished(() => void relay.close());
-  await once(relay, 'listening');
-  return { held, server: `127.0.0.1:${(relay.address() as AddressInfo).port}` };
-}
 
 /** Sends a command until it is accepted. */
 const accepted = (what: string, send: () => Promise<unknown>) =>
@@ -68,71 +36,39 @@ async function link(to: Place, from: Place): Promise<void> {
   await accepted('the link', () => from.send('TGCACHE', 'LINK-WAIT', to.name, '0'));
 }
 
-const startBoth = (release: Release = '0.4.0') =>
-  Promise.all([
-    start('old', `${releaseFolder(release)}/dist/cmd/tgcache-node.js`),
-    start('new', program),
-  ]);
-
-it.each(['0.4.0', '0.5.0'] as const)(
-  'keys and homes move to and from %s, after evictions',
-  async (release) => {
-    const [old, fresh] = await startBoth(release);
-    await link(old, fresh);
-    await link(fresh, old);
-    await fresh.send('SET', 'k:evicted', 'v');
-    await fresh.send('TGCACHE', 'LINK-WAIT', 'old', '0');
-    await fresh.send(
-      'CONFIG',
-      'SET',
-      'maxmemory-policy',
-      'allkeys-tlru',
-      'maxkeys',
-      '1',
-      'default-ttl',
-      '1000',
-    );
-    await fresh.send('RPUSH', 'k:jobs', 'a', 'b');
-    await fresh.send('BLPOP', 'k:jobs', '0');
-    await fresh.send('CONFIG', 'SET', 'maxkeys', '0');
-    await fresh.send('SET', 'k:cached', 'v');
-
-    for (const to of [old, fresh]) {
-      await accepted('the move', () => to.send('TGCACHE', 'LINK', 'HOME', 'k:', to.name));
-      await accepted('the new home', () => to.send('RPUSH', 'k:jobs', to.name));
-      expect(await to.send('TTL', 'k:jobs')).toBe(-1);
-      expect(await to.send('TTL', 'k:cached')).toBeGreaterThan(0);
-      expect(await to.send('EXISTS', 'k:evicted')).toBe(0);
-    }
-    expect(await fresh.send('LRANGE', 'k:jobs', '0', '-1')).toEqual(['b', 'old', 'new']);
-  },
-);
-
-it('the former home gets a write that 0.4.0 logs in one entry with the move', async () => {
-  const [old, fresh] = await startBoth();
-  const client = new Redis(`redis://${old.server}`);
-  onTestFinished(() => client.disconnect());
-  await client.ping();
-  const relay = await holdBack(fresh.port, '"home":"old"');
-  await link(old, { ...fresh, server: relay.server });
+it('keys and homes move to and from the last release, after evictions', async () => {
+  const [old, fresh] = await Promise.all([start('old', programOf('last')), start('new', program)]);
+  await link(old, fresh);
   await link(fresh, old);
-  await accepted('the move', () => fresh.send('TGCACHE', 'LINK', 'HOME', 'k:', 'old'));
-  const release = await relay.held;
-  // The node finds both in its sockets when it continues.
-  old.cluster.pause('n1');
-  await release();
-  const first = client.set('k:first', 'v').catch(() => null);
-  old.cluster.resume('n1');
-  if ((await first) === null) await accepted('the new home', () => old.send('SET', 'k:first', 'v'));
-  await old.send('SET', 'k:second', 'v');
-  await accepted('the link back', () => fresh.send('GET', 'k:second'));
-  await accepted('the move back', () => old.send('TGCACHE', 'LINK', 'HOME', 'k:', 'new'));
-  await accepted('the new home', () => fresh.send('SET', 'k:third', 'v'));
-  expect(await fresh.send('GET', 'k:first')).toBe('v');
+  await fresh.send('SET', 'k:evicted', 'v');
+  await fresh.send('TGCACHE', 'LINK-WAIT', 'old', '0');
+  await fresh.send(
+    'CONFIG',
+    'SET',
+    'maxmemory-policy',
+    'allkeys-tlru',
+    'maxkeys',
+    '1',
+    'default-ttl',
+    '1000',
+  );
+  await fresh.send('RPUSH', 'k:jobs', 'a', 'b');
+  await fresh.send('BLPOP', 'k:jobs', '0');
+  await fresh.send('CONFIG', 'SET', 'maxkeys', '0');
+  await fresh.send('SET', 'k:cached', 'v');
+
+  for (const to of [old, fresh]) {
+    await accepted('the move', () => to.send('TGCACHE', 'LINK', 'HOME', 'k:', to.name));
+    await accepted('the new home', () => to.send('RPUSH', 'k:jobs', to.name));
+    expect(await to.send('TTL', 'k:jobs')).toBe(-1);
+    expect(await to.send('TTL', 'k:cached')).toBeGreaterThan(0);
+    expect(await to.send('EXISTS', 'k:evicted')).toBe(0);
+  }
+  expect(await fresh.send('LRANGE', 'k:jobs', '0', '-1')).toEqual(['b', 'old', 'new']);
 });
 
 async function startRegion(name: string) {
-  const cluster = await VersionedCluster.start('0.5.0', { nodes: byTier({ usual: 1, full: 3 }) });
+  const cluster = await VersionedCluster.start('last', { nodes: byTier({ usual: 1, full: 3 }) });
   const { nodes } = cluster;
   onTestFinished(() => nodes.destroy());
   let turn = 0;
@@ -142,7 +78,7 @@ async function startRegion(name: string) {
   return { name, cluster, send, server };
 }
 
-it('two linked clusters of 0.5.0 are upgraded under writes, while their home moves', async () => {
+it('two linked clusters are upgraded under writes, while their home moves', async () => {
   const regions = await Promise.all([startRegion('eu'), startRegion('us')]);
   const [eu, us] = regions;
   await link(us, eu);

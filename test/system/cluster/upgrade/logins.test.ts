@@ -76,10 +76,10 @@ async function worksEverywhere(leader: string): Promise<void> {
   }
 }
 
-describe('with nodes of release 0.4.0', () => {
+describe('with nodes of the last release', () => {
   it('logins, writes and pages work at each node', { timeout: 300_000 }, async () => {
     for (const port of await freePorts(3)) httpPorts.set(`n${httpPorts.size + 1}`, port);
-    cluster = await VersionedCluster.start('0.4.0', { httpPort: (id) => httpPorts.get(id)! });
+    cluster = await VersionedCluster.start('last', { httpPort: (id) => httpPorts.get(id)! });
     await cluster.replace('n1', 'this');
     for (const leader of ['n1', 'n3']) {
       await cluster.lead(leader);

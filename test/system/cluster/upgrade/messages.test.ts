@@ -16,8 +16,8 @@ function connect(id: string): Redis {
   return clients.at(-1)!;
 }
 
-it('bursts arrive in order beside nodes of release 0.12.0', { timeout: 300_000 }, async () => {
-  cluster = await VersionedCluster.start('0.12.0');
+it('bursts arrive in order beside nodes of the last release', { timeout: 300_000 }, async () => {
+  cluster = await VersionedCluster.start('last');
   for (const id of ['n1', 'n2']) await cluster.replace(id, 'this');
   const { ids } = cluster.nodes;
   const received = ids.map((): number[] => []);

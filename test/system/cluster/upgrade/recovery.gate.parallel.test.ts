@@ -8,7 +8,6 @@ import { ask } from '../../../../src/admin/client/ask.js';
 import { readBackup } from '../../../../src/admin/restore/restore.js';
 import { program } from '../../../harness/processes/shared/compiled.js';
 import { waitFor } from '../../../harness/processes/shared/wait-for.js';
-import { releases } from './releases.js';
 import { VersionedCluster } from './versions.js';
 
 /** It stores which commands its user may send, including some that only the server knows. */
@@ -22,7 +21,7 @@ const script = `
   return redis.call('SET', KEYS[1], table.concat(allowed, ' '))`;
 
 it("backup extract and recover give a restricted user's scripts the node's results", async () => {
-  const { nodes } = await VersionedCluster.start(releases.at(-1)![0]);
+  const { nodes } = await VersionedCluster.start('last');
   onTestFinished(() => nodes.destroy());
   const leader = await nodes.leader();
   await nodes.command(leader, ...'ACL SETUSER app on >secret ~app:* +@all -@dangerous'.split(' '));

@@ -17,6 +17,18 @@ export function apply(machine: StateMachine, entry: Uint8Array): void {
   machine.endEntry();
 }
 
+/** Applies the entries, and returns the digests after each `every` of them and after the last. */
+export function digestsOf(
+  machine: StateMachine,
+  entries: readonly Uint8Array[],
+  every: number,
+): string[] {
+  return entries.flatMap((entry, at) => {
+    apply(machine, entry);
+    return (at + 1) % every === 0 || at === entries.length - 1 ? [digestOf(machine)] : [];
+  });
+}
+
 export function digestOf(machine: StateMachine): string {
   const hash = createHash('sha1');
   const view = machine.openSnapshot();

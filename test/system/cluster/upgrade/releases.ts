@@ -59,6 +59,8 @@ const allReleases: readonly (readonly [Release, level: number])[] = [
 /** The releases to compare with. The gate builds only the last one. */
 export const releases = process.env.TESTS === 'system' ? allReleases.slice(-1) : allReleases;
 
+export const lastRelease = { release: '0.14.0', level: 14 } as const;
+
 const root = compiled('..');
 const compiler = path.join(root, 'node_modules/@typescript/native/bin/tsc');
 const cache = path.join(root, 'node_modules', '.cache', 'tgcache');

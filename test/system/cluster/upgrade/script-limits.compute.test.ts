@@ -23,7 +23,7 @@ import {
 } from '../../../statemachine/commands/exec/random-transactions.js';
 import { argsOf, specOf } from '../../../statemachine/words.js';
 import { Draw } from '../../../statemachine/write-samples.js';
-import { releases } from './releases.js';
+import { lastRelease } from './releases.js';
 import { twinMachines } from './twin-machines.js';
 
 const seeds = Array.from({ length: byTier({ usual: 2, full: 30 }) }, (_, at) => at + 1);
@@ -34,7 +34,7 @@ async function start(seed: number) {
   const twins = await twinMachines();
   const draw = new Draw(seed * 7919);
   const writer = new BatchWriter();
-  const newest = releases.at(-1)![1];
+  const newest = lastRelease.level;
   let nowMs = 1_700_000_000_000;
   const configure = (settings: Parameters<typeof encodeSettings>[2]) =>
     twins.apply(encodeSettings(nowMs, 1, settings), 'settings');
@@ -54,8 +54,6 @@ async function start(seed: number) {
     compareStates: twins.compareStates,
     nowMs: () => nowMs,
     run: (...words: string[]) => log(specOf(words[0]!).opcode, argsOf(...words), words.join(' ')),
-    warmUp: (...words: string[]) =>
-      twins.warmUp(entryOf(specOf(words[0]!).opcode, argsOf(...words))),
     exec: (commands: readonly Command[]) =>
       log(execSpec.opcode, transactionOf(commands), commands.join('; ')),
   };
@@ -140,14 +138,8 @@ it.for(seeds)('generated scripts have the same results and costs (seed %i)', asy
 });
 
 it.for(seeds)('commands do the same in scripts and transactions (seed %i)', async (seed) => {
-  const { draw, run, warmUp, exec, configure, compareStates, nowMs } = await start(seed);
-  const call = (words: Command) => {
-    const script = ['EVAL', 'return redis.pcall(unpack(ARGV))', '0', ...words];
-    // When a script tries to run another, 0.12.0 charges less until it has cached the command's
-    // name. That is a bug, so we compare with what it charges afterwards.
-    if (/^(eval|fcall)/i.test(words[0]!)) warmUp(...script);
-    return run(...script);
-  };
+  const { draw, run, exec, configure, compareStates, nowMs } = await start(seed);
+  const call = (words: Command) => run('EVAL', 'return redis.pcall(unpack(ARGV))', '0', ...words);
   for (let round = 0; round < 200; round++) {
     configure(round % 3 === 0 ? drawLimits(draw) : highLimits);
     const commands = drawCommands(draw, nowMs());

@@ -6,14 +6,14 @@ import path from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { newestLevel } from '../../../../src/levels.js';
 import { program } from '../../../harness/processes/shared/compiled.js';
-import { releaseFolder, releases } from './releases.js';
-import { type Version, VersionedCluster } from './versions.js';
+import { lastRelease } from './releases.js';
+import { programOf, type Version, VersionedCluster } from './versions.js';
 
-const [last, lastLevel] = releases.at(-1)!;
+const lastLevel = lastRelease.level;
 
 it.each<[Version, Version]>([
-  [last, 'this'],
-  ['this', last],
+  ['last', 'this'],
+  ['this', 'last'],
 ])(
   'the tools of %s manage nodes of %s',
   async (tools, version) => {
@@ -23,7 +23,7 @@ it.each<[Version, Version]>([
       await nodes.destroy();
       rmSync(cwd, { recursive: true });
     });
-    const tool = tools === 'this' ? program : `${releaseFolder(last)}/dist/cmd/tgcache-node.js`;
+    const tool = programOf(tools);
     const offline = (line: string, file = tool) =>
       new Promise<{ code: unknown; text: string }>((resolve) => {
         const words = [file, ...line.split(' ')];

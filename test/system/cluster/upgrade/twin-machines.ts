@@ -5,7 +5,7 @@ import { expect } from 'vitest';
 import { compiled } from '../../../harness/processes/shared/compiled.js';
 import { recordCounts } from '../../../statemachine/counts.js';
 import { digestOf, machineOf } from './released-machine.js';
-import { releaseFolder, releases } from './releases.js';
+import { lastRelease, releaseFolder } from './releases.js';
 
 /** Returns a function that applies an entry, and returns all that can be observed about it. */
 async function observe(directory: string) {
@@ -30,17 +30,13 @@ async function observe(directory: string) {
 
 export async function twinMachines() {
   const ours = await observe(compiled('..'));
-  const released = await observe(releaseFolder(releases.at(-1)![0]));
+  const released = await observe(releaseFolder(lastRelease.release));
   return {
     /** Fails unless both builds reply and count the same. Returns the replies in RESP2. */
     apply(entry: Uint8Array | null, what: string): string {
       const result = ours.apply(entry);
       expect(result, what).toEqual(released.apply(entry));
       return result.reply;
-    },
-    /** Like apply(), but only compares the replies. */
-    warmUp(entry: Uint8Array): void {
-      expect(ours.apply(entry).reply).toBe(released.apply(entry).reply);
     },
     /** Fails unless every byte of the state is the same, including the nodes of trees. */
     compareStates(what: string): void {

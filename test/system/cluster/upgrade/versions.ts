@@ -4,17 +4,17 @@ import { expect } from 'vitest';
 import { TestCluster, waitFor } from '../../../harness/processes/clusters.js';
 import { compiledUrl, program } from '../../../harness/processes/shared/compiled.js';
 import type { NodeClusterOptions } from '../../../harness/processes/shared/places.js';
-import { type Release, releaseFolder } from './releases.js';
+import { lastRelease, releaseFolder } from './releases.js';
 
 /** For a busy machine. */
 const withinMs = 60_000;
 
-/** `next` is this version with one more level; see next-version.ts. */
-export type Version = Release | 'this' | 'next';
+/** `last` is the last release. `next` is this version with one more level; see next-version.ts. */
+export type Version = 'last' | 'this' | 'next';
 
-function programOf(version: Version): string {
-  if (version === 'this' || version === 'next') return program;
-  return `${releaseFolder(version)}/dist/cmd/tgcache-node.js`;
+export function programOf(version: Version): string {
+  if (version !== 'last') return program;
+  return `${releaseFolder(lastRelease.release)}/dist/cmd/tgcache-node.js`;
 }
 
 export class VersionedCluster {
@@ -87,7 +87,7 @@ export class VersionedCluster {
     this.nodes.restart(id);
   }
 
-  /** The first release waits and logs the reason; later ones find the level too high and end. */
+  /** The node finds that the cluster's level is too high for it, and logs that. */
   async isNotTakenIn(id: string, version: Version): Promise<void> {
     await this.join(id, version);
     this.nodes.expectExit(id);

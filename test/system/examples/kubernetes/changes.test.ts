@@ -2,9 +2,15 @@
 import { expect, it } from 'vitest';
 import { chart, createSecret, enterNamespace } from '../../../harness/deployment/control-plane.js';
 import { startStore, storeVariables } from '../../../harness/deployment/object-store.js';
-import { extractReleased, releasedFile, releaseFolder } from '../../cluster/upgrade/releases.js';
+import {
+  extractReleased,
+  lastRelease,
+  releasedFile,
+  releaseFolder,
+} from '../../cluster/upgrade/releases.js';
 import { Installation, readPage } from './installation.js';
 
+const { release } = lastRelease;
 const cache = new Installation();
 const upgrade = (values: string) =>
   cache.box.run(`helm upgrade --install tgcache ${chart} --wait --set ${values}`);
@@ -17,7 +23,7 @@ const expectInfo = (line: string) =>
 it('applies the plain manifest over the released one, and then adopts it', async () => {
   const page = readPage();
   const rollout = 'kubectl rollout status statefulset tgcache';
-  cache.box.write('released.yaml', releasedFile('0.7.0', 'examples/kubernetes/tgcache.yaml'));
+  cache.box.write('released.yaml', releasedFile(release, 'examples/kubernetes/tgcache.yaml'));
   await cache.type(page.take('--from-literal=password'));
   await cache.type(`kubectl apply --filename released.yaml; ${rollout}`);
   const keys = await cache.writeDuring('plain', () =>
@@ -77,8 +83,8 @@ it('upgrades from the last release, and applies only the shared settings that ch
   const { box } = cache;
   const setting = async (name: string) => (await cache.ask(`config get ${name}`)).split('\n')[1];
   const program = box.read('bin/tgcache-node');
-  const released = `${releaseFolder('0.8.0')}/dist/cmd/tgcache-node.js`;
-  extractReleased('0.8.0', 'examples', `${box.dir}/released`);
+  const released = `${releaseFolder(release)}/dist/cmd/tgcache-node.js`;
+  extractReleased(release, 'examples', `${box.dir}/released`);
   box.write('bin/tgcache-node', `#!/bin/sh\nexec node '${released}' "$@"\n`);
   await box.run(`helm install tgcache released/${chart} --wait --set settings.max-ttl=9000`);
   box.write('bin/tgcache-node', program);

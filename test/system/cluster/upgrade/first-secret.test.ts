@@ -1,7 +1,8 @@
-/** Follows the changelog's steps for a 0.14.0 cluster with open peer ports and no secret. */
-import { afterEach, expect, it } from 'vitest';
-import { waitFor } from '../../../harness/processes/clusters.js';
-import { missing, Writers } from '../../../harness/processes/writers.js';
+/** Follows the changelog's steps for a cluster with open peer ports and no secret. */
+import { Cluster } from 'ioredis';
+import { afterEach, expect, it, onTestFinished } from 'vitest';
+import { type TestCluster, waitFor } from '../../../harness/processes/clusters.js';
+import { missing } from '../../../harness/processes/writers.js';
 import { VersionedCluster } from './versions.js';
 
 /** This is 127.0.0.1, so nothing is exposed. But nodes don't recognize this form as loopback. */
@@ -16,14 +17,37 @@ const rounds = [
 let cluster: VersionedCluster;
 afterEach(() => cluster.nodes.destroy());
 
-it('upgrades a cluster and adds its first secret in three rounds, under load', async () => {
+/** Writes with a stock client until it is stopped, and records the errors that it sees. */
+function startWriter({ addresses }: TestCluster) {
+  const client = new Cluster(addresses).on('error', () => {});
+  const acknowledged = new Map<string, string>();
+  const errors: string[] = [];
+  let isRunning = true;
+  async function write(): Promise<void> {
+    for (let count = 0; isRunning; count++) {
+      await client.set(`key:${count}`, count).then(
+        () => acknowledged.set(`key:${count}`, `${count}`),
+        (error) => errors.push(String(error)),
+      );
+    }
+  }
+  const done = write().finally(() => client.disconnect());
+  function stop(): Promise<void> {
+    isRunning = false;
+    return done;
+  }
+  onTestFinished(stop);
+  return { acknowledged, errors, stop };
+}
+
+it('upgrades a cluster and adds its first secret in three rounds, without an error', async () => {
   let variables = {};
-  cluster = await VersionedCluster.start('0.14.0', { host, env: () => variables });
+  cluster = await VersionedCluster.start('last', { host, env: () => variables });
   const { nodes } = cluster;
-  const writers = new Writers(nodes, 2);
+  const writer = startWriter(nodes);
   const load = () => {
-    const before = writers.acknowledged.size;
-    return waitFor('load', () => writers.acknowledged.size > before + 20 || null);
+    const before = writer.acknowledged.size;
+    return waitFor('load', () => writer.acknowledged.size > before + 20 || null);
   };
   for (const round of rounds) {
     variables = round;
@@ -33,8 +57,9 @@ it('upgrades a cluster and adds its first secret in three rounds, under load', a
       await load();
     }
   }
-  await writers.stop();
-  expect(await missing(nodes, writers.acknowledged)).toEqual([]);
+  await writer.stop();
+  expect(writer.errors).toEqual([]);
+  expect(await missing(nodes, writer.acknowledged)).toEqual([]);
   await nodes.equalDigest();
 });
 
