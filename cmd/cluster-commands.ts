@@ -76,10 +76,6 @@ export function addClusterCommands(program: Command): void {
   addNodeCommand(cluster, 'kill', 'kill a node immediately (SIGKILL)', killNode);
   addNodeCommand(cluster, 'pause', 'freeze a node (SIGSTOP)', pauseNode);
   addNodeCommand(cluster, 'resume', 'resume a frozen node (SIGCONT)', resumeNode);
-  // A hidden alias for `restart NODE`, kept for backward compatibility.
-  withDir(cluster.command('restart-node', { hidden: true }))
-    .argument('<NODE>', nodeNames)
-    .action(onNode(restartNode));
 }
 
 function withDir(command: Command): Command {

@@ -3,8 +3,7 @@
  * implementations are loaded lazily, because they pull in much of the server.
  */
 
-import { type Command, Option } from 'commander';
-import { CommandError } from '../src/admin/command-error.js';
+import type { Command } from 'commander';
 import type { NodesOptions } from '../src/admin/local-cluster/named-nodes.js';
 import { type JsonOptions, withNodes, withNodesAndJson } from './connection-options.js';
 import type { HistoryOptions } from './history.js';
@@ -66,20 +65,7 @@ const backupVerbs: readonly Verb<NodesOptions & HistoryOptions>[] = [
 
 export function addDataCommands(program: Command): void {
   const backup = program.command('backup').description('back up a cluster, or check a backup');
-  addVerbs(backup, backupVerbs, {
-    options: [new Option('--check')],
-    verbFor: (file, { check }: { check?: true }) => {
-      if (file === undefined) return null;
-      if (check) return ['check', file];
-      if (file !== 'check') return ['create', file];
-      // This is `backup check` without a file. Saving a backup to a file named `check` would exit
-      // with 0, which a script would take for a successful check.
-      throw new CommandError(
-        "'backup check' needs a FILE. To save a backup to a file named check, use 'backup ./check'",
-        2,
-      );
-    },
-  });
+  addVerbs(backup, backupVerbs);
   const log = program.command('log').description("inspect a stopped node's Raft log");
   withNodeLog(
     log.command('list').description('list the logged commands and their keys, without values'),

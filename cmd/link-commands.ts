@@ -51,8 +51,7 @@ export function addLinkCommands(program: Command): void {
   addHome(link);
   const text = "compare the copied keys with the other cluster's keys";
   withPrefix(link.command('compare').description(text), 'link name').action(
-    (name: string, options: PrefixOptions, command: Command) =>
-      compare(name, secondArgument(command) ?? options.prefix!, options),
+    (name: string, options: PrefixOptions) => compare(name, options.prefix, options),
   );
 }
 
@@ -64,37 +63,18 @@ function addHome(link: Command): void {
       '--incomplete',
       'proceed even if the new home has evicted some keys or not copied them yet',
     )
-    .action((first: string, options: PrefixOptions & HomeOptions, command: Command) => {
-      const second = secondArgument(command);
-      // For backward compatibility, `link home PREFIX NAME` is also accepted.
-      const [prefix, to] = second === undefined ? [options.prefix!, first] : [first, second];
-      return printDone(options, moveHome(nodesOf(options), prefix, to, options));
-    });
+    .action((to: string, options: PrefixOptions & HomeOptions) =>
+      printDone(options, moveHome(nodesOf(options), options.prefix, to, options)),
+    );
 }
 
 interface PrefixOptions extends JsonOptions {
-  readonly prefix?: string;
+  readonly prefix: string;
 }
 
-/**
- * Adds the NAME argument and --prefix. For backward compatibility it also allows the older syntax
- * with two arguments, which is unambiguous because it has no --prefix.
- */
 function withPrefix(command: Command, aboutName: string): Command {
-  command.argument('<NAME>', aboutName).option('--prefix <TEXT>', 'required: the key prefix');
-  return withNodesAndJson(command).allowExcessArguments();
-}
-
-/**
- * Returns the second argument of the older two-argument syntax, or undefined if --prefix was given.
- *
- * @throws CommandError unless exactly one of the two was given.
- */
-function secondArgument(command: Command): string | undefined {
-  const { args } = command;
-  if (args.length === (command.opts().prefix === undefined ? 2 : 1)) return args[1];
-  const name = `link ${command.name()}`;
-  throw new CommandError(`${name} takes one name and a prefix: ${name} NAME --prefix TEXT`, 2);
+  command.argument('<NAME>', aboutName);
+  return withNodesAndJson(command.requiredOption('--prefix <TEXT>', 'required: the key prefix'));
 }
 
 function addChange(link: Command, name: LinkChange, text: string): void {

@@ -3,11 +3,9 @@
  * lazily, because they pull in much of the server.
  */
 
-import { type Command, InvalidArgumentError, Option } from 'commander';
-import { CommandError } from '../src/admin/command-error.js';
+import { type Command, InvalidArgumentError } from 'commander';
 import type { DatabaseMove } from '../src/move/import/choice.js';
 import { type TargetName, targetNamed, versionNames } from '../src/move/rdb/targets.js';
-import { isSource } from '../src/move/source/source-url.js';
 import { withNodes } from './connection-options.js';
 import type { ExportOptions } from './export.js';
 import type { ImportOptions } from './import.js';
@@ -186,21 +184,7 @@ export function addMoveCommands(program: Command): void {
   const importing = program
     .command('import')
     .description('import keys from a file or from a running Redis or Valkey server');
-  addVerbs(importing, importVerbs, {
-    options: [new Option('--check'), new Option('--compare')],
-    verbFor: (argument, { check, compare }: { check?: true; compare?: true }) => {
-      if (argument === undefined) return null;
-      if (check) return ['check', argument];
-      return [compare ? 'compare' : isSource(argument) ? 'follow' : 'file', argument];
-    },
-  });
+  addVerbs(importing, importVerbs);
   const exporting = program.command('export').description('export all keys to Redis or Valkey');
-  addVerbs(exporting, exportVerbs, {
-    options: [new Option('--listen <HOST:PORT>')],
-    verbFor: (file, { listen }: { listen?: string }) => {
-      if (listen === undefined) return file === undefined ? null : ['file', file];
-      if (file === undefined) return ['serve', listen];
-      throw new CommandError('specify either a file or a port to --listen on', 2);
-    },
-  });
+  addVerbs(exporting, exportVerbs);
 }

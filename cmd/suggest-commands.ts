@@ -11,7 +11,8 @@ export function suggestCommands(program: Command): void {
     group.on('command:*', ([word]: readonly string[]) => {
       const meant = nearCommands(program, group, word!);
       const question = meant.length === 0 ? '' : `\n(Did you mean ${meant.join(' or ')}?)`;
-      group.error(`error: unknown command '${word}'${question}`);
+      // The word may be a URL with a password.
+      group.error(`error: unknown command '${word!.replace(/^.*@/, '...@')}'${question}`);
     });
   }
 }

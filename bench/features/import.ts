@@ -94,12 +94,15 @@ export async function benchImport(rounds: number, keys: number): Promise<void> {
       if (size !== keys) throw new Error(`${size} of ${keys} keys were copied`);
       return rate;
     };
-    const command = [program, 'import', '--connect', `127.0.0.1:${peers[2].ports[0]}`];
+    const connect = ['--connect', `127.0.0.1:${peers[2].ports[0]}`];
+    const command = (verb: string) => [program, 'import', verb, ...connect];
     const url = `redis://127.0.0.1:${peers[0].ports[0]}`;
     const rates: Record<'file' | 'server' | 'copy', number[]> = { file: [], server: [], copy: [] };
     for (let round = 0; round < rounds; round++) {
-      const live = [...command, url, '--state', path.join(dir, `progress${round}`)];
-      rates.file.push(await rateOf(cluster, () => run(process.execPath, [...command, file])));
+      const live = [...command('follow'), url, '--state', path.join(dir, `progress${round}`)];
+      rates.file.push(
+        await rateOf(cluster, () => run(process.execPath, [...command('file'), file])),
+      );
       rates.server.push(await rateOf(cluster, () => importLive(live)));
       rates.copy.push(await rateOf(target, () => copy(source, target)));
     }

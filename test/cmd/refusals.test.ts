@@ -23,10 +23,6 @@ describe('refusals: one line, exit code 2', () => {
     [['cluster', 'start', '--set', 'timeout=-1'], '--set timeout: timeout must be'],
     [['cluster', 'start', '--base-port', '60000'], 'peer ports'],
     [['cluster', 'restart', 'n1', '--rolling'], '--rolling restarts all nodes'],
-    [['link', 'home', 'us'], 'link home NAME --prefix TEXT'],
-    [['link', 'home', 'user:', 'us', '--prefix', 'user:'], 'link home NAME --prefix TEXT'],
-    [['link', 'compare', 'eu', 'user:', 'more'], 'link compare NAME --prefix TEXT'],
-    [['backup', 'check', 'file', '--connect', 'host:1'], "'backup check' has no option --connect"],
   ])('%j', async (words, text) => {
     const { code, out, error } = await call(...words);
     expect(error).toContain(text);
@@ -39,6 +35,10 @@ describe('refusals: one line, exit code 2', () => {
     [['start', '--nonsense']],
     [['cluster', 'start', '--nodes', 'x']],
     [['cluster', 'kill']],
+    [['link', 'home', 'us']],
+    [['link', 'home', 'user:', 'us', '--prefix', 'user:']],
+    [['link', 'compare', 'eu', 'user:']],
+    [['backup', 'check', 'file', '--connect', 'host:1']],
   ])('%j: what commander finds', async (words) => {
     const { code, error } = await call(...words);
     expect(code).toBe(2);
@@ -56,14 +56,4 @@ describe('refusals: one line, exit code 2', () => {
   ])('%s: did you mean %s?', async (words, meant) => {
     expect((await call(...words.split(' '))).error).toContain(`(Did you mean ${meant}?)`);
   });
-});
-
-it.each([
-  ['cluster', 'restart-node'],
-  ['backup', '--check'],
-  ['link', '<PREFIX>'],
-])('the help of %s does not show the released %s', async (group, spelling) => {
-  const { code, out } = await call(group, '--help');
-  expect([code, out]).toEqual([0, expect.stringContaining('Commands:')]);
-  expect(out).not.toContain(spelling);
 });

@@ -1,5 +1,5 @@
-/** In the spelling without a verb, a word that looks like one is a file name. */
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+/** A missing or mistyped verb is never taken for a file name. */
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from 'vitest';
@@ -7,7 +7,6 @@ import { type RealNode, startRealNode } from '../harness/scenario/real-node.js';
 import { call } from './call.js';
 
 const home = process.cwd();
-const warning = /^Warning: '\w+' is treated as a file name/;
 let node: RealNode;
 
 beforeAll(async () => {
@@ -31,27 +30,15 @@ it("'backup check' shows the size in the decimal units that scripts read", async
   expect((await call('backup', 'check', 'saved')).out).toMatch(/^size +\d+ kB$/m);
 });
 
-it("'backup check' without a file fails instead of writing a backup", async () => {
-  const error = expect.stringContaining('./check');
-  expect(await run('backup check')).toEqual({ code: 2, error, files: [] });
-});
+it.each(['backup check', 'backup create', 'backup list', 'backup nightly', 'export status'])(
+  "'%s' is refused, and writes no file",
+  async (line) => {
+    const error = expect.stringMatching(/^error: (unknown command|missing required argument)/);
+    expect(await run(line)).toEqual({ code: 2, error, files: [] });
+  },
+);
 
-it.each([
-  ['backup list', 'list', true],
-  ['backup create', 'create', true],
-  ['export status', 'status', true],
-  ['backup nightly', 'nightly', false],
-  ['backup ./check', 'check', false],
-  ['export file list', 'list', false],
-])("'%s' writes the file %s (warning: %s)", async (line, file, isWarned) => {
-  const { code, error, files } = await run(line);
-  expect([code, files, warning.test(error)]).toEqual([0, [file], isWarned]);
-});
-
-it('still reads a file named check, with a warning', async () => {
-  const warned = { code: 0, error: expect.stringMatching(warning) };
-  await run('backup create check');
-  expect(await run('backup check --check')).toMatchObject(warned);
-  writeFileSync('check', '{"key":"a","value":"x"}\n');
-  expect(await run('import check')).toMatchObject(warned);
+it('a file may be named like a verb', async () => {
+  expect(await run('backup create check')).toMatchObject({ code: 0, files: ['check'] });
+  expect(await call('backup', 'check', 'check')).toMatchObject({ code: 0 });
 });

@@ -12,7 +12,7 @@ export interface ProcessInfo {
 }
 
 /** Returns whether this system's processes are inspected with `ps`, as on macOS. */
-export function usesPs(): boolean {
+function usesPs(): boolean {
   return process.platform !== 'linux' && process.platform !== 'win32';
 }
 
@@ -50,7 +50,7 @@ function infoOf(state: string, startedAt: string): ProcessInfo | null {
 }
 
 /** Returns these columns of `ps`, or an empty string if the process doesn't exist. */
-export function ps(pid: number, columns: string, env = process.env): string {
+function ps(pid: number, columns: string, env: NodeJS.ProcessEnv): string {
   const words = ['-ww', '-o', columns, '-p', String(pid)];
   const run = () => spawnSync('ps', words, { encoding: 'utf8', env });
   const first = run();

@@ -15,23 +15,19 @@ import {
 } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { formatHostPort } from '../../net/host-port.js';
 import { localNodesVariable } from '../../settings/sources.js';
 import type { ProcessState } from '../client/status.js';
 import { CommandError } from '../command-error.js';
 import { ownScript } from '../own-command.js';
 import { type ClusterFile, type NodeLocation, nodeArguments } from './cluster-file.js';
-import { inspectProcess, type ProcessInfo, ps, usesPs } from './inspect-process.js';
+import { inspectProcess, type ProcessInfo } from './inspect-process.js';
 import { secretVariables } from './node-secrets.js';
 import { readShardsFile } from './shards-file.js';
 
 interface PidFile {
   readonly pid: number;
   readonly startedAt: string;
-  /**
-   * Only set on systems where we use `ps`. There, `startedAt` is in the local time zone and
-   * language, because the tools in 0.11.0 and earlier expect that.
-   */
+  /** Where 0.14.0 uses `ps`, it writes this field, and a local time in `startedAt`. */
   readonly startedAtUtc?: string;
 }
 
@@ -49,9 +45,7 @@ function readPidFile(location: NodeLocation): PidFile | null {
 function writePidFile(location: NodeLocation, pid: number): void {
   const startedAt = inspectProcess(pid)?.startedAt;
   if (startedAt === undefined) return;
-  const file: PidFile = usesPs()
-    ? { pid, startedAt: ps(pid, 'lstart='), startedAtUtc: startedAt }
-    : { pid, startedAt };
+  const file: PidFile = { pid, startedAt };
   writeFileSync(location.pidFile, JSON.stringify(file));
 }
 
@@ -60,17 +54,8 @@ function findProcess(location: NodeLocation): (ProcessInfo & { pid: number }) | 
   const file = readPidFile(location);
   const seen = file === null ? null : inspectProcess(file.pid);
   if (file === null || seen === null) return null;
-  const expected = usesPs() ? file.startedAtUtc : file.startedAt;
-  const isNode =
-    expected === undefined ? runsNode(file.pid, location) : seen.startedAt === expected;
+  const isNode = seen.startedAt === (file.startedAtUtc ?? file.startedAt);
   return isNode ? { ...seen, pid: file.pid } : null;
-}
-
-/** Recognizes a node by its command line, for pid files that have no `startedAtUtc`. */
-function runsNode(pid: number, { id, peer }: NodeLocation): boolean {
-  const command = ps(pid, 'command=');
-  const parts = [` start --id ${id} --data-dir `, ` --peer-listen ${formatHostPort(peer)} `];
-  return parts.every((part) => command.includes(part));
 }
 
 /** Returns the process id of the node, or null if it is not running. */

@@ -30,9 +30,7 @@ const argumentName = (argument: Argument) => argument.name() + (argument.variadi
 function usageOf(command: Command): string {
   const words = command.registeredArguments.map((argument) => {
     const name = argumentName(argument);
-    // A verb of verbs.ts requires an argument that is optional for the parser.
-    const isRequired = argument.required || command.usage().startsWith(`${name} `);
-    return isRequired ? name : `[${name}]`;
+    return argument.required ? name : `[${name}]`;
   });
   return [nameOf(command), ...words].join(' ');
 }

@@ -121,19 +121,19 @@ it('each node writes its own backups regularly', async () => {
     return found.length === cluster.ids.length ? found.sort() : null;
   });
   expect(names.map((name) => name.split('-')[1])).toEqual(cluster.ids);
-  expect(await run('backup', '--check', path.join('regular', names[0]!))).toEqual(done);
+  expect(await run('backup', 'check', path.join('regular', names[0]!))).toEqual(done);
 });
 
 it('a backup goes through a pipe; damaged ones are refused, with why', async () => {
   const piped = spawn(
     'sh',
-    ['-c', '"$0" "$@" > b2', process.execPath, program, 'backup', '-', ...connected()],
+    ['-c', '"$0" "$@" > b2', process.execPath, program, 'backup', 'create', '-', ...connected()],
     { cwd: dir },
   );
   expect(await new Promise((resolve) => piped.once('exit', resolve))).toBe(0);
   const bytes = readFileSync(fileOf('b2'));
   // This and the command before are the released spellings.
-  expect(await run('backup', '--check', 'b2')).toEqual(done);
+  expect(await run('backup', 'check', 'b2')).toEqual(done);
   writeFileSync(fileOf('cut'), bytes.subarray(0, bytes.length - 1000));
   bytes[5000]! ^= 1;
   writeFileSync(fileOf('flipped'), bytes);
@@ -198,7 +198,7 @@ it('a near cache and a replica that live through a restore show the restored val
   const near = nearCache<number>(client, { prefix: 'n:' });
   const copy = replica<number>(client, { prefix: 'n:' });
   await near.set('a', 1);
-  expect(await run('backup', 'b3', ...connected())).toEqual(done);
+  expect(await run('backup', 'create', 'b3', ...connected())).toEqual(done);
   await near.set('a', 2);
   await near.set('b', 2);
   await copy.caughtUp();

@@ -1,5 +1,5 @@
 /**
- * A redis-server follows a cluster through `tgcache-node export --listen`, while all kinds of
+ * A redis-server follows a cluster through `tgcache-node export serve`, while all kinds of
  * writes arrive in all databases and leaders are killed. It ends up with the same keys.
  */
 
@@ -32,7 +32,7 @@ beforeAll(async () => {
   cluster = await TestCluster.start({ set: ['durability=os'] });
   [port] = (await freePorts(1)) as [number];
   const connect = cluster.ids.map((id) => `127.0.0.1:${cluster.port(id)}`).join(',');
-  const flags = ['export', '--listen', `127.0.0.1:${port}`, '--connect', connect];
+  const flags = ['export', 'serve', `127.0.0.1:${port}`, '--connect', connect];
   exporter = spawn(process.execPath, [program, ...flags], { stdio: ['ignore', 'ignore', 'pipe'] });
   exporter.stderr!.on('data', (text) => {
     said += text;

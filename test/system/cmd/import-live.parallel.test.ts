@@ -1,4 +1,4 @@
-/** `tgcache-node import redis://...`: a cluster follows a redis-server, and takes over from it. */
+/** `tgcache-node import follow`: a cluster follows a redis-server, and takes over from it. */
 
 import { spawn } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -37,7 +37,8 @@ import { largeKeys, largeValues, smallChange } from '../../move/large-values.js'
 import { random } from '../../statemachine/keyspace/keyspace-helpers.js';
 import { RunningCommand } from '../move/running-command.js';
 
-const startImport = (...words: readonly string[]) => new RunningCommand(dir, ['import', ...words]);
+const startImport = (...words: readonly string[]) =>
+  new RunningCommand(dir, ['import', 'follow', ...words]);
 
 /**
  * With OVERFLOW FAIL, a redis-server makes a value longer although the write fails, and does not
@@ -116,7 +117,9 @@ const connect = () => cluster.addresses.map(({ host, port }) => `${host}:${port}
 const state = () => ['--state', path.join(dir, 'state.json')];
 /** Runs an import that ends by itself in this process, which is faster. */
 const here = (...options: string[]) =>
-  call('import', url, '--connect', connect(), ...state(), ...options);
+  call('import', 'follow', url, '--connect', connect(), ...state(), ...options);
+const compare = (...words: string[]) => call('import', 'compare', ...words);
+const compareHere = () => compare(url, '--connect', connect());
 const follow = (...options: string[]) =>
   startImport(url, '--connect', connect(), ...state(), ...options);
 
@@ -287,11 +290,11 @@ describe('import of a running Redis', () => {
     expect(await onCluster('FCALL', 'second', '0')).toBe(5);
     await expectCopied();
     await second.end('SIGKILL');
-    expect(await here('--compare')).toMatchObject({ code: 0, error: 'All 4 keys are equal\n' });
+    expect(await compareHere()).toMatchObject({ code: 0, error: 'All 4 keys are equal\n' });
     await onCluster('SET', 'kept', '2');
     await onCluster('RPUSH', 'own', '1');
     await onCluster('DEL', 'late');
-    const { code, error, out } = await here('--compare');
+    const { code, error, out } = await compareHere();
     expect([code, error]).toEqual([1, 'tgcache-node: 3 keys differ; see the list above\n']);
     expect(out.split('\n').sort()).toEqual([
       '',
@@ -353,7 +356,7 @@ describe('import of a running Redis', () => {
     expect(await onCluster('MGET', 'long', 'new')).toEqual([expect.stringMatching(/^x/), '1']);
     await restart('no');
     await write('SET', 'other', '1');
-    const { code, error } = await call('import', ...words);
+    const { code, error } = await call('import', 'follow', ...words);
     expect([code, error]).toEqual([1, expect.stringMatching(/may be missing changes/)]);
     expect(await onCluster('DBSIZE')).toBe(2);
   });
@@ -411,7 +414,7 @@ describe('import of a running Redis', () => {
     await run('SET a 1', 'ACL SETUSER app on >pw ~app:* +get (~other:* +set)');
     const refused = await here();
     expect([refused.code, refused.error]).toEqual([1, expect.stringMatching(/already has keys/)]);
-    const checked = await here('--check');
+    const checked = await call('import', 'check', url);
     expect([checked.code, checked.error]).toEqual([
       2,
       expect.stringMatching(/'import check' needs a file/),
@@ -450,7 +453,7 @@ describe('import of a running Redis', () => {
     const choice = ['--match', 'user:*', '--db', '0:5', '--state', 'other.json'];
     const importer = startImport(...words, ...choice);
     await importer.prints(/Complete: /);
-    const refused = await call('import', ...words, '--compare');
+    const refused = await compare(...words);
     expect(refused.error).toMatch(/cannot be compared: NOPERM .*type.* needs \+@read/);
     await run('MSET user:2 b other 2', 'FLUSHDB', 'MSET user:3 c other 3');
     await waitFor('the changes', async () => {
@@ -506,7 +509,7 @@ describe('import of a running Redis', () => {
     await importer.prints(/(client pause 600000 write\s+.*){3}/);
     for (const pipe of pipes) await pipe.ask([['CLIENT', 'PAUSE', '600000', 'WRITE']]);
     expect(await importer.end('SIGINT')).toBe(0);
-    const compared = startImport(...words, '--compare');
+    const compared = new RunningCommand(dir, ['import', 'compare', ...words]);
     expect([await compared.code, compared.text]).toEqual([
       0,
       expect.stringMatching(/^All \d+ keys/),
@@ -515,7 +518,7 @@ describe('import of a running Redis', () => {
     // The way back leads to a single server, because nodes of a Redis Cluster refuse REPLICAOF.
     await onCluster('SET', 'after', 'switch');
     const [port] = await freePorts(1);
-    const flags = ['export', '--listen', String(port), '--connect', connect()];
+    const flags = ['export', 'serve', String(port), '--connect', connect()];
     const exporter = spawn(process.execPath, [program, ...flags], { stdio: 'ignore' });
     onTestFinished(() => void exporter.kill('SIGKILL'));
     const listener = await waitFor('the export', () => RespPipe.open(port!, 2));
@@ -558,7 +561,7 @@ describe('import of a running Redis', () => {
     );
     expect(await importer.end('SIGINT')).toBe(0);
     expect(importer.text).toMatch(/To undo .*\n.* config set notify-keyspace-events ''/);
-    expect(await here('--compare')).toMatchObject({ code: 0, error: 'All 4 keys are equal\n' });
+    expect(await compareHere()).toMatchObject({ code: 0, error: 'All 4 keys are equal\n' });
   });
 
   it('notices a source without PSYNC, and finds what it has not reported', async () => {
@@ -642,7 +645,7 @@ describe('import of a running Redis', () => {
 
   it('says at once that the source cannot be reached, or refuses the login', async () => {
     const at = (login: string, port: number) =>
-      call('import', `redis://${login}127.0.0.1:${port}`, '--connect', connect());
+      call('import', 'follow', `redis://${login}127.0.0.1:${port}`, '--connect', connect());
     expect((await at('', 1)).error).toMatch(/couldn't reach .*127\.0\.0\.1:1: .*ECONNREFUSED/);
     expect((await at('nobody:x@', redis.port)).error).toMatch(/refused a read: WRONGPASS/);
   });

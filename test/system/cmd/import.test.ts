@@ -42,8 +42,10 @@ function fileWith(content: string | Buffer): string {
   return file;
 }
 
+const checkFile = (content: string | Buffer, ...options: string[]) =>
+  call('import', 'check', fileWith(content), ...options);
 const importFile = (content: string | Buffer, ...options: string[]) =>
-  call('import', fileWith(content), ...connect, ...options);
+  call('import', 'file', fileWith(content), ...connect, ...options);
 
 const dump = rdb(
   [250, ...text('redis-ver'), ...text('7.2.4')],
@@ -81,7 +83,7 @@ it('imports from a pipe that has a name', async () => {
   const pipe = path.join(dir, 'pipe');
   execFileSync('mkfifo', [pipe]);
   const [{ code, error }] = await Promise.all([
-    call('import', pipe, ...connect),
+    call('import', 'file', pipe, ...connect),
     writeFile(pipe, 'key,value\na,1\nb,2\n'),
   ]);
   expect([code, error]).toEqual([0, '2 keys were imported\n']);
@@ -104,8 +106,8 @@ it('says what to do with a file that cannot be read', async () => {
   expect(broken.error).toMatch(/; 1 keys were .* fix the file and run the same command again/);
 });
 
-it('--check shows what is in the file, and imports nothing', async () => {
-  const { code, out } = await importFile(dump, '--check');
+it('check shows what is in the file, and imports nothing', async () => {
+  const { code, out } = await checkFile(dump);
   expect(code).toBe(1);
   expect(out).not.toMatch(/complete/);
   expect(out.startsWith(docLine)).toBe(true);
@@ -113,9 +115,9 @@ it('--check shows what is in the file, and imports nothing', async () => {
   expect(out).toMatch(/keys +2 in database 0, 1 in database 2\n/);
   expect(out).toMatch(/types +3 string\n.*1, plus 1 that have already expired\n/);
   expect(await run('DBSIZE')).toBe(':0');
-  expect(await importFile('key,value\n', '--check')).toMatchObject({ code: 2 });
+  expect(await checkFile('key,value\n')).toMatchObject({ code: 2 });
   const library = rdb([245, ...text('#!lua name=mine')]);
-  const some = await importFile(library, '--check', '--db', '0');
+  const some = await checkFile(library, '--db', '0');
   expect([some.code, some.out]).toEqual([0, expect.stringMatching(/^The file is complete/)]);
   expect(some.out).toMatch(/functions +1 libraries \(skipped with --match or --db\)\n/);
 });
@@ -154,13 +156,22 @@ it('refuses a damaged file before it imports anything', async () => {
 it('says at once that no node can be reached, or that the login is wrong', async () => {
   const [port] = await freePorts(1);
   const file = fileWith(dump);
-  const nowhere = await call('import', file, '--connect', `127.0.0.1:${port}`);
+  const nowhere = await call('import', 'file', file, '--connect', `127.0.0.1:${port}`);
   const [code, text] = [
     1,
     `couldn't connect to any node: connect ECONNREFUSED 127.0.0.1:${port}\n`,
   ];
   expect(nowhere).toMatchObject({ code, error: expect.stringContaining(text) });
-  const { error } = await call('import', file, ...connect, '--user', 'bob', '--password', 'x');
+  const { error } = await call(
+    'import',
+    'file',
+    file,
+    ...connect,
+    '--user',
+    'bob',
+    '--password',
+    'x',
+  );
   expect(error).toMatch(/username-password pair.*\. Set the password with /);
 });
 
@@ -199,7 +210,7 @@ it('looks for the leader again when its node knows none', async () => {
     Number(/total_connections_received:(\d+)/.exec(await run('INFO stats'))![1]);
   const pipe = path.join(dir, 'pipe-of-writes');
   execFileSync('mkfifo', [pipe]);
-  const importing = call('import', pipe, ...connect);
+  const importing = call('import', 'file', pipe, ...connect);
   const file = await open(pipe, 'w');
   await file.write('key,value\na,1\n');
   await waitFor('the first key', async () => (await run('DBSIZE')) === ':1' || null);
@@ -220,10 +231,10 @@ it.each(['redis7.4', 'valkey9'])('export --for %s writes what import reads', asy
   );
   await run('SELECT 9', 'RPUSH l x y', 'SELECT 0');
   const file = path.join(dir, `${version}.rdb`);
-  const { code, error } = await call('export', file, ...connect, '--for', version);
+  const { code, error } = await call('export', 'file', file, ...connect, '--for', version);
   expect([code, error]).toEqual([0, expect.stringMatching(/^Exported 3 keys for .* \(log index/)]);
   await run('FLUSHALL');
-  expect(await call('import', file, ...connect)).toMatchObject({ code: 0 });
+  expect(await call('import', 'file', file, ...connect)).toMatchObject({ code: 0 });
   expect(await run('GET a', 'PEXPIRETIME a', 'HPEXPIRETIME h FIELDS 2 f g')).toBe(
     '1 :2000000000123 [:2000000000456 :-1]',
   );
@@ -233,19 +244,19 @@ it.each(['redis7.4', 'valkey9'])('export --for %s writes what import reads', asy
 it('export lists keys that the version cannot read, and overwrites only RDB files', async () => {
   await run('SET a 1', 'HSET h f v', 'HEXPIRE h 100 FIELDS 1 f');
   const file = fileWith(dump);
-  const { code, error } = await call('export', file, ...connect);
+  const { code, error } = await call('export', 'file', file, ...connect);
   expect(code).toBe(1);
   expect(error).toMatch(
     /^'h' has expiring fields, which that server version doesn't support\nExported 1 keys/,
   );
-  expect((await call('import', file, '--check')).out).toMatch(/keys +1 in database 0\n/);
-  const other = await call('export', fileWith('notes'), ...connect);
+  expect((await call('import', 'check', file)).out).toMatch(/keys +1 in database 0\n/);
+  const other = await call('export', 'file', fileWith('notes'), ...connect);
   expect(other).toMatchObject({ code: 2, error: expect.stringContaining('is not an RDB file') });
 });
 
 it('export lists the search indexes that it leaves out, and writes their keys', async () => {
   await run('HSET h f v', 'FT.CREATE shop:items SCHEMA f TAG');
-  const { code, error } = await call('export', fileWith(dump), ...connect);
+  const { code, error } = await call('export', 'file', fileWith(dump), ...connect);
   expect(code).toBe(1);
   expect(error).toMatch(
     /^the search index 'shop:items' was left out: .*FT.CREATE\nExported 1 keys/,

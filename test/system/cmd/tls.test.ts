@@ -45,7 +45,7 @@ describe('a cluster with TLS', () => {
     });
     expect((await call('member', 'list', ...own)).out).toMatch(/^n2 .* yes /m);
     // This is the released spelling of `restart n1`.
-    expect(run('cluster', 'restart-node', 'n1', ...own)).toMatchObject({ code: 0, error: '' });
+    expect(run('cluster', 'restart', 'n1', ...own)).toMatchObject({ code: 0, error: '' });
   });
 
   it('answers commands that name the certificates, also through a follower', async () => {

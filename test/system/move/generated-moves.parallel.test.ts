@@ -217,7 +217,7 @@ describe.each(seeds)('seed %i', (seed) => {
     const target = servers.get(version)!;
     const changes = await fillCluster(version, 21);
     const [port] = await freePorts(1);
-    const exporter = new RunningCommand(dir, ['export', '--listen', String(port), ...connect]);
+    const exporter = new RunningCommand(dir, ['export', 'serve', String(port), ...connect]);
     await exporter.prints(/Waiting for followers/);
     const listener = await Side.at([port!]);
     onTestFinished(() => listener.stop());
@@ -255,7 +255,14 @@ describe.each(seeds)('seed %i', (seed) => {
     const folder = mkdtempSync(path.join(dir, 'export-'));
     const format = { 'Redis 7.0': 'redis7.0', 'Redis 8.8': 'redis7.4', 'Valkey 9.1': 'valkey9' };
     const file = path.join(folder, 'dump.rdb');
-    const { code, error } = await call('export', file, ...connect, '--for', format[version]);
+    const { code, error } = await call(
+      'export',
+      'file',
+      file,
+      ...connect,
+      '--for',
+      format[version],
+    );
     const target = await startServer(version, dir, '--dir', folder);
     onTestFinished(() => target.stop());
     const left = await unreadableBy(version);

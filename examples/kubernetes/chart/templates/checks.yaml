@@ -44,9 +44,7 @@
 {{- $names := include "tgcache.sets" (list $first 26) | fromYaml | values }}
 {{- range (lookup "apps/v1" "StatefulSet" $namespace "").items }}
   {{- $marks := default dict .metadata.annotations }}
-  {{- /* The chart 0.8.0 left no mark. */}}
-  {{- $isOlder := and (not (hasKey $marks "tgcache/chart")) (eq .metadata.name $.Release.Name) (toJson .spec | contains "TGCACHE_ID") }}
-  {{- $isOwn := and (eq (get $marks "meta.helm.sh/release-name") $.Release.Name) (or $isOlder (eq (get $marks "tgcache/chart") $.Chart.Name)) }}
+  {{- $isOwn := and (eq (get $marks "meta.helm.sh/release-name") $.Release.Name) (eq (get $marks "tgcache/chart") $.Chart.Name) }}
   {{- if and $isOwn (not (has .metadata.name $names)) }}
     {{- fail (printf "fullnameOverride cannot change, because the nodes of %s would get empty disks" .metadata.name) }}
   {{- end }}

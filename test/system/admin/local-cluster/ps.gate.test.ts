@@ -1,5 +1,5 @@
 /** On macOS, a local cluster recognizes its nodes with `ps`. Linux has a `ps` that works alike. */
-import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
+import { type ChildProcess, execFileSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -36,9 +36,11 @@ let node: ChildProcess;
 const localStartTime = (pid: number) =>
   execFileSync('ps', ['-o', 'lstart=', '-p', String(pid)], { encoding: 'utf8' }).trim();
 
-/** Writes a pid file as 0.11.0 did. */
-function writeOldPidFile(to: NodeLocation, pid: number): void {
-  writeFileSync(to.pidFile, JSON.stringify({ pid, startedAt: localStartTime(pid) }));
+/** Rewrites the node's pid file in the format of 0.14.0. */
+function writeOldPidFile(): void {
+  const { pid, startedAt } = JSON.parse(readFileSync(location.pidFile, 'utf8'));
+  const old = { pid, startedAt: localStartTime(pid), startedAtUtc: startedAt };
+  writeFileSync(location.pidFile, JSON.stringify(old));
 }
 
 beforeEach(() => {
@@ -60,10 +62,10 @@ afterEach(() => {
   rmSync(dir, { recursive: true });
 });
 
-it.each(['the current release', '0.11.0'])(
+it.each(['the current release', '0.14.0'])(
   'a node started by %s is paused and stopped from another time zone',
   async (release) => {
-    if (release === '0.11.0') writeOldPidFile(location, node.pid!);
+    if (release === '0.14.0') writeOldPidFile();
     vi.stubEnv('TZ', 'EST5');
     expect(pidOf(location)).toBe(node.pid);
     signalNode(location, 'SIGSTOP');
@@ -74,26 +76,12 @@ it.each(['the current release', '0.11.0'])(
   },
 );
 
-it('the pid file keeps the local start time, which the tools of 0.11.0 compare', () => {
-  const { startedAt } = JSON.parse(readFileSync(location.pidFile, 'utf8'));
-  expect(startedAt).toBe(localStartTime(node.pid!));
-});
-
 it('another process that has taken over the pid is left alone', () => {
   const written = JSON.parse(readFileSync(location.pidFile, 'utf8'));
-  const earlier = { ...written, startedAtUtc: 'Thu Jan  1 00:00:00 2026' };
+  const earlier = { ...written, startedAt: 'Thu Jan  1 00:00:00 2026' };
   writeFileSync(location.pidFile, JSON.stringify(earlier));
   expect(pidOf(location)).toBeNull();
-
-  writeOldPidFile(locations[1]!, node.pid!);
-  expect(pidOf(locations[1]!)).toBeNull();
-  const other = spawn(process.execPath, ['-e', 'setInterval(() => {}, 1000)']);
-  try {
-    writeOldPidFile(location, other.pid!);
-    expect(signalNode(location, 'SIGKILL')).toBe(false);
-  } finally {
-    other.kill('SIGKILL');
-  }
+  expect(signalNode(location, 'SIGKILL')).toBe(false);
 });
 
 it('a node is still found if Ctrl-C interrupts ps', () => {
