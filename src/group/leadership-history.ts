@@ -24,9 +24,9 @@ export interface UncertainWrites {
   readonly heldMs: number | null;
   /**
    * Unix time in ms at which the node last had a leader before the present one; null if it is not
-   * known. Nodes before 0.4 do not report it.
+   * known.
    */
-  readonly lostAtMs?: number | null;
+  readonly lostAtMs: number | null;
 }
 
 /** Returns the history, with the newest term first. */

@@ -43,7 +43,7 @@ export interface NodeHealth {
   readonly worstDiskMs: number;
   /** The percentage of the last 20 seconds during which the node's process was paused. */
   readonly pausedPercent: number;
-  /** Nodes up to 0.13 don't report this field. */
+  /** Absent until the node has reported it. */
   readonly readiness?: Readiness;
 }
 
@@ -264,32 +264,22 @@ export interface NodeFacts {
   readonly residentBytes: number;
   /**
    * The process's CPU usage over the last few seconds, where 1 is one fully busy core. Null until
-   * it has been measured. Nodes before 0.3 don't report this field.
+   * it has been measured.
    */
-  readonly cpuShare?: number | null;
-  /**
-   * Null until it has been measured, or if the file system doesn't report it. Nodes before 0.3
-   * don't report this field.
-   */
-  readonly disk?: DiskSpace | null;
-  /**
-   * The layout of the data directory: `leveldb` or `files`. Nodes up to 0.4 use `files`, and do not
-   * report this field.
-   */
-  readonly storage?: string;
-  /** Empty if the node does not use TLS. Nodes before 0.3 do not report this field. */
-  readonly certificates?: readonly CertificateFacts[];
-  /**
-   * How far the node's wall clock is ahead of most other nodes' clocks, in milliseconds. Nodes
-   * before 0.4 don't report this field.
-   */
-  readonly clockAheadMs?: number;
+  readonly cpuShare: number | null;
+  /** Null until it has been measured, or if the file system doesn't report it. */
+  readonly disk: DiskSpace | null;
+  /** The layout of the data directory: `leveldb` or `files`. */
+  readonly storage: string;
+  /** Empty if the node does not use TLS. */
+  readonly certificates: readonly CertificateFacts[];
+  /** How far the node's wall clock is ahead of most other nodes' clocks, in milliseconds. */
+  readonly clockAheadMs: number;
   /**
    * The age of the newest backup that this node wrote, or the node's uptime if it hasn't written
-   * one yet, in milliseconds. Null if the node doesn't write backups. Nodes before 0.4 don't report
-   * this field.
+   * one yet, in milliseconds. Null if the node doesn't write backups.
    */
-  readonly backupAgeMs?: number | null;
+  readonly backupAgeMs: number | null;
   /**
    * How much of its snapshot and log a starting node has loaded, from 0 to 1. Null once loading is
    * complete.
@@ -306,16 +296,12 @@ export interface NodeFacts {
    * snapshot is being sent.
    */
   readonly receivedBytes: number | null;
-  /** Nodes up to 0.4 do not report this field. */
-  readonly lease?: LeaseReport;
-  /** Nodes up to 0.6 do not report this field. */
-  readonly memory?: MemoryFacts;
-  /** Nodes up to 0.7 don't report this field. */
-  readonly health?: NodeHealth;
-  /** The problems that this node has detected. Nodes up to 0.7 don't report this field. */
-  readonly findings?: readonly Finding[];
-  /** Nodes up to 0.8 do not report this field. */
-  readonly notices?: readonly Notice[];
+  readonly lease: LeaseReport;
+  readonly memory: MemoryFacts;
+  readonly health: NodeHealth;
+  /** The problems that this node has detected. */
+  readonly findings: readonly Finding[];
+  readonly notices: readonly Notice[];
   /**
    * The result of the last comparison of all nodes' data (`equal`, `different`, `disputed` or `not
    * checked`), and its age in milliseconds. Absent until the first comparison.
@@ -374,11 +360,8 @@ export interface OwnClient {
   readonly database: number;
   /** The number of channels and patterns that the client subscribes to. */
   readonly subscriptions: number;
-  /**
-   * What the client is blocked on, or null if it isn't waiting for keys. Nodes before 0.5 don't
-   * report this field.
-   */
-  readonly waits?: ClientWait | null;
+  /** What the client is blocked on, or null if it isn't waiting for keys. */
+  readonly waits: ClientWait | null;
 }
 
 /** One of the clients that use the most memory. */

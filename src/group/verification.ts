@@ -28,7 +28,7 @@ export interface NodeVerdict {
    * snapshot isn't proven merely by matching the sender.
    */
   readonly provenIndex: number;
-  /** The last check that found a dispute. Leaders up to 0.8.0 do not set this field. */
+  /** The last check that found a dispute. Stored results from before 0.9.0 lack this field. */
   readonly disputedIndex?: number;
   /**
    * The number of recent checks that found the node different. While it is out of service, another

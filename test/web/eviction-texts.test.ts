@@ -21,12 +21,22 @@ const lately = {
   evictedPerMinute: 0,
   bytesPerMinute: 0,
   keysPerMinute: 0,
+  recentBytesPerMinute: 0,
+  recentKeysPerMinute: 0,
 };
 
 function view(given: Partial<Eviction>): Eviction {
   const queues = { probation: none, main: none, heap: none, none };
   const limits = { policy: 'allkeys-tlru', maxmemory: 0, maxkeys: 0 } as const;
-  const now = { usedBytes: MB, keys: 1000, nextFrom: null, seesLoop: false, next: [], hidden: 0 };
+  const now = {
+    usedBytes: MB,
+    keys: 1000,
+    probationShare: 0.1,
+    nextFrom: null,
+    seesLoop: false,
+    next: [],
+    hidden: 0,
+  };
   const kept = { keys: 0, bytes: 0, prefixes: '' };
   return { ...limits, ...now, queues, kept, lately, evictedWithoutTtlMsAgo: null, ...given };
 }
@@ -66,7 +76,10 @@ describe('the Eviction page shows', () => {
     ['no such warning after an hour', { ...full, evictedWithoutTtlMsAgo: 3_700_000 }, /^[^!]*$/],
     [
       'a forecast while usage grows',
-      { maxmemory: 4 * MB, lately: { ...lately, bytesPerMinute: MB / 60 } },
+      {
+        maxmemory: 4 * MB,
+        lately: { ...lately, bytesPerMinute: MB / 60, recentBytesPerMinute: MB },
+      },
       /Time until full: 3 hours/,
     ],
     [

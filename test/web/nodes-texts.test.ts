@@ -47,7 +47,17 @@ function cluster(
   replaced: ClusterNodes['replaced'] = [],
 ): ClusterNodes {
   const voters = nodes.filter(({ role }) => role !== 'learner').map(({ id }) => id);
-  return { node: 'n1', leader, term: 2, voters, nodes, replaced, backupAt: null };
+  return {
+    node: 'n1',
+    leader,
+    term: 2,
+    voters,
+    nodes,
+    replaced,
+    backupAt: null,
+    findings: [],
+    notices: [],
+  };
 }
 
 const silent = { silentSince: now - 20_000, follows: null };

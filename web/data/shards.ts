@@ -20,8 +20,8 @@ export function chooseShard(name: string | null | undefined): void {
 /** Rejects like readJson(). */
 export async function loadShardNames(signal: AbortSignal | null = null): Promise<void> {
   const names = await readJson<ShardNames>('v1/shard-names', { signal }).catch((error) => {
-    // The user may do nothing, or a node of an older release does not know the path.
-    const isRefused = error instanceof ResponseError && [403, 404].includes(error.status);
+    // The user may have no permissions at all.
+    const isRefused = error instanceof ResponseError && error.status === 403;
     if (isRefused) return shardNames.value;
     throw error;
   });

@@ -66,7 +66,7 @@ function Page({ slow, children }: PageProps) {
           <Stats stats={statsOf(clients, slow)}>{slow !== null && <Threshold slow={slow} />}</Stats>
           <ClientList page={clients} match={match} onMatch={setMatch} onChange={refresh} />
           {children}
-          <ClientsMemory nodes={clients.memory ?? []} />
+          <ClientsMemory nodes={clients.memory} />
         </>
       )}
     </div>

@@ -82,7 +82,7 @@ export interface NodeStatus {
   readonly refusal: string | null;
   /** Why there is `no answer`, such as "connection refused". */
   readonly connectionError?: string;
-  /** Absent if the node didn't respond, or runs a version before 0.12.0. */
+  /** Absent if the node didn't respond. */
   readonly version?: string;
   /** Whether clients must log in. Absent if that isn't known. */
   readonly requiresPassword?: boolean;

@@ -23,10 +23,9 @@ export interface BusiestClients {
   readonly total: number;
   readonly found: number;
   readonly clients: readonly OwnClient[];
-  /** The names and hosts with most connections. Nodes before 0.4 do not report this field. */
-  readonly groups?: readonly ClientGroup[];
-  /** Nodes before 0.6 do not report this field. */
-  readonly memory?: ClientsMemory;
+  /** The names and hosts with most connections. */
+  readonly groups: readonly ClientGroup[];
+  readonly memory: ClientsMemory;
 }
 
 /** The number of commands that each client had sent at a certain time. */

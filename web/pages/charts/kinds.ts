@@ -128,8 +128,7 @@ function hits({ hits: found, misses }: MetricHistoryResponse['columns']): ChartK
 }
 
 function memory(columns: MetricHistoryResponse['columns']): ChartKind {
-  // A node of 0.4.0 does not report the allocated memory.
-  const { memoryBytes, memoryAllocatedBytes = [], memoryMaxBytes } = columns;
+  const { memoryBytes, memoryAllocatedBytes, memoryMaxBytes } = columns;
   const limit = memoryMaxBytes.filter((value) => value !== null).at(-1) ?? 0;
   const lines: readonly Line[] = [
     { name: 'used', look: 'a', values: memoryBytes },

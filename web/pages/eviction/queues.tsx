@@ -11,8 +11,6 @@ import type { Limit } from './texts.js';
 const mainQueueText =
   'Frequently used keys. They are evicted only after probation has shrunk to its target size.';
 const probationText = 'New keys start here. The target size grows if they are evicted too early.';
-/** The share of probation at nodes that do not report it. */
-const fixedShare = 0.1;
 
 type Part = BarPart & { readonly dot: string; readonly text: string };
 
@@ -166,11 +164,7 @@ export function Queues({ view, limit }: { view: Eviction; limit: Limit }) {
         used <br />
         twice
       </p>
-      <Queue
-        title="Probation"
-        figure={percent(share)}
-        parts={newParts(share, view.probationShare ?? fixedShare)}
-      >
+      <Queue title="Probation" figure={percent(share)} parts={newParts(share, view.probationShare)}>
         {`${probationText} The next eviction comes from ${isNext ? 'here' : 'the main queue'}.`}
       </Queue>
       <Out perMinute={view.lately.evictedPerMinute} />

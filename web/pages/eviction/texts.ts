@@ -29,7 +29,7 @@ export function limitOf({ maxmemory, maxkeys, usedBytes, keys, lately }: Evictio
   const left = isMemory ? maxmemory - usedBytes : maxkeys - keys;
   const average = isMemory ? lately.bytesPerMinute : lately.keysPerMinute;
   const recent = isMemory ? lately.recentBytesPerMinute : lately.recentKeysPerMinute;
-  const perMinute = Math.min(average, recent ?? average);
+  const perMinute = Math.min(average, recent);
   const fullInMs = (left / perMinute) * 60_000;
   const isKnown = perMinute > 0 && lately.overMs >= rateMsMin && fullInMs < forecastMsMax;
   return {

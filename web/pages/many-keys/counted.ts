@@ -1,7 +1,6 @@
 /** Counts the keys for a bulk action. */
 import type { KeyCount } from '../../../src/features/inspection/shapes/jobs.js';
 import type { NearCaches } from '../../../src/features/inspection/shapes/near-caches.js';
-import { ResponseError } from '../../data/api.js';
 import { keyText } from '../../data/bytes.js';
 import { type MissingShard, readAll, sumOf } from '../../data/shards.js';
 
@@ -37,17 +36,10 @@ export async function countKeys(
   signal: AbortSignal,
 ): Promise<Counted> {
   if (!isForDeletion) return countAll(chosen, '', signal);
-  const fenced = await countAll(chosen, '&fence=true', signal).catch((error: unknown) => {
-    if (error instanceof ResponseError && error.status === 400) return null;
-    throw error;
-  });
-  if (fenced?.missing.length === 0) {
-    const [whyNotFenced = null] = fenced.parts.flatMap((part) => part.whyNotFenced ?? []);
-    return { ...fenced, whyNotFenced };
-  }
-  // Nodes before 0.10.0 refuse the parameter.
-  const whyNotFenced = "a node is running an older release or isn't responding";
-  return { ...(await countAll(chosen, '', signal)), whyNotFenced };
+  const fenced = await countAll(chosen, '&fence=true', signal);
+  const reasons = fenced.parts.flatMap((part) => part.whyNotFenced ?? []);
+  const whyNotFenced = fenced.missing.length > 0 ? "a node isn't responding" : (reasons[0] ?? null);
+  return { ...fenced, whyNotFenced };
 }
 
 async function countAll(chosen: Chosen, more: string, signal: AbortSignal): Promise<Counted> {

@@ -18,7 +18,7 @@ export function healthOf({ silentSince, says, follows, snapshot }: NodeRow): Hea
   if (silentSince !== null) return silentSince === 0 ? 'new' : 'silent';
   if (snapshot !== null || (says?.loaded ?? null) !== null || follows?.needsSnapshot)
     return 'behind';
-  if (says?.health?.isStuck) return 'behind';
+  if (says?.health.isStuck) return 'behind';
   const lacks = follows?.lacksEntries ?? 0;
   const isLate = (says?.standing?.behindMs ?? 0) > behindMsMin;
   return lacks > behindEntriesMin || (lacks > 0 && isLate) ? 'behind' : 'ok';
@@ -80,7 +80,7 @@ export function isLeaderless({ nodes, voters }: ClusterNodes): boolean {
 /** Returns what is known about a missing leader, and what to do. */
 export function noLeaderDetails(cluster: ClusterNodes): readonly [cause: string, remedy: string] {
   const { node, nodes, voters, findings } = cluster;
-  const lost = findings?.find(({ check }) => check === 'lost-majority');
+  const lost = findings.find(({ check }) => check === 'lost-majority');
   if (lost !== undefined) return [lost.cause, lost.remedy];
   if (voters.length === 0) {
     return [`${node} hasn't joined a cluster yet.`, 'Its log explains how to add it.'];

@@ -61,7 +61,7 @@ function text(node: NodeRow, leader: NodeRow | undefined): string {
   const lastContact = lastContactOf(node);
   if (lastContact !== null) return `last seen at ${clock(lastContact)}`;
   if (silentSince !== null) return 'last contact unknown';
-  if (says === null) return 'unknown (older version)';
+  if (says === null) return 'unknown';
   if (leader === undefined) return `last entry ${lastIndex}`;
   if (follows === null) return `last entry ${lastIndex}`;
   const { lacksEntries } = follows;

@@ -11,7 +11,7 @@ const critical = /^(lost-majority|no-leader|hung-disk|stalled|memory-full|evicte
 
 function reported(cluster: ClusterNodes, queues: QueuePage | null): readonly FindingRow[] {
   const isUnknown = cluster.leader === null && !isLeaderless(cluster);
-  return (cluster.findings ?? []).flatMap(({ check, node, cause, remedy }) => {
+  return cluster.findings.flatMap(({ check, node, cause, remedy }) => {
     // Users who may see the queues get a row for each of them instead.
     if (check === 'stuck-queue' && queues !== null) return [];
     if (check === 'no-leader' && node === null && isUnknown) {
@@ -29,7 +29,7 @@ function reported(cluster: ClusterNodes, queues: QueuePage | null): readonly Fin
 function pending(node: NodeRow): readonly FindingRow[] {
   const { id, role, staysLearner } = node;
   const health = healthOf(node);
-  if (health === 'silent' || node.says?.health?.isStuck) return [];
+  if (health === 'silent' || node.says?.health.isStuck) return [];
   if (health === 'new') {
     const remedy = 'Start the node, or check that its peer address is correct.';
     return [findingRow('info', `${id} has never connected.`, remedy)];
@@ -66,7 +66,7 @@ export function nodeFindings(
       const cause = `The spare ${by} replaced ${node} ${about(now - at)} ago.`;
       return findingRow('info', cause, `Repair ${node}, or remove it and add another spare.`);
     }),
-    ...(cluster.notices ?? []).map(({ nodes, cause, remedy }) =>
+    ...cluster.notices.map(({ nodes, cause, remedy }) =>
       findingRow('info', nodes.length === 0 ? cause : `${nodes.join(', ')}: ${cause}`, remedy),
     ),
   ];

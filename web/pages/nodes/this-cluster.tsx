@@ -4,7 +4,7 @@ import type { ClusterNodes, NodeFacts } from '../../../src/features/inspection/s
 import { useNow } from '../../data/clock.js';
 import { about, count, joined, moment, size } from '../../data/format.js';
 
-/** Returns which nodes have which value, such as "0.4.0 on n1 and n2, 0.3.0 on n3". */
+/** Returns which nodes have which value, such as "0.15.0 on n1 and n2, 0.14.0 on n3". */
 function byNode({ nodes }: ClusterNodes, valueIn: (says: NodeFacts) => string): string {
   const known = nodes.flatMap(({ id, says }) => (says === null ? [] : [{ id, is: valueIn(says) }]));
   const all = [...new Set(known.map(({ is }) => is))];
@@ -25,11 +25,11 @@ function firstExpiry({ nodes }: ClusterNodes): string | null {
 /** Says which nodes read under leases, and for whom writes have waited. Null if none ever did. */
 function leaseTexts({ nodes, leader }: ClusterNodes): readonly [string, string] | null {
   const readers = nodes.flatMap(({ id, says }) => {
-    if (says?.lease === undefined || (says.lease.reads === 0 && !says.lease.isHeld)) return [];
+    if (says === null || (says.lease.reads === 0 && !says.lease.isHeld)) return [];
     return [`${id} ${says.lease.isHeld ? 'active' : 'expired'} (${count(says.lease.reads)} reads)`];
   });
   if (readers.length === 0) return null;
-  const waits = Object.entries(nodes.find(({ id }) => id === leader)?.says?.lease?.waitedMs ?? {});
+  const waits = Object.entries(nodes.find(({ id }) => id === leader)?.says?.lease.waitedMs ?? {});
   const waited = waits.map(([id, ms]) => `${count(ms)} ms for ${id}`);
   return [readers.join(', '), waited.join(', ') || 'none'];
 }

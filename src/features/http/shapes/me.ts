@@ -7,6 +7,6 @@ export interface Me {
   readonly hasPassword: boolean;
   /** The commands that the user may run. A subcommand is written as `command|subcommand`. */
   readonly commands: readonly string[];
-  /** The value types that the node supports, as TYPE reports them. 0.4.0 nodes omit this field. */
-  readonly types?: readonly string[];
+  /** The value types that the node supports, as TYPE reports them. */
+  readonly types: readonly string[];
 }

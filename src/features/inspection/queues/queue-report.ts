@@ -22,7 +22,7 @@ class Waiters {
   private readonly groups = new Map<string, number>();
   /**
    * The keys for which a node reported blocked clients, but not their consumer groups. That happens
-   * if there are too many groups, or if the node runs an older release.
+   * if there are too many groups.
    */
   private readonly ungrouped = new Set<string>();
   /** False if a node has too many keys to report all. */

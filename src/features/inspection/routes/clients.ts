@@ -24,10 +24,10 @@ function isClient(value: unknown): value is BusiestClients['clients'][number] {
 
 /** Parses a node's answer, or returns null if it isn't a list of clients. */
 function clientsIn(answer: unknown): BusiestClients | null {
-  const { total, found, clients, groups = [], memory } = Object(answer) as Partial<BusiestClients>;
+  const { total, found, clients, groups, memory } = Object(answer) as BusiestClients;
   if (typeof total !== 'number' || typeof found !== 'number' || !Array.isArray(clients))
     return null;
-  return { total, found, clients: clients.filter(isClient), groups, ...(memory && { memory }) };
+  return { total, found, clients: clients.filter(isClient), groups, memory };
 }
 
 /** Leaves out the names that the user may not read, and encodes the others. */
@@ -54,7 +54,7 @@ async function giveClients(exchange: Exchange): Promise<void> {
   for (const [node, some] of byNode) {
     total += some.total;
     found += some.found;
-    for (const group of some.groups ?? []) groups.add(group);
+    for (const group of some.groups) groups.add(group);
     for (const row of some.clients) {
       rows.push({ node, ...row, ...(row.waits && { waits: shownWait(row.waits, rights) }) });
     }

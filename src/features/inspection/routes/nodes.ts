@@ -36,7 +36,7 @@ async function giveNodes({ response, server }: Exchange): Promise<void> {
   const acceptsStale = true;
   const rows = server.membership.list(acceptsStale);
   const now = server.clock.wallMs();
-  const shape: ClusterNodes = {
+  const shape: Omit<ClusterNodes, 'findings' | 'notices'> = {
     node: server.nodeId,
     leader: leads?.leader ?? null,
     term: newestSaid?.term ?? 0,

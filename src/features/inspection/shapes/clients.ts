@@ -18,11 +18,11 @@ export interface ClientPage {
   readonly clients: readonly ClientRow[];
   /**
    * Among the matching clients, the name and host with the most connections. Null if none has more
-   * than one. Nodes before 0.4 don't report this field.
+   * than one.
    */
-  readonly most?: ClientGroup | null;
-  /** Each node's client memory. Nodes before 0.6 don't report this field. */
-  readonly memory?: readonly ClientsMemoryRow[];
+  readonly most: ClientGroup | null;
+  /** Each node's client memory. */
+  readonly memory: readonly ClientsMemoryRow[];
   /** The nodes that didn't answer. */
   readonly silent: readonly string[];
 }

@@ -136,9 +136,9 @@ export interface Eviction {
   /**
    * Under TLRU, the fraction of `maxmemory` or `maxkeys`, whichever is closer to being reached,
    * that keys on probation may take up, from 0 to 1. It grows when reads miss evicted keys that
-   * aren't set again. Nodes before 0.10.0 don't report this field.
+   * aren't set again.
    */
-  readonly probationShare?: number;
+  readonly probationShare: number;
   /** The queue that the next key would be evicted from, or null if no key would be evicted. */
   readonly nextFrom: 'probation' | 'main' | 'heap' | null;
   /**
@@ -174,11 +174,9 @@ export interface Eviction {
     readonly bytesPerMinute: number;
     /** The average growth in the number of keys over the whole period. */
     readonly keysPerMinute: number;
-    /** The growth in memory use over the last minute. Nodes before 0.8.0 don't report it. */
-    readonly recentBytesPerMinute?: number;
-    /**
-     * The growth in the number of keys over the last minute. Nodes before 0.8.0 don't report it.
-     */
-    readonly recentKeysPerMinute?: number;
+    /** The growth in memory use over the last minute. */
+    readonly recentBytesPerMinute: number;
+    /** The growth in the number of keys over the last minute. */
+    readonly recentKeysPerMinute: number;
   };
 }

@@ -69,8 +69,8 @@ export interface ClusterNodes {
   readonly replaced: readonly ReplacedMember[];
   /** The time of the newest backup, as a Unix time in milliseconds. Null if there is no backup. */
   readonly backupAt: number | null;
-  /** The current problems, most urgent first. Nodes up to 0.7 don't report this field. */
-  readonly findings?: readonly Finding[];
-  /** Settings that need attention. Nodes up to 0.8 do not report this field. */
-  readonly notices?: readonly Notice[];
+  /** The current problems, most urgent first. */
+  readonly findings: readonly Finding[];
+  /** Settings that need attention. */
+  readonly notices: readonly Notice[];
 }
