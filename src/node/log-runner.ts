@@ -23,13 +23,12 @@ import { lastWallAheadMs, WallCorrection } from './consensus/wall-correction.js'
 import { BusyFollowers } from './health/busy-followers.js';
 import type { SpaceUse } from './health/space-watch.js';
 import { nodeLimits } from './limits.js';
-import { BacklogHandOver } from './members/backlog-hand-over.js';
-import type { ConnectedPeers, StoringMembers } from './members/callbacks.js';
+import type { ConnectedPeers } from './members/callbacks.js';
 import { FirstSnapshotSender } from './members/first-snapshot-sender.js';
 import { restoredIdOf } from './members/formation.js';
+import type { LeaderTransfers } from './members/leader-transfers.js';
 import type { MemberReconciler } from './members/member-reconciler.js';
 import type { Spares } from './members/spares.js';
-import { StepAside, type StepAsideOptions } from './members/step-aside.js';
 import { CapacityRecorder } from './memory/capacity-recorder.js';
 import type { NodeParts } from './node-parts.js';
 import { Applier } from './operations/applier.js';
@@ -64,7 +63,7 @@ export interface LogRunnerOptions
   readonly reconciler: MemberReconciler;
   readonly spares: Pick<Spares, 'reconcile'>;
   readonly level: ClusterLevel;
-  readonly storing: StoringMembers;
+  readonly transfers: Pick<LeaderTransfers, 'check' | 'checkBacklog'>;
   readonly peers: ConnectedPeers;
   readonly wake: RunSkippedTicks;
   readonly electionTicks: number;
@@ -98,8 +97,6 @@ export class LogRunner {
   private readonly correction: WallCorrection;
   private readonly touches: Touches;
   private readonly recorder: LeadershipRecorder;
-  private readonly stepAside: StepAside;
-  private readonly backlogHandOver: BacklogHandOver;
   private readonly busyFollowers: BusyFollowers;
   private readonly capacity: CapacityRecorder;
   /** Null unless the log begins with the first snapshot of a restored cluster. */
@@ -144,8 +141,6 @@ export class LogRunner {
     parts.scrubber = this.scrubber;
     this.capacity = new CapacityRecorder({ ...parts, level: options.level });
     this.installer = this.makeInstaller();
-    this.stepAside = new StepAside(this.handOverOptions());
-    this.backlogHandOver = new BacklogHandOver(this.handOverOptions());
     this.busyFollowers = new BusyFollowers({ ...options, health: parts.health });
     const { space } = parts.health;
     this.pulse = new Pulse({ state, consensus, queue, space, now: () => logClock.now() });
@@ -235,13 +230,6 @@ export class LogRunner {
     });
   }
 
-  private handOverOptions(): StepAsideOptions {
-    const { driver, options } = this;
-    const { health, group, holds: operations } = options.parts;
-    const storing = () => options.storing(driver.core);
-    return { ...options, driver, health, group, operations, storing };
-  }
-
   private makeInstaller(): SnapshotInstaller {
     const { driver, snapshotter, undo, arrivals, options } = this;
     const { state, health } = options.parts;
@@ -307,7 +295,7 @@ export class LogRunner {
     group.tick();
     parts.health.tick(this.driver.core);
     parts.health.space.tick(this.spaceUse);
-    this.backlogHandOver.check();
+    this.options.transfers.checkBacklog();
     // A node that is sending its clients away fails the writes that it has forwarded.
     if (group.status.closes !== 'none') parts.sent.giveUp();
     if (!this.driver.core.peersMayBeBusy) sharedSettings.changes.tick();
@@ -317,7 +305,7 @@ export class LogRunner {
     this.ticks++;
     if (this.ticks % checkTicks === 0) {
       this.firstSnapshot?.check();
-      this.stepAside.check();
+      this.options.transfers.check();
       this.changeMembers();
       parts.lastLeader.check(this.driver.core, this.options.clock.wallMs());
       this.recorder.check(this.driver.core);
@@ -375,7 +363,7 @@ export class LogRunner {
     );
     this.options.parts.group.peerAnswered();
     this.busyFollowers.heard(from);
-    this.backlogHandOver.check();
+    this.options.transfers.checkBacklog();
   }
 
   /** Handles a message from a peer that isn't part of the Raft protocol. */
@@ -432,7 +420,7 @@ export class LogRunner {
       const { term } = core;
       parts.state.whenApplied(core.lastLogIndex, () => this.earlierTermsApplied(term));
       this.recorder.elected();
-      this.backlogHandOver.check();
+      this.options.transfers.checkBacklog();
     } else {
       parts.sharedSettings.leadershipLost();
       this.recorder.leadershipLost();

@@ -25,8 +25,7 @@ import { LogOpener } from './log-opener.js';
 import { LogRunner } from './log-runner.js';
 import { Broadcast } from './members/broadcast.js';
 import { ClusterView } from './members/cluster-view.js';
-import { handOver } from './members/hand-over.js';
-import { LeaderZone, leaderZoneCheckMs } from './members/leader-zone.js';
+import { LeaderTransfers } from './members/leader-transfers.js';
 import { MemberChanges } from './members/member-changes.js';
 import { MemberReconciler } from './members/member-reconciler.js';
 import { MovedMembers } from './members/moved-members.js';
@@ -87,8 +86,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
   private readonly reconciler: MemberReconciler;
   private readonly spares: Spares;
   private readonly removalDetector: RemovalDetector;
-  private readonly leaderZone: LeaderZone;
-  private endZoneChecks: () => void = () => {};
+  private readonly transfers: LeaderTransfers;
   private endIdleChecks: () => void = () => {};
   private readonly realLimit: RealLimit;
   private governor: Governor | null = null;
@@ -153,13 +151,8 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       send: sendApplication,
     });
     const { broadcast, peerRpc } = this;
+    this.transfers = this.makeTransfers(settings.watch('leader-zone'));
     const membership = this.makeMembership();
-    this.leaderZone = new LeaderZone({
-      wanted: settings.watch('leader-zone'),
-      group: this.parts.group,
-      membership,
-      clock,
-    });
     const { group, sharedSettings, report } = this.parts;
     this.server = adapters.server({
       group,
@@ -194,17 +187,30 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     });
   }
 
-  private makeMembership(): MemberChanges {
-    const { reconciler, view, spares, clock } = this;
-    const { holds: operations, health, group, consensus } = this.parts;
-    return new MemberChanges({
+  private makeTransfers(leaderZone: () => string): LeaderTransfers {
+    const { holds: operations, health, group } = this.parts;
+    return new LeaderTransfers({
+      driver: () => this.driver,
+      operations,
+      health,
       group,
+      clock: this.clock,
+      logger: this.hooks.logger,
+      isConnected: (core, id) => this.reconciler.isReachable(core.configuration, id),
+      isInLeaderZone: (id) => leaderZone() !== '' && this.view.zone(id) === leaderZone(),
+    });
+  }
+
+  private makeMembership(): MemberChanges {
+    const { reconciler, view, spares, clock, transfers } = this;
+    const { health, consensus } = this.parts;
+    return new MemberChanges({
       storing: this.storing,
       pulse: () => consensus.pulse(),
       health,
       reconciler,
       view,
-      operations,
+      transfers,
       spares,
       clock,
       driver: () => this.driver,
@@ -376,7 +382,6 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     }
     this.peerManager.start(hasMembership);
     this.ticker.start();
-    this.endZoneChecks = this.clock.every(leaderZoneCheckMs, () => this.leaderZone.check());
     const core = () => this.driver?.core ?? null;
     const { queue, entryMemory } = this.parts;
     this.endIdleChecks = releaseIdleBuffers(this.clock, core, [queue, entryMemory]);
@@ -473,15 +478,12 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
   async stop(): Promise<void> {
     if (this.stopped) return;
     this.stopped = true;
-    this.endZoneChecks();
     this.endIdleChecks();
     this.peerManager.stop();
-    const { clock, reconciler, driver } = this;
+    const { driver } = this;
     if (driver !== null) {
       await this.giveUpLeases(driver);
-      const reachable = (id: string) => reconciler.isReachable(driver.core.configuration, id);
-      const { holds: operations, health, group } = this.parts;
-      await handOver({ driver, health, group, operations, clock, reachable, withinMs: handOverMs });
+      await this.transfers.handOver(handOverMs);
     }
     await this.server.stop(drainMs);
     this.ticker.stop();
@@ -556,7 +558,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       reconciler: this.reconciler,
       spares: this.spares,
       level: this.level,
-      storing: this.storing,
+      transfers: this.transfers,
       peers: () => this.view.connectedPeers(),
       peerRpc: this.peerRpc,
       electionTicks: electionTicksOf(config),

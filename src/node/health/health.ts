@@ -6,21 +6,11 @@
  * Measurements are grouped into periods of `nodeLimits.healthPeriodMs`.
  */
 
-import {
-  ApplicationKind,
-  decodeHealth,
-  encodeHealth,
-  type SendToPeer,
-} from '../../codec/application.js';
+import { decodeHealth, encodeHealth, type SendToPeer } from '../../codec/application.js';
 import type { ByteReader } from '../../codec/byte-cursor.js';
 import type { OwnHealth } from '../../group/group.js';
 import type { Ailment, NodeHealth, Readiness } from '../../group/node-reports.js';
-import {
-  conditionBits as bit,
-  canStore,
-  isCatchingUp,
-  type NodeStatus,
-} from '../../group/node-status.js';
+import { conditionBits as bit, isCatchingUp, type NodeStatus } from '../../group/node-status.js';
 import type { Clock, PeerHello } from '../../ports.js';
 import type { RaftCore } from '../../raft/raft.js';
 import type { LogIndex, NodeId } from '../../raft/types.js';
@@ -28,6 +18,7 @@ import { nodeLimits } from '../limits.js';
 import { sleepTicksMax, tickMs } from '../time/ticker.js';
 import { BacklogWatch } from './backlog-watch.js';
 import { DiskWatch } from './disk-watch.js';
+import { Rank, rankOf } from './leader-rank.js';
 import { PauseWatch } from './pause-watch.js';
 import type { SpaceWatch } from './space-watch.js';
 
@@ -107,7 +98,11 @@ const lateTickMsMax = 80;
 /** The longest that a node sleeps while its log is growing, so that it notices short pauses. */
 const activeSleepTicks = 5;
 
-/** Nodes of earlier releases report nothing, and count as healthy. */
+/** A node's rest after it has stepped aside doubles each time, within these numbers of periods. */
+const restPeriodsMin = 30;
+const restPeriodsMax = 3600;
+
+/** A peer counts as healthy until it has reported otherwise. */
 const unknown: NodeHealth = {
   ailment: null,
   isStuck: false,
@@ -124,6 +119,7 @@ export class Health implements OwnHealth {
   conditions = 0;
   /** Until this monotonic time, this node is resting and doesn't want leadership back. */
   restsUntilMs = Number.NEGATIVE_INFINITY;
+  private restPeriods = 0;
   private slowness: Ailment | null = null;
   private readonly pauses: PauseWatch;
   private readonly backlog = new BacklogWatch();
@@ -133,7 +129,7 @@ export class Health implements OwnHealth {
   private hangMs: number;
   /** Each member's last report, which is kept when the member disconnects. */
   private readonly reports = new Map<NodeId, NodeHealth>();
-  /** The connected peers that understand health reports, each with the last report sent to it. */
+  /** The connected peers, each with the last report sent to it. */
   private readonly sent = new Map<NodeId, Uint8Array | null>();
   private period = { endMs: 0, lastIndex: 0, wasActive: false };
   private sleepTicks = sleepTicksMax;
@@ -200,13 +196,8 @@ export class Health implements OwnHealth {
     if (this.readiness === 'ready' || core.hasSeenShorterLog) return true;
     // A leader that was cut off still appears to be connected and ready.
     const isCandidate = (id: NodeId) => id !== core.lastLeader && this.isConnected(id);
-    return !core.configuration.voters.some((id) => isCandidate(id) && this.isFitToLead(id));
-  }
-
-  /** Returns true unless the peer has reported that it is unhealthy, loading or behind. */
-  private isFitToLead(peer: NodeId): boolean {
-    const health = this.of(peer);
-    return health.ailment === null && !health.isStuck && !isCatchingUp(health);
+    const isHealthy = (id: NodeId) => rankOf(this.of(id)) <= Rank.resting;
+    return !core.configuration.voters.some((id) => isCandidate(id) && isHealthy(id));
   }
 
   get own(): NodeHealth {
@@ -224,7 +215,6 @@ export class Health implements OwnHealth {
     };
   }
 
-  /** Returns true for a connected peer that exchanges health reports. */
   isConnected(peer: NodeId): boolean {
     return this.sent.has(peer);
   }
@@ -234,15 +224,13 @@ export class Health implements OwnHealth {
     return this.reports.get(peer) ?? unknown;
   }
 
-  /**
-   * Ranks a peer as a future leader: 0 if it is healthy, 1 if it is resting, 2 if it is slow, 3 if
-   * it is loading or behind, and infinity if it must not lead.
-   */
-  rankOf(peer: NodeId): number {
-    const health = this.of(peer);
-    if (health.isStuck || !canStore(health)) return Number.POSITIVE_INFINITY;
-    if (isCatchingUp(health)) return 3;
-    return health.ailment === null ? Number(health.isResting) : 2;
+  /** Call it when this node has handed over the leadership because it was degraded. */
+  rest(): void {
+    const nowMs = this.options.clock.monotonicMs();
+    const periodMs = nodeLimits.healthPeriodMs;
+    const isRelapse = nowMs - this.restsUntilMs < restPeriodsMax * periodMs;
+    this.restPeriods = isRelapse ? Math.min(2 * this.restPeriods, restPeriodsMax) : restPeriodsMin;
+    this.restsUntilMs = nowMs + this.restPeriods * periodMs;
   }
 
   /** Returns the maximum number of ticks for which the node may sleep from now on. */
@@ -372,8 +360,7 @@ export class Health implements OwnHealth {
   private report(): void {
     const { own } = this;
     this.reportedReadiness = own.readiness;
-    // Releases before 0.14.0 don't know `readiness`, but they avoid a resting node as a leader too.
-    const payload = encodeHealth({ ...own, isResting: own.isResting || isCatchingUp(own) });
+    const payload = encodeHealth(own);
     for (const [peer, before] of this.sent) {
       if (before !== null && Buffer.compare(before, payload) === 0) continue;
       this.sent.set(peer, this.options.send(peer, payload) ? payload : null);
@@ -385,9 +372,8 @@ export class Health implements OwnHealth {
     this.reports.set(from, decodeHealth(reader));
   }
 
-  peerUp({ nodeId, messageKinds }: Pick<PeerHello, 'nodeId' | 'messageKinds'>): void {
-    if (messageKinds >= ApplicationKind.health) this.sent.set(nodeId, null);
-    else this.reports.delete(nodeId);
+  peerUp({ nodeId }: Pick<PeerHello, 'nodeId'>): void {
+    this.sent.set(nodeId, null);
     // If this node has restarted, the peer still has the previous process's report.
     this.report();
   }

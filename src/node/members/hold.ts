@@ -5,7 +5,6 @@
  */
 import { assert } from '../../errors.js';
 import type { Clock } from '../../ports.js';
-import { until } from '../time/until.js';
 
 /** The operations that can be paused. */
 export interface Holdable {
@@ -57,27 +56,5 @@ export class Holds implements Holdable {
     this.isActive = false;
     this.lastMs = this.options.clock.monotonicMs() - this.sinceMs;
     this.options.onRelease();
-  }
-}
-
-export interface HoldOptions {
-  readonly operations: Holdable;
-  readonly clock: Clock;
-  /**
-   * How long to wait for unanswered operations before running `action` anyway. The wait is limited
-   * because the majority may be slow.
-   */
-  readonly idleWithinMs: number;
-}
-
-/** Pauses operations, waits for those in progress, runs `action`, and then resumes them. */
-export async function whileHeld<T>(options: HoldOptions, action: () => Promise<T>): Promise<T> {
-  const { operations, clock, idleWithinMs } = options;
-  operations.hold();
-  try {
-    await until(clock, idleWithinMs, () => operations.isIdle);
-    return await action();
-  } finally {
-    operations.release();
   }
 }

@@ -11,7 +11,6 @@ import type {
   Membership,
   NewMemberKind,
 } from '../../group/membership.js';
-import type { NodeStatus } from '../../group/node-status.js';
 import { formatHostPort } from '../../net/host-port.js';
 import type { Clock } from '../../ports.js';
 import type { RaftCore } from '../../raft/raft.js';
@@ -19,6 +18,7 @@ import type { Configuration, Member } from '../../raft/types.js';
 import { parseMember } from '../../settings/node-config.js';
 import type { RaftDriver } from '../consensus/raft-driver.js';
 import type { Health } from '../health/health.js';
+import { Rank, rankOf } from '../health/leader-rank.js';
 import { until } from '../time/until.js';
 import type { StoringMembers } from './callbacks.js';
 import type { ClusterView } from './cluster-view.js';
@@ -30,8 +30,7 @@ import {
   withLearner,
   without,
 } from './configuration-changes.js';
-import { handOver, transferTargetOf } from './hand-over.js';
-import { type Holdable, whileHeld } from './hold.js';
+import type { LeaderTransfers } from './leader-transfers.js';
 import type { MemberReconciler } from './member-reconciler.js';
 import type { Spares } from './spares.js';
 
@@ -40,11 +39,10 @@ export interface MemberChangesOptions {
   readonly driver: () => RaftDriver | null;
   readonly reconciler: MemberReconciler;
   readonly view: ClusterView;
-  readonly operations: Holdable;
+  readonly transfers: Pick<LeaderTransfers, 'bestTarget' | 'handOver' | 'transferTo'>;
   readonly spares: Pick<Spares, 'recorded' | 'mark' | 'forget'>;
   readonly clock: Clock;
-  readonly health: Pick<Health, 'rankOf' | 'of' | 'own'>;
-  readonly group: { readonly status: Pick<NodeStatus, 'isStalled'> };
+  readonly health: Pick<Health, 'of' | 'own'>;
   readonly storing: StoringMembers;
   /** Appends an entry that has no effect to the log. */
   readonly pulse: () => void;
@@ -158,15 +156,12 @@ export class MemberChanges implements Membership {
   }
 
   async remove(id: string): Promise<MemberOutcome> {
-    const { driver, clock } = this.options;
     const { core } = this;
     const leads = core?.role === 'leader' && core.id === id;
     if (leads && isPlan(this.removal(core, id))) {
       // Transfers leadership first, so that clients have a new leader at once. That leader then
       // removes this node.
-      const reachable = (peer: string) => this.options.view.reachable(core).has(peer);
-      await handOver({ ...this.options, driver: driver()!, reachable, withinMs: transferMs });
-      await until(clock, transferMs, () => core.leader !== null);
+      await this.options.transfers.handOver(transferMs);
     }
     const outcome = await this.change((leader) => this.removal(leader, id));
     if (outcome.kind === 'done') await this.options.spares.forget(id);
@@ -178,40 +173,26 @@ export class MemberChanges implements Membership {
     if (refusal !== null) return { kind: 'refused', refusal };
     const core = this.core!;
     if (to === core.id) return done(`${to} leads`);
-    const reachable = (peer: string) => this.options.view.reachable(core).has(peer);
-    const { operations, clock, health } = this.options;
-    const target = to ?? transferTargetOf(core, reachable, health);
+    const { transfers, view, health } = this.options;
+    const target = to ?? transfers.bestTarget(core);
     if (target === null) return failed('ERR no other voter is reachable');
     if (memberOf(core.configuration, target) === undefined) {
       return failed(`ERR ${target} is not a member`);
     }
     if (!core.configuration.voters.includes(target)) return failed(`ERR ${target} is a learner`);
-    if (!reachable(target)) {
-      const code = this.options.view.isConnected(target) ? 'TRYAGAIN' : 'ERR';
+    if (!view.reachable(core).has(target)) {
+      const code = view.isConnected(target) ? 'TRYAGAIN' : 'ERR';
       return failed(`${code} ${target} is not reachable`);
     }
-    if (!Number.isFinite(health.rankOf(target))) {
+    if (rankOf(health.of(target)) === Rank.unfit) {
       const isWrong = health.of(target).ailment === 'wrong-data';
       const why = isWrong ? 'data needs repair' : "disk can't keep up";
       return failed(
         `ERR can't transfer leadership to ${target}: its ${why}, so choose another node`,
       );
     }
-    const idleWithinMs = this.options.group.status.isStalled ? 0 : transferMs / 2;
-    return whileHeld({ operations, clock, idleWithinMs }, () => this.transferTo(core, target));
-  }
-
-  private async transferTo(core: RaftCore, target: string): Promise<MemberOutcome> {
-    const before = this.refusal();
-    if (before !== null) return { kind: 'refused', refusal: before };
-    let begun = false;
-    this.options.driver()!.act(() => {
-      begun = core.transferLeadership(target);
-    });
-    if (!begun) return failed('TRYAGAIN another leadership transfer is in progress');
-    const settled = () =>
-      core.role === 'leader' ? core.transferTarget === null : core.leader !== null;
-    await until(this.options.clock, transferMs, settled);
+    if (core.transferring) return failed('TRYAGAIN another leadership transfer is in progress');
+    await transfers.transferTo(target, transferMs);
     if (core.leader === target) return done(`${target} leads`);
     if (core.role === 'leader') return failed(`TRYAGAIN ${target} did not take over in time`);
     return failed(`TRYAGAIN ${core.leader ?? 'no node'} became the leader instead of ${target}`);

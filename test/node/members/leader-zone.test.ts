@@ -1,62 +1,33 @@
-/** When the leader gives the leadership to a node in the wanted zone. */
-import { beforeEach, expect, it } from 'vitest';
-import type { ClusterNode } from '../../../src/group/group.js';
-import { LeaderZone, leaderZoneCheckMs } from '../../../src/node/members/leader-zone.js';
+/** When the leader hands over to a node in the zone that `leader-zone` specifies. */
+import { expect, it } from 'vitest';
+import { pass, startCluster } from '../../harness/scenario/index.js';
 
-type Node = Pick<ClusterNode, 'id' | 'zone' | 'role' | 'connected' | 'offset' | 'self'>;
-
-let nodes: Node[];
-let nowMs: number;
-let asked: (string | null)[];
-let zone: string;
-let leaderZone: LeaderZone;
-
-beforeEach(() => {
-  const known = { role: 'follower', connected: true, offset: 5000, self: false } as const;
-  nodes = [
-    { ...known, id: 'n1', zone: 'a', role: 'leader', self: true },
-    { ...known, id: 'n2', zone: 'b' },
-    { ...known, id: 'n3', zone: 'b' },
-  ];
-  nowMs = 0;
-  asked = [];
-  zone = 'b';
-  leaderZone = new LeaderZone({
-    wanted: () => zone,
-    group: { isLeader: true, nodes: () => nodes as ClusterNode[] },
-    membership: {
-      transferLeadership: async (to) => {
-        asked.push(to);
-        return { kind: 'done', note: '' };
-      },
-    },
-    clock: { monotonicMs: () => nowMs },
-  });
-});
-
-function run(ms: number): void {
-  for (const untilMs = nowMs + ms; nowMs < untilMs; nowMs += leaderZoneCheckMs) leaderZone.check();
+/** n1 leads, and n2 has just started in zone b. */
+async function start(leaderZone: string) {
+  const cluster = await startCluster({ set: { 'leader-zone': leaderZone, zone: 'a' } });
+  const n2 = cluster.node('n2');
+  n2.given = { ...n2.given, zone: 'b' };
+  async function restart(): Promise<void> {
+    n2.crash();
+    await pass(500);
+    await n2.start();
+  }
+  await restart();
+  return { cluster, restart };
 }
 
-it('transfers it to a node that was fit for a while', () => {
-  run(8000);
-  expect(asked).toEqual([]);
-  run(6000);
-  expect(asked).toEqual(['n2']);
+it('moves once a node there has been fit for ten seconds without a restart', async () => {
+  const { cluster, restart } = await start('b');
+  await pass(8000);
+  await restart();
+  await pass(9000);
+  expect(cluster.leader.id).toBe('n1');
+  await pass(3000);
+  expect(cluster.leader.id).toBe('n2');
 });
 
-it('leaves out nodes that were away or are behind', () => {
-  nodes[2] = { ...nodes[2]!, offset: 10 };
-  run(8000);
-  nodes[1] = { ...nodes[1]!, connected: false };
-  run(4000);
-  nodes[1] = { ...nodes[1]!, connected: true };
-  run(8000);
-  expect(asked).toEqual([]);
-});
-
-it.each(['', 'a', 'c'])('does nothing if the wanted zone is %j', (wanted) => {
-  zone = wanted;
-  run(60_000);
-  expect(asked).toEqual([]);
+it.each(['', 'a', 'c'])('stays if leader-zone is %j', async (leaderZone) => {
+  const { cluster } = await start(leaderZone);
+  await pass(20_000);
+  expect(cluster.leader.id).toBe('n1');
 });

@@ -24,8 +24,7 @@ function leader(
     isConnected: (id: string) => connected.includes(id),
   };
   return new MemberChanges({
-    health: { rankOf: () => 0, of: () => ({}) as NodeHealth, own: {} as NodeHealth },
-    group: { status: { isStalled: false } },
+    health: { of: () => ({}) as NodeHealth, own: {} as NodeHealth },
     storing: view.reachable,
     pulse: () => {
       for (const peer of voters.slice(1)) ack(bench, peer, core.lastLogIndex);
@@ -33,7 +32,7 @@ function leader(
     driver: () => ({ core, schedule: () => {} }) as unknown as RaftDriver,
     reconciler: { decline: () => {} } as unknown as MemberReconciler,
     view: view as unknown as ClusterView,
-    operations: { hold: () => {}, release: () => {}, isIdle: true },
+    transfers: { bestTarget: () => null, handOver: async () => {}, transferTo: async () => {} },
     spares: {
       recorded: { spares: [], replaced: [] },
       mark: async () => true,

@@ -1,6 +1,6 @@
 /** The liveness mode of the simulator, in which a minority stays sick for ever. */
 import { expect, it } from 'vitest';
-import { StepAside } from '../../../../src/node/members/step-aside.js';
+import { LeaderTransfers } from '../../../../src/node/members/leader-transfers.js';
 import {
   livenessProfileOf,
   simulateLiveness,
@@ -18,7 +18,7 @@ it.each(['hung-disk', 'slow-disk', 'pauses'] as const)(
     const faults = [{ number: 0, kind, shard: 0, atMs: 500, hitsLeader: true, ms: 600 }];
     const run = () => simulateLiveness(1, new Set(), { ...livenessProfileOf(1), faults });
     expect(await run()).toMatchObject({ handOvers: 1 });
-    const undo = replace(StepAside, 'check', () => () => {})();
+    const undo = replace(LeaderTransfers, 'check', () => () => {})();
     await expect(run().finally(undo)).rejects.toMatchObject({ checker: 'liveness' });
   },
 );

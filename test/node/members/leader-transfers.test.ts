@@ -3,9 +3,10 @@
  * wait.
  */
 import { describe, expect, it } from 'vitest';
+import type { NodeHealth } from '../../../src/group/node-reports.js';
 import type { RaftDriver } from '../../../src/node/consensus/raft-driver.js';
-import { handOver } from '../../../src/node/members/hand-over.js';
 import { type Holdable, Holds } from '../../../src/node/members/hold.js';
+import { LeaderTransfers } from '../../../src/node/members/leader-transfers.js';
 import { ack, type Bench, heartbeat, leaderBench } from '../../raft/support.js';
 import { FakeClock } from '../fake-clock.js';
 
@@ -19,6 +20,7 @@ function leader(): Bench {
   return bench.forget();
 }
 
+const healthy = { ailment: null, isStuck: false, isResting: false } as NodeHealth;
 const idle: Holdable = { hold: () => {}, release: () => {}, isIdle: true };
 
 async function run(
@@ -34,17 +36,20 @@ async function run(
   };
   const driver = { core: bench.core, stopped: false, act } as unknown as RaftDriver;
   let done = false;
-  const ended = handOver({
-    health: { rankOf: () => 0 },
-    group: { status: { isStalled: false } },
-    withinMs: 1500,
-    driver,
+  const ended = new LeaderTransfers({
+    health: { of: () => healthy, ailment: null, hasBacklog: false, rest: () => {} },
+    group: { status: { isStalled: false, conditions: [] } },
+    driver: () => driver,
     operations,
     clock,
-    reachable: (id) => reachable.includes(id),
-  }).then(() => {
-    done = true;
-  });
+    isConnected: (_, id) => reachable.includes(id),
+    isInLeaderZone: () => false,
+    logger: { info: () => {}, warn: () => {} },
+  })
+    .handOver(1500)
+    .then(() => {
+      done = true;
+    });
   for (let turn = 0; turn < 400 && !done; turn++) {
     turns(clock);
     clock.pass(10);
