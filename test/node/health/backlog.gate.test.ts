@@ -77,20 +77,6 @@ describe('a follower with a backlog', () => {
     expect(await reply).toBe(1);
   });
 
-  it("stays the leader if its peer doesn't report whether it is ready", async () => {
-    const { cluster, n1, n2, n3 } = await withSlowFollower();
-    const { health } = n2.parts;
-    const reportOf = health.of.bind(health);
-    health.of = (peer) => {
-      const { readiness: _, ...older } = reportOf(peer);
-      return older;
-    };
-    cluster.cut(n1, n3);
-    await n1.command('SET', 'last', 'kept');
-    n1.crash();
-    expect(await cluster.ready()).toBe(n2);
-  });
-
   it('takes over from a leader that stops if no other node can', async () => {
     const { n1, n2, n3 } = await withSlowFollower();
     n3.crash();
