@@ -14,7 +14,7 @@ import {
   publicFunctions,
   shouldReplaceAllow,
 } from './permissions-sql.js';
-import { warnAboutPublications } from './publications-sql.js';
+import { checkPublications } from './publications-sql.js';
 import { literal, locks, ourSchema, outboxOwner, schemaVersion } from './sql-text.js';
 import { areTablesComplete, createTables, tableNames } from './tables-sql.js';
 import { triggerFunctions } from './triggers-sql.js';
@@ -140,8 +140,8 @@ const saveSettings = `saved_timeout text := current_setting('lock_timeout');
 const restoreSettings = `PERFORM set_config('lock_timeout', saved_timeout, true),
   set_config('jit', saved_jit, true), set_config('client_min_messages', saved_messages, true);`;
 
-/** Builds the install statement. `warnings` runs first, and `handler` is its EXCEPTION clause. */
-const installWith = (warnings: string, handler: string) => `DO $install$
+/** Builds the install statement. `checks` runs first, and `handler` is its EXCEPTION clause. */
+const installWith = (checks: string, handler: string) => `DO $install$
 DECLARE
   ${saveSettings}
   home text := coalesce((SELECT name FROM unnest(current_schemas(false) || 'public'::name)
@@ -159,7 +159,7 @@ IF current_setting('server_version_num')::integer < 130000 THEN
   RAISE 'tgcache needs PostgreSQL 13 or later';
 END IF;
 SET LOCAL jit = off;
-${warnings}
+${checks}
 -- Take a lock only if something has to change, and then look again.
 LOOP
   installed := ${installedVersion};
@@ -226,14 +226,14 @@ END $install$;
  * The statement that `install()` runs. It fails if anything is left undone, so that the caller can
  * report why.
  */
-export const strictInstallSql = installWith('', '');
+export const strictInstallSql = installWith(checkPublications(isOurs, { warns: false }), '');
 
 /**
  * The statement for migrations (`postgresSql.install`). If it can't change an existing
  * installation, it only warns.
  */
 export const installSql = installWith(
-  warnAboutPublications,
+  checkPublications(isOurs, { warns: true }),
   `EXCEPTION WHEN OTHERS THEN
   IF installed = 0 THEN RAISE; END IF;
   RAISE WARNING 'the schema tgcache was not upgraded or repaired: %', SQLERRM

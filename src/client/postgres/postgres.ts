@@ -10,7 +10,7 @@ import { Connection, type PostgresClient, queryPoolRow, rowOf } from './connecti
 import { PostgresCheck } from './database-check.js';
 import { installedVersion, installSql, strictInstallSql, uninstallSql } from './install-sql.js';
 import { PostgresOutbox } from './outbox.js';
-import { canSeePublications, publicationWarning } from './publications-sql.js';
+import { canSeePublications, publicationAdvice } from './publications-sql.js';
 import { RequestedWatches } from './requested-watches.js';
 import { literal, schemaVersion } from './sql-text.js';
 import { searchedSchemas } from './watch-sql.js';
@@ -78,11 +78,11 @@ export class PostgresSource implements InvalidationSource {
 
   /**
    * Creates the outbox and its functions, or upgrades and repairs them. If it can't change an
-   * existing installation, it emits a process warning and succeeds. It also warns about
-   * `FOR ALL TABLES` publications, whose subscribers need the outbox too.
+   * existing installation, it emits a process warning and succeeds. The subscribers of a
+   * `FOR ALL TABLES` publication need the outbox too, so a first installation fails until that
+   * publication has a comment that mentions tgcache.
    */
   async install(): Promise<void> {
-    await this.warnAboutPublications();
     try {
       await queryPoolRow(this.pool, strictInstallSql);
     } catch (error) {
@@ -94,6 +94,7 @@ export class PostgresSource implements InvalidationSource {
       if (version === 0) throw error;
       this.warnAboutSchema(version, `install() could not change it: ${(error as Error).message}`);
     }
+    await this.warnAboutPublications();
   }
 
   /** Removes the outbox, its functions and the triggers that `watch` created. */
@@ -164,7 +165,7 @@ export class PostgresSource implements InvalidationSource {
   private async warnAboutPublications(): Promise<void> {
     if (!(await rowOf<object | undefined>(this.pool, `SELECT 1 WHERE ${canSeePublications}`)))
       return;
-    const text = `SELECT ${publicationWarning} AS warning`;
+    const text = `SELECT ${publicationAdvice} AS warning`;
     const { warning } = await rowOf<{ warning: string | null }>(this.pool, text);
     if (!warning || this.state.warned.has('publications')) return;
     this.state.warned.add('publications');

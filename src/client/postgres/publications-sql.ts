@@ -1,32 +1,40 @@
 /**
- * The SQL that warns about FOR ALL TABLES publications in logical replication, which can't leave
- * out our tables. A PostgreSQL subscriber that lacks those tables stops replicating. Other
- * consumers such as Debezium don't, so this is a warning and not an error.
+ * The SQL that looks for FOR ALL TABLES publications in logical replication, which can't leave out
+ * our tables. A PostgreSQL subscriber that lacks those tables stops replicating. The publisher
+ * can't see whether its subscribers are ready, so a comment on the publication has to say so.
  */
 import { literal } from './sql-text.js';
 
 const problem =
   'FOR ALL TABLES publishes the tgcache schema too, which stops every PostgreSQL subscriber ' +
   'that lacks its tables. Run install() or postgresSql.install on each subscriber of ';
-const silencing =
-  '. If no subscriber lacks them, silence this warning with a COMMENT ON PUBLICATION that ' +
-  'mentions tgcache.';
+const confirmation =
+  '. If no subscriber lacks them, say so with a COMMENT ON PUBLICATION that mentions tgcache.';
 
 export const canSeePublications = "has_table_privilege('pg_catalog.pg_publication', 'SELECT')";
 
-/** An expression for the text of the warning, or NULL if there is nothing to warn about. */
-export const publicationWarning = `(SELECT ${literal(problem)}
+/** An expression for the text of the warning or error, or NULL if every publication is ready. */
+export const publicationAdvice = `(SELECT ${literal(problem)}
     || string_agg(format('the publication %I', pubname), ' and ' ORDER BY pubname)
-    || ${literal(silencing)}
+    || ${literal(confirmation)}
   FROM pg_publication WHERE puballtables
     AND strpos(coalesce(obj_description(oid, 'pg_publication'), ''), 'tgcache') = 0)`;
 
-/** Runs inside a PL/pgSQL block. */
-export const warnAboutPublications = `
+/**
+ * Returns PL/pgSQL that refuses a first installation unless every publication is ready. If
+ * `isInstalled` is true, refusing wouldn't help the subscribers, so it at most warns.
+ */
+export function checkPublications(isInstalled: string, { warns }: { warns: boolean }): string {
+  return `
 IF ${canSeePublications} THEN
   DECLARE
-    advice text := ${publicationWarning};
+    advice text := ${publicationAdvice};
   BEGIN
-    IF advice IS NOT NULL THEN RAISE WARNING '%', advice; END IF;
+    IF advice IS NOT NULL AND NOT ${isInstalled} THEN
+      RAISE object_not_in_prerequisite_state
+        USING MESSAGE = 'tgcache was not installed: ' || advice;
+    END IF;
+    ${warns ? "IF advice IS NOT NULL THEN RAISE WARNING '%', advice; END IF;" : ''}
   END;
 END IF;`;
+}

@@ -37,7 +37,22 @@ async function start() {
   return { shop, reports, until, synchronized, replicated, warnings: captureWarnings() };
 }
 
-it('install and its SQL name the publication and the remedy, until it has a comment', async () => {
+const confirmation = "COMMENT ON PUBLICATION everything IS 'ready for tgcache'";
+
+it('a first installation is refused until the publication has a comment', async () => {
+  const { shop, reports, replicated, warnings } = await start();
+  const refusal = /not installed: .* subscriber of the publication everything\..*COMMENT ON/;
+  await expect(shop.source.install()).rejects.toThrow(refusal);
+  await expect(shop.sql(postgresSql.install)).rejects.toThrow(refusal);
+  expect(await shop.sql("SELECT to_regnamespace('tgcache')")).toEqual([null]);
+  await reports.source.install();
+  await shop.sql(confirmation);
+  await installAndWatch(shop.source);
+  await replicated();
+  expect(warnings()).toEqual([]);
+});
+
+it('later, install and its SQL only warn, until the publication has a comment', async () => {
   const [shop, warnings] = [await Shop.createUnwatched(publishing()), captureWarnings()];
   await shop.sql('CREATE PUBLICATION listed FOR TABLE products');
   await shop.source.install();
@@ -47,15 +62,18 @@ it('install and its SQL name the publication and the remedy, until it has a comm
   const message = expect.stringMatching(/Run install.* subscriber of the publication everything\./);
   expect(warnings()).toEqual([{ code: 'TGCACHE_PUBLICATION', message }]);
   expect(await warningsOf(shop.pool, postgresSql.install)).toEqual([message]);
-  await shop.sql("COMMENT ON PUBLICATION everything IS 'ready for tgcache'");
+  await shop.sql('DROP TABLE tgcache.prefixes CASCADE');
+  await shop.source.install();
+  expect(await shop.sql('SELECT count(*)::int FROM tgcache.prefixes')).toEqual([0]);
+  await shop.sql(confirmation);
   expect(await warningsOf(shop.pool, postgresSql.install)).toEqual([]);
 });
 
 it('installing on the subscriber first keeps it running, even after a refresh', async () => {
-  const { shop, reports, until, synchronized, replicated, warnings } = await start();
+  const { shop, reports, until, synchronized, replicated } = await start();
   await reports.source.install();
+  await shop.sql(confirmation);
   await installAndWatch(shop.source);
-  expect(warnings()).toMatchObject([{ code: 'TGCACHE_PUBLICATION' }]);
   const pass = await follow(shop);
   await replicated();
   await reports.sql('ALTER SUBSCRIPTION reports REFRESH PUBLICATION');
@@ -79,6 +97,7 @@ it('switching to a publication that lists its tables keeps the subscriber runnin
 
 it('a subscriber that has stopped catches up after install', async () => {
   const { shop, reports, until, replicated } = await start();
+  await shop.sql(confirmation);
   await installAndWatch(shop.source);
   await shop.sql(update(2));
   await (await follow(shop))();
