@@ -46,7 +46,8 @@ export class CommandSender {
       identityAt(() => nodes.configuredAddresses, access);
     this.router = driver.isSafe ? null : routerOver(driver, nodes, access, this.identity);
     const ask = async () => shardsIn(await driver.send(listShards));
-    this.directory = this.router?.directory ?? new ShardDirectory(ask);
+    const shared = driver.shards as ShardDirectory | undefined;
+    this.directory = this.router?.directory ?? shared ?? new ShardDirectory(ask);
   }
 
   /** The timeout for one command. */

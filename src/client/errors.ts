@@ -6,13 +6,13 @@
  * The `code` of a `TgcacheError`:
  *
  * - `CLOSED`: the cache, replica or lock manager was closed.
- * - `CONFLICT`: other clients changed the value during every attempt to update it.
+ * - `CONFLICT`: other clients changed the value or its tags during every attempt to write it.
  * - `LOAD_TIMEOUT`: a loader took longer than `hardTimeout`.
  * - `LOCKED`: another process held the lock for longer than `wait`.
  * - `LOCK_LOST`: the lock expired before it was released, or its cluster was replaced.
  * - `LOGIN`: the cluster rejected the user name or password.
  * - `NOT_READY`: the replica hasn't loaded all of its keys yet.
- * - `QUEUE_FULL`: too many commands are waiting for a reply; see `commandsQueueMaxLength`.
+ * - `QUEUE_FULL`: too many commands are waiting for a reply, or invalidations for a retry.
  * - `TIMEOUT`: the command timed out. It was not executed and never will be.
  * - `TOO_LARGE`: a replica's data exceeds `maxBytes`.
  * - `UNCERTAIN`: the command was executed either once or not at all; see `UncertainError`.

@@ -7,7 +7,8 @@ export { UncertainError } from './connect/outcome.js';
 export type { RedisClient } from './driver/driver-of.js';
 export type { Duration } from './duration.js';
 export { type ErrorCode, TgcacheError } from './errors.js';
-export { type KeyvStore, type KeyvStoreOptions, keyvStore } from './keyv/keyv-store.js';
+export { type KeyvStore, keyvStore } from './keyv/keyv-store.js';
+export type { KeyvStoreOptions } from './keyv/options.js';
 export type { Lock } from './locks/lock.js';
 export { type AcquireOptions, type Locks, type LocksOptions, locks } from './locks/locks.js';
 export {

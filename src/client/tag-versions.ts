@@ -12,6 +12,7 @@ import { randomBytes } from 'node:crypto';
 import { elapsedMs } from './clock.js';
 import { isTooNew } from './connect/outcome.js';
 import type { Reply } from './driver/driver.js';
+import { TgcacheError } from './errors.js';
 import type { Keyspace } from './keyspace.js';
 import { tagKey, tagOf } from './library-keys.js';
 import type { Versions } from './tagged.js';
@@ -22,6 +23,26 @@ interface Known {
   readonly dueMs: number;
   /** True if this process has taken the reloadable mark from the version's key. */
   readonly isRetained: boolean;
+}
+
+/**
+ * A near cache's failed invalidations of tags. Their retries would invalidate a value that was
+ * written with the version that they delete, so that version doesn't count as current.
+ */
+export interface TagRetries {
+  /** Counts the retries that have succeeded. */
+  readonly acknowledgedTags: number;
+  hasTag(tag: string): boolean;
+  /** Resolves when the tag's retry has succeeded. Rejects if that takes longer than `timeoutMs`. */
+  waitForTag(tag: string, timeoutMs: number): Promise<void>;
+}
+
+/** How often a write may start again because one of its tags was invalidated or evicted. */
+export const tagAttemptsMax = 1000;
+
+export function tagConflict(tags: readonly string[]): TgcacheError {
+  const text = `the write's tags (${tags.join(', ')}) changed ${tagAttemptsMax} times in a row`;
+  return new TgcacheError('CONFLICT', `${text}: invalidate them less often`);
 }
 
 /**
@@ -41,7 +62,10 @@ export class TagVersions {
   private readonly known = new Map<string, Known>();
   private readonly creating = new Map<string, Promise<string>>();
 
-  constructor(private readonly keyspace: Keyspace) {}
+  constructor(
+    private readonly keyspace: Keyspace,
+    private readonly retries: TagRetries | null = null,
+  ) {}
 
   forget(tag: string): void {
     this.known.delete(tagKey(tag));
@@ -64,16 +88,31 @@ export class TagVersions {
     let isSure = true;
     const versions = tags.map(async (tag): Promise<[string, string]> => {
       const key = tagKey(tag);
-      for (;;) {
+      for (let attempt = 0; attempt < tagAttemptsMax; attempt++) {
+        if (this.retries?.hasTag(tag)) {
+          await this.retries.waitForTag(tag, this.keyspace.timeoutMs);
+          this.forget(tag);
+        }
+        const isRetried = this.watchRetries();
         const cached = this.known.get(key);
         const isCached = cached !== undefined && cached.dueMs >= dueMs;
         if (isCached) isSure = false;
         const version = isCached ? cached.version : await this.readOrCreate(key, ttlMs);
-        if (this.isRetained(key, version) || (await this.retain(key, version)))
-          return [tag, version];
+        const isRetained = this.isRetained(key, version) || (await this.retain(key, version));
+        if (isRetained && !isRetried(tag)) return [tag, version];
+        this.forget(tag);
       }
+      throw tagConflict([tag]);
     });
     return { versions: new Map(await Promise.all(versions)), isSure };
+  }
+
+  /** Returns a test for whether a retry may delete a version that is read from now on. */
+  private watchRetries(): (tag: string) => boolean {
+    const { retries } = this;
+    const before = retries?.acknowledgedTags;
+    return (tag) =>
+      retries !== null && (retries.hasTag(tag) || retries.acknowledgedTags !== before);
   }
 
   /** Takes the reloadable mark from these versions. Returns false if one turns out to be gone. */
@@ -116,10 +155,11 @@ export class TagVersions {
    */
   async areCurrent(versions: Versions): Promise<boolean> {
     const { keyspace } = this;
+    const isRetried = this.watchRetries();
     const groups = await keyspace.bySlot([...versions.keys()].map(tagKey), async (full, keys) => {
       const [, ...found] = (await keyspace.read(['TGCACHE', 'GET', ...full])) as readonly Reply[];
       const tags = keys.map((key) => tagOf(key)!);
-      return tags.filter((tag, at) => String(found[at]) !== versions.get(tag));
+      return tags.filter((tag, at) => String(found[at]) !== versions.get(tag) || isRetried(tag));
     });
     const wrong = groups.flat();
     for (const tag of wrong) this.forget(tag);

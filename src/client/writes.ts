@@ -9,7 +9,7 @@ import { guardKeys, isLibraryKey, loadKey, sourceKeys, tagKey } from './library-
 import { checkName } from './names.js';
 import { refuseUnknown } from './option-checks.js';
 import { hashTagFor } from './shards/hash-slots.js';
-import type { TagVersions } from './tag-versions.js';
+import { type TagVersions, tagAttemptsMax, tagConflict } from './tag-versions.js';
 import { noTags, type Versions, withTags } from './tagged.js';
 import { type Turn, WriteOrder } from './write-order.js';
 
@@ -78,7 +78,7 @@ export class Writes<T> {
     });
   }
 
-  /** Returns a write that is repeated for as long as its tag versions turn out to be outdated. */
+  /** Returns a write that is repeated if its tag versions turn out to be outdated. */
   private taggedWrite(
     tags: readonly string[],
     ttlMs: number | null,
@@ -93,13 +93,14 @@ export class Writes<T> {
       let { versions, isSure } = await first;
       // The tags' versions may have changed while this write was waiting for earlier ones.
       isSure &&= !turn.hasWaited;
-      for (;;) {
+      for (let attempt = 1; ; attempt++) {
         // Cached versions are checked in parallel with the write.
         const sent = Promise.all([send(versions), isSure || this.tags.areCurrent(versions)]);
         turn.offer();
         if ((await sent)[1]) return;
         if (turn.overwrittenBy === null) ({ versions, isSure } = await this.tags.of(tags, ttlMs));
         if (turn.overwrittenBy !== null) break;
+        if (attempt === tagAttemptsMax) throw tagConflict(tags);
       }
       turn.pass();
       await turn.overwrittenBy;

@@ -8,7 +8,7 @@ import { ProductsController } from './products.js';
 
 const servers = (process.env.SERVERS ?? 'redis://127.0.0.1:7001').split(',');
 const client = await connect({ servers, waitForCluster: false });
-const keyv = new Keyv(keyvStore(client, { guardFills: true, retryInvalidations: true }));
+const keyv = new Keyv(keyvStore(client, { guardFills: true }));
 keyv.on('error', (error: Error) => Logger.warn(error.message, 'Cache'));
 
 @Module({

@@ -7,13 +7,14 @@
  */
 
 import { monotonicMs } from '../clock.js';
-import { identityOfClient, isSafe } from '../driver/driver.js';
+import { identityOfClient, isSafe, shardsOfClient } from '../driver/driver.js';
 import { TgcacheError, withCode } from '../errors.js';
 import { notifySafely } from '../listeners.js';
 import { discard, type redis } from '../node-redis.js';
 import { firstKeyIn } from '../shards/command-keys.js';
 import { slotOf } from '../shards/hash-slots.js';
 import type { Router } from '../shards/router.js';
+import { ShardDirectory } from '../shards/shard-directory.js';
 import { BlockTime } from './block-time.js';
 import type { CommandKinds } from './command-kinds.js';
 import type { CommandPipeline } from './command-pipeline.js';
@@ -111,6 +112,11 @@ class SafeClient {
   readonly facade: AnyClient;
   private pipelines: CommandPipelines | null = null;
   private readonly jobs = new JobRecovery();
+  /**
+   * The router's list of shards, for the caches, replicas and locks that use this client. They may
+   * be created before it connects, and it gets a new router each time that it does.
+   */
+  private readonly shards = new ShardDirectory(async () => this.opened().router.directory.fetch());
   private isOpening = false;
   private subscriptions: Subscriptions | null = null;
   /** The database of the next commands. */
@@ -163,6 +169,7 @@ class SafeClient {
     return {
       [isSafe]: true,
       [identityOfClient]: this.parts.identity,
+      [shardsOfClient]: this.shards,
       connect: () => this.connect(),
       duplicate: this.forDuplicates(),
       close,
@@ -210,6 +217,7 @@ class SafeClient {
     this.isOpening = true;
     try {
       this.pipelines = await this.parts.open(this.facade);
+      this.shards.follow(this.pipelines.router.directory);
     } finally {
       this.isOpening = false;
     }

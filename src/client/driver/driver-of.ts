@@ -2,7 +2,6 @@
  * Chooses the driver for the application's Redis client, by duck typing rather than by its class.
  */
 import { checkBoolean } from '../option-checks.js';
-import { warnOfOption } from '../warnings.js';
 import type { Driver } from './driver.js';
 import { ioredisClient, ioredisCluster } from './ioredis.js';
 import {
@@ -25,8 +24,8 @@ export interface RedisClient {
 export interface KeyPrefixOptions {
   /**
    * Whether to prepend the `keyPrefix` of a node-redis or `connect()` client to keys. All processes
-   * that share the keys must use the same value. You get a warning if the client has a prefix and
-   * this option is unset. An ioredis client's prefix is always used. Defaults to `false`.
+   * that share the keys must use the same value. It is required if the client has such a prefix.
+   * An ioredis client's prefix is always used. Defaults to none.
    */
   readonly useClientPrefix?: boolean;
 }
@@ -57,22 +56,21 @@ export function driverOf(client: RedisClient, options?: KeyPrefixOptions): Drive
 }
 
 /**
- * Applies the client's key prefix if asked to. This library ignores it up to version 0.9.0, so
- * using it by default would make old and new processes use different keys.
+ * Applies the client's key prefix if asked to. Neither default would be safe. Ignoring the prefix
+ * gives one tenant another's values, and applying it gives a lock two holders while other processes
+ * still ignore it.
  */
 function withKeyPrefix(driver: Driver, isUsed: boolean | undefined): Driver {
-  const { ignoredKeyPrefix: prefix } = driver;
+  const { optionalKeyPrefix: prefix } = driver;
   if (isUsed !== undefined) checkBoolean(isUsed, 'useClientPrefix');
   if (prefix === undefined || isUsed === false) return driver;
   if (isUsed === undefined) {
-    warnOfOption(
-      `caches, replicas, locks and rate limits ignore the keyPrefix '${prefix}' of their ` +
-        'client: set useClientPrefix: true in all processes at the same time, or ' +
-        'useClientPrefix: false to keep using the existing keys',
+    throw new TypeError(
+      `the client has the keyPrefix '${prefix}': set useClientPrefix: true to apply it, which ` +
+        'all processes must do at the same time, or useClientPrefix: false to ignore it',
     );
-    return driver;
   }
   if (!Buffer.from(String(prefix)).equals(Buffer.from(prefix)))
     throw new TypeError('useClientPrefix: keyPrefix must be UTF-8');
-  return Object.assign(driver, { keyPrefix: String(prefix), ignoredKeyPrefix: undefined });
+  return Object.assign(driver, { keyPrefix: String(prefix) });
 }

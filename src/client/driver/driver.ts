@@ -40,6 +40,8 @@ export interface Driver extends Sender {
    * Its type is `unknown` because another installed copy of this library may have created it.
    */
   readonly identity?: unknown;
+  /** For a client from this copy of the library's `connect()`, its `ShardDirectory`. */
+  readonly shards?: unknown;
   /** The time limit in ms that the application has set for commands, or null if it has none. */
   readonly timeoutMs: number | null;
   /** False if the application has closed the client. */
@@ -47,10 +49,10 @@ export interface Driver extends Sender {
   /** The prefix for all keys that the library uses. `send` doesn't add it, so callers must. */
   readonly keyPrefix: string;
   /**
-   * The `keyPrefix` option of a node-redis or `connect()` client, if the library doesn't apply it
-   * to its own commands. That is the case unless the application sets `useClientPrefix`.
+   * The `keyPrefix` option of a node-redis or `connect()` client, which becomes `keyPrefix` if the
+   * application sets `useClientPrefix`.
    */
-  readonly ignoredKeyPrefix?: Argument | undefined;
+  readonly optionalKeyPrefix?: Argument | undefined;
   /**
    * The addresses of the nodes if the client knows them, otherwise an empty list. They may differ
    * from those that the nodes report, which need not be reachable from here.
@@ -70,6 +72,8 @@ export interface Driver extends Sender {
 export const isSafe = Symbol.for('tgcache.isSafe');
 /** The property under which such a client exposes the object for `Driver.identity`. */
 export const identityOfClient = Symbol.for('tgcache.identity');
+/** The property for `Driver.shards`. Other copies of the library can't see it. */
+export const shardsOfClient = Symbol('tgcache.shards');
 
 /**
  * Returns the code at the beginning of an error of a server, such as `TOOOLD`, or null if the error

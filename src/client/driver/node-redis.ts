@@ -13,6 +13,7 @@ import {
   isSafe,
   ownNode,
   type Reply,
+  shardsOfClient,
 } from './driver.js';
 import { ClientConnection, type SingleConnectionClient } from './own-connection.js';
 
@@ -28,8 +29,9 @@ const sendOptions = {
 /** Fields of a client or pool that aren't part of node-redis's public API. */
 interface HasPrivateFields {
   readonly _commandOptions?: { readonly timeout?: number };
-  readonly _keyPrefix?: Driver['ignoredKeyPrefix'];
+  readonly _keyPrefix?: Driver['optionalKeyPrefix'];
   readonly [identityOfClient]?: Driver['identity'];
+  readonly [shardsOfClient]?: Driver['shards'];
 }
 
 interface Client extends HasPrivateFields {
@@ -142,8 +144,9 @@ function driver(
       return client.isOpen;
     },
     identity: client[identityOfClient],
+    shards: client[shardsOfClient],
     keyPrefix: '',
-    ignoredKeyPrefix: client._keyPrefix?.length ? client._keyPrefix : undefined,
+    optionalKeyPrefix: client._keyPrefix?.length ? client._keyPrefix : undefined,
     timeoutMs: client._commandOptions?.timeout || null,
     addresses,
     send,

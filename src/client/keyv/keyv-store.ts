@@ -5,65 +5,19 @@
  */
 
 import { EventEmitter } from 'node:events';
-import { type Codec, codecs } from '../codecs.js';
 import type { RedisClient } from '../driver/driver-of.js';
 import { milliseconds } from '../duration.js';
 import { notifySafely } from '../listeners.js';
 import { NearCache, type NearCacheStats, nearCache } from '../near/near-cache.js';
-import type { NearCacheOptions } from '../near/options.js';
-import { checkBoolean, refuseUnknown } from '../option-checks.js';
 import { type Access, PlainAccess } from './access.js';
 import { isExpired } from './envelope.js';
 import { GuardedAccess } from './guarded-access.js';
 import { namesForKeyv5, namesForKeyv6 } from './key-names.js';
-import { HasHider } from './keyv-5.js';
 import { acceptDirectCalls, createSetMany, directCapabilities, type SetMany } from './keyv-6.js';
+import { type KeyvStoreOptions, parseStoreOptions } from './options.js';
 
-const nearOptions = [
-  'maxEntries',
-  'maxBytes',
-  'maxStaleness',
-  'whenDisconnected',
-  'useClientPrefix',
-  'retryInvalidations',
-] as const;
-const knownOptions: ReadonlySet<string> = new Set([
-  'prefix',
-  'codec',
-  'guardFills',
-  'failFast',
-  'throwOnErrors',
-  ...nearOptions,
-]);
 /** Maximum number of keys in one deletion. */
 const deletedKeysMax = 1000;
-
-/** Options for `keyvStore()`. Set the TTL and the namespace on Keyv itself. */
-export interface KeyvStoreOptions
-  extends Pick<NearCacheOptions<string>, (typeof nearOptions)[number]> {
-  /** The prefix for every key in the cluster. It must not be empty. Defaults to `'keyv:'`. */
-  readonly prefix?: string;
-  /** Converts Keyv's serialized strings to and from bytes. Defaults to `codecs.text`. */
-  readonly codec?: Codec<string>;
-  /**
-   * Prevents `wrap` and `CacheInterceptor` from storing a value if its key was deleted while it was
-   * loading. A `set` that follows a miss may then leave the key empty, so don't use this for
-   * sessions. Defaults to `false`.
-   */
-  readonly guardFills?: boolean;
-  /**
-   * Makes reads, and the `set` after a miss, fail immediately during a known outage, so that `wrap`
-   * calls its loader without waiting. Keys can then appear to be missing during an election, so
-   * don't use this for sessions. It is always on when `guardFills` is on. Defaults to `guardFills`.
-   */
-  readonly failFast?: boolean;
-  /**
-   * Whether `has` and `hasMany` throw if a read fails, instead of reporting a miss. Give it the
-   * same value as Keyv's option of this name. Without it, they follow Keyv's option unless
-   * `guardFills` is on, but Keyv 5 then checks the keys of `hasMany` one by one. Defaults to none.
-   */
-  readonly throwOnErrors?: boolean;
-}
 
 /** A storage adapter for one Keyv instance. Create it with `keyvStore()`. */
 export class KeyvStore extends EventEmitter {
@@ -96,9 +50,7 @@ export class KeyvStore extends EventEmitter {
   private listenersBeforeNext: number | null = null;
   /** True once a second Keyv 6 instance has attached this store. */
   private isShared = false;
-  /** Null if Keyv decides whether `has` throws. */
-  private readonly throwsInHas: boolean | null;
-  private readonly hider: HasHider | null;
+  private readonly throwsInHas: boolean;
   /** True if the options allow deleting a key whose `set` has failed. */
   private readonly canDropValues: boolean;
   private readonly newCache: () => NearCache<string>;
@@ -112,33 +64,11 @@ export class KeyvStore extends EventEmitter {
 
   constructor(client: RedisClient, options: KeyvStoreOptions) {
     super();
-    refuseUnknown(options, knownOptions, 'keyvStore');
-    const {
-      prefix = 'keyv:',
-      codec = codecs.text,
-      guardFills = false,
-      failFast = guardFills,
-      throwOnErrors,
-      ...others
-    } = options;
-    checkBoolean(guardFills, 'guardFills');
-    checkBoolean(failFast, 'failFast');
-    if (throwOnErrors !== undefined) checkBoolean(throwOnErrors, 'throwOnErrors');
-    if (guardFills && !failFast) {
-      throw new TypeError('keyvStore(): guardFills always fails fast, so remove failFast: false');
-    }
-    // With `guardFills`, Keyv must not implement `has` through our `get`, because a miss there
-    // makes the store expect a `set` with the loaded value.
-    this.throwsInHas = throwOnErrors ?? (guardFills ? false : null);
-    this.hider = this.throwsInHas === null ? new HasHider(this, () => this.name) : null;
-    this.canDropValues = guardFills || others.retryInvalidations === true;
-    if (prefix === '') {
-      throw new TypeError(
-        'keyvStore(): prefix must not be empty, because clear() would delete unrelated keys',
-      );
-    }
+    const { near, guardFills, failFast, throwOnErrors } = parseStoreOptions(options);
+    this.throwsInHas = throwOnErrors;
+    this.canDropValues = guardFills || near.retryInvalidations === true;
     this.newCache = () => {
-      const cache = nearCache(client, { ...others, prefix, codec });
+      const cache = nearCache(client, near);
       NearCache.internalsOf(cache).writes.mayClear = (name) => this.names.owns(name);
       return cache;
     };
@@ -181,8 +111,6 @@ export class KeyvStore extends EventEmitter {
     const isTaken = this.isShared || (this.name !== null && listeners > this.listenersAtNaming);
     if ((this.isUsed || isTaken) && (this.name ?? '') !== name) throw this.namespaceError(name);
     if (isFurther && name !== '') acceptDirectCalls(this);
-    if (listeners > 0) this.hider?.stopWatching();
-    if (this.listenersBeforeKeyv6 === null && listeners > 0) this.hider?.hide();
     this.names = this.namesFor(name);
     this.name = name;
     this.listenersAtNaming = listeners;
@@ -216,7 +144,7 @@ export class KeyvStore extends EventEmitter {
   async has(key: string): Promise<boolean> {
     const text = await this.plain.read(this.keyOf(key)).catch((error: unknown) => {
       // Keyv 6 emits the error itself, or throws it if there is no listener.
-      if (this.listenersBeforeKeyv6 !== null && this.throwsInHas !== false) throw error;
+      if (this.listenersBeforeKeyv6 !== null && this.throwsInHas) throw error;
       this.reportError(error);
       if (this.throwsInHas) throw error;
     });
@@ -294,7 +222,7 @@ export class KeyvStore extends EventEmitter {
   private namespaceError(wanted: string): TypeError {
     return new TypeError(
       `this store already has the namespace '${this.name ?? ''}': use a new one, as in ` +
-        `new Keyv({ store: keyvStore(client), namespace: '${wanted}' })`,
+        `new Keyv({ store: keyvStore(client, options), namespace: '${wanted}' })`,
     );
   }
 
@@ -338,9 +266,10 @@ export class KeyvStore extends EventEmitter {
 }
 
 /**
- * Creates a Keyv store backed by a near cache, for use with Keyv, cache-manager or NestJS:
- * `new Keyv(keyvStore(client))`. `client` can come from `connect()`, node-redis or ioredis.
+ * Creates a Keyv store backed by a near cache, for use with Keyv, cache-manager or NestJS. Pass
+ * `guardFills: true` if it holds values that can be loaded again, or `throwOnErrors: true` if it
+ * holds sessions. `client` can come from `connect()`, node-redis or ioredis.
  */
-export function keyvStore(client: RedisClient, options: KeyvStoreOptions = {}): KeyvStore {
+export function keyvStore(client: RedisClient, options: KeyvStoreOptions): KeyvStore {
   return new KeyvStore(client, options);
 }

@@ -5,10 +5,11 @@
  */
 
 import { EventEmitter } from 'node:events';
-import { isOutage, isPermissionDenied } from '../connect/outcome.js';
-import type { Driver } from '../driver/driver.js';
+import { isOutage, isPermissionDenied, reasonText, UncertainError } from '../connect/outcome.js';
+import { codeOf, type Driver } from '../driver/driver.js';
 import { driverOf, type RedisClient } from '../driver/driver-of.js';
 import { TgcacheError } from '../errors.js';
+import { tagKey } from '../library-keys.js';
 import { notifySafely } from '../listeners.js';
 import { checkName } from '../names.js';
 import { noRequest } from '../no-request.js';
@@ -51,7 +52,7 @@ export interface NearCacheStats {
   readonly fillsRefused: number;
   /** The number of loaded values that couldn't be stored for other reasons, such as an outage. */
   readonly fillsFailed: number;
-  /** The number of keys, tags and `clear` calls that `retryInvalidations` has yet to send. */
+  /** The number of keys, tags and `clear` calls whose invalidation is being retried. */
   readonly pendingInvalidations: number;
   /** The number of stale values returned under `staleFor`. */
   readonly stale: number;
@@ -133,10 +134,7 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
   private readonly writes: Writes<T>;
   private readonly updates: Updates<T>;
   private readonly loads: Loads<T>;
-  private readonly pending: PendingInvalidations = new PendingInvalidations(
-    (kind, names) => this.sendInvalidation(kind, names),
-    (error) => this.store.onError(error),
-  );
+  private readonly pending: PendingInvalidations;
   private readonly counts = {
     hits: 0,
     misses: 0,
@@ -160,6 +158,12 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     super();
     this.settings = parseCacheOptions(options);
     const onError = (error: Error) => this.reportError(error);
+    this.pending = new PendingInvalidations({
+      send: (kind, names) => this.sendInvalidation(kind, names),
+      onError: (error) => this.store.onError(error),
+      mayClear: this.settings.mayDropValues,
+      onOverflow: () => this.reportOverflow(),
+    });
     this.store = new NearStore({
       ...this.settings,
       driver,
@@ -344,7 +348,8 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     const bytes = this.writes.encode(value);
     const ttlMs = storedMsFor(expiry, value, this.settings.loads.staleMs);
     checkName(key, 'key');
-    const write = () => this.orRetry('keys', [key], this.writes.set(key, bytes, ttlMs, tags));
+    const send = () => this.writes.set(key, bytes, ttlMs, tags);
+    const write = () => this.write(key, send, (error) => this.canRetry(error));
     if (tags.length === 0 && ttlMs !== 0) return this.store.writeOwn(key, bytes, ttlMs, write);
     try {
       await write();
@@ -369,23 +374,26 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     const ttl = options.ttl === undefined ? null : given.ttl;
     const tags = options.tags === undefined ? null : given.tags;
     this.loads.storeNow(key);
+    const settings = { ttl, jitter: given.jitter, tags, defaults };
+    // Other errors than an outage may have been thrown by `change`.
+    const isUnanswered = (error: unknown) => error instanceof TgcacheError && isOutage(error);
     try {
-      return await this.updates.update(key, change, { ttl, jitter: given.jitter, tags, defaults });
-    } catch (error) {
-      // Only an outage needs a retry. Other errors may have been thrown by `change`.
-      if (error instanceof TgcacheError && isOutage(error)) this.retry('keys', [key]);
-      throw error;
+      return await this.write(key, () => this.updates.update(key, change, settings), isUnanswered);
     } finally {
       this.store.written([key]);
     }
   }
 
-  /** Deletes keys in the cluster and returns how many of them existed. */
+  /**
+   * Deletes keys in the cluster and returns how many of them existed. In an outage, it rejects with
+   * `UNCERTAIN`, and the cache keeps retrying in the background.
+   */
   async delete(...keys: readonly string[]): Promise<number> {
     this.checkOpen();
     if (keys.length === 0) return 0;
+    for (const key of keys) checkName(key, 'key');
     try {
-      return await this.orRetry('keys', keys, this.writes.delete(keys));
+      return await this.invalidate('keys', keys, () => this.writes.delete(keys));
     } finally {
       this.store.written(keys);
     }
@@ -393,21 +401,20 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
 
   /**
    * Deletes all keys under the cache's prefix from the cluster, or only the keys that begin with
-   * `start` after the prefix. With neither a prefix nor `start`, it deletes every key in the
-   * database.
+   * `start` after the prefix. A cache without a `prefix` requires `start`.
    */
   async clear(start = ''): Promise<void> {
     this.checkOpen();
     checkName(start, 'key');
-    if (this.driver.ignoredKeyPrefix !== undefined && this.store.keyspace.prefix === '') {
+    if (this.settings.prefix === '' && start === '') {
       throw new TypeError(
-        'clear() would delete keys outside the keyPrefix of the client: give the cache a prefix, ' +
-          'or useClientPrefix: true',
+        'clear() would also delete unrelated keys, such as jobs, sessions and locks: ' +
+          "give the cache a prefix, or pass the start of its keys, as in clear('user:')",
       );
     }
     try {
-      const cleared = this.writes.clear(start, (keys) => this.store.written(keys));
-      await this.orRetry('starts', [start], cleared);
+      const send = () => this.writes.clear(start, (keys) => this.store.written(keys));
+      await this.invalidate('starts', [start], send);
     } finally {
       this.store.cleared(start);
     }
@@ -415,14 +422,14 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
 
   /**
    * Invalidates every value that has any of these tags, in all processes, no matter which process
-   * stored it.
+   * stored it. In an outage, it is retried like `delete`.
    */
   async invalidateTags(...tags: readonly string[]): Promise<void> {
     this.checkOpen();
     if (tags.length === 0) return;
     for (const tag of tags) checkName(tag, 'tag');
     try {
-      await this.orRetry('tags', tags, this.writes.invalidateTags(tags));
+      await this.invalidate('tags', tags, () => this.writes.invalidateTags(tags));
     } finally {
       this.store.tagsWritten(tags);
     }
@@ -464,28 +471,65 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
   }
 
   /**
-   * Returns the write's result. If the write fails, it also queues an invalidation for
-   * `retryInvalidations`, unless the user lacks permission, in which case a retry wouldn't help.
+   * Runs an invalidation, and queues it for a retry if it fails. It may then still take effect, so
+   * the error becomes `UNCERTAIN`.
    */
-  private orRetry<Result>(
+  private async invalidate<Result>(
     kind: InvalidationKind,
     names: readonly string[],
-    write: Promise<Result>,
+    send: () => Promise<Result>,
   ): Promise<Result> {
-    return write.catch((error: unknown) => {
-      if (!isPermissionDenied(error)) this.retry(kind, names);
+    const call = this.pending.nextCall();
+    try {
+      return await send();
+    } catch (error) {
+      // Repeating a `clear` deletes everything that was written in the meantime.
+      const isAllowed = kind !== 'starts' || this.settings.mayDropValues;
+      if (!isAllowed || !this.canRetry(error) || !this.pending.add(kind, names, call)) throw error;
+      if (this.closedBy !== null) throw error;
+      const reason = `the cache keeps retrying it in the background (${reasonText(error)})`;
+      throw new UncertainError('del', reason, error);
+    }
+  }
+
+  /** Returns false if waiting won't help, because the client is closed or the call is refused. */
+  private canRetry(error: unknown): boolean {
+    if (!this.driver.isOpen || isPermissionDenied(error) || codeOf(error) === 'NOTHOME')
+      return false;
+    return !(error instanceof TgcacheError && error.code === 'UNSUPPORTED');
+  }
+
+  /**
+   * Runs a `set` or `update`. With `retryInvalidations`, it queues a deletion of the key if the
+   * write fails with an error that `leavesStaleValue` accepts.
+   */
+  private write<Result>(
+    key: string,
+    send: () => Promise<Result>,
+    leavesStaleValue: (error: unknown) => boolean,
+  ): Promise<Result> {
+    const call = this.pending.nextCall();
+    return this.pending.protect(key, send).catch((error: unknown) => {
+      if (this.settings.mayDropValues && leavesStaleValue(error))
+        this.pending.add('keys', [key], call);
       throw error;
     });
   }
 
-  private retry(kind: InvalidationKind, names: readonly string[]): void {
-    if (this.settings.retriesInvalidations) this.pending.add(kind, names);
-  }
-
   private sendInvalidation(kind: InvalidationKind, names: readonly string[]): Promise<unknown> {
     if (kind === 'keys') return this.writes.delete(names);
-    if (kind === 'tags') return this.writes.invalidateTags(names);
+    // Unlike `invalidateTags`, this can't wait for the writes with these tags, which wait for it.
+    if (kind === 'tags') return this.store.keyspace.delete(names.map(tagKey));
     return this.writes.clear(names[0]!, () => {});
+  }
+
+  /** The warning reaches applications that have no listener, and whose framework hides errors. */
+  private reportOverflow(): void {
+    const text =
+      `too many invalidations under the prefix '${this.store.keyspace.prefix}' have failed, so ` +
+      'some of them are not retried: clear its stale values once the cluster is back';
+    process.emitWarning(text, { code: 'TGCACHE_LOST_INVALIDATIONS' });
+    this.reportError(new TgcacheError('QUEUE_FULL', text));
   }
 
   private async readThrough(key: string): Promise<T | undefined> {

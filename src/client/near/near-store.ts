@@ -31,7 +31,7 @@ import { type FeedsUser, ShardFeeds, type ShardId } from '../shards/shard-feeds.
 import { Agreement } from '../source/agreement.js';
 import { ProvenReads, unproven } from '../source/proven-reads.js';
 import type { InvalidationSource } from '../source/source.js';
-import { TagVersions } from '../tag-versions.js';
+import { type TagRetries, TagVersions } from '../tag-versions.js';
 import { noTags, parseStored, type Versions, withTags } from '../tagged.js';
 import { areTimersFaked, nextTick } from '../timers.js';
 import { bounded } from '../waiting.js';
@@ -92,7 +92,7 @@ export interface NearStoreParts<T> {
   readonly entriesMax: number;
   readonly bytesMax: number;
   readonly maxStalenessMs: number;
-  readonly pending: Pick<PendingInvalidations, 'covers' | 'acknowledged'>;
+  readonly pending: Pick<PendingInvalidations, 'covers' | 'acknowledged'> & TagRetries;
   readonly source: InvalidationSource | null;
   readonly maxLagMs: number;
   readonly listener: NearStoreListener;
@@ -196,7 +196,7 @@ export class NearStore<T> implements FeedsUser {
     this.feeds = new ShardFeeds(feed, this.sender.directory, this);
     this.reachability = new Reachability(this.feeds, maxStalenessMs, this.onError);
     this.keyspace = new Keyspace(this.sender, fullPrefix);
-    this.tags = new TagVersions(this.keyspace);
+    this.tags = new TagVersions(this.keyspace, parts.pending);
     this.reads = new Reads(this.keyspace);
     if (parts.source !== null) {
       this.agreement = new Agreement({

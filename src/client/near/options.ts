@@ -96,10 +96,10 @@ export interface NearCacheOptions<T> extends Omit<LoadOptions<T>, 'signal'>, Key
    */
   readonly leases?: boolean;
   /**
-   * Retries a failed invalidation in the background until it succeeds. The original call still
-   * rejects, and this process doesn't return the stale values in the meantime. If `set` or `update`
-   * fails, the key is deleted. If more than 10,000 keys or tags are pending, the whole `prefix` is
-   * cleared, so it must only hold data that can be reloaded. Defaults to `false`.
+   * Lets the cache delete more after a failure, so its `prefix` must only hold data that can be
+   * reloaded. A failed `delete` or `invalidateTags` is always retried. With this option, so is
+   * `clear`, the key of a failed `set` or `update` is deleted, and the whole prefix is cleared if
+   * more than 10,000 keys or tags are pending. Defaults to `false`.
    */
   readonly retryInvalidations?: boolean;
 }
@@ -131,7 +131,8 @@ export interface CacheSettings<T> {
   readonly maxLagMs: number;
   /** A number is the `staleFor` of `whenDisconnected: { staleFor }`, in milliseconds. */
   readonly whenDisconnected: 'read-through' | 'fail' | number;
-  readonly retriesInvalidations: boolean;
+  /** The `retryInvalidations` option. */
+  readonly mayDropValues: boolean;
   readonly loads: LoadSettings;
 }
 
@@ -195,7 +196,7 @@ export function parseCacheOptions<T>(options: NearCacheOptions<T>): CacheSetting
       typeof whenDisconnected === 'object'
         ? milliseconds(whenDisconnected.staleFor, 'staleFor')
         : whenDisconnected,
-    retriesInvalidations: retryInvalidations,
+    mayDropValues: retryInvalidations,
     loads: withDefaults(options, {
       ttl: null,
       jitter: 0,

@@ -7,7 +7,7 @@ import { randomBytes } from 'node:crypto';
 import { elapsedMs } from '../clock.js';
 import { TgcacheError } from '../errors.js';
 import { checkName } from '../names.js';
-import type { TagVersions } from '../tag-versions.js';
+import { type TagVersions, tagAttemptsMax, tagConflict } from '../tag-versions.js';
 import { type Versions, withTags } from '../tagged.js';
 import { clearTimeout, setTimeout } from '../timers.js';
 import { expiryArguments, storedMsFor, type Ttl, type Writes } from '../writes.js';
@@ -135,9 +135,10 @@ export class Updates<T> {
   }
 
   private async currentVersions(tags: readonly string[], ttlMs: number | null): Promise<Versions> {
-    for (;;) {
+    for (let attempt = 0; attempt < tagAttemptsMax; attempt++) {
       const { versions, isSure } = await this.tags.of(tags, ttlMs);
       if (isSure || (await this.tags.areCurrent(versions))) return versions;
     }
+    throw tagConflict(tags);
   }
 }

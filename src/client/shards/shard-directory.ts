@@ -67,6 +67,21 @@ export class ShardDirectory {
     for (const listener of this.listeners) listener();
   }
 
+  /** Takes over every list that another directory gets, starting with its current one. */
+  follow(other: ShardDirectory): void {
+    const copy = () => this.learn(other.shards);
+    other.listeners.add(copy);
+    if (other.wasAnswered) copy();
+  }
+
+  /** Like refresh(), but it has the same result as `ask`, so that another directory can use it. */
+  async fetch(): Promise<readonly KnownShard[] | null> {
+    this.problem = null;
+    await this.refresh();
+    if (this.problem !== null) throw this.problem;
+    return this.wasAnswered ? this.shards : null;
+  }
+
   /** Fetches the list of shards again. If that fails, the old list is kept. */
   refresh(): Promise<void> {
     this.asking ??= this.ask()
@@ -87,8 +102,9 @@ export class ShardDirectory {
 
   /**
    * Refreshes the list if it doesn't name the shard that has just served this slot. A `connect()`
-   * client follows MOVED by itself, so that may be the only sign of a migration. With an outdated
-   * list, loads would choose guards in the wrong shard, and all their fills would be refused.
+   * client follows MOVED by itself, and one from another copy of the library doesn't share its
+   * list, so that may be the only sign of a migration. With an outdated list, loads would choose
+   * guards in the wrong shard, and all their fills would be refused.
    */
   checkOwner(slot: number, shard: string): void {
     if (this.ownerOf(slot) === shard) return;

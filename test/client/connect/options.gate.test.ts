@@ -141,7 +141,7 @@ describe('keyPrefix', () => {
     await using copy = replica(client, options);
     await using manager = locks(client, options);
     await using limit = rateLimit(client, { ...options, limit: 1, window: '1m' });
-    const store = keyvStore(client, options);
+    const store = keyvStore(client, { ...options, throwOnErrors: true });
     await Promise.all([
       cache.getOrLoad('a', () => 1),
       copy.set('b', 2),
@@ -153,20 +153,27 @@ describe('keyPrefix', () => {
     expect(await client.exists(['a', 'b', 'lock:c', 'rate:d', 'keyv:/e'])).toBe(5);
 
     await node.command('SET', 'blog:session', 1);
-    await cache.clear();
-    expect(await node.command('KEYS', '*')).toEqual(['blog:session']);
+    await expect(cache.clear()).rejects.toThrow('give the cache a prefix');
+    await cache.clear('b');
+    expect(await node.command('MGET', 'shop:b', 'blog:session')).toEqual([null, '1']);
   });
 
-  it('renames no keys without the option, warns, and protects other keys', async () => {
-    const [node, warnings] = [await started(), takeWarnings()];
-    const client = await open(node, { keyPrefix });
-    await using users = nearCache(client, { prefix: 'user:', useClientPrefix: false });
-    expect(warnings).toEqual([]);
-    await using all = nearCache(client);
-    expect(warnings).toEqual([expect.stringMatching(/keyPrefix 'shop:'.*useClientPrefix: true/)]);
+  it.each(clients)('of %s must be applied or ignored explicitly', async (_, create) => {
+    const node = await started();
+    const client = (await create(node.url))!;
+    onTestFinished(() => client.destroy());
+    for (const use of [
+      () => nearCache(client, { prefix: 'user:' }),
+      () => replica(client),
+      () => locks(client),
+      () => rateLimit(client, { limit: 1, window: '1m' }),
+      () => keyvStore(client, { guardFills: true }),
+    ]) {
+      expect(use).toThrow(/keyPrefix 'shop:'.*useClientPrefix: true.*useClientPrefix: false/);
+    }
 
+    await using users = nearCache(client, { prefix: 'user:', useClientPrefix: false });
     await users.set('7', 1);
-    await expect(all.clear()).rejects.toThrow('useClientPrefix');
     expect(await node.command('EXISTS', 'user:7')).toBe(1);
     await users.clear();
     expect(await node.command('EXISTS', 'user:7')).toBe(0);

@@ -60,6 +60,19 @@ it('a load of nearly ten seconds does not get the ticket of a later one', async 
   expect(await stored()).toBeUndefined();
 });
 
+// The store gets the same three calls from both, which is why the manual warns about refreshes.
+it('a background refresh is stored after a deletion, just like a new row', async () => {
+  const { one, stored } = await twoInstances();
+  await one.wrap('k', () => 'first');
+  await one.wrap('k', () => one.del('k').then(() => 'old'), { refreshThreshold: 700_000 });
+  await pass(100);
+  expect(await stored()).toBe('old');
+  await one.get('k');
+  await one.del('k');
+  await one.set('k', 'new');
+  expect(await stored()).toBe('new');
+});
+
 it('a slow load is stored until its ticket expires', async () => {
   const { one, stored } = await twoInstances();
   const load = (key: string, ms: number) => one.wrap(key, () => pass(ms).then(() => 'row'));

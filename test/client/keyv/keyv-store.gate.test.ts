@@ -7,12 +7,18 @@ import { codecs, type KeyvStoreOptions, keyvStore } from '../../../src/client/in
 import { pendingMax } from '../../../src/client/near/pending-invalidations.js';
 import { hostApplications } from '../../harness/scenario/applications.js';
 import { now, pass, startNode, until } from '../../harness/scenario/index.js';
-import { connectTo, outcomeOf } from '../application.js';
-import { bundle } from './bundle.js';
+import { connectTo, outcomeOf, takeWarnings } from '../application.js';
 
 beforeEach(hostApplications);
 
-async function keyvAt(node: { url: string }, options: KeyvOptions = {}, own?: KeyvStoreOptions) {
+const forSessions = { throwOnErrors: true };
+const unguarded = { failFast: true, guardFills: false };
+
+async function keyvAt(
+  node: { url: string },
+  options: KeyvOptions = {},
+  own: KeyvStoreOptions = forSessions,
+) {
   const store = keyvStore(await connectTo(node), own);
   const keyv = new Keyv(store, options);
   onTestFinished(() => keyv.disconnect());
@@ -20,21 +26,42 @@ async function keyvAt(node: { url: string }, options: KeyvOptions = {}, own?: Ke
   return keyv;
 }
 
-it('a new store lists its methods, and has follows throwOnErrors after a mixin', async () => {
+it.each([undefined, {}, { throwOnErrors: false }, { guardFills: false }, { prefix: 'p:' }])(
+  'refuses the options %o, and names both configurations',
+  async (options) => {
+    const client = await connectTo(await startNode());
+    expect(() => keyvStore(client, options!)).toThrow(/guardFills: true.*throwOnErrors: true/);
+  },
+);
+
+it("for sessions, another instance's logout is seen immediately", async () => {
+  const [node, warnings] = [await startNode(), takeWarnings()];
+  const own = { ...forSessions, whenDisconnected: { staleFor: '1m' } } as const;
+  const [keyv, other] = [await keyvAt(node, {}, own), await keyvAt(node)];
+  expect(warnings).toEqual([expect.stringContaining('ignores whenDisconnected')]);
+  await keyv.set('session', 1);
+  await pass(1000);
+  expect([await keyv.get('session'), await keyv.has('session')]).toEqual([1, true]);
+  await other.delete('session');
+  expect([await keyv.get('session'), await keyv.has('session')]).toEqual([undefined, false]);
+  expect(keyv.store.stats).toMatchObject({ hits: 0, entries: 0, evictions: 0 });
+});
+
+it('for sessions, a failed logout is retried, and a failed write deletes nothing', async () => {
   const node = await startNode();
-  const store = keyvStore(await connectTo(node));
-  onTestFinished(() => store.disconnect());
-  expect(Object.getOwnPropertyNames(Object.getPrototypeOf(store))).toContain('get');
-  const keyv = new Keyv({ store, throwOnErrors: true });
-  Object.setPrototypeOf(keyv, class Traced extends Keyv {}.prototype);
+  const keyv = await keyvAt(node);
+  await keyv.setMany(['out', 'in'].map((key) => ({ key, value: 1 })));
   node.crash();
-  expect(await outcomeOf(keyv.has('revoked'))).toBe('TIMEOUT');
+  expect(await Promise.all([keyv.delete('out'), keyv.set('in', 2)])).toEqual([false, false]);
+  await node.start();
+  await until(() => keyv.store.stats.pendingInvalidations === 0);
+  expect(await keyv.get(['out', 'in'])).toEqual([undefined, 1]);
 });
 
 it('answers cache-manager from memory until another process changes the value', async () => {
   const node = await startNode();
-  const keyv = await keyvAt(node);
-  const one = createCache({ stores: [await keyvAt(node)], ttl: 60_000 });
+  const keyv = await keyvAt(node, {}, { guardFills: true });
+  const one = createCache({ stores: [await keyvAt(node, {}, { guardFills: true })], ttl: 60_000 });
   const other = createCache({ stores: [keyv] });
   const load = vi.fn(() => ({ name: 'Ada' }));
   for (const cache of [one, other, other]) {
@@ -51,10 +78,13 @@ it('answers cache-manager from memory until another process changes the value', 
   expect(await other.get('7')).toBeUndefined();
 });
 
-it('without guardFills, wrap stores a value that was deleted during its load', async () => {
-  const cache = createCache({ stores: [await keyvAt(await startNode())] });
+it.each([
+  [{ failFast: true }, undefined],
+  [unguarded, 'old'],
+])('with %o, a value that was deleted while wrap loaded it is %s', async (own, value) => {
+  const cache = createCache({ stores: [await keyvAt(await startNode(), {}, own)] });
   await cache.wrap('k', () => cache.del('k').then(() => 'old'));
-  expect(await cache.get('k')).toBe('old');
+  expect(await cache.get('k')).toBe(value);
 });
 
 it.each([true, false])('clears only its namespace, with useKeyPrefix %s', async (useKeyPrefix) => {
@@ -79,14 +109,20 @@ it('refuses a second namespace, an empty prefix and unknown options', async () =
   const { store } = await keyvAt(node, { namespace: 'a' });
   expect(() => new Keyv({ store, namespace: 'b' })).toThrow("already has the namespace 'a'");
   expect(new Keyv({ store, namespace: 'a' }).store.namespace).toBe('a');
-  await expect(keyvAt(node, {}, { prefix: '' })).rejects.toThrow('must not be empty');
+  await expect(keyvAt(node, {}, { ...forSessions, prefix: '' })).rejects.toThrow(
+    'must not be empty',
+  );
   await expect(keyvAt(node, {}, { guardFills: true, failFast: false })).rejects.toThrow('always');
   await expect(keyvAt(node, {}, { ttl: 1 } as never)).rejects.toThrow('unknown option ttl');
 });
 
 it('takes each TTL that Keyv takes, and a codec', async () => {
   const node = await startNode();
-  const keyv = await keyvAt(node, {}, { prefix: 'p:', codec: codecs.compressed(codecs.text) });
+  const keyv = await keyvAt(
+    node,
+    {},
+    { ...forSessions, prefix: 'p:', codec: codecs.compressed(codecs.text) },
+  );
   const left = [];
   for (const ttl of [0, 5000.5, Number.POSITIVE_INFINITY, -1, '7000', '0'] as number[]) {
     expect(await keyv.set('k', 'x'.repeat(5000), ttl)).toBe(true);
@@ -125,7 +161,7 @@ it('keeps a session whose write comes after disconnect', async () => {
   expect(await closing.delete('session')).toBe(true);
 });
 
-it('by default, reads and the write after a miss wait for the cluster', async () => {
+it('for sessions, reads and the write after a miss wait for the cluster', async () => {
   const node = await startNode();
   const keyv = await keyvAt(node);
   await keyv.set('session', 1);
@@ -138,14 +174,6 @@ it('by default, reads and the write after a miss wait for the cluster', async ()
   expect(await calls).toEqual([1, true, true]);
 });
 
-it.each([true, false])('has honors throwOnErrors: %s in an outage', async (throwOnErrors) => {
-  const node = await startNode();
-  const keyv = await keyvAt(node, { throwOnErrors });
-  node.crash();
-  const outcomes = await Promise.all([keyv.has('k'), keyv.hasMany(['k'])].map(outcomeOf));
-  expect(outcomes).toEqual(throwOnErrors ? ['TIMEOUT', 'TIMEOUT'] : [false, [false]]);
-});
-
 it('answers direct calls to has and hasMany while Keyv 5 is attached', async () => {
   const keyv = await keyvAt(await startNode());
   await keyv.set('k', 1);
@@ -156,12 +184,10 @@ it('answers direct calls to has and hasMany while Keyv 5 is attached', async () 
 
 it.each([true, false])('with throwOnErrors: %s, hasMany is batched', async (throwOnErrors) => {
   const node = await startNode();
-  const keyv = await keyvAt(node, { throwOnErrors }, { throwOnErrors });
-  const inspection = vi.spyOn(Error, 'captureStackTrace');
-  onTestFinished(() => inspection.mockRestore());
+  const own = throwOnErrors ? forSessions : { guardFills: true };
+  const keyv = await keyvAt(node, { throwOnErrors }, own);
   await keyv.set('a', 1);
   expect(await keyv.hasMany(['a', 'b'])).toEqual([true, false]);
-  expect(inspection).not.toHaveBeenCalled();
   node.crash();
   const beganMs = now();
   const outcomes = await Promise.all([keyv.has('k'), keyv.hasMany([...'xyz'])].map(outcomeOf));
@@ -169,20 +195,8 @@ it.each([true, false])('with throwOnErrors: %s, hasMany is batched', async (thro
   expect(now() - beganMs).toBeLessThan(11_000);
 });
 
-it.each(['Keyv', 'Subclass'])('a bundle with a %s can call has and hasMany', async (name) => {
-  const node = await startNode();
-  const store = keyvStore(await connectTo(node));
-  onTestFinished(() => store.disconnect());
-  const tokens = new bundle.Tokens(store, name);
-  await tokens.keyv.set('k', 1);
-  expect([await tokens.has('k'), await tokens.hasMany(['k'])]).toEqual([true, [true]]);
-  node.crash();
-  const calls = [tokens.keyv.has('other'), new Proxy(tokens.keyv, {}).has('other')];
-  expect(await Promise.all(calls.map(outcomeOf))).toEqual(['TIMEOUT', 'TIMEOUT']);
-});
-
 it("a test can stub a store's method before Keyv attaches it", async () => {
-  const store = keyvStore(await connectTo(await startNode()));
+  const store = keyvStore(await connectTo(await startNode()), forSessions);
   onTestFinished(() => store.disconnect());
   const clear = mock.method(store, 'clear', async () => {});
   const keyv = new Keyv(store);
@@ -194,7 +208,7 @@ it("a test can stub a store's method before Keyv attaches it", async () => {
 const forCaches = ['guardFills', 'retryInvalidations'];
 it.each(forCaches)('with %s, leaves no stale value after disconnect', async (option) => {
   const client = await connectTo(await startNode());
-  const store = keyvStore(client, { [option]: true });
+  const store = keyvStore(client, { ...forSessions, [option]: true });
   for (const key of 'abcd') await store.set(key, 'old');
   await store.disconnect();
   expect(await Promise.all([store.delete('a'), store.delete('b')])).toEqual([true, true]);
@@ -206,30 +220,33 @@ it.each(forCaches)('with %s, leaves no stale value after disconnect', async (opt
   await expect(store.delete('a')).rejects.toMatchObject({ code: 'CLOSED' });
 });
 
-it.each(['failFast', 'guardFills'])('with %s, only writes wait in an outage', async (option) => {
-  const node = await startNode();
-  const keyv = await keyvAt(node, {}, { [option]: true, whenDisconnected: { staleFor: '1m' } });
-  const cache = createCache({ stores: [keyv] });
-  await cache.wrap('near', () => 'old');
-  await pass(500);
-  node.crash();
-  await pass(2000);
-  const beganMs = now();
-  for (const key of 'abc') {
-    expect(await cache.wrap(key, () => 'row')).toBe('row');
-    expect(await cache.wrap('near', () => 'row')).toBe('old');
-  }
-  expect(now() - beganMs).toBeLessThan(600);
+it.each([unguarded, { guardFills: true }])(
+  'with %o, only writes wait in an outage',
+  async (own) => {
+    const node = await startNode();
+    const keyv = await keyvAt(node, {}, { ...own, whenDisconnected: { staleFor: '1m' } });
+    const cache = createCache({ stores: [keyv] });
+    await cache.wrap('near', () => 'old');
+    await pass(500);
+    node.crash();
+    await pass(2000);
+    const beganMs = now();
+    for (const key of 'abc') {
+      expect(await cache.wrap(key, () => 'row')).toBe('row');
+      expect(await cache.wrap('near', () => 'row')).toBe('old');
+    }
+    expect(now() - beganMs).toBeLessThan(600);
 
-  const write = keyv.set('session', 1);
-  await pass(3000);
-  await node.start();
-  expect(await write).toBe(true);
-});
+    const write = keyv.set('session', 1);
+    await pass(3000);
+    await node.start();
+    expect(await write).toBe(true);
+  },
+);
 
 it('a guarded write after a failed read leaves no old value after the outage', async () => {
   const node = await startNode();
-  const keyv = await keyvAt(node, {}, { guardFills: true, retryInvalidations: true });
+  const keyv = await keyvAt(node, {}, { guardFills: true });
   await keyv.set('k', 'old');
   node.crash();
   await pass(2000);
@@ -245,7 +262,7 @@ it('too many failed deletions clear no other namespace', async () => {
   onTestFinished(() => void Object.assign(pendingMax, before));
   Object.assign(pendingMax, { keys: 1 });
   const node = await startNode();
-  const keyv = await keyvAt(node, {}, { retryInvalidations: true });
+  const keyv = await keyvAt(node, {}, { guardFills: true });
   await node.command('MSET', 'keyv:keyv/keyv:k', 'v', 'keyv:sessions/k', 'v');
   node.crash();
   expect(await keyv.delete(['a', 'b'])).toBe(false);

@@ -1,15 +1,20 @@
-/** `retryInvalidations`: what a cache does with invalidations that have failed. */
-import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
-import { type NearCache, nearCache } from '../../../src/client/index.js';
+/** What a cache does with invalidations that have failed. */
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import {
+  connect,
+  type NearCache,
+  nearCache,
+  type TgcacheError,
+} from '../../../src/client/index.js';
 import { pendingMax } from '../../../src/client/near/pending-invalidations.js';
 import { hostApplications } from '../../harness/scenario/applications.js';
 import { pass, startNode, until } from '../../harness/scenario/index.js';
-import { connectTo, outcomeOf } from '../application.js';
+import { clientKinds, clientOf, connectTo, outcomeOf, takeWarnings } from '../application.js';
 
 beforeEach(hostApplications);
 
 /** Returns a cache with two values, whose only node is down. */
-async function inOutage(retryInvalidations = true) {
+async function inOutage(retryInvalidations: boolean) {
   const node = await startNode();
   const cache = nearCache(await connectTo(node, 500), { prefix: 'p:', retryInvalidations });
   onTestFinished(() => cache.close());
@@ -28,9 +33,17 @@ const ways: Record<string, (cache: NearCache<unknown>) => Promise<unknown>> = {
   update: (cache) => cache.update('k', () => 'new'),
 };
 
-it.each(Object.keys(ways))('after a failed %s the old value does not come back', async (way) => {
-  const { node, cache } = await inOutage();
-  expect(await outcomeOf(ways[way]!(cache))).toBe('TIMEOUT');
+it.each([
+  ['delete', false, 'UNCERTAIN'],
+  ['invalidateTags', false, 'UNCERTAIN'],
+  ['delete', true, 'UNCERTAIN'],
+  ['invalidateTags', true, 'UNCERTAIN'],
+  ['clear', true, 'UNCERTAIN'],
+  ['set', true, 'TIMEOUT'],
+  ['update', true, 'TIMEOUT'],
+])('after a failed %s the old value is gone, with the option: %s', async (way, hasOption, code) => {
+  const { node, cache } = await inOutage(hasOption);
+  expect(await outcomeOf(ways[way]!(cache))).toBe(code);
   await node.start();
   // Reads work again before writes do.
   await node.command('ACL', 'SETUSER', 'default', '-del');
@@ -46,7 +59,7 @@ it.each(Object.keys(ways))('after a failed %s the old value does not come back',
 });
 
 it.each([1, 0])('clears its prefix only beyond the bound: +%i', async (more) => {
-  const { node, cache } = await inOutage();
+  const { node, cache } = await inOutage(true);
   const keys = Array.from({ length: pendingMax.keys + more - 1 }, (_, nth) => `${nth}`);
   await outcomeOf(cache.delete('k', ...keys));
   expect(cache.stats.pendingInvalidations).toBe(more === 1 ? 1 : pendingMax.keys);
@@ -56,19 +69,97 @@ it.each([1, 0])('clears its prefix only beyond the bound: +%i', async (more) => 
 });
 
 it('close() reports what it could not send', async () => {
-  const { cache } = await inOutage();
+  const { cache } = await inOutage(false);
   await outcomeOf(cache.delete('k'));
   const onError = vi.fn();
   await cache.on('error', onError).close();
   expect(String(onError.mock.lastCall)).toContain('closed with failed invalidations');
 });
 
-it('keeps nothing without the option', async () => {
-  const { cache } = await inOutage(false);
-  expect([await outcomeOf(cache.delete('k')), cache.stats.pendingInvalidations]).toEqual([
-    'TIMEOUT',
-    0,
-  ]);
+it.each(['clear', 'set', 'update'])(
+  'without the option, a failed %s deletes nothing',
+  async (way) => {
+    const { node, cache } = await inOutage(false);
+    expect(await outcomeOf(ways[way]!(cache))).toBe('TIMEOUT');
+    await node.start();
+    await pass(2000);
+    expect(await cache.get('k')).toBe('old');
+  },
+);
+
+it('without the option, an overflow is reported once and clears nothing', async () => {
+  const [{ node, cache }, warnings] = [await inOutage(false), takeWarnings()];
+  const errors: unknown[] = [];
+  cache.on('error', (error) => errors.push((error as TgcacheError).code));
+  const keys = Array.from({ length: pendingMax.keys - 1 }, (_, nth) => `${nth}`);
+  const outcomes = [];
+  for (const some of [['k', ...keys], ['other'], ['more'], ['k']])
+    outcomes.push(await outcomeOf(cache.delete(...some)));
+  expect(outcomes).toEqual(['UNCERTAIN', 'TIMEOUT', 'TIMEOUT', 'UNCERTAIN']);
+  expect(errors.filter((code) => code === 'QUEUE_FULL')).toHaveLength(1);
+  expect(warnings).toEqual([expect.stringMatching(/'p:'.*not retried/)]);
+  await node.start();
+  await until(() => cache.stats.pendingInvalidations === 0);
+  expect(await node.command('MGET', 'p:k', 'p:other')).toEqual([null, '"row"']);
+});
+
+const laterWrites: Record<string, (cache: NearCache<unknown>) => Promise<unknown>> = {
+  set: (cache) => cache.set('k', 'new', { tags: ['t'] }),
+  update: (cache) => cache.update('k', () => 'new', { tags: ['t'] }),
+};
+
+describe.each(['delete', 'invalidateTags'])('the retry of %s', (way) => {
+  // The invalidation times out after 10 s, and the outage ends a little later.
+  const cases = clientKinds.flatMap((kind) =>
+    Object.keys(laterWrites).flatMap((write) =>
+      [5000, 10_050, 10_500].map((afterMs) => [write, afterMs, kind] as const),
+    ),
+  );
+
+  it.each(cases)(
+    'keeps the value of a %s that began %i ms later: %s',
+    async (write, afterMs, kind) => {
+      const node = await startNode();
+      await using cache = nearCache(await clientOf(kind, node), { prefix: 'p:' });
+      for (const key of ['k', 'tagged']) await cache.set(key, 'old', { tags: ['t'] });
+      node.crash();
+      await pass(50);
+      const invalidation = outcomeOf(ways[way]!(cache));
+      await pass(afterMs);
+      const written = laterWrites[write]!(cache);
+      await pass(11_000 - afterMs);
+      await node.start();
+      await written;
+      await pass(2000);
+      expect([await invalidation, cache.stats.pendingInvalidations]).toEqual(['UNCERTAIN', 0]);
+      expect(await cache.get('k')).toBe('new');
+      expect(await cache.get('tagged')).toBe(way === 'delete' ? 'old' : undefined);
+    },
+  );
+
+  it('still happens if the later write fails too', async () => {
+    const { node, cache } = await inOutage(false);
+    await outcomeOf(ways[way]!(cache));
+    expect(await outcomeOf(laterWrites.set!(cache))).toBe('TIMEOUT');
+    await node.start();
+    await until(() => cache.stats.pendingInvalidations === 0);
+    expect(await cache.get('k')).toBeUndefined();
+  });
+});
+
+it("a write that was called first doesn't replace a failed deletion", async () => {
+  const node = await startNode();
+  const client = await connect({ servers: [node.url], commandsQueueMaxLength: 10 });
+  onTestFinished(() => client.destroy());
+  await using cache = nearCache(client, { prefix: 'p:' });
+  await cache.set('k', 'first');
+  await pass(100);
+  const written = cache.set('k', 'old');
+  // These fill the client's queue, so the deletion fails before the write has been answered.
+  for (let count = 0; count < 10; count++) void outcomeOf(client.ping());
+  expect([await outcomeOf(cache.delete('k')), await written]).toEqual(['UNCERTAIN', undefined]);
+  await until(() => cache.stats.pendingInvalidations === 0);
+  expect(await node.command('EXISTS', 'p:k')).toBe(0);
 });
 
 it('needs a prefix, and keeps no call that cannot succeed', async () => {
@@ -79,6 +170,9 @@ it('needs a prefix, and keeps no call that cannot succeed', async () => {
   await node.command('ACL', 'SETUSER', 'default', '-del');
   await expect(cache.delete('k')).rejects.toThrow('NOPERM');
   await expect(cache.invalidateTags(7 as never)).rejects.toThrow('must be a string');
+  await expect(cache.delete(7 as never)).rejects.toThrow('must be a string');
+  await client.close();
+  expect(await outcomeOf(cache.delete('k'))).toBe('CLOSED');
   expect(cache.stats.pendingInvalidations).toBe(0);
   await cache.close();
 });

@@ -104,6 +104,9 @@ it('leases leave most of a full cluster to other writes', async () => {
   const keys = Array.from({ length: 50 }, (_, nth) => `${nth}`);
   const writeAll = () => Promise.all(keys.map((key) => cache.set(`other${key}`, 1)));
   await writeAll();
+  // The cache learns from its feed that the cluster is full, and with its first lease how large.
+  await pass(300);
+  await cache.getOrLoad('first', () => pass(50).then(() => 1));
   await cache.getManyOrLoad(keys, async () => {
     await writeAll();
     expect(await node.command('KEYS', '*load:*')).toHaveLength(2);

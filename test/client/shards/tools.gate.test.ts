@@ -2,6 +2,10 @@
 import { Redis } from 'ioredis';
 import { connect, locks, nearCache, rateLimit, replica } from 'tgcache';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { CommandSender } from '../../../src/client/command-sender.js';
+import { driverOf } from '../../../src/client/driver/driver-of.js';
+import { KnownNodes } from '../../../src/client/driver/known-nodes.js';
+import { slotOf } from '../../../src/client/shards/hash-slots.js';
 import { hostApplications } from '../../harness/scenario/applications.js';
 import {
   type Cluster,
@@ -29,6 +33,29 @@ function closing<Tool extends { close(): Promise<void> }>(tool: Tool): Tool {
 
 const names = ['a', 'b', 'c{', 'd}', '{}e', '{f}g'];
 const shardsCalls = /cmdstat_cluster\|shards:calls=(\d+)/;
+
+it('a connect() client shares its list of shards, even after it reconnects', async () => {
+  const [a, b] = await startShards(2, { nodes: 1, isSpread: true });
+  const client = await connect({ servers: [a.leader.url] });
+  onTestFinished(() => client.destroy());
+  const [one, other] = [1, 2].map(
+    () => new CommandSender(driverOf(client), new KnownNodes(driverOf(client))),
+  );
+  expect(one!.directory).toBe(other!.directory);
+  const { directory } = one!;
+  expect(directory.shards).toHaveLength(2);
+  const slot = slotOf('k');
+  for (const to of ownerOf([a, b], 'k') === a ? [b, a] : [a, b]) {
+    const before = directory.ownerOf(slot);
+    await moveSlots(to === a ? b : a, to, rangeOfKey('k'));
+    await agreed([a, b]);
+    await client.get('k');
+    await pass(100);
+    expect(directory.ownerOf(slot)).not.toBe(before);
+    await client.close();
+    await client.connect();
+  }
+});
 
 describe.each(['connect', 'ioredis'])('with a client of %s', (kind) => {
   async function clientAt({ leader }: Cluster) {

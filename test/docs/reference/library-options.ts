@@ -4,6 +4,7 @@
  */
 import { runInNewContext } from 'node:vm';
 import ts from 'typescript';
+import { parseStoreOptions } from '../../../src/client/keyv/options.js';
 import { parseCacheOptions } from '../../../src/client/near/options.js';
 import { descendantsOf, findLocal, nameOf, readDescription } from './library-exports.js';
 
@@ -20,8 +21,9 @@ const indirectDefaults: Readonly<Record<string, unknown>> = {
   'LoadOptions.hardTimeout': loads.hardTimeoutMs,
   'LoadOptions.singleFlight': loads.isClusterWide ? 'cluster' : 'process',
   'LoadOptions.backgroundStore': loads.storesInBackground,
-  // Unset differs from false, because it leaves the decision to Keyv.
-  'KeyvStoreOptions.throwOnErrors': null,
+  // Unset differs from false, because it is an error if the client has a prefix.
+  'KeyPrefixOptions.useClientPrefix': null,
+  'KeyvStoreOptions.failFast': parseStoreOptions({ throwOnErrors: true }).failFast,
   // Its initializer of 1 only counts the nodes to start. Sharding is off unless the option is set.
   'LocalOptions.shards': null,
 };

@@ -106,17 +106,19 @@ async function fullCluster(world: World, open: Open): Promise<void> {
   await configure('allkeys-tlru', 0);
 }
 
-/** With `retryInvalidations`, an invalidation in an outage counts although its call fails. */
+/** An invalidation in an outage counts although its call fails, but spares a later write. */
 async function failedInvalidation(world: World, open: Open): Promise<void> {
-  const cache = await open({ tags: ['t'], retryInvalidations: true });
+  const retryInvalidations = world.oneIn(2);
+  const cache = await open({ tags: ['t'], retryInvalidations });
   await cache.getOrLoad('k', () => 0);
   const nodes = world.clusters.flatMap((cluster) => cluster.nodes);
   for (const node of nodes) node.crash();
   const invalidate = world.pick<() => Promise<unknown>>(
     () => cache.delete('k'),
     () => cache.invalidateTags('t'),
-    () => cache.clear(world.pick('', 'k')),
-    () => cache.set('k', 1),
+    ...(retryInvalidations
+      ? [() => cache.clear(world.pick('', 'k')), () => cache.set('k', 1)]
+      : []),
   );
   await Promise.allSettled([invalidate()]);
   await Promise.all(nodes.map((node) => node.start()));
@@ -124,7 +126,11 @@ async function failedInvalidation(world: World, open: Open): Promise<void> {
     if ((await cache.getOrLoad('k', () => 1)) !== 1) world.violate(1, 'an old value comes back');
   };
   if (world.oneIn(2)) await read();
+  const writesLater = !retryInvalidations && world.oneIn(2);
+  const [later] = await Promise.allSettled(writesLater ? [cache.set('k', 1)] : []);
   for (const cluster of world.clusters) await cluster.ready();
   await until(() => cache.stats.pendingInvalidations === 0 && cache.stats.connected);
+  if (later?.status === 'fulfilled' && (await cache.get('k')) !== 1)
+    world.violate(2, 'a retry undoes a later write');
   await read();
 }

@@ -111,7 +111,9 @@ export class World {
     for (let count = 2 + this.below(2); count > 0; count--) await this.addProcess();
     if (!this.isCurrent || !this.hasGuardedFills || this.tagCount > 0) return;
     const codec = this.codecOver(codecs.text);
-    this.keyv = keyvStore(this.plain, { prefix: 'p', codec, maxStaleness: keyvStalenessMs });
+    const unguarded = { failFast: true, guardFills: false, maxStaleness: keyvStalenessMs };
+    const use = this.oneIn(3) ? { throwOnErrors: true } : unguarded;
+    this.keyv = keyvStore(this.plain, { prefix: 'p', codec, ...use });
   }
 
   private codecOver<T>(inner: library.Codec<T>): library.Codec<T> {

@@ -18,7 +18,7 @@ const client = await connect({ servers: [...cluster.urls] });
 const stores: KeyvStore[] = [];
 
 function newStore(guardFills = false): KeyvStore {
-  stores.push(keyvStore(client, { guardFills }));
+  stores.push(keyvStore(client, guardFills ? { guardFills } : { throwOnErrors: true }));
   return stores.at(-1)!;
 }
 
@@ -55,7 +55,7 @@ it('clears only its namespace', async () => {
 it.each([
   [{}, 'keyv:/'],
   [{ namespace: 'n:1' }, 'keyv:/n:1::'],
-])('names its keys as release 0.9.0 does, and guards fills: %o', async (options, start) => {
+])('keeps the names of its keys, and guards fills: %o', async (options, start) => {
   const keyv = new Keyv(newStore(true), options);
   await keyv.get(['a', 'b']);
   await client.del(`${start}a`);
@@ -65,7 +65,7 @@ it.each([
 });
 
 it('fails only calls in an outage, if Keyv has no listener for errors', async () => {
-  const store = keyvStore(client, { failFast: true });
+  const store = keyvStore(client, { failFast: true, guardFills: false });
   stores.push(store);
   const keyv = new Keyv(store);
   await cluster.kill('n1');

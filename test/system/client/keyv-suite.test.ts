@@ -20,7 +20,7 @@ vitest.afterEach(() => Promise.all(stores.splice(0).map((store) => store.disconn
 
 const { default: wholeSuite } = await loadKeyvSuites();
 wholeSuite(vitest, Keyv, () => {
-  const store = keyvStore(client);
+  const store = keyvStore(client, { throwOnErrors: true });
   stores.push(store);
   return store;
 });

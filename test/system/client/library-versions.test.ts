@@ -16,7 +16,7 @@ import { installAndWatch, Shop, sharedServer, update } from './postgres/shop.js'
 
 /** The manual states these ranges. `connect()` is covered by client-package.test.ts. */
 const versions = {
-  // Keyv's own hasMany is broken from 5.3.0 to 5.5.1.
+  // From 5.3.0 to 5.5.1, Keyv's hasMany only works if the store has its own.
   keyv: ['5.0.0', '5.3.0', '5.4.0', '5.5.1', '5.5.2', '5', '6.1.0', '6'],
   'cache-manager': ['6.0.0', '7'],
   redis: ['5.0.0', '6'],
@@ -48,7 +48,7 @@ afterAll(async () => {
 function newKeyv(version: string, namespace: string) {
   const exported = load('keyv', version);
   const Keyv = exported.Keyv ?? exported;
-  const keyv = new Keyv({ store: keyvStore(client), namespace });
+  const keyv = new Keyv({ store: keyvStore(client, { guardFills: true }), namespace });
   onTestFinished(() => keyv.disconnect());
   return keyv;
 }
@@ -74,7 +74,11 @@ it.each([{ useKeyPrefix: false }, { namespace: undefined }])(
   async (options) => {
     const own = await connect({ servers: [url] });
     const { Keyv } = load('keyv', '5.5.1');
-    const keyv = new Keyv({ store: keyvStore(own), throwOnErrors: true, ...options });
+    const keyv = new Keyv({
+      store: keyvStore(own, { throwOnErrors: true }),
+      throwOnErrors: true,
+      ...options,
+    });
     onTestFinished(() => keyv.disconnect());
     keyv.on('error', () => {});
     await keyv.set('unprefixed', 1);

@@ -73,7 +73,12 @@ const bugs: readonly Bug[] = [
   [3, 'a batch does not wait for its keys', 4, replace(BatchSource, 'preparing', doNothing)],
   [3, 'queued fills are dropped', 8, replace(FillQueue, 'add', doNothing)],
   [1, 'caughtUp does not wait', 126, replace(NearStore, 'caughtUp', doNothing)],
-  [1, 'failed invalidations are forgotten', 23, replace(PendingInvalidations, 'add', doNothing)],
+  [
+    1,
+    'failed invalidations are forgotten',
+    23,
+    replace(PendingInvalidations, 'add', () => () => true),
+  ],
   [2, 'batches wait for each other', 18, replace(LoaderNode, 'canWaitFor', () => () => true)],
   [
     2,

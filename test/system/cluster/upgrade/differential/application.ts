@@ -1,4 +1,4 @@
-/** An application that uses one release of the library with its default options. */
+/** An application that uses one release of the library as the manual recommends. */
 import { Keyv } from 'keyv';
 import type { RedisClientType } from 'redis';
 import type * as current from '../../../../../src/client/index.js';
@@ -13,15 +13,15 @@ export interface Application {
   readonly client: RedisClientType;
   readonly cache: current.NearCache<unknown>;
   readonly locks: current.Locks;
+  /** A Keyv 5 for cached values. */
   readonly keyv: Keyv;
-  /** A Keyv 5 with `throwOnErrors`. */
+  /** A Keyv 5 for sessions, with `throwOnErrors`. */
   readonly strictKeyv: Keyv;
   readonly keyv6: Keyv;
   /** Workers keep asking for jobs until this is set. */
   isFinishing: boolean;
-  newStore(): current.KeyvStore;
-  /** A store with `throwOnErrors: false`, or a default one in releases that lack this option. */
-  newBatchingStore(): current.KeyvStore;
+  /** Returns a store, by default one for sessions. */
+  newStore(options?: current.KeyvStoreOptions): current.KeyvStore;
   newClient(): Promise<RedisClientType>;
   /** Executes a write exactly once, from a machine whose network stays up. */
   write(...words: string[]): Promise<void>;
@@ -42,11 +42,10 @@ export async function startApplication(
   const [cache, locks] = [library.nearCache(client, { prefix: 'near:' }), library.locks(client)];
   const clients = [client];
   const stores: current.KeyvStore[] = [];
-  const newStore = (options: current.KeyvStoreOptions = {}) => {
+  const newStore = (options: current.KeyvStoreOptions = { throwOnErrors: true }) => {
     stores.push(library.keyvStore(client, options));
     return stores.at(-1)!;
   };
-  const store = newStore();
   return {
     library,
     Keyv6,
@@ -54,19 +53,10 @@ export async function startApplication(
     client,
     cache,
     locks,
-    keyv: new Keyv(store),
-    strictKeyv: new Keyv(store, { throwOnErrors: true }),
-    // Without a listener, an outage crashes a process that uses 0.9.0.
+    keyv: new Keyv(newStore({ guardFills: true })),
+    strictKeyv: new Keyv(newStore(), { throwOnErrors: true }),
     keyv6: new Keyv6(newStore()).on('error', () => {}),
     newStore,
-    newBatchingStore() {
-      try {
-        return newStore({ throwOnErrors: false });
-      } catch (error) {
-        if (!String(error).includes('unknown option')) throw error;
-        return newStore();
-      }
-    },
     write: await startWriter(cluster),
     isFinishing: false,
     async newClient() {

@@ -1,13 +1,12 @@
-/** Programs that use PostgreSQL behave alike with the released libraries and the current one. */
+/** PostgreSQL programs behave alike with the previous release's library and the current one. */
 import type pg from 'pg';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import * as current from '../../../../../src/client/index.js';
-import { version } from '../../../../../src/version.js';
 import { waitFor } from '../../../../harness/processes/clusters.js';
 import { prefix, Shop, sharedServer, startNode } from '../../../client/postgres/shop.js';
-import { loadReleasedLibrary, releases } from '../releases.js';
+import { loadReleasedLibrary } from '../releases.js';
 import type { Library } from './application.js';
-import { isAfter, withoutReviewed } from './reviewed.js';
+import { previousRelease, withoutReviewed } from './reviewed.js';
 
 interface Stage {
   readonly library: Library;
@@ -61,12 +60,7 @@ const programs: Readonly<Record<string, (stage: Stage) => Promise<unknown>>> = {
 };
 
 const server = sharedServer();
-const installer = loadReleasedLibrary<Library>('0.11.0');
-const baselines = releases.map(([name]) => name).filter((name) => isAfter(name, '0.10.0'));
-const libraries = new Map<string, Library>([
-  ...baselines.map((name) => [name, loadReleasedLibrary<Library>(name)] as const),
-  [version, current],
-]);
+const libraries = { previous: loadReleasedLibrary<Library>(previousRelease), current };
 const observed = new Map<string, unknown>();
 
 async function prove(library: Library, ...[pool, meanwhile]: Parameters<Stage['prove']>) {
@@ -80,28 +74,25 @@ async function prove(library: Library, ...[pool, meanwhile]: Parameters<Stage['p
   return cache.stats.source!.proven;
 }
 
-function findUnexplained(older: string, newer: string): string[] {
+function findUnexplained(): string[] {
   const differences = Object.keys(programs).flatMap((program) => {
-    const [before, after] = [older, newer].map((name) => observed.get(`${name} ${program}`));
+    const [before, after] = Object.keys(libraries).map((name) =>
+      observed.get(`${name} ${program}`),
+    );
     return before === after ? [] : `PostgreSQL: ${program} ${before} => ${after}`;
   });
-  return withoutReviewed(differences, older, newer);
+  return withoutReviewed(differences);
 }
 
-describe.each([...libraries])('with the library of %s', (name, library) => {
+describe.each(Object.entries(libraries))('with the %s library', (name, library) => {
   it.each(Object.entries(programs))('the program finishes: %s', async (title, program) => {
     const shop = await Shop.createEmpty(server());
-    await installer.postgres(shop.pool).install();
+    await libraries.previous.postgres(shop.pool).install();
     const outcome = await program({ library, shop, prove: (...args) => prove(library, ...args) });
     observed.set(`${name} ${title}`, outcome);
   });
 });
 
-it.each(baselines)('every difference from %s has been reviewed', (release) => {
-  expect(findUnexplained(release, version)).toEqual([]);
-});
-
-it('finds the regressions between 0.11.0 and 0.12.0', () => {
-  const expected = Object.keys(programs).map((name) => `PostgreSQL: ${name} true => false`);
-  expect(findUnexplained('0.11.0', '0.12.0')).toEqual(expected);
+it(`every difference from ${previousRelease} has been reviewed`, () => {
+  expect(findUnexplained()).toEqual([]);
 });

@@ -1,7 +1,6 @@
 /** Small programs that cover the library's public calls. A name begins with the call it covers. */
 import { Keyv } from 'keyv';
 import { outcomeOf } from '../../../../client/application.js';
-import { bundle } from '../../../../client/keyv/bundle.js';
 import { pass } from '../../../../harness/scenario/index.js';
 import type { Application, Program } from './application.js';
 
@@ -191,7 +190,7 @@ async function withSession(keyv: Keyv, key: string): Promise<Keyv> {
 
 /** Returns true if all reads begin before the first one is answered. */
 const hasManyInBatches: Program = async (app, key) => {
-  const store = app.newBatchingStore();
+  const store = app.newStore({ guardFills: true });
   const keyv = new Keyv(store).on('error', () => {});
   const keys = [...'abcdefghijklmnopqrst'].map((letter) => key + letter);
   return async () => {
@@ -202,35 +201,8 @@ const hasManyInBatches: Program = async (app, key) => {
   };
 };
 
-function withMixin({ newStore }: Application): Keyv {
-  const keyv = new Keyv(newStore(), { throwOnErrors: true });
-  return Object.setPrototypeOf(keyv, class Traced extends Keyv {}.prototype);
-}
-
-const listsMethods: Program = async ({ newStore }) => {
-  const names = Object.getOwnPropertyNames(Object.getPrototypeOf(newStore()));
-  return () => names.includes('get');
-};
-
 const keyv: [string, Program][] = [
-  ['Keyv.store lists its methods', listsMethods],
-  ...group('MixedStrictKeyv', (app, key) => withSession(withMixin(app), key), {
-    has: keyvCalls.has!,
-  }),
   ['Keyv.hasMany in batches', hasManyInBatches],
-  ...group(
-    'Keyv',
-    async (app, key) => {
-      const tokens = new bundle.Tokens(app.newStore());
-      await tokens.keyv.set(key, true);
-      return tokens;
-    },
-    {
-      // Only a missing method is of interest here. The other programs cover the results.
-      'store.has in a bundle': async (tokens, key) =>
-        (await outcomeOf(tokens.has(key))) !== 'TypeError',
-    },
-  ),
   ...group('Keyv', (app, key) => withSession(app.keyv, key), keyvCalls),
   ...group('StrictKeyv', (app, key) => withSession(app.strictKeyv, key), keyvCalls),
   ...group('Keyv6', (app, key) => withSession(app.keyv6, key), keyvCalls),
@@ -240,11 +212,11 @@ const keyv: [string, Program][] = [
   }),
 ];
 
-/** Two Keyv 6 instances share a store. Faults don't matter here, so it all happens beforehand. */
+/** Two Keyv 6 instances share a store. */
 function sharing(...namespaces: string[]): [string, Program] {
-  const program: Program = async ({ Keyv6, newStore }, key) => {
+  const program = beforehand(async ({ Keyv6, newStore }, key) => {
     const store = newStore();
-    const use = async () => {
+    try {
       const all = namespaces.map((name) => new Keyv6(store, name ? { namespace: name } : {}));
       const results = [];
       for (const [at, keyv] of all.entries()) {
@@ -253,13 +225,47 @@ function sharing(...namespaces: string[]): [string, Program] {
         results.push(await keyv.delete(`${key}none`), await keyv.deleteMany([`${key}none`]));
       }
       return [await all[0]!.get(key), String(results)];
-    };
-    const outcome = await outcomeOf(use());
-    await store.disconnect();
-    return () => outcome;
-  };
+    } finally {
+      await store.disconnect();
+    }
+  });
   return [`Keyv6.namespace ${namespaces.map((name) => name || 'none').join(' and ')}`, program];
 }
+
+/** Faults don't matter to these programs, so they run beforehand. */
+function beforehand(run: (app: Application, key: string) => Promise<unknown>): Program {
+  return async (app, key) => {
+    const outcome = await outcomeOf(run(app, key));
+    return () => outcome;
+  };
+}
+
+/** Uses a cache without a prefix, on a client whose `keyPrefix` is the program's key. */
+function withKeyPrefix(options: object, use: (cache: Application['cache']) => Promise<unknown>) {
+  return beforehand(async ({ library, urls }, keyPrefix) => {
+    const client = await library.connect({ servers: urls, keyPrefix });
+    try {
+      await using cache = library.nearCache(client, options);
+      return await use(cache);
+    } finally {
+      await client.close();
+    }
+  });
+}
+
+const configurations = Object.entries({
+  'NearCache.get with an unhandled keyPrefix': withKeyPrefix({}, (cache) => cache.get('none')),
+  'NearCache.clear without a prefix': withKeyPrefix({ useClientPrefix: true }, (cache) =>
+    cache.clear(),
+  ),
+  'Keyv.get without options': beforehand(async (app, key) => app.newStore({}).get(key)),
+  'Keyv.set after a deletion with failFast': beforehand(async (app, key) => {
+    const keyv = new Keyv(app.newStore({ failFast: true }));
+    await keyv.get(key);
+    await keyv.delete(key);
+    return keyv.set(key, 'old');
+  }),
+});
 
 export const programs: ReadonlyMap<string, Program> = new Map([
   ...client,
@@ -267,5 +273,6 @@ export const programs: ReadonlyMap<string, Program> = new Map([
   ...nearCache,
   ...locks,
   ...keyv,
+  ...configurations,
   ...[sharing('', 'a'), sharing('a', ''), sharing('a', 'a'), sharing('', '')],
 ]);

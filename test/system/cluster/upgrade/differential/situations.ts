@@ -64,7 +64,7 @@ export const situations: Readonly<Record<string, Situation>> = {
       early();
       await pass(5000);
       late();
-      // Blocking commands in 0.9.0 wait until TCP gives up on their connection.
+      // Eventually, TCP gives up on any connection that is still in use.
       await pass(12_000);
       scenario().wires.reset('test', cluster.leader.region);
     },
