@@ -10,7 +10,6 @@
 
 import { elapsedMs } from './clock.js';
 import { type ClusterIdentity, identityCommand, identityIn } from './connect/identity.js';
-import { isTooNew } from './connect/outcome.js';
 import {
   type Address,
   type Command,
@@ -91,7 +90,6 @@ interface Request {
   readonly answer: Promise<Reply>;
 }
 
-const noReply = Symbol('no reply');
 const entriesMax = 10_000;
 const statsEveryMs = 5000;
 const pauseMsMin = 20;
@@ -137,8 +135,6 @@ export class FeedReader {
   private failures = 0;
   /** True if the last connection was closed because it was silent. */
   private wasSilent = false;
-  /** Whether requests use DELAYFILLS. False if the option is off or the node is too old for it. */
-  private delaysFills = false;
   private connection: OwnConnection | null = null;
   /** The connected node's address. Null until its first reply. */
   private address: Address | null = null;
@@ -236,7 +232,6 @@ export class FeedReader {
     const connection = driver.open(address, Math.ceil(silenceMs));
     this.connection = connection;
     this.wasSilent = false;
-    this.delaysFills = this.options.delaysFills === true;
     try {
       await this.begin(connection, address);
       await this.read(connection, null);
@@ -334,15 +329,12 @@ export class FeedReader {
 
   /**
    * Waits for a reply. `TOOOLD` means that the node no longer has the changes after the request's
-   * ID. `noReply` means that the node's release doesn't know DELAYFILLS, so the request has to be
-   * repeated without it.
+   * ID.
    */
-  private replyTo({ id, answer }: Request): Promise<Reply | typeof noReply> {
+  private replyTo({ id, answer }: Request): Promise<Reply> {
     return answer.catch((error: unknown) => {
       if (codeOf(error) === 'TOOOLD' && id !== this.options.from) return 'TOOOLD';
-      if (!this.delaysFills || !isTooNew(error)) throw error;
-      this.delaysFills = false;
-      return noReply;
+      throw error;
     });
   }
 
@@ -353,11 +345,11 @@ export class FeedReader {
    */
   private accept(
     { id, sentAtMs }: Request,
-    reply: Reply | typeof noReply,
+    reply: Reply,
     generation: number,
   ): readonly FeedEntry[] | null {
     const { identity, shard } = this.options;
-    if (this.isClosed || generation !== this.generation || reply === noReply) return null;
+    if (this.isClosed || generation !== this.generation) return null;
     // The other connection has delivered some of these entries.
     if (id !== this.next) return null;
     if (reply === 'TOOOLD') {
@@ -393,7 +385,8 @@ export class FeedReader {
 
   private request(connection: OwnConnection, blockMs: number | null): Request {
     const sentAtMs = elapsedMs();
-    const command = FeedReader.command(this.options.stream, this.next, blockMs, this.delaysFills);
+    const { stream, delaysFills } = this.options;
+    const command = FeedReader.command(stream, this.next, blockMs, delaysFills);
     const answer = this.ask(connection, command);
     // Avoids an unhandled rejection if the connection is closed before the answer is awaited.
     answer.catch(() => {});
@@ -424,7 +417,7 @@ export class FeedReader {
     this.lagMs = this.lagMs === null ? ms : this.lagMs + (ms - this.lagMs) / 10;
   }
 
-  /** Errors are ignored, because nodes of older releases do not know the command. */
+  /** Errors are ignored, because the statistics are optional, and a user may lack permission. */
   private reportStats(connection: OwnConnection): void {
     const nowMs = elapsedMs();
     if (nowMs - this.statsSentAtMs < statsEveryMs) return;

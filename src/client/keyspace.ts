@@ -6,19 +6,17 @@
 import type { CommandSender } from './command-sender.js';
 import { type Argument, type Command, codeOf, type Reply } from './driver/driver.js';
 import { TgcacheError } from './errors.js';
-import { FillSupport } from './fill-support.js';
 import { guardKeys, isLibraryKey, loadedKeyOf } from './library-keys.js';
 import { checkName } from './names.js';
+import { ReloadableMarks } from './reloadable-marks.js';
 import { hashTagFor, hashTagOf, slotOf } from './shards/hash-slots.js';
 import type { ShardDirectory } from './shards/shard-directory.js';
 
 export class Keyspace {
   readonly directory: ShardDirectory;
   readonly identity: CommandSender['identity'];
-  /** Reports whether the cluster and the user can use guarded fills. */
-  readonly fills: FillSupport;
-  /** Reports whether they can use SET's RELOADABLE option. */
-  readonly reloadableMarks: FillSupport;
+  /** Reports whether the cluster and the user can use SET's RELOADABLE option. */
+  readonly reloadableMarks: ReloadableMarks;
   /** The timeout for one command. */
   readonly timeoutMs: number;
   readonly prefixBytes: number;
@@ -30,8 +28,7 @@ export class Keyspace {
   ) {
     this.directory = sender.directory;
     this.identity = sender.identity;
-    this.fills = new FillSupport(sender);
-    this.reloadableMarks = new FillSupport(sender, ['RELOADABLE']);
+    this.reloadableMarks = new ReloadableMarks(sender);
     this.timeoutMs = sender.timeoutMs;
     this.prefixBytes = Buffer.byteLength(prefix);
   }

@@ -39,7 +39,7 @@ export function loadKey(key: string): string {
 
 /**
  * Returns the name of the key that holds such a note's tags. They are stored separately because
- * older versions of the library would mistake a note with tags for a lease.
+ * processes recognize a note by its exact text, and take any other text for a lease.
  */
 export function missKey(key: string): string {
   return missKeys + key;

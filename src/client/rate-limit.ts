@@ -46,12 +46,11 @@ const names: ReadonlySet<string> = new Set([
 /**
  * A sliding window log. For each name, a limit keeps a list of the times (in ms) of the requests
  * that it allowed, newest first. Several limits may share a name. The first to be used gets
- * KEYS[1], the only list that version 0.4.0 of the library knows, and reserves it in KEYS[2]. Any
- * other limit uses its own KEYS[3] until that expires.
+ * KEYS[1], and reserves it in KEYS[2]. Any other limit uses its own KEYS[3] until that expires.
  *
  * ARGV holds the limit and the window in ms. The script returns whether the request is allowed (1
- * or 0), the number of requests in the window, and the time until one more is allowed. If an older
- * library shares the list with a higher limit, several requests may have to leave the window first.
+ * or 0), the number of requests in the window, and the time until one more is allowed. If KEYS[2]
+ * was evicted, the list may be a higher limit's, so several requests may have to leave it first.
  */
 const script = new Script(`
 local limit, window = tonumber(ARGV[1]), tonumber(ARGV[2])

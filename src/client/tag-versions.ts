@@ -181,7 +181,7 @@ export class TagVersions {
     const isGuard = tagOf(key) === null;
     const options = isGuard ? ['NOEVICT'] : await keyspace.reloadableOptions(key);
     return this.readOrCreate(key, ttlMs, options).catch((error: unknown) => {
-      (isGuard ? keyspace.fills : keyspace.reloadableMarks).failed(error);
+      keyspace.reloadableMarks.failed(error);
       throw error;
     });
   }

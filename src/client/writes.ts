@@ -1,14 +1,14 @@
 /** Writes the values of near caches and replicas to the cluster, together with their tags. */
 
 import type { Codec } from './codecs.js';
-import { isPermissionDenied, isTooNew } from './connect/outcome.js';
+import { isPermissionDenied } from './connect/outcome.js';
 import type { Reply } from './driver/driver.js';
 import { type Duration, milliseconds, millisecondsLeft } from './duration.js';
+import { TgcacheError } from './errors.js';
 import type { Keyspace } from './keyspace.js';
-import { guardKeys, isLibraryKey, loadKey, sourceKeys, tagKey } from './library-keys.js';
+import { isLibraryKey, loadKey, sourceKeys, tagKey } from './library-keys.js';
 import { checkName } from './names.js';
 import { refuseUnknown } from './option-checks.js';
-import { hashTagFor } from './shards/hash-slots.js';
 import { type TagVersions, tagAttemptsMax, tagConflict } from './tag-versions.js';
 import { noTags, type Versions, withTags } from './tagged.js';
 import { type Turn, WriteOrder } from './write-order.js';
@@ -111,7 +111,7 @@ export class Writes<T> {
   delete(keys: readonly string[]): Promise<number> {
     for (const key of keys) checkName(key, 'key');
     return this.order.run({ keys, tags: [], overwrites: true }, async ({ pass }) => {
-      // Delete the leases first, or a running load could store its value between the two commands.
+      // Delete the leases first, or a load that relies on one could store its result in between.
       const sent = Promise.all([this.forgetLoads(keys), this.keyspace.delete(keys)]);
       // Later writes wait until a multi-key deletion is answered. If the cluster turns out to have
       // shards, it is resent as one DEL per slot, which could otherwise delete their values.
@@ -133,8 +133,8 @@ export class Writes<T> {
   }
 
   /**
-   * Deletes these keys' load leases and their notes that there is no value. Any value that is being
-   * loaded predates this call, so it must not be stored.
+   * Deletes these keys' load leases and their notes that there is no value. Other processes then
+   * stop waiting for outdated loads, and a 0.14.0 process that relies on its lease stores nothing.
    */
   async forgetLoads(keys: readonly string[]): Promise<void> {
     const { keyspace } = this;
@@ -164,52 +164,40 @@ export class Writes<T> {
     // the shard list has changed.
     for (let version = -1; version !== directory.version; ) {
       version = directory.version;
-      const isFenced = await this.fence(start);
-      await this.deleteMatching(this.patternsFor(start, isFenced), deleted);
+      await this.fence(start);
+      await this.deleteMatching(this.patternsFor(start), deleted);
       if (directory.isSharded) await directory.refresh();
     }
   }
 
-  /**
-   * Makes all shards refuse fills from loads that began earlier. Returns false if the cluster's
-   * feature level or the user's permissions don't allow that.
-   */
-  private async fence(start: string): Promise<boolean> {
-    const { prefix, directory, fills, write } = this.keyspace;
-    // Probe every shard with a read first. A fence would make a shard raise its feature level if it
-    // hasn't enabled fences yet, and its upgrade could then no longer be rolled back.
-    const hashTags = directory.shards.flatMap(({ slots }) =>
-      slots.slice(0, 1).map((slot) => hashTagFor(slot)),
-    );
-    const answers = ['', ...hashTags].map((tag) => fills.isAvailableFor(prefix + guardKeys + tag));
-    if ((await Promise.all(answers)).includes(false)) return false;
-    // Fence these keys' leases and miss notes too. With shards, their names may start with a NUL
-    // and a hash tag.
+  /** Makes all shards refuse fills from loads that began earlier. */
+  private async fence(start: string): Promise<void> {
+    const { prefix, directory, write } = this.keyspace;
+    // Fence these keys' miss notes too. With shards, their names may start with a NUL and a hash
+    // tag.
     const notes = start === '' ? [] : [loadKey(start), ...(directory.isSharded ? ['\0{'] : [])];
     try {
       await Promise.all(
         [start, ...notes].map((each) => write(['TGCACHE', 'FENCE', prefix + each])),
       );
-      return true;
     } catch (error) {
-      if (isPermissionDenied(error) || isTooNew(error)) return false;
-      throw error;
+      if (!isPermissionDenied(error)) throw error;
+      const text =
+        "clear() can't stop the loads that are running: give the user +tgcache|fence " +
+        `and write access to all keys under '${prefix}'`;
+      throw new TgcacheError('UNSUPPORTED', text, error);
     }
   }
 
   /**
-   * Returns the SCAN patterns for a `clear`. Guards and leases come first, so that a running load
-   * can't store its value after the scan for values has passed it.
+   * Returns the SCAN patterns for a `clear`. Leases come first, so that a load that depends on one
+   * can't store its result after the scan for values has passed it.
    */
-  private patternsFor(start: string, isFenced: boolean): readonly string[] {
+  private patternsFor(start: string): readonly string[] {
     const { prefix, directory } = this.keyspace;
     const literal = (text: string) => text.replace(/[\\*?[\]]/g, '\\$&');
     const leases = literal(loadKey(start));
-    const libraryStarts = [
-      ...(isFenced ? [] : [guardKeys]),
-      leases,
-      ...(directory.isSharded ? [`\0{*}${leases}`] : []),
-    ];
+    const libraryStarts = [leases, ...(directory.isSharded ? [`\0{*}${leases}`] : [])];
     const starts = start === '' ? ['\0', ''] : [...libraryStarts, literal(start)];
     return starts.map((each) => `${literal(prefix)}${each}*`);
   }

@@ -2,10 +2,9 @@
 
 import { beforeEach, expect, it, onTestFinished } from 'vitest';
 import { locks, replica } from '../../src/client/index.js';
-import { newestLevel } from '../../src/levels.js';
 import { catchAll } from '../harness/caching/check.js';
 import { hostApplications } from '../harness/scenario/applications.js';
-import { pass, startCluster, startNode } from '../harness/scenario/index.js';
+import { pass, startNode } from '../harness/scenario/index.js';
 import { clientKinds, clientOf, connectTo, outcomeOf } from './application.js';
 
 beforeEach(hostApplications);
@@ -49,19 +48,6 @@ it.each(['+@all', '+@read +@write'])(
     expect(node.machine.keyspace.protectedKeys).toBe(0);
   },
 );
-
-it('a lock does not end the way back from an upgrade, and is protected after it', async () => {
-  const node = (await startCluster({ nodes: 1, level: 9 })).leader;
-  await node.stop();
-  node.sim.level = newestLevel();
-  await node.start();
-  const lock = await locks(await connectTo(node), { ttl: 3000 }).acquire('job');
-  await pass(1100);
-  expect(node.group.level).toBe(9);
-  await node.command('TGCACHE', 'RAISE-LEVEL');
-  await pass(1100);
-  expect([node.machine.keyspace.protectedKeys, await lock.release()]).toEqual([1, true]);
-});
 
 it.each(['crash', 'pause'] as const)(
   'subscribe() ends in time and with its client after a %s',

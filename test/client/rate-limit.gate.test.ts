@@ -88,20 +88,20 @@ it('count each by itself when several have the same name', async () => {
   for (const each of orders[0]!) await each.close();
 });
 
-it('share their requests with the library of 0.4.0, which has one list for a name', async () => {
+it('count the requests in a list whose reservation is gone', async () => {
   const [client] = clients;
   const limit = rateLimit(client!, { limit: 3, window: '1h' });
-  const older = async () => {
+  const addRequest = async () => {
     const [seconds] = await client!.sendCommand<string[]>(['TIME']);
     return client!.lPush('rate:shared', `${seconds}000`);
   };
-  await older();
+  await addRequest();
   expect(await limit.request('shared')).toMatchObject({ allowed: true, remaining: 1 });
-  expect(await older()).toBe(3);
+  expect(await addRequest()).toBe(3);
   expect(await limit.request('shared')).toMatchObject({ allowed: false, remaining: 0 });
   // With a higher limit there, two requests have to leave the window before one is allowed.
   await client!.lSet('rate:shared', -1, String(Date.now() - 3_000_000));
-  await older();
+  await addRequest();
   expect((await limit.request('shared')).resetMs).toBeGreaterThan(3_590_000);
   await limit.close();
 });

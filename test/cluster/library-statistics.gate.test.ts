@@ -35,7 +35,6 @@ it.each<[string, NearCacheOptions<unknown>, object, number]>([
   ['tags', {}, { tags: ['a', 'b'] }, 1],
   ['missTtl', { missTtl: '1m' }, {}, 1],
   ['staleFor', { staleFor: '1m' }, {}, 1],
-  ['leases', { leases: true }, {}, 2],
   ['one load per cluster', {}, { singleFlight: 'cluster' }, 2],
   ['backgroundStore', { backgroundStore: true }, {}, 1],
 ])('a cache with %s that never hits reports no hits', async (_, options, loadOptions, reads) => {

@@ -103,7 +103,7 @@ export class CommandKinds {
     for (const subcommand of subcommands) this.add(subcommand, name);
   }
 
-  /** True if the nodes support numbered writes. Older nodes and Redis itself do not. */
+  /** True if the nodes support numbered writes, which Redis does not. */
   get canNumberWrites(): boolean {
     return this.commands === null || this.kinds.has('tgcache|session');
   }

@@ -9,16 +9,15 @@ import { bounded } from '../waiting.js';
 import { refusesLogin } from './outcome.js';
 import { nameOf } from './servers.js';
 
-/** What a server reports about itself. Nodes before 0.10.0 only reveal that they run tgcache. */
+/** What a server reports about itself. */
 export interface NodeIdentity {
   readonly isTgcache: boolean;
   /** The ID of the node's cluster, which differs for each shard. Null if it didn't report one. */
   readonly cluster: string | null;
   /**
-   * All shard IDs, starting with the node's own. Null if the node doesn't know them yet, and
-   * undefined if its version doesn't report them.
+   * All shard IDs, starting with the node's own. Null if the node doesn't know them yet.
    */
-  readonly shards?: readonly string[] | null;
+  readonly shards: readonly string[] | null;
   /** The latest time at which the node can have started, on the `elapsedMs()` clock. */
   readonly startedAtMs: number;
 }
@@ -36,14 +35,19 @@ const stragglerMsMax = 2000;
 export const identityCommand = ['TGCACHE', 'IDENTITY'];
 
 /**
- * Reads the answer to `identityCommand`. It rejects if the login was refused, or if the error isn't
- * a server's reply, in which case `codeOf` returns null.
+ * Reads the answer to `identityCommand`. It rejects if the login was refused, if the node is too
+ * old to know that command, or if the error isn't a server's reply.
  */
 export async function identityIn(answer: Promise<unknown>): Promise<NodeIdentity> {
-  const unnamed = { cluster: null, startedAtMs: Number.NEGATIVE_INFINITY };
+  const unnamed = {
+    isTgcache: false,
+    cluster: null,
+    shards: null,
+    startedAtMs: Number.NEGATIVE_INFINITY,
+  };
   try {
     const reply = await answer;
-    if (!Array.isArray(reply)) return { ...unnamed, isTgcache: false };
+    if (!Array.isArray(reply)) return unnamed;
     const [cluster, uptimeMs, shards] = reply as readonly unknown[];
     return {
       isTgcache: true,
@@ -53,7 +57,9 @@ export async function identityIn(answer: Promise<unknown>): Promise<NodeIdentity
     };
   } catch (error) {
     if (codeOf(error) === null || refusesLogin(error)) throw error;
-    return { ...unnamed, isTgcache: /^ERR unknown subcommand/i.test((error as Error).message) };
+    if (!/^ERR unknown subcommand/i.test((error as Error).message)) return unnamed;
+    const text = 'this node is too old for the library: upgrade the cluster to 0.14.0 or later';
+    throw new TgcacheError('UNSUPPORTED', text, error);
   }
 }
 
@@ -81,8 +87,8 @@ export class ClusterIdentity {
     const refusal = (why: string) => new TgcacheError('UNREACHABLE', `${nameOf(address)} ${why}`);
     if (!node.isTgcache && this.hasSeenTgcache && !isGiven) throw refusal('is not a tgcache node');
     this.hasSeenTgcache ||= node.isTgcache;
-    // Accept older nodes that can't identify their cluster, because an upgrade needs them.
-    if (node.shards === undefined) return;
+    // Another kind of server, such as Redis, has no cluster to compare.
+    if (!node.isTgcache) return;
     const isFirst = () => this.clusters.size === 0;
     if (!this.isOurs(node) && !(isGiven && isFirst())) {
       if (node.shards === null) throw refusal('is not ready');

@@ -62,8 +62,8 @@ export async function shouldRestart(
   if (!hasStalled || state !== 'partial') return hasStalled;
   const activeMs = elapsedMs - Number(quietMs);
   if (activeMs < measuredMsMin) return true;
-  // A 0.12.0 node doesn't report how many bytes have arrived. In that case, assume that another
-  // attempt takes as long as this one has been active, which is a lower bound.
+  // Without an answer, assume that another attempt takes as long as this one has been active, which
+  // is a lower bound.
   const [, , arrivedBytes = bytes] = listOf(await ask('WITHBYTES'));
   const neededMs = (activeMs * bytes) / Math.max(1, Number(arrivedBytes));
   return neededMs * retryMargin <= leftMs;

@@ -1,7 +1,7 @@
 /**
  * The scripts behind a lock and its wait queue (the *line*). Releasing a lock hands it directly to
  * the first waiter, so a later arrival can't jump the queue. Each step is one script, so it is
- * atomic. Version 0.3.0 of the library doesn't use the line. It can't get in during a handover
+ * atomic. A user who may not run scripts doesn't use the line, but can't get in during a handover
  * either, because the lock's key is overwritten rather than deleted.
  */
 import { elapsedMs } from '../clock.js';
@@ -31,11 +31,8 @@ const takeMs = 2000;
  */
 const shared = `#!lua flags=allow-oom
 local lock, line, waits, own = KEYS[1], KEYS[2], KEYS[3], ARGV[1]
--- Older clusters have no NOEVICT.
 local function hold(id, ms)
-  if redis.pcall('SET', lock, id, 'PX', ms, 'NOEVICT').err then
-    redis.call('SET', lock, id, 'PX', ms)
-  end
+  redis.call('SET', lock, id, 'PX', ms, 'NOEVICT')
 end
 local function leave(id)
   redis.call('ZREM', line, id)
@@ -79,9 +76,8 @@ return 0`);
 
 const renewScript = new Script(`${shared}
 if redis.call('GET', lock) ~= own then return 0 end
--- The cluster may have been upgraded since the lock was taken.
-if redis.pcall('SET', lock, own, 'PX', ARGV[2], 'NOEVICT').ok then return 1 end
-return redis.call('PEXPIRE', lock, ARGV[2])`);
+hold(own, ARGV[2])
+return 1`);
 
 const releaseScript = new Script(`${shared}
 leave(own)
@@ -122,7 +118,7 @@ export class LockLine {
   async take(waits: boolean): Promise<boolean> {
     this.isKnown = true;
     if (waits) this.stayedAtMs = elapsedMs();
-    const alone = ['SET', this.key, this.id, 'NX', 'PX', this.ttl];
+    const alone = ['SET', this.key, this.id, 'NX', 'PX', this.ttl, 'NOEVICT'];
     const isTaken = await this.run(
       takeScript,
       [this.ttl, String(waits ? this.positionTtlMs : 0)],
@@ -134,7 +130,7 @@ export class LockLine {
 
   /** Sets the TTL of the lock again. Returns false if this process does not hold it. */
   renew(): Promise<boolean> {
-    const alone = ['SET', this.key, this.id, 'IFEQ', this.id, 'PX', this.ttl];
+    const alone = ['SET', this.key, this.id, 'IFEQ', this.id, 'PX', this.ttl, 'NOEVICT'];
     return this.run(renewScript, [this.ttl], alone);
   }
 
@@ -153,8 +149,8 @@ export class LockLine {
 
   /**
    * Runs a script, and returns whether it succeeded. A user may lack the ACL permissions for
-   * scripts or sorted sets, which older versions of the library didn't need. In that case, this
-   * sends `alone`, a plain command that takes, renews or releases the lock without using the line.
+   * scripts or sorted sets. In that case, this sends `alone`, a plain command that takes, renews or
+   * releases the lock without using the line.
    */
   private async run(script: Script, args: readonly string[], alone: Command): Promise<boolean> {
     const keys = [this.name, `\0line:${this.name}`, `\0waits:${this.name}:`];
@@ -162,9 +158,8 @@ export class LockLine {
       return Number(await script.run(this.keyspace, keys, [this.id, ...args])) === 1;
     } catch (error) {
       if (!isPermissionDenied(error) && !isRefusedInScript(error)) throw error;
-      const protects = alone[0] === 'SET' && (await this.keyspace.fills.isAvailableFor(this.key));
       // SET replies null and DELEX replies 0 if the condition is not met.
-      const reply = await this.keyspace.write(protects ? [...alone, 'NOEVICT'] : alone);
+      const reply = await this.keyspace.write(alone);
       return reply !== null && Number(reply) !== 0;
     }
   }

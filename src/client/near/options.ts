@@ -89,10 +89,7 @@ export interface NearCacheOptions<T> extends Omit<LoadOptions<T>, 'signal'>, Key
    */
   readonly maxLag?: Duration;
   /**
-   * Takes a lease for every load, at the cost of two extra writes. A lease is a temporary key that
-   * an invalidation deletes, which stops the load from storing a stale value. Turn this on while
-   * processes running version 0.8 or older of this library use the same prefix and either clear
-   * part of it, as in `clear('user:')`, or delete keys with `update`. Defaults to `false`.
+   * Guarded fills have replaced this option, so `true` is an error. Defaults to `false`.
    */
   readonly leases?: boolean;
   /**
@@ -116,8 +113,6 @@ export interface LoadSettings extends Expiry {
   /** True for `singleFlight: 'cluster'`. */
   readonly isClusterWide: boolean;
   readonly storesInBackground: boolean;
-  /** The `leases` option: every load takes a lease, even where guarded fills are available. */
-  readonly keepsLeases: boolean;
   readonly signal: AbortSignal | null;
 }
 
@@ -174,6 +169,12 @@ export function parseCacheOptions<T>(options: NearCacheOptions<T>): CacheSetting
   const { maxEntries = 100_000, maxBytes = 64 * 1024 * 1024 } = options;
   const { whenDisconnected = 'read-through', leases = false, retryInvalidations = false } = options;
   checkCodec(codec);
+  if (checkBoolean(leases, 'leases')) {
+    throw new TypeError(
+      'leases: true is no longer supported: remove it, and make any program that deletes part of ' +
+        'this prefix by pattern send TGCACHE FENCE first',
+    );
+  }
   if (checkBoolean(retryInvalidations, 'retryInvalidations') && prefix === '') {
     throw new TypeError(
       "retryInvalidations needs a prefix, because it may have to clear all of the cache's keys",
@@ -207,7 +208,6 @@ export function parseCacheOptions<T>(options: NearCacheOptions<T>): CacheSetting
       hardTimeoutMs: null,
       isClusterWide: false,
       storesInBackground: false,
-      keepsLeases: checkBoolean(leases, 'leases'),
       signal: null,
     }),
   };
@@ -257,7 +257,6 @@ function withDefaults<T>(options: LoadOptions<T>, defaults: LoadSettings): LoadS
       hardTimeout === undefined ? defaults.hardTimeoutMs : milliseconds(hardTimeout, 'hardTimeout'),
     isClusterWide: singleFlight === undefined ? defaults.isClusterWide : singleFlight === 'cluster',
     storesInBackground: checkBoolean(backgroundStore, 'backgroundStore'),
-    keepsLeases: defaults.keepsLeases,
     signal: signal ?? null,
   };
 }

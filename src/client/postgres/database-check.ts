@@ -9,13 +9,16 @@ import { limitLockWaits, queryRow } from './connection.js';
 import { installedVersion } from './install-sql.js';
 import { databaseColumn, missingColumn, originColumns } from './origin-sql.js';
 import type { RequestedWatches } from './requested-watches.js';
+import { schemaVersion } from './sql-text.js';
+
+const outdatedSchema =
+  'the PostgreSQL schema tgcache is outdated: run install() or postgresSql.install as the owner ' +
+  'of the outbox';
 
 interface Parts {
   readonly prefix: string;
   readonly queue: CheckQueue;
   readonly requested: RequestedWatches;
-  /** Receives the version of tgcache's schema that is installed in the database. */
-  readonly onVersion: (version: number) => void;
 }
 
 export class PostgresCheck implements DatabaseCheck {
@@ -35,16 +38,16 @@ export class PostgresCheck implements DatabaseCheck {
 
   /** Queries the database. */
   private readonly ask: Check = async (target) => {
-    const { prefix, requested, onVersion } = this.parts;
+    const { prefix, requested } = this.parts;
     const { database, version } = await queryRow<{ database: string; version: string }>(
       target,
       `SELECT ${databaseColumn}, ${installedVersion}::text AS version`,
     );
-    onVersion(Number(version));
+    if (Number(version) > 0 && Number(version) < schemaVersion) throw new Error(outdatedSchema);
     // A process that has never called watch() may have no permission on our schema, and has no
     // triggers to check, so skip the second query.
     if (this.revision === 0) return { database, watches: '', missing: null };
-    const missing = missingColumn(requested.list(prefix), Number(version));
+    const missing = missingColumn(requested.list(prefix));
     // Make the query use indexes and skip JIT compilation.
     const settings = `${limitLockWaits} SET LOCAL jit = off; SET LOCAL enable_seqscan = off;`;
     return queryRow(target, `${settings} SELECT ${originColumns(prefix)}, ${missing}`);

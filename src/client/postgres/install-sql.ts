@@ -21,7 +21,7 @@ import { triggerFunctions } from './triggers-sql.js';
 import { upgradeFunctions, upgradeOutbox, upgradeTriggers } from './upgrade-sql.js';
 import { watchFunctions } from './watch-sql.js';
 
-/** Release 0.10.0 recognizes the schema by a comment that begins with this. */
+/** The schema's comment begins with this, which is one way to recognize it. */
 const label = 'Invalidations for tgcache, version ';
 
 const createObjects = `${createTables}

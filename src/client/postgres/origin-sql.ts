@@ -1,7 +1,7 @@
 /**
  * The queries for a proof's *origin*, which identifies a database and the state of its watches (see
- * ../source/README.md). They aren't installed as functions, so they also work with version 1 of the
- * schema. Processes of different releases compare their results, so the values must never change.
+ * ../source/README.md). Processes of different releases compare their results, so the values must
+ * never change.
  */
 import { hashOfRows } from './inspection-sql.js';
 import { literal, tableOf } from './sql-text.js';
@@ -26,27 +26,14 @@ export function originColumns(prefix: string): string {
 }
 
 /**
- * Schema version 1 doesn't store a watch's templates, so this searches the trigger function for the
- * code that each template would generate. `code` is the function's text in `tgcache.watches`, and
- * `asked` is the requested watch (see missingColumn()). `tgcache.names_code` generates the code as
- * `ARRAY[...]::text[]`, and only the part inside the brackets is searched for.
- */
-const hasTemplatesInVersion1 = `NOT EXISTS (
-  SELECT FROM jsonb_each(asked.templates), jsonb_array_elements_text(value) template
-  WHERE strpos(code, left(substr(
-    tgcache.names_code(ARRAY[template], CASE key WHEN 'keys' THEN asked.prefix ELSE '' END),
-    length('ARRAY[') + 1), -length(']::text[]'))) = 0)`;
-
-/**
  * Returns the column `missing`, which describes one of these watches whose templates aren't
  * installed. It is NULL if there is none. A watch whose table no longer exists doesn't count.
  */
-export function missingColumn(watches: readonly object[], version: number): string {
-  const hasTemplates =
-    version === 1 ? hasTemplatesInVersion1 : 'tgcache.templates_of(code) @> asked.templates';
+export function missingColumn(watches: readonly object[]): string {
   return `(SELECT min(format('%s on the table %I.%I', templates, schema_name, table_name))
     FROM jsonb_to_recordset(${literal(JSON.stringify(watches))})
       asked(name text, schema_name text, table_name text, prefix text, templates jsonb)
-    WHERE CASE WHEN (SELECT ${hasTemplates} FROM tgcache.watches w WHERE w.name = asked.name)
+    WHERE CASE WHEN (SELECT tgcache.templates_of(code) @> asked.templates
+        FROM tgcache.watches w WHERE w.name = asked.name)
       THEN false ELSE ${tableOf('asked')} IS NOT NULL END) AS missing`;
 }

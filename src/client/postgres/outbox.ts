@@ -1,6 +1,6 @@
 /**
  * Implements the relay's `Outbox` (see ../source/source.ts) by calling the functions in
- * outbox-sql.ts. It works with every version of the installed schema.
+ * outbox-sql.ts.
  */
 import type {
   Batch,

@@ -54,9 +54,9 @@ const oldAllow = `pg_proc WHERE pronamespace = ${ourSchema} AND proname = 'allow
     AND strpos(prosrc, '${publicNames[0]}') = 0`;
 
 /**
- * True if the old `allow` is installed and this role can replace it. The replacement doesn't raise
- * the schema version, because 0.11.0's `install` would then refuse to repair anything. The old
- * function still works in most databases, so a role that can't replace it doesn't get a warning.
+ * True if the old `allow` is installed and this role can replace it. The old function has the same
+ * schema version and still works in most databases, so a role that can't replace it doesn't get a
+ * warning.
  */
 export const shouldReplaceAllow = `EXISTS (SELECT FROM ${oldAllow}
     AND pg_has_role(proowner, 'USAGE')

@@ -155,10 +155,7 @@ export class PostgresSource implements InvalidationSource {
   /** Opens the outbox for a near cache's relay. Applications don't need to call this. */
   openOutbox(prefix: string): Outbox {
     const { newClient, requested, checks } = this.state;
-    const onVersion = (version: number) => {
-      if (version > 0 && version < schemaVersion) this.warnAboutSchema(version);
-    };
-    const check = new PostgresCheck({ prefix, queue: checks, requested, onVersion });
+    const check = new PostgresCheck({ prefix, queue: checks, requested });
     return new PostgresOutbox(new Connection(newClient, 'the relay'), prefix, check);
   }
 
@@ -172,12 +169,12 @@ export class PostgresSource implements InvalidationSource {
     process.emitWarning(warning, { code: 'TGCACHE_PUBLICATION' });
   }
 
-  private warnAboutSchema(version: number, detail?: string): void {
+  private warnAboutSchema(version: number, detail: string): void {
     if (this.state.warned.has('schema')) return;
     this.state.warned.add('schema');
     const [code, problem] =
       version < schemaVersion
-        ? ['TGCACHE_UPGRADE_DUE', 'is due for an upgrade, because its triggers change lastval()']
+        ? ['TGCACHE_UPGRADE_DUE', 'is outdated, so its caches get no proof']
         : ['TGCACHE_REPAIR_DUE', 'may be incomplete'];
     const advice = 'Run install() or postgresSql.install as the owner of the outbox.';
     process.emitWarning(`The PostgreSQL schema tgcache ${problem}. ${advice}`, { code, detail });

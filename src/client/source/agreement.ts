@@ -5,7 +5,6 @@
 import { elapsedMs } from '../clock.js';
 import { TgcacheError } from '../errors.js';
 import type { FeedEntry } from '../feed-entries.js';
-import { Reads } from '../near/reads.js';
 import type { ShardId } from '../shards/shard-feeds.js';
 import { clearInterval, setInterval, type Timer } from '../timers.js';
 import { type Proof, Proofs } from './proofs.js';
@@ -53,8 +52,7 @@ export class Agreement {
   private readonly proofs: Proofs;
   private readonly records: Records;
   private readonly outbox: Outbox;
-  /** Undefined if the outbox has no `check`. */
-  private readonly verifier: Verifier | undefined;
+  private readonly verifier: Verifier;
   private readonly renewMs: number;
   private readonly tickMs: number;
   private readonly timer: Timer;
@@ -86,23 +84,16 @@ export class Agreement {
     this.renewMs = Math.min(renewMsMax, maxLagMs / 5);
     this.tickMs = Math.min(tickMsMax, maxLagMs / 10);
     this.outbox = source.openOutbox(keyspace.prefix);
-    this.records = new Records(
-      keyspace,
-      new Reads(keyspace),
-      Math.max(leaseMsMin, 2 * this.renewMs),
-    );
+    this.records = new Records(keyspace, Math.max(leaseMsMin, 2 * this.renewMs));
     this.proofs = new Proofs(
       keyspace,
       (message) => this.takeMessage(message),
-      (candidate) => (this.verifier ? void this.verifier.offer(candidate) : candidate.accept()),
+      (candidate) => void this.verifier.offer(candidate),
     );
-    const { check } = this.outbox;
-    this.verifier =
-      check &&
-      new Verifier(check, this.records, maxLagMs, () => {
-        this.report();
-        this.proofs.wake();
-      });
+    this.verifier = new Verifier(this.outbox.check, maxLagMs, () => {
+      this.report();
+      this.proofs.wake();
+    });
     this.timer = setInterval(() => this.tick(), this.tickMs).unref();
   }
 
@@ -185,7 +176,7 @@ export class Agreement {
     clearInterval(this.timer);
     this.proofs.wake();
     this.relay?.stop();
-    this.verifier?.close();
+    this.verifier.close();
     this.outbox.disconnect();
     if (this.relay !== null || this.isAsking) await this.records.leave('').catch(this.fail);
   }
@@ -197,7 +188,7 @@ export class Agreement {
 
   /** The error of the relay, or the reason why this process refuses its proofs. */
   private get obstacle(): Error | null {
-    return this.failure ?? this.verifier?.failure ?? null;
+    return this.failure ?? this.verifier.failure;
   }
 
   private get cause(): string {
@@ -222,7 +213,7 @@ export class Agreement {
     if (kind === 'left' && text !== '' && !this.failure?.message.startsWith(text)) {
       this.failure = new Error(text);
     }
-    if (!this.verifier?.isBusy) this.report();
+    if (!this.verifier.isBusy) this.report();
   }
 
   private tick(): void {
@@ -232,7 +223,7 @@ export class Agreement {
     const neededAtMs = Math.max(this.neededAtMs, nowMs - this.parts.maxLagMs / 2);
     const lacksProof = proofs.newest === null || proofs.provenAtMs < neededAtMs;
     // More passes would not help while the verifier refuses them.
-    const needsPass = lacksProof && !this.verifier?.failure;
+    const needsPass = lacksProof && !this.verifier.failure;
     // Wait for a quiet moment, because any process's request serves the whole fleet.
     const isQuiet = nowMs - lastMessage.atMs >= this.tickMs / 2 && nowMs >= this.restUntilMs;
     this.mustAsk ||= (lacksRelay || needsPass) && isQuiet;

@@ -24,11 +24,7 @@ export type Proof = ReadonlyMap<string, Message>;
 
 /** A finished pass. It counts as a proof once `accept` is called. */
 export interface Candidate {
-  /** The pass's ID. */
-  readonly pass: string;
-  /** The relay queried the database after this time. */
-  readonly atMs: number;
-  /** Null if the relay runs 0.10.0. */
+  /** Null if the relay didn't report it. */
   readonly origin: PassOrigin | null;
   readonly accept: () => void;
 }
@@ -185,7 +181,7 @@ export class Proofs {
       this.provenAtMs = atMs;
       this.newest = proof;
     };
-    this.onCandidate({ pass: id, atMs, origin, accept });
+    this.onCandidate({ origin, accept });
   }
 }
 

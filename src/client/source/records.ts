@@ -11,7 +11,6 @@ import { randomBytes } from 'node:crypto';
 import type { Reply } from '../driver/driver.js';
 import type { Keyspace } from '../keyspace.js';
 import { sourceKeys } from '../library-keys.js';
-import type { Reads } from '../near/reads.js';
 import { Script } from '../script.js';
 import { hashTagFor, hashTagOf } from '../shards/hash-slots.js';
 import type { Origin } from './source.js';
@@ -47,7 +46,7 @@ export interface Message {
   readonly text: string;
 }
 
-/** The message `origin`, which precedes `proven`. Processes of 0.10.0 ignore it. */
+/** The message `origin`, which precedes `proven`. */
 export interface PassOrigin extends Origin {
   /** True if the pass has cleared the prefix. */
   readonly hasCleared: boolean;
@@ -67,11 +66,7 @@ if not isRead or type(record) ~= 'table' then record = {} end
 local time = redis.call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
 local function save()
-  local text = cjson.encode(record)
-  -- Older clusters have no NOEVICT.
-  if redis.pcall('SET', key, text, 'PX', ${recordMs}, 'NOEVICT').err then
-    redis.call('SET', key, text, 'PX', ${recordMs})
-  end
+  redis.call('SET', key, cjson.encode(record), 'PX', ${recordMs}, 'NOEVICT')
 end
 local function send(kind, text)
   if isSecond then return end
@@ -118,7 +113,7 @@ local name = ARGV[4] .. '.' .. now % 1000000
 record.pass, record.receipts, record.shards = nil, ARGV[5], ARGV[6]
 record.proofs = string.sub(name .. ' ' .. (record.proofs or ''), 1, ${proofCharactersMax})
 save()
-if ARGV[7] then send('origin', ARGV[7]) end
+send('origin', ARGV[7])
 send('proven', name)
 return 1`);
 
@@ -134,7 +129,6 @@ export class Records {
 
   constructor(
     private readonly keyspace: Keyspace,
-    private readonly reads: Pick<Reads, 'read'>,
     readonly leaseMs: number,
   ) {}
 
@@ -174,26 +168,15 @@ export class Records {
     await Promise.all(locations.map((location) => this.run(adoptScript, location, pass, database)));
   }
 
-  /**
-   * Returns the receipts in the record that holds the lease. They are the IDs of the last finished
-   * pass and, unless that pass cleared the prefix, of the one before it.
-   */
-  async readReceipts(): Promise<string[]> {
-    const { key } = this.leaseLocation;
-    const record = (await this.reads.read([key])).value(key);
-    return JSON.parse(JSON.parse(String(record))?.receipts ?? '[]');
-  }
-
   /** Writes the proof of a pass. Returns false if that is no longer the newest one. */
   async end(
     locations: readonly RecordLocation[],
     pass: string,
     receipts: readonly string[],
-    origin: PassOrigin | null,
+    origin: PassOrigin,
   ): Promise<boolean> {
     const args = [receipts, shardsOf(locations)].map((list) => JSON.stringify(list));
-    if (origin !== null)
-      args.push([pass, origin.database, origin.watches, origin.hasCleared].join(' '));
+    args.push([pass, origin.database, origin.watches, origin.hasCleared].join(' '));
     const replies = locations.map((location) => this.run(endScript, location, pass, ...args));
     return (await Promise.all(replies)).every((reply) => Number(reply) === 1);
   }

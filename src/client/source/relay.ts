@@ -124,7 +124,7 @@ export class Relay {
     // The records keep the database's current receipt alongside the new one, because the relay may
     // fail before it stores the new one in the database.
     const receipts = continues ? [pass, reached.receipt] : [pass];
-    const origin = outbox.origin ? { ...outbox.origin, hasCleared: !continues } : null;
+    const origin = { ...outbox.origin!, hasCleared: !continues };
     if (!(await records.end(locations, pass, receipts, origin))) return;
     if (!(await this.echo(() => proofs.hasEnded(pass)))) return;
     this.applied = { receipt: pass, cursor: reached.cursor };
@@ -157,7 +157,7 @@ export class Relay {
     const cluster = node === undefined ? '' : `cluster at ${nameOf(node)}, `;
     const holder = `${cluster}begun by process ${process.pid}`;
     const cursor = await this.outbox.claim({ receipt, ownReceipts, holder });
-    if (outbox.origin) await records.adopt(recordLocations(keyspace), pass, outbox.origin.database);
+    await records.adopt(recordLocations(keyspace), pass, outbox.origin!.database);
     await this.apply([['clear', '']]);
     return { receipt, cursor };
   }

@@ -82,10 +82,9 @@ export interface DatabaseCheck {
 
 /** The rows of one prefix. The relay makes one call at a time, and each has a time limit. */
 export interface Outbox {
-  /** The origin of the last claim or read for a proof. A source from 0.10.0 doesn't have it. */
-  readonly origin?: Origin | null;
-  /** A source from 0.10.0 doesn't have this either, and then every proof is accepted. */
-  readonly check?: DatabaseCheck;
+  /** The origin of the last claim or read for a proof. Null before the first one. */
+  readonly origin: Origin | null;
+  readonly check: DatabaseCheck;
   /**
    * Returns null if the outbox may be missing some changes. The relay must then call claim() and
    * clear the prefix.

@@ -7,7 +7,6 @@
 import { elapsedMs } from '../clock.js';
 import { pauseInBackground } from '../waiting.js';
 import type { Candidate } from './proofs.js';
-import type { Records } from './records.js';
 import type { DatabaseCheck, Finding, Origin } from './source.js';
 
 /**
@@ -26,6 +25,8 @@ const firstRecheckMs = () => recheckMs * (0.5 + Math.random() / 2);
 const otherDatabase =
   'the relay and this process use different databases: give each database its own prefix or ' +
   'cluster';
+const unknownOrigin =
+  "the relay doesn't say which database it reads: upgrade the library in every process";
 const missingTemplates = (watch: string) =>
   `this process asked for ${watch}, but another call has replaced or removed that watch: ` +
   'call watch again, with the templates of all running releases';
@@ -40,8 +41,6 @@ export class Verifier {
    * process had changed its watches by then (`revision`), and when it finished.
    */
   private checked = { subjects: [] as string[], revision: -1, atMs: 0 };
-  /** Every check since this time has found all the templates. */
-  private completeSinceMs = Number.POSITIVE_INFINITY;
   private running: Promise<void> | null = null;
   private checkError: Error | null = null;
   private retryAfterMs = retryMs.min;
@@ -51,13 +50,10 @@ export class Verifier {
   /** The next proof to judge. A newer proof replaces it. */
   private waiting: Candidate | null = null;
   private isJudging = false;
-  /** The latest series of passes by 0.10.0 relays that were not separated by a clear. */
-  private series = { first: '', last: '' };
   private isClosed = false;
 
   constructor(
     private readonly check: DatabaseCheck,
-    private readonly records: Pick<Records, 'readReceipts'>,
     private readonly maxLagMs: number,
     private readonly onVerdict: () => void,
   ) {
@@ -94,10 +90,9 @@ export class Verifier {
    * delay has been taken.
    */
   private async judge(candidate: Candidate, canDelay: boolean): Promise<void> {
-    const { pass, atMs, origin, accept } = candidate;
-    const hasRequests = this.check.revision > 0;
-    if (origin === null && !hasRequests) return accept();
-    const subject = origin === null ? await this.findSeries(pass) : this.subjectOf(origin);
+    const { origin, accept } = candidate;
+    if (origin === null) throw new Error(unknownOrigin);
+    const subject = this.subjectOf(origin);
     if (!this.isChecked(subject)) await this.running;
     if (!this.isChecked(subject)) {
       // If this process has called watch, it is the only one that has to check.
@@ -117,16 +112,12 @@ export class Verifier {
     const { finding } = this;
     this.isRefusing = true;
     if (finding === null) throw this.checkError;
-    if (origin !== null && origin.database !== finding.database) throw new Error(otherDatabase);
+    if (origin.database !== finding.database) throw new Error(otherDatabase);
     if (finding.missing !== null) throw new Error(missingTemplates(finding.missing));
     // The check found the templates, but they may still have been missing during this pass. Rows
     // that changed in that time caused no invalidations, so their stale values would stay cached
     // until the next pass clears the prefix.
-    const isCovered =
-      origin === null
-        ? atMs >= this.completeSinceMs
-        : origin.hasCleared || subject === this.subjectOf(finding);
-    if (!isCovered) return;
+    if (!origin.hasCleared && subject !== this.subjectOf(finding)) return;
     this.isRefusing = false;
     this.retryAfterMs = retryMs.min;
     accept();
@@ -151,14 +142,6 @@ export class Verifier {
     return this.check.revision > 0 ? `${database} ${watches}` : database;
   }
 
-  /** A 0.10.0 relay sends no origin, but any change of a watch breaks its chain of receipts. */
-  private async findSeries(pass: string): Promise<string> {
-    const [newest, previous] = await this.records.readReceipts();
-    const continues = newest === pass && previous === this.series.last;
-    this.series = { first: continues ? this.series.first : pass, last: pass };
-    return this.series.first;
-  }
-
   private isChecked(subject: string): boolean {
     const { subjects, revision } = this.checked;
     return subjects.includes(subject) && revision === this.check.revision;
@@ -175,9 +158,6 @@ export class Verifier {
     const { revision } = this.check;
     const keepFinding = (finding: Finding) => {
       this.finding = finding;
-      const sinceMs = revision === this.checked.revision ? this.completeSinceMs : elapsedMs();
-      this.completeSinceMs =
-        finding.missing === null ? Math.min(sinceMs, elapsedMs()) : Number.POSITIVE_INFINITY;
       subjects.push(this.subjectOf(finding));
     };
     const keepError = (error: Error) => {

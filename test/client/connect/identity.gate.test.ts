@@ -1,5 +1,6 @@
 /** What the library does when an address leads to another cluster, or the log goes back. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { identityIn } from '../../../src/client/connect/identity.js';
 import { connect, locks, nearCache, type RedisClient, replica } from '../../../src/client/index.js';
 import { ChangeFeed } from '../../../src/features/changes/change-feed.js';
 import { forgetConnections, hostApplications } from '../../harness/scenario/applications.js';
@@ -254,3 +255,11 @@ it.each(clientKinds)(
     expect(cache.stats.fillsRefused).toBe(1);
   },
 );
+
+it('refuses a node that is too old to identify its cluster, but not Redis', async () => {
+  const replying = (text: string) => identityIn(Promise.reject(new Error(text)));
+  await expect(replying("ERR unknown subcommand 'IDENTITY'")).rejects.toThrow(
+    'upgrade the cluster',
+  );
+  expect(await replying("ERR unknown command 'TGCACHE'")).toMatchObject({ isTgcache: false });
+});

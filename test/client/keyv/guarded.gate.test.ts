@@ -4,15 +4,14 @@ import { Keyv } from 'keyv';
 import { expect, it, onTestFinished } from 'vitest';
 import { keyvStore } from '../../../src/client/index.js';
 import { openMax } from '../../../src/client/keyv/guarded-access.js';
-import { Level } from '../../../src/levels.js';
 import { hostApplications } from '../../harness/scenario/applications.js';
 import { pass, startCluster, until } from '../../harness/scenario/index.js';
 import { stream } from '../../harness/sim/profile.js';
 import { connectTo } from '../application.js';
 
-async function twoInstances(options: { level?: number } = {}) {
+async function twoInstances() {
   hostApplications();
-  const node = (await startCluster({ nodes: 1, ...options })).leader;
+  const node = (await startCluster({ nodes: 1 })).leader;
   const start = async () => {
     const store = keyvStore(await connectTo(node), { guardFills: true });
     onTestFinished(() => store.disconnect());
@@ -30,25 +29,22 @@ async function intercept(cache: Cache, load: () => Promise<unknown>): Promise<vo
   if ((await cache.get('k')) === undefined) await cache.set('k', await load());
 }
 
-it.each([{}, { level: Level.guardedFills - 1 }])(
-  'no deleted row is stored: %o',
-  async (options) => {
-    const { one, other, stored } = await twoInstances(options);
-    for (const invalidate of [
-      () => one.del('k'),
-      () => other.del('k'),
-      () => other.clear(),
-      () => other.set('k', 'new'),
-    ]) {
-      expect(await one.wrap('k', () => invalidate().then(() => 'old'))).toBe('old');
-      expect(await stored()).toBeUndefined();
-    }
-    await one.wrap('k', () => 'row');
-    expect(await stored()).toBe('row');
-    await one.set('k', 'written');
-    expect(await stored()).toBe('written');
-  },
-);
+it('no deleted row is stored', async () => {
+  const { one, other, stored } = await twoInstances();
+  for (const invalidate of [
+    () => one.del('k'),
+    () => other.del('k'),
+    () => other.clear(),
+    () => other.set('k', 'new'),
+  ]) {
+    expect(await one.wrap('k', () => invalidate().then(() => 'old'))).toBe('old');
+    expect(await stored()).toBeUndefined();
+  }
+  await one.wrap('k', () => 'row');
+  expect(await stored()).toBe('row');
+  await one.set('k', 'written');
+  expect(await stored()).toBe('written');
+});
 
 it('a load of nearly ten seconds does not get the ticket of a later one', async () => {
   const { one, other, stored } = await twoInstances();

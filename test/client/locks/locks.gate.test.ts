@@ -99,7 +99,7 @@ it('are given to those that wait, in their order', async () => {
   leaves.abort(new Error('no longer needed'));
   await waitFor('the end of the wait', async () => (await client.zCard(line)) === 5 || null);
 
-  // The library of 0.3.0 tries this again and again.
+  // A user without scripts tries this again and again.
   let isTaken = false;
   const older = waitFor('the end of all', async () => {
     const reply = await client.set('lock:e', 'older', { NX: true, PX: 50 });

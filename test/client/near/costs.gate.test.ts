@@ -132,19 +132,3 @@ it('a value that is set stays near although an earlier fill is reported after it
     expect(cache.peek(`k${at}`)).toBe(2);
   }
 });
-
-it('a node that does not know the delay is asked for it once, and causes no error', async () => {
-  const node = await startNode();
-  const { command } = FeedReader;
-  const requests = vi
-    .spyOn(FeedReader, 'command')
-    .mockImplementation((...args) =>
-      command(...args).map((word) => (word === 'DELAYFILLS' ? 'UNKNOWN' : word)),
-    );
-  onTestFinished(() => requests.mockRestore());
-  const onError = vi.fn();
-  const cache = (await cacheAt(node)).on('error', onError);
-  await pass(1500);
-  expect(requests.mock.results.filter(({ value }) => value.includes('UNKNOWN'))).toHaveLength(1);
-  expect([cache.stats.connected, onError.mock.calls]).toEqual([true, []]);
-});

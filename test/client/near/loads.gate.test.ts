@@ -7,9 +7,8 @@ import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { agreedLimits } from '../../../src/agreed-limits.js';
 import { CommandSender } from '../../../src/client/command-sender.js';
 import { codecs, type NearCache, nearCache } from '../../../src/client/index.js';
-import { newestLevel } from '../../../src/levels.js';
 import { hostApplications } from '../../harness/scenario/applications.js';
-import { now, pass, startCluster, startNode } from '../../harness/scenario/index.js';
+import { now, pass, startNode } from '../../harness/scenario/index.js';
 import { ownerOf, startShards } from '../../harness/scenario/shards.js';
 import { cacheAt, clientKinds, clientOf, connectTo, outcomeOf } from '../application.js';
 
@@ -38,103 +37,100 @@ it('a fill is not kept if its own entry of the log deletes the key again', async
   await cache.close();
 });
 
-describe.each([{}, { singleFlight: 'cluster' }, { leases: true }] as const)(
-  'with %j',
-  (options) => {
-    type Way = (
-      cache: NearCache<unknown>,
-      client: Awaited<ReturnType<typeof connectTo>>,
-    ) => Promise<unknown>;
-    const ways: Record<string, Way> = {
-      delete: (cache) => cache.delete('k'),
-      update: (cache) => cache.update('k', () => undefined),
-      invalidateTags: (cache) => cache.invalidateTags('t'),
-      'clear()': (cache) => cache.clear(),
-      'clear(start)': (cache) => cache.clear('k'),
-      DEL: (_, client) => client.del('p:k'),
-      'a deletion by pattern': async (_, client) => client.del(await client.keys('p:*')),
-    };
+describe.each([{}, { singleFlight: 'cluster' }] as const)('with %j', (options) => {
+  type Way = (
+    cache: NearCache<unknown>,
+    client: Awaited<ReturnType<typeof connectTo>>,
+  ) => Promise<unknown>;
+  const ways: Record<string, Way> = {
+    delete: (cache) => cache.delete('k'),
+    update: (cache) => cache.update('k', () => undefined),
+    invalidateTags: (cache) => cache.invalidateTags('t'),
+    'clear()': (cache) => cache.clear(),
+    'clear(start)': (cache) => cache.clear('k'),
+    DEL: (_, client) => client.del('p:k'),
+    'a deletion by pattern': async (_, client) => client.del(await client.keys('p:*')),
+  };
 
-    it.each(Object.keys(ways))('%s stops a running load, also for late callers', async (way) => {
-      const node = await startNode();
-      const reader = await cacheAt(node, {
-        ...options,
-        maxStaleness: 100,
-        tags: way === 'invalidateTags' ? ['t'] : [],
-      });
-      const [writer, client] = [await cacheAt(node), await connectTo(node)];
-      expect(await reader.getOrLoad('k', () => ways[way]!(writer, client).then(() => 'old'))).toBe(
-        'old',
-      );
-      await pass(100);
-      const first = reader.getOrLoad('k', slowly(500, 'older'));
-      await pass(50);
-      await ways[way]!(writer, client);
-      await pass(100);
-      expect(await reader.getOrLoad('k', () => 'new')).toBe('new');
-      expect([await first, await reader.get('k')]).toEqual(['older', 'new']);
+  it.each(Object.keys(ways))('%s stops a running load, also for late callers', async (way) => {
+    const node = await startNode();
+    const reader = await cacheAt(node, {
+      ...options,
+      maxStaleness: 100,
+      tags: way === 'invalidateTags' ? ['t'] : [],
     });
+    const [writer, client] = [await cacheAt(node), await connectTo(node)];
+    expect(await reader.getOrLoad('k', () => ways[way]!(writer, client).then(() => 'old'))).toBe(
+      'old',
+    );
+    await pass(100);
+    const first = reader.getOrLoad('k', slowly(500, 'older'));
+    await pass(50);
+    await ways[way]!(writer, client);
+    await pass(100);
+    expect(await reader.getOrLoad('k', () => 'new')).toBe('new');
+    expect([await first, await reader.get('k')]).toEqual(['older', 'new']);
+  });
 
-    it('callers share a slow load after its tag was invalidated', async () => {
-      const cache = await cacheAt(await startNode(), {
-        ...options,
-        tags: ['t'],
-        maxStaleness: 100,
-      });
-      await cache.getOrLoad('k', () => 'row');
-      await cache.invalidateTags('t');
-      await Promise.all(
-        [0, 50, 500, 1200].map((ms) => pass(ms).then(() => cache.getOrLoad('k', slowly(1500)))),
-      );
-      expect(cache.stats.loads).toBe(2);
+  it('callers share a slow load after its tag was invalidated', async () => {
+    const cache = await cacheAt(await startNode(), {
+      ...options,
+      tags: ['t'],
+      maxStaleness: 100,
     });
+    await cache.getOrLoad('k', () => 'row');
+    await cache.invalidateTags('t');
+    await Promise.all(
+      [0, 50, 500, 1200].map((ms) => pass(ms).then(() => cache.getOrLoad('k', slowly(1500)))),
+    );
+    expect(cache.stats.loads).toBe(2);
+  });
 
-    it('a tag of the stale value ends a refresh that has other tags', async () => {
-      const node = await startNode();
-      const all = { ...options, ttl: 100, staleFor: '1h', maxStaleness: 100 } as const;
-      const [reader, writer] = [await cacheAt(node, all), await cacheAt(node, all)];
-      await writer.set('k', 'old', { tags: ['t'] }).then(slowly(200));
-      expect(await reader.getOrLoad('k', slowly(500, 'old'))).toBe('old');
-      await pass(50);
-      await writer.invalidateTags('t').then(slowly(150));
-      expect(await reader.getOrLoad('k', () => 'new')).toBe('new');
-      await pass(500);
-      expect(await writer.get('k')).toBe('new');
-    });
+  it('a tag of the stale value ends a refresh that has other tags', async () => {
+    const node = await startNode();
+    const all = { ...options, ttl: 100, staleFor: '1h', maxStaleness: 100 } as const;
+    const [reader, writer] = [await cacheAt(node, all), await cacheAt(node, all)];
+    await writer.set('k', 'old', { tags: ['t'] }).then(slowly(200));
+    expect(await reader.getOrLoad('k', slowly(500, 'old'))).toBe('old');
+    await pass(50);
+    await writer.invalidateTags('t').then(slowly(150));
+    expect(await reader.getOrLoad('k', () => 'new')).toBe('new');
+    await pass(500);
+    expect(await writer.get('k')).toBe('new');
+  });
 
-    it('a refresh that finds no row deletes the stale value', async () => {
-      const cache = await cacheAt(await startNode(), { ...options, ttl: 100, staleFor: '1h' });
-      await cache.getOrLoad('k', () => 'old');
-      for (const expected of ['old', undefined]) {
-        await pass(200);
-        expect(await cache.getOrLoad('k', () => undefined)).toBe(expected);
-      }
-    });
+  it('a refresh that finds no row deletes the stale value', async () => {
+    const cache = await cacheAt(await startNode(), { ...options, ttl: 100, staleFor: '1h' });
+    await cache.getOrLoad('k', () => 'old');
+    for (const expected of ['old', undefined]) {
+      await pass(200);
+      expect(await cache.getOrLoad('k', () => undefined)).toBe(expected);
+    }
+  });
 
-    it('a cached miss ends with its tag or a write, and events name only its key', async () => {
-      const cache = await cacheAt(await startNode(), options);
-      const named = new Set<string>();
-      cache.on('invalidate', (key) => named.add(key));
-      const ends = [
-        () => cache.invalidateTags('t'),
-        () => cache.set('k', 1, { ttl: 10 }),
-        () => cache.update('k', () => 1, { ttl: 10 }),
-        () => pass(1000),
-        () => {},
-      ];
-      for (const [nth, end] of ends.entries()) {
-        for (const _ of [1, 2, 3])
-          await cache.getOrLoad('k', () => undefined, { missTtl: 900, tags: ['t'] });
-        expect(cache.stats.loads).toBe(nth + 1);
-        await end();
-        await pass(200);
-      }
-      expect([...named]).toEqual(['k']);
-    });
-  },
-);
+  it('a cached miss ends with its tag or a write, and events name only its key', async () => {
+    const cache = await cacheAt(await startNode(), options);
+    const named = new Set<string>();
+    cache.on('invalidate', (key) => named.add(key));
+    const ends = [
+      () => cache.invalidateTags('t'),
+      () => cache.set('k', 1, { ttl: 10 }),
+      () => cache.update('k', () => 1, { ttl: 10 }),
+      () => pass(1000),
+      () => {},
+    ];
+    for (const [nth, end] of ends.entries()) {
+      for (const _ of [1, 2, 3])
+        await cache.getOrLoad('k', () => undefined, { missTtl: 900, tags: ['t'] });
+      expect(cache.stats.loads).toBe(nth + 1);
+      await end();
+      await pass(200);
+    }
+    expect([...named]).toEqual(['k']);
+  });
+});
 
-it.each(['-tgcache|fence', '-tgcache|unchanged', '-@scripting -touch'])(
+it.each(['-tgcache|unchanged', '-@scripting -touch'])(
   'a user with %s loads and clears',
   async (rules) => {
     const node = await startNode();
@@ -150,45 +146,62 @@ it.each(['-tgcache|fence', '-tgcache|unchanged', '-@scripting -touch'])(
   },
 );
 
-it('does not end the way back from an upgrade, and uses guarded fills after it', async () => {
-  const node = (await startCluster({ nodes: 1, level: 9 })).leader;
-  await node.stop();
-  node.sim.level = newestLevel();
-  await node.start();
-  const cache = await cacheAt(node);
-  await cache.clear();
-  await cache.getOrLoad('a', () => 1);
-  expect(node.group.level).toBe(9);
-  await node.command('TGCACHE', 'RAISE-LEVEL');
-  await pass(5000);
-  await cache.getOrLoad('b', () => node.command('DEL', 'p:b'));
-  expect(await node.command('MGET', 'p:a', 'p:b')).toEqual(['1', null]);
+it('clear() names the permission for a fence, and deletes nothing without it', async () => {
+  const node = await startNode();
+  await node.command('ACL', 'SETUSER', 'default', '-tgcache|fence');
+  const cache = await cacheAt(node, { retryInvalidations: true });
+  await cache.set('k', 1);
+  const refusal = { code: 'UNSUPPORTED', message: expect.stringContaining('+tgcache|fence') };
+  await expect(cache.clear()).rejects.toMatchObject(refusal);
+  expect([await cache.get('k'), cache.stats.pendingInvalidations]).toEqual([1, 0]);
 });
 
-it.each(['UNCHANGED', 'FENCE'])(
-  'clear() survives a crash during %s, also for a user without COMMAND',
-  async (word) => {
-    const node = await startNode();
-    await node.command(...'ACL SETUSER app on >pw ~p:* +@read +@write'.split(' '));
-    const cache = await cacheAt({ url: node.url.replace('//', '//app:pw@') });
-    await cache.set('k', 'old');
-    const method = word === 'FENCE' ? 'write' : 'read';
-    const send = CommandSender.prototype[method];
-    const spy = vi.spyOn(CommandSender.prototype, method).mockImplementation(function (
-      this: CommandSender,
-      command,
-    ) {
-      if (command[1] === word) node.pause();
-      return send.call(this, command);
-    });
-    onTestFinished(() => spy.mockRestore());
-    const cleared = outcomeOf(cache.clear());
-    await pass(100);
-    node.crash();
-    await node.start();
-    expect([await cleared, await node.command('GET', 'p:k')]).toEqual([undefined, null]);
-  },
-);
+it('a slow load names the permission that it lacks, and stays guarded', async () => {
+  const node = await startNode();
+  await node.command('ACL', 'SETUSER', 'default', '-tgcache|unchanged');
+  const errors: Error[] = [];
+  const cache = (await cacheAt(node)).on('error', (error) => errors.push(error));
+  await cache.getOrLoad('kept', slowly(2500, 'row'));
+  await cache.getOrLoad('deleted', () =>
+    node.command('DEL', 'p:deleted').then(slowly(2500, 'old')),
+  );
+  expect(await node.command('MGET', 'p:kept', 'p:deleted')).toEqual(['"row"', null]);
+  expect(errors[0]!.message).toMatch(/^NOPERM .*tgcache\|unchanged/);
+});
+
+it('refuses leases: true, and says what to do instead', async () => {
+  const node = await startNode();
+  await expect(cacheAt(node, { leases: true })).rejects.toThrow(/remove it.*TGCACHE FENCE/);
+  await cacheAt(node, { leases: false });
+});
+
+it('a load that has lost its lease still stores its value', async () => {
+  const node = await startNode();
+  const cache = await cacheAt(node, { singleFlight: 'cluster' });
+  await cache.getOrLoad('k', () => node.command('DEL', 'p:\0load:k').then(slowly(1500, 'row')));
+  expect(await node.command('GET', 'p:k')).toBe('"row"');
+});
+
+it('clear() survives a crash during its fence, also for a user without COMMAND', async () => {
+  const node = await startNode();
+  await node.command(...'ACL SETUSER app on >pw ~p:* +@read +@write'.split(' '));
+  const cache = await cacheAt({ url: node.url.replace('//', '//app:pw@') });
+  await cache.set('k', 'old');
+  const { write } = CommandSender.prototype;
+  const spy = vi.spyOn(CommandSender.prototype, 'write').mockImplementation(function (
+    this: CommandSender,
+    command,
+  ) {
+    if (command[1] === 'FENCE') node.pause();
+    return write.call(this, command);
+  });
+  onTestFinished(() => spy.mockRestore());
+  const cleared = outcomeOf(cache.clear());
+  await pass(100);
+  node.crash();
+  await node.start();
+  expect([await cleared, await node.command('GET', 'p:k')]).toEqual([undefined, null]);
+});
 
 describe('clear(start) with shards', () => {
   it.each(clientKinds)('stops the loads in each of three, with %s', async (kind) => {
@@ -204,22 +217,6 @@ describe('clear(start) with shards', () => {
     await writer.clear('k');
     await loads;
     expect([...(await writer.getMany(all)).keys()]).toEqual(['other']);
-  });
-
-  it('does not raise the level of one that is behind', async () => {
-    const shards = await startShards(2, { nodes: 1, isSpread: true, level: 9 });
-    for (const shard of shards) {
-      const node = shard.leader;
-      await node.stop();
-      node.sim.level = newestLevel();
-      await node.start();
-      await shard.ready();
-    }
-    await ownerOf(shards, 'p:\0fills').leader.command('TGCACHE', 'RAISE-LEVEL');
-    await (await cacheAt(shards[0].leader)).clear('k');
-    expect(new Set(shards.map(({ leader }) => leader.group.level))).toEqual(
-      new Set([9, newestLevel()]),
-    );
   });
 });
 
@@ -291,7 +288,7 @@ it('`hardTimeout` includes the wait for other processes', async () => {
 
 it.each([
   [{ singleFlight: 'cluster' }, 5000],
-  [{ leases: true }, 60_000],
+  [{}, 0],
 ] as const)('a crashed load with %j makes others wait for %i ms', async (options, leaseMs) => {
   const node = await startNode();
   const client = await connectTo(node);
@@ -325,7 +322,7 @@ it('neither an abort at any moment nor an outage leaves a lease or a rejection',
   await Promise.all(calls);
   node.resume();
   await pass(1000);
-  expect(await node.command('DBSIZE')).toBe(0);
+  expect(await node.command('KEYS', '*')).toEqual(['p:\0fills']);
 });
 
 it.each(clientKinds)(
@@ -345,7 +342,8 @@ it.each(clientKinds)(
     expect(new Set(await Promise.all([loading, ...later.map(outcomeOf)]))).toEqual(
       new Set(['CLOSED']),
     );
-    expect(await node.command('KEYS', '*')).toEqual(['written']);
+    expect(await node.command('KEYS', '[^\0]*')).toEqual(['written']);
+    expect(await node.command('KEYS', '*load:*')).toEqual([]);
   },
 );
 

@@ -17,7 +17,7 @@ async function evictAll(node: ScenarioNode): Promise<string[]> {
   return keys.filter((key) => key !== 'p:\0fills').sort();
 }
 
-it.each([{}, { singleFlight: 'cluster' }, { leases: true }] as const)(
+it.each([{}, { singleFlight: 'cluster' }] as const)(
   'with %o, loaded values, their tags and cached misses can all be evicted',
   async (options) => {
     const node = await startNode();
@@ -30,7 +30,7 @@ it.each([{}, { singleFlight: 'cluster' }, { leases: true }] as const)(
   },
 );
 
-it('values that a user without guarded fills has loaded can be evicted', async () => {
+it('values that a user without TGCACHE UNCHANGED has loaded can be evicted', async () => {
   const node = await startNode();
   await node.command('ACL', 'SETUSER', 'default', '-tgcache|unchanged');
   const cache = await cacheAt(node);

@@ -78,7 +78,6 @@ describe.each(['tlru-due', 'allkeys-tlru', 'volatile-tlru'])('at %s', (policy) =
   const ways: Record<string, NearCacheOptions<unknown>> = {
     'a computed TTL': { ttl: () => '1h' },
     'one load in the cluster': { singleFlight: 'cluster' },
-    leases: { leases: true },
     ...(policy !== 'volatile-tlru' && { 'no TTL': { ttl: undefined as never } }),
   };
 

@@ -1,5 +1,6 @@
 /** A process accepts only proofs about its own database and the templates that it asked for. */
-import { beforeEach, expect, it } from 'vitest';
+import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
+import { Proofs } from '../../../src/client/source/proofs.js';
 import { ModelOutbox } from '../../harness/caching/outbox.js';
 import { hostApplications } from '../../harness/scenario/applications.js';
 import { now, pass, startNode, until } from '../../harness/scenario/index.js';
@@ -8,15 +9,12 @@ import { Fleet, lapsed, proven } from './fleet.js';
 
 beforeEach(() => void hostApplications());
 
-async function start(relay = 'current') {
+async function start() {
   const node = await startNode();
   const fleet = new Fleet(node);
   const { outbox } = fleet;
   outbox.watch('id', 'slug');
-  const { origin: _origin, check: _check, ...released } = outbox.source().openOutbox('p:');
-  const first = await fleet.add(
-    relay === 'current' ? {} : { source: { openOutbox: () => released } },
-  );
+  const first = await fleet.add();
   const add = () => fleet.add({ source: outbox.source(undefined, ['slug']) });
   return { node, fleet, outbox, first, add };
 }
@@ -44,6 +42,17 @@ it('values never cross between two databases that share a prefix', async () => {
   expect(await fleet.read(first, 'k')).toBe(0);
 });
 
+it("a proof without an origin isn't accepted", async () => {
+  const { fleet, first } = await start();
+  const prototype = Proofs.prototype as unknown as { takeOrigin(): void };
+  const spy = vi.spyOn(prototype, 'takeOrigin').mockImplementation(() => {});
+  onTestFinished(() => spy.mockRestore());
+  await fleet.read(first, 'k');
+  await lapsed(first);
+  expect(first.stats.source!.cause).toContain('upgrade the library');
+  expect(await first.get('k')).toBeUndefined();
+});
+
 it('a process notices when its own address moves to another server', async () => {
   const { fleet } = await start();
   const own = new ModelOutbox();
@@ -66,8 +75,8 @@ it('keeps its proof through a failover and while other watches keep changing', a
   expect(lapses).toEqual([]);
 });
 
-it.each(['current', '0.10.0'])('missing templates end the proof of a %s relay', async (relay) => {
-  const { fleet, outbox, first, add } = await start(relay);
+it('missing templates end the proof', async () => {
+  const { fleet, outbox, first, add } = await start();
   const cache = await add();
   outbox.watch('id');
   await pass(2000);
@@ -81,40 +90,34 @@ it.each(['current', '0.10.0'])('missing templates end the proof of a %s relay', 
   expect(await fleet.read(cache, 'k')).toBe(1);
 });
 
-it.each(['current', '0.10.0'])(
-  'a pass of a %s relay from before a repair is no proof',
-  async (relay) => {
-    const { node, fleet, outbox, first } = await start(relay);
-    outbox.watch('id');
-    await first.caughtUp();
-    await fleet.read(first, 'k');
-    fleet.rows.set('k', 1);
-    let isRepaired = false;
-    const source = outbox.source(() => until(() => isRepaired), ['slug']);
-    const cache = await cacheAt(node, { source });
-    await pass(2000);
-    outbox.watch('id', 'slug');
-    isRepaired = true;
-    await proven(cache);
-    expect(await fleet.read(cache, 'k')).toBe(1);
-  },
-);
+it('a pass from before a repair is no proof', async () => {
+  const { node, fleet, outbox, first } = await start();
+  outbox.watch('id');
+  await first.caughtUp();
+  await fleet.read(first, 'k');
+  fleet.rows.set('k', 1);
+  let isRepaired = false;
+  const source = outbox.source(() => until(() => isRepaired), ['slug']);
+  const cache = await cacheAt(node, { source });
+  await pass(2000);
+  outbox.watch('id', 'slug');
+  isRepaired = true;
+  await proven(cache);
+  expect(await fleet.read(cache, 'k')).toBe(1);
+});
 
-it.each(['current', '0.10.0'])(
-  'an idle process checks once a minute with a %s relay',
-  async (relay) => {
-    const { fleet, outbox } = await start(relay);
-    let checks = 0;
-    const count = (step: string) => pass(1).then(() => step === 'before check' && checks++);
-    await fleet.add({ source: outbox.source(count, ['slug']) });
-    checks = 0;
-    await pass(62_000);
-    expect(checks).toBe(1);
-    outbox.watch('id');
-    await pass(30_000);
-    expect(checks).toBeLessThan(10);
-  },
-);
+it('an idle process checks once a minute', async () => {
+  const { fleet, outbox } = await start();
+  let checks = 0;
+  const count = (step: string) => pass(1).then(() => step === 'before check' && checks++);
+  await fleet.add({ source: outbox.source(count, ['slug']) });
+  checks = 0;
+  await pass(62_000);
+  expect(checks).toBe(1);
+  outbox.watch('id');
+  await pass(30_000);
+  expect(checks).toBeLessThan(10);
+});
 
 it('a fleet spreads its checks, and keeps its proofs meanwhile', async () => {
   const { fleet, outbox } = await start();
@@ -137,18 +140,15 @@ it('a fleet spreads its checks, and keeps its proofs meanwhile', async () => {
   expect(lapses).toEqual([]);
 });
 
-it.each(['current', '0.10.0'])(
-  'caughtUp keeps succeeding while checks are delayed with a %s relay',
-  async (relay) => {
-    const { outbox, add } = await start(relay);
-    const cache = await add();
-    const timer = setInterval(() => outbox.watch('id', 'slug'), 200);
-    setTimeout(() => clearInterval(timer), relay === 'current' ? 8000 : 200);
-    const calls: Promise<unknown>[] = [];
-    for (let nth = 0; nth < 160; nth++) {
-      calls.push(cache.caughtUp().catch((error) => error));
-      await pass(50);
-    }
-    expect(new Set(await Promise.all(calls))).toEqual(new Set([undefined]));
-  },
-);
+it('caughtUp keeps succeeding while checks are delayed', async () => {
+  const { outbox, add } = await start();
+  const cache = await add();
+  const timer = setInterval(() => outbox.watch('id', 'slug'), 200);
+  setTimeout(() => clearInterval(timer), 8000);
+  const calls: Promise<unknown>[] = [];
+  for (let nth = 0; nth < 160; nth++) {
+    calls.push(cache.caughtUp().catch((error) => error));
+    await pass(50);
+  }
+  expect(new Set(await Promise.all(calls))).toEqual(new Set([undefined]));
+});

@@ -31,7 +31,7 @@ export class Calls {
     const key = world.pick(keys[0]!, ...keys);
     const kind = world.below(20);
     if (world.keyv !== null && world.oneIn(6)) this.useKeyv(world.keyv, key);
-    else if (kind < 2 && world.isCurrent) this.catchUp(process, key);
+    else if (kind < 2) this.catchUp(process, key);
     else if (kind < 11) this.load(process, key);
     else if (kind < 13) this.read(process, key);
     else if (kind < 17) this.invalidate(process, key);
@@ -116,10 +116,10 @@ export class Calls {
     if (abortMs < never) setTimeout(() => caller.abort(intended), abortMs);
     const all = {
       ...options,
-      ...(world.isCurrent && world.oneIn(15) && { ttl: () => 0 }),
+      ...(world.oneIn(15) && { ttl: () => 0 }),
       signal: caller.signal,
     };
-    const isMany = world.oneIn(4) && world.isCurrent;
+    const isMany = world.oneIn(4);
     // The keys of one call share their tags.
     const others = keys.filter((each) => String(world.tagsOf(each)) === String(options.tags));
     const wanted = isMany ? [key, ...others.filter(() => !world.oneIn(4))] : [key];
@@ -205,7 +205,8 @@ export class Calls {
       ...world
         .tagsOf(key)
         .map((tag): Way => ['invalidateTags', process, () => cache.invalidateTags(tag)]),
-      ...(world.hasGuardedFills ? [plain, plain] : []),
+      plain,
+      plain,
       ...(keyv === null ? [] : [byKeyv]),
     );
     const acknowledged = this.database.change(key, !world.oneIn(3));

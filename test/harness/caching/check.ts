@@ -23,7 +23,7 @@ export async function checkCaching(
   seed: number,
   library: Library = current,
 ): Promise<World['violations']> {
-  const world = new World(seed, library, library === current);
+  const world = new World(seed, library);
   const restore = [
     catchAll('unhandledRejection', (error) => world.violate(2, `unhandled rejection: ${error}`)),
     // The error of a listener is thrown again outside of the library.
@@ -38,8 +38,8 @@ export async function checkCaching(
     await checkLeases(world);
     await checkHits(world);
     await checkExpiry(world);
-    if (world.isCurrent) await checkSurroundings(world);
-    if (world.isCurrent) await checkDemand(world);
+    await checkSurroundings(world);
+    await checkDemand(world);
     await world.end();
   } finally {
     for (const back of restore) back();
@@ -89,7 +89,7 @@ async function runCalls(world: World): Promise<void> {
     return now() > Math.min(endMs, busyAtMs + quietMs);
   });
   for (const { what } of calls.open) world.violate(2, `${what} never settles`);
-  if (world.isCurrent) checkStats(world);
+  checkStats(world);
 }
 
 function checkStats(world: World): void {
@@ -142,9 +142,7 @@ async function checkHits(world: World): Promise<void> {
   await Promise.all(callers);
   if (slowLoads > 1) world.violate(3, `callers have not shared a load, but made ${slowLoads}`);
   const endMs = now() + ttlMs * (1 - (options.jitter ?? 0)) - 200;
-  const many = world.isCurrent
-    ? await loadMany(world, world.pick(...caches), ttlMs + Number(options.staleFor ?? 0))
-    : [];
+  const many = await loadMany(world, world.pick(...caches), ttlMs + Number(options.staleFor ?? 0));
   await Promise.all([
     world.pick(...caches).getOrLoad('loaded', () => row),
     world.pick(...caches).getOrLoad('null', () => null),

@@ -17,7 +17,7 @@ export async function checkDemand(world: World): Promise<void> {
   world.tell(`the demand is ${demand.name}`);
   await demand(world, async (options) => {
     const singleFlight = world.pick('process', 'process', 'cluster');
-    const cache = nearCache(client, { prefix, singleFlight, leases: world.oneIn(4), ...options });
+    const cache = nearCache(client, { prefix, singleFlight, ...options });
     caches.push(cache);
     await until(() => cache.stats.connected);
     return cache;
@@ -79,7 +79,6 @@ async function nestedBatches(world: World, open: Open): Promise<void> {
 
 /** No fill is refused, although the others evict keys while it is loaded. */
 async function fullCluster(world: World, open: Open): Promise<void> {
-  if (!world.hasGuardedFills) return;
   const configure = (policy: string, maxkeys: number) =>
     Promise.all(
       world.clusters.map(({ leader }) =>

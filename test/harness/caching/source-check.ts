@@ -34,7 +34,7 @@ interface Process {
 }
 
 export async function checkSource(seed: number): Promise<World['violations']> {
-  const world = new World(seed, library, true);
+  const world = new World(seed, library);
   const restore = ['unhandledRejection', 'uncaughtException'].map((event) =>
     catchAll(event, (error) => error === intended || world.violate(2, `${event}: ${error}`)),
   );
@@ -284,8 +284,7 @@ class Run {
       await until(() => holds() || now() > endMs);
       return holds();
     };
-    // Without guarded fills, a crashed process leaves leases that others may wait a minute for.
-    await within(world.hasGuardedFills ? 50_000 : 70_000, () => this.open.size === 0);
+    await within(50_000, () => this.open.size === 0);
     for (const { what } of this.open) world.violate(2, `${what} never settles`);
     await this.limitKeys(0);
     const calmAtMs = now();

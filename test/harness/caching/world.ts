@@ -2,7 +2,6 @@
 import { Redis } from 'ioredis';
 import type * as library from '../../../src/client/index.js';
 import { codecs, type KeyvStore, keyvStore } from '../../../src/client/index.js';
-import { Level } from '../../../src/levels.js';
 import { forgetConnections, hostApplications } from '../scenario/applications.js';
 import { type Cluster, now, pass, scenario, startCluster } from '../scenario/index.js';
 import { endOfMove, ownerOf, rangeOfKey, startShards } from '../scenario/shards.js';
@@ -49,7 +48,6 @@ export class World {
   readonly processes: Process[] = [];
   readonly below: (count: number) => number;
   readonly hasFaults: boolean;
-  readonly hasGuardedFills: boolean;
   readonly cachesMisses: boolean;
   clusters: readonly Cluster[] = [];
   /** A client for plain commands, as a service in another language sends them. */
@@ -63,12 +61,9 @@ export class World {
   constructor(
     private readonly seed: number,
     private readonly library: Library,
-    /** False for a library that lacks the calls and options that came after 0.8.0. */
-    readonly isCurrent: boolean,
   ) {
     this.below = stream(seed, 1);
     this.hasFaults = this.oneIn(2);
-    this.hasGuardedFills = !this.oneIn(6);
     this.cachesMisses = this.oneIn(2);
     this.tagCount = this.below(3);
     this.isCompressed = this.oneIn(3);
@@ -99,7 +94,6 @@ export class World {
     const options = {
       seed: this.seed,
       set: { maxkeys: this.pick('0', '0', '4', '10'), 'maxmemory-policy': 'allkeys-tlru' },
-      ...(!this.hasGuardedFills && { level: Level.guardedFills - 1 }),
     };
     this.clusters = this.oneIn(4)
       ? await startShards(2, { ...options, nodes: this.pick(1, 1, 3), isSpread: true })
@@ -109,7 +103,7 @@ export class World {
     }
     this.plain = await this.connect();
     for (let count = 2 + this.below(2); count > 0; count--) await this.addProcess();
-    if (!this.isCurrent || !this.hasGuardedFills || this.tagCount > 0) return;
+    if (this.tagCount > 0) return;
     const codec = this.codecOver(codecs.text);
     const unguarded = { failFast: true, guardFills: false, maxStaleness: keyvStalenessMs };
     const use = this.oneIn(3) ? { throwOnErrors: true } : unguarded;
@@ -131,8 +125,8 @@ export class World {
       ...(this.oneIn(4) && { timeout: this.pick(20, 400) }),
       ...(this.oneIn(4) && { hardTimeout: this.pick(100, 1000) }),
       ...(this.oneIn(3) && { singleFlight: this.pick('process', 'cluster', 'cluster') }),
-      ...(this.oneIn(2) && this.isCurrent && { backgroundStore: !this.oneIn(4) }),
-      ...(this.oneIn(4) && this.isCurrent && { jitter: this.pick(0.1, 0.5) }),
+      ...(this.oneIn(2) && { backgroundStore: !this.oneIn(4) }),
+      ...(this.oneIn(4) && { jitter: this.pick(0.1, 0.5) }),
     };
   }
 
@@ -148,7 +142,6 @@ export class World {
       maxEntries,
       maxStaleness: this.pick(100, 300, 1000),
       whenDisconnected: outageMs > 0 ? { staleFor: outageMs } : this.pick('read-through', 'fail'),
-      ...(this.oneIn(6) && this.isCurrent && { leases: true }),
       ...given,
     } as const;
     const cache = await this.newCache(options);
@@ -176,7 +169,7 @@ export class World {
   private async newCache(options: library.NearCacheOptions<Row | null>) {
     const { nearCache } = this.library;
     if (this.oneIn(2)) return nearCache(this.ioredis(), options);
-    if (!this.isCurrent || this.oneIn(2)) return nearCache(await this.connect(), options);
+    if (this.oneIn(2)) return nearCache(await this.connect(), options);
     // The prefixes of the client and the cache together give the same keys as in other processes.
     const client = await this.connect({
       keyPrefix: prefix.slice(0, 1),
@@ -207,7 +200,7 @@ export class World {
       return;
     }
     const cluster = this.pick(...clusters);
-    if (this.isCurrent && this.oneIn(4)) {
+    if (this.oneIn(4)) {
       if (clusters.length === 1 && this.oneIn(2)) return cluster.rebuild();
       forgetConnections();
       return pass(3000);

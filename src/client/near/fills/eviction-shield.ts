@@ -1,8 +1,8 @@
 /**
- * Keeps a full cluster from evicting a running load's tags and lease, because the load's fill would
- * then be refused. The `tlru-due` policy, which evicts the keys that expire soonest, would take
- * them first. So tags get longer TTLs, and leases are *protected*, which means that they are
- * written with NOEVICT.
+ * Keeps a full cluster from evicting a running load's tags and lease. Without its tags, the load's
+ * fill is refused, and without its lease, other processes repeat it. The `tlru-due` policy, which
+ * evicts the keys that expire soonest, would take them first. So tags get longer TTLs, and leases
+ * are *protected*, which means that they are written with NOEVICT.
  */
 import { elapsedMs } from '../../clock.js';
 import { isPermissionDenied } from '../../connect/outcome.js';

@@ -1,6 +1,7 @@
 /**
  * A fill that the cluster accepts only if the key is unchanged since the log position of its read,
- * and its guard and tags still have the same values.
+ * and its guard and tags still have the same values. The methods that write resolve with false if
+ * the cluster refused the write.
  */
 import { elapsedMs } from '../../clock.js';
 import { loadKey } from '../../library-keys.js';
@@ -8,25 +9,37 @@ import { parseReadPosition } from '../../log-position.js';
 import { slotOf } from '../../shards/hash-slots.js';
 import { withTags } from '../../tagged.js';
 import { expiryArguments } from '../../writes.js';
-import type { Fill, FillValue } from './fill.js';
 import type { KeyRead } from './key-read.js';
+import type { Lease } from './lease.js';
 import { writeMissNote } from './miss-note.js';
 
-export class GuardedFill<T> implements Fill<T> {
+export interface FillValue<T> {
+  /** The value as the codec decodes it. */
+  readonly value: T;
+  readonly bytes: Buffer;
+  /** The TTL in the cluster, or null for no expiry. */
+  readonly ttlMs: number | null;
+}
+
+export class GuardedFill<T> {
   /** The log position of the read, or of its latest confirmation. */
   private position: string;
-  /** The corresponding position for the key that notes a miss. Null if no miss can be stored. */
+  /** The corresponding position for the key that notes a miss. Null if it isn't needed. */
   private notePosition: string | null;
 
   constructor(
     private readonly read: KeyRead<T>,
-    mayStoreMiss: boolean,
+    private readonly lease: Lease | null,
   ) {
     this.position = read.found.answer.positionTextOf(read.target.key);
-    this.notePosition = mayStoreMiss ? this.position : null;
+    const needsPosition = lease === null && read.target.settings.missMs !== null;
+    this.notePosition = needsPosition ? this.position : null;
   }
 
-  /** Also advances the positions, because the cluster refuses ones that are too old. */
+  /**
+   * Returns true if nothing has invalidated the read so far. It also advances the positions,
+   * because the cluster refuses ones that are too old.
+   */
   async confirm(): Promise<boolean> {
     const { key } = this.read.target;
     const [isSame, position, notePosition] = await Promise.all([
@@ -40,6 +53,7 @@ export class GuardedFill<T> implements Fill<T> {
     return isSame;
   }
 
+  /** Stores a value, and caches it if the cluster has certainly accepted it. */
   async storeValue({ value, bytes, ttlMs }: FillValue<T>): Promise<boolean> {
     const { versions, found, watch, target } = this.read;
     const { store, key } = target;
@@ -55,13 +69,22 @@ export class GuardedFill<T> implements Fill<T> {
     return true;
   }
 
+  /** Deletes the value that was read. */
   async deleteValue(): Promise<boolean> {
     const { store, key } = this.read.target;
     const { write, fullKey } = store.keyspace;
     return Number(await write(['DELEX', fullKey(key), 'IFUNCHANGED', this.position])) === 1;
   }
 
+  /** Stores a note that the loader found no value, for `missTtl`. */
   async storeMiss(ttlMs: number): Promise<boolean> {
+    if (this.lease !== null) {
+      // The note has the same key as the lease, which every invalidation of this value deletes.
+      const { store, key } = this.read.target;
+      const mark = await store.keyspace.reloadableOptions(key);
+      const ofNote = ['IFEQ', this.lease.token, ...mark];
+      return writeMissNote(this.read, ttlMs, { ofNote, ofTags: mark });
+    }
     if (this.notePosition === null) return false;
     const condition = this.condition(this.notePosition);
     // The miss note and the key that lists its tags are both written as guarded fills. A feed may

@@ -1,10 +1,9 @@
 /**
  * One read of a key, together with everything that its fill depends on: its tags' versions and its
- * guard. The guard is a key that all loads under the prefix share, or the load's lease if it has
- * one.
+ * guard, which is a key that all loads under the prefix share.
  */
 import assert from 'node:assert';
-import { isVersionKey, tagKey } from '../../library-keys.js';
+import { tagKey } from '../../library-keys.js';
 import type { Versions } from '../../tagged.js';
 import type { NearStore, ReadValue } from '../near-store.js';
 import type { LoadSettings } from '../options.js';
@@ -20,9 +19,7 @@ export interface Target<T> {
 export class KeyRead<T> {
   /** The keys of this load's tags and the old value's tags. A change to any outdates the read. */
   readonly tagKeys: readonly string[];
-  /**
-   * The keys whose versions the fill depends on: its tags, and its guard unless that is a lease.
-   */
+  /** The keys whose versions the fill depends on: its guard and its tags. */
   private readonly versionKeys: readonly string[];
 
   constructor(
@@ -34,7 +31,7 @@ export class KeyRead<T> {
   ) {
     const { tags } = target.settings;
     const ofTags = tags.map(tagKey);
-    this.versionKeys = isVersionKey(guardKey) ? [guardKey, ...ofTags] : ofTags;
+    this.versionKeys = [guardKey, ...ofTags];
     this.tagKeys =
       found.versions.size === 0
         ? ofTags
@@ -57,10 +54,10 @@ export class KeyRead<T> {
     return this.found.answer.value(key)?.toString() ?? null;
   }
 
-  /** Returns the value of a version or lease that a ticket depends on. */
+  /** Returns the value of a version that a ticket depends on. */
   tokenOf(key: string): string {
     const text = this.textOf(key);
-    assert(text !== null, 'a ticket is given only when its versions and its lease exist');
+    assert(text !== null, 'a ticket is given only when its versions exist');
     return text;
   }
 
@@ -91,9 +88,9 @@ export class KeyRead<T> {
     }
   }
 
-  /** Reads the guard, the tags and these keys again. Returns true if all have the same values. */
-  async isSame(others: readonly string[] = []): Promise<boolean> {
-    const keys = [this.guardKey, ...this.tagKeys, ...others];
+  /** Reads the guard and the tags again. Returns true if all have the same values. */
+  async isSame(): Promise<boolean> {
+    const keys = [this.guardKey, ...this.tagKeys];
     const answer = await this.target.store.reads.read(keys);
     return keys.every((key) => areEqual(answer.value(key), this.found.answer.value(key)));
   }

@@ -1,7 +1,6 @@
 /**
- * A load's lease, which is a key in the cluster that keeps other processes from loading the same
- * value. It also replaces guarded fills where they are unavailable: every invalidation deletes the
- * lease, and a value is only stored if its lease still exists.
+ * A load's lease for `singleFlight: 'cluster'`, which is a key in the cluster that keeps other
+ * processes from loading the same value. If it is lost, they may load it too.
  */
 
 import { randomBytes } from 'node:crypto';
@@ -11,11 +10,8 @@ import { loadKey, noValueMarker } from '../../library-keys.js';
 import { clearInterval, setInterval, type Timer } from '../../timers.js';
 import type { EvictionShield } from './eviction-shield.js';
 
-/**
- * The TTL of a lease that no other process waits for. It is long, because a value isn't stored once
- * its lease has expired, and thousands of simultaneous loads take a while.
- */
-const leaseMsDefault = 60_000;
+/** The TTL of a lease in ms. If its process crashes, the others wait at most this long. */
+const leaseMs = 5000;
 /** A lease is renewed this many times within its TTL. */
 const renewalsPerTtl = 3;
 
@@ -31,37 +27,29 @@ export class Lease {
   constructor(
     private readonly keyspace: Keyspace,
     private readonly key: string,
-    private readonly ttlMs = leaseMsDefault,
   ) {}
 
   private get fullKey(): string {
     return this.keyspace.fullKey(loadKey(this.key));
   }
 
-  /**
-   * Protects the lease from eviction if the shield allows it. Call it before take(), and only if
-   * the cluster supports NOEVICT.
-   */
+  /** Protects the lease from eviction if the shield allows it. Call it before take(). */
   protect(shield: EvictionShield): void {
     if (this.shield === null && shield.protectLease()) this.shield = shield;
   }
 
   /** Takes a free lease, or replaces a note of a miss. Returns false if another load was first. */
   async take(found: 'free' | 'miss-note'): Promise<boolean> {
-    this.attempt = this.set(this.token, found === 'miss-note' ? ['IFEQ', noValueMarker] : ['NX']);
+    this.attempt = this.set(found === 'miss-note' ? ['IFEQ', noValueMarker] : ['NX']);
     if ((await this.attempt) !== null) return true;
     this.attempt = null;
     return false;
   }
 
-  /**
-   * Keeps renewing the lease until release(), as long as it has the token `holder`. That is another
-   * process's token if this load found the lease taken and went ahead without waiting for it. This
-   * load's value is then only stored while that token is still there.
-   */
-  keep(holder: string, failed: (error: Error) => void): void {
-    const renew = () => this.set(holder, ['IFEQ', holder]).catch(failed);
-    this.renewing = setInterval(renew, this.ttlMs / renewalsPerTtl).unref();
+  /** Keeps renewing the lease until release(), as long as it has this token. */
+  keep(failed: (error: Error) => void): void {
+    const renew = () => this.set(['IFEQ', this.token]).catch(failed);
+    this.renewing = setInterval(renew, leaseMs / renewalsPerTtl).unref();
   }
 
   /** Deletes the lease if it has this token, even if the reply to take() is late or lost. */
@@ -76,14 +64,14 @@ export class Lease {
     return this.releasing;
   }
 
-  private set(token: string, condition: readonly string[]): Promise<Reply> {
+  private set(condition: readonly string[]): Promise<Reply> {
     return this.keyspace.write([
       'SET',
       this.fullKey,
-      token,
+      this.token,
       ...condition,
       'PX',
-      String(this.ttlMs),
+      String(leaseMs),
       ...(this.shield === null ? [] : ['NOEVICT']),
     ]);
   }

@@ -8,10 +8,8 @@ import { loadKey, noValueMarker, tagKey } from '../../library-keys.js';
 import { bounded, type Stop } from '../../waiting.js';
 import type { ReadValue } from '../near-store.js';
 import type { Watch } from '../watches.js';
-import { GuardedFill } from './guarded-fill.js';
 import { KeyRead, type Target } from './key-read.js';
-import { Lease } from './lease.js';
-import { LeasedFill, withLease } from './leased-fill.js';
+import type { Lease } from './lease.js';
 import { Ticket } from './ticket.js';
 
 /** The result is `unavailable` if the cluster has not answered, or nothing can be stored there. */
@@ -33,13 +31,10 @@ export interface Exclusion<T> {
   wait(read: KeyRead<T>): Promise<unknown>;
 }
 
-/** A read with the protocol that was chosen for it. */
 interface Attempt<T> {
   readonly found: ReadValue<T>;
   /** Null if the user isn't allowed to read the library's own keys. */
   readonly read: KeyRead<T> | null;
-  /** False if the cluster's level or the user's permissions rule out guarded fills. */
-  readonly isGuarded: boolean;
 }
 
 /**
@@ -81,14 +76,14 @@ export class Lookup<T> {
       this.found = attempt?.found ?? null;
       this.provenAtMs = attempt?.found.answer.sentAtMs ?? elapsedMs();
       if (attempt === null) return unavailable;
-      const { found, read, isGuarded } = attempt;
+      const { found, read } = attempt;
       if (this.options.accepts(found)) return { kind: 'value', value: found.value };
       if (read === null) return unavailable;
-      if (isGuarded) this.lease?.protect(this.target.store.shield);
+      this.lease?.protect(this.target.store.shield);
       const step = await this.prepare(read, exclusion);
       this.options.stop?.throwIfStopped();
       if (step === 'failed') return unavailable;
-      if (step === 'ready') return { kind: 'ticket', ticket: this.ticketFor(read, isGuarded) };
+      if (step === 'ready') return { kind: 'ticket', ticket: new Ticket(read, this.lease) };
       // A write may have made the value in `found` invalid. Drop it, so that the caller can't use
       // it during the next read.
       if (this.watch.isWritten) this.found = null;
@@ -108,20 +103,18 @@ export class Lookup<T> {
     const { store, key, settings } = target;
     const { keyspace } = store;
     if (!keyspace.directory.wasAnswered) await keyspace.directory.known();
-    const common = keyspace.guardKeyOf(key);
-    const isGuarded = await keyspace.fills.isAvailableFor(keyspace.fullKey(common));
-    if (!isGuarded || settings.keepsLeases) this.lease ??= new Lease(keyspace, key);
-    const guardKey = this.lease === null ? common : loadKey(key);
+    const guardKey = keyspace.guardKeyOf(key);
+    const libraryKeys = this.lease === null ? [guardKey] : [guardKey, loadKey(key)];
     const [tags, withExpiry] = [settings.tags, settings.staleMs > 0];
     try {
-      const all = { tags, withExpiry, withMiss: settings.missMs !== null, libraryKeys: [guardKey] };
+      const all = { tags, withExpiry, withMiss: settings.missMs !== null, libraryKeys };
       const found = await store.readWatched(key, all, watch);
-      return { found, read: new KeyRead(target, watch, found, guardKey), isGuarded };
+      return { found, read: new KeyRead(target, watch, found, guardKey) };
     } catch (error) {
       if (!isPermissionDenied(error)) throw error;
       const found = await store.readWatched(key, { tags, withExpiry }, watch);
       if (found.value === undefined) store.onError(error as Error);
-      return { found, read: null, isGuarded };
+      return { found, read: null };
     }
   }
 
@@ -133,14 +126,14 @@ export class Lookup<T> {
     read: KeyRead<T>,
     exclusion: Exclusion<T> | null,
   ): Promise<'ready' | 'again' | 'failed'> {
-    const { lease } = this;
     if (read.lacksVersions) return this.write(() => read.createVersions());
-    if (lease === null) return 'ready';
+    if (exclusion === null) return 'ready';
+    const { lease } = exclusion;
     const holder = read.textOf(loadKey(this.target.key));
     if (holder === null || holder === noValueMarker) {
       return this.write(() => lease.take(holder === null ? 'free' : 'miss-note'));
     }
-    if (holder === lease.token || exclusion === null) return 'ready';
+    if (holder === lease.token) return 'ready';
     await exclusion.wait(read);
     return 'again';
   }
@@ -153,14 +146,6 @@ export class Lookup<T> {
     const result = this.writes < writesMax ? await this.ask(send) : null;
     if (result !== false) this.writes++;
     return result === null ? 'failed' : 'again';
-  }
-
-  private ticketFor(read: KeyRead<T>, isGuarded: boolean): Ticket<T> {
-    const { lease } = this;
-    if (!isGuarded) return new Ticket(read, new LeasedFill(read), lease);
-    const mayStoreMiss = lease === null && this.target.settings.missMs !== null;
-    const fill = new GuardedFill(read, mayStoreMiss);
-    return new Ticket(read, lease === null ? fill : withLease(fill, read, lease), lease);
   }
 
   private ask<Result>(send: () => Promise<Result>): Promise<Result | null> {

@@ -6,8 +6,7 @@ import assert from 'node:assert';
 import { elapsedMs } from '../../clock.js';
 import { codeOf } from '../../driver/driver.js';
 import { TgcacheError } from '../../errors.js';
-import { loadKey } from '../../library-keys.js';
-import type { Fill, FillValue } from './fill.js';
+import { type FillValue, GuardedFill } from './guarded-fill.js';
 import type { KeyRead } from './key-read.js';
 import type { Lease } from './lease.js';
 
@@ -18,16 +17,16 @@ export class Ticket<T> {
   /** No invalidation was acknowledged between the read and this time. */
   provenAtMs: number;
   private state: 'open' | 'revoked' | 'used' = 'open';
+  private readonly guarded: GuardedFill<T>;
   private confirming: Promise<boolean> | null = null;
 
   constructor(
     private readonly read: KeyRead<T>,
-    private readonly protocol: Fill<T>,
     private readonly lease: Lease | null,
   ) {
-    const { store, key } = read.target;
+    this.guarded = new GuardedFill(read, lease);
     this.provenAtMs = read.found.answer.sentAtMs;
-    lease?.keep(read.tokenOf(loadKey(key)), store.onError);
+    lease?.keep(read.target.store.onError);
     read.extendVersions();
   }
 
@@ -59,7 +58,10 @@ export class Ticket<T> {
     return this.use(async () => {
       store.forget(key);
       const [isStored] = await Promise.all([
-        this.protocol.storeValue(value),
+        this.guarded.storeValue(value),
+        // Other processes may be waiting for this load. Nodes may delay a fill in their feeds, but
+        // report a deleted lease immediately.
+        this.lease?.release(),
         store.tags.extendAll(this.read.versions, value.ttlMs),
       ]);
       return isStored;
@@ -68,14 +70,14 @@ export class Ticket<T> {
 
   /** Deletes the value that was read. With `missMs`, it also stores a note of the miss. */
   fillNothing(missMs: number | null): Promise<FillOutcome> {
-    const { read, protocol } = this;
+    const { read, guarded } = this;
     const { store, key } = read.target;
     const { raw } = read.found;
     return this.use(async () => {
       const [isDeleted, , isNoted] = await Promise.all([
-        raw === null || protocol.deleteValue(raw),
+        raw === null || guarded.deleteValue(),
         missMs === null || store.tags.extendAll(read.versions, missMs),
-        missMs === null || protocol.storeMiss(missMs),
+        missMs === null || guarded.storeMiss(missMs),
       ]);
       if (raw !== null) store.forget(key);
       return isDeleted && isNoted;
@@ -101,7 +103,7 @@ export class Ticket<T> {
   private async askToConfirm(): Promise<boolean> {
     if (this.state === 'revoked') return false;
     const sentAtMs = elapsedMs();
-    const isCurrent = await this.ask(() => this.protocol.confirm());
+    const isCurrent = await this.ask(() => this.guarded.confirm());
     if (isCurrent === true) {
       this.provenAtMs = sentAtMs;
       this.read.extendVersions();
@@ -121,8 +123,6 @@ export class Ticket<T> {
   private ask(send: () => Promise<boolean>): Promise<boolean | null> {
     const { store, key } = this.read.target;
     const explain = (error: unknown): never => {
-      // After some errors, this checks again whether guarded fills are available.
-      store.keyspace.fills.failed(error);
       store.keyspace.reloadableMarks.failed(error);
       if (codeOf(error) !== 'WRONGTYPE') throw error;
       const name = store.keyspace.fullKey(key);

@@ -8,8 +8,6 @@ import { bounded, type Stop } from '../../waiting.js';
 import { Lease } from '../fills/lease.js';
 import type { Lookup, LookupResult } from '../fills/lookup.js';
 
-/** The TTL of the lease in ms. If its process crashes, the others wait at most this long. */
-const leaseMs = 5000;
 /** How often a waiting load polls the lease. The feed usually reports a change sooner. */
 const retryMs = 500;
 
@@ -26,7 +24,7 @@ export const processFlight: Flight = (lookup) => lookup.run();
 export const clusterFlight: Flight = (lookup, stop, onWait) => {
   const { store, key } = lookup.target;
   return lookup.run({
-    lease: new Lease(store.keyspace, key, leaseMs),
+    lease: new Lease(store.keyspace, key),
     async wait(read) {
       onWait();
       if (read.hasChanged || read.hasKeyChanged(loadKey(key))) return;

@@ -1,7 +1,7 @@
 /** `install` repairs lost watches and missing grants, whichever release installed the SQL. */
 import { beforeAll, describe, expect, it } from 'vitest';
 import * as current from '../../../../src/client/index.js';
-import { loadReleasedLibrary } from '../../cluster/upgrade/releases.js';
+import { installerOf } from './released.js';
 import {
   captureWarnings,
   caughtUp,
@@ -18,13 +18,9 @@ import {
 } from './shop.js';
 
 const server = sharedServer();
-const libraries: Record<string, typeof current> = { current };
 beforeAll(async () => {
-  for (const release of ['0.10.0', '0.11.0'] as const) {
-    libraries[release] = loadReleasedLibrary(release);
-  }
   await server().run('psql', ...server().flags, '-Xc', 'CREATE USER boss; CREATE USER app');
-}, 180_000);
+});
 
 const remedy = /products has triggers but no row .* run install\(\)/;
 const watchesOf = (shop: Shop) =>
@@ -42,18 +38,18 @@ describe('after a schema-only load', () => {
     'a cache has no proof until install has rebuilt the watches of %s',
     async (release) => {
       const [original, node] = [await Shop.createUnwatched(server()), await startNode()];
-      await installAndWatch(libraries[release]!.postgres(original.pool));
+      await installAndWatch(installerOf(release, original.pool));
       const [shop, warnings] = [await loadSchemaOf(original), captureWarnings()];
       await shop.sql('INSERT INTO products VALUES (1, 100)');
       const cache = await shop.cacheAt(node);
       await lapse(cache, remedy);
-      await caughtUp(await shop.cacheAt(node, { prefix: 'other:' }));
+      if (release !== '0.10.0') await caughtUp(await shop.cacheAt(node, { prefix: 'other:' }));
       await shop.source.install();
       await shop.warm(cache, 1);
       await shop.sql('ALTER TABLE products ALTER price TYPE integer USING price * 100');
       await caughtUp(cache);
       expect(await shop.price(cache, 1)).toBe(10_000);
-      expect(warnings()).toHaveLength(release === '0.10.0' ? 1 : 0);
+      expect(warnings()).toEqual([]);
     },
   );
 
@@ -63,7 +59,7 @@ describe('after a schema-only load', () => {
       CREATE TABLE "A b"."it's" (id bigint, "by" text, mood mood) PARTITION BY RANGE (id);
       CREATE TABLE "A b".early PARTITION OF "A b"."it's" DEFAULT;
       CREATE TABLE parent (id uuid); CREATE TABLE child () INHERITS (parent)`);
-    const source = libraries[release]!.postgres(original.pool);
+    const source = installerOf(release, original.pool);
     await source.install();
     const line = "\n  INSERT INTO tgcache.outbox (kind, name) VALUES ('clear', 'x');";
     for (const prefix of ["it's:", 'a\\b', 'é$1%s', line]) {
@@ -113,14 +109,6 @@ describe('after a schema-only load', () => {
     await expect(pass()).rejects.toThrow(remedy);
   });
 
-  it('a relay that takes over from 0.11.0 notices the lost watches', async () => {
-    const shop = await loadSchemaOf(await Shop.create(server()));
-    await follow({ source: libraries['0.11.0']!.postgres(shop.pool) });
-    const outbox = shop.source.openOutbox(prefix);
-    const batch = outbox.read({ after: null, rowsMax: 1, isForProof: true });
-    await expect(batch.finally(() => outbox.disconnect())).rejects.toThrow(remedy);
-  });
-
   it('install warns if its role cannot rebuild the watches, and locks no table', async () => {
     const shop = await loadSchemaOf(await Shop.create(server()));
     const warnings = captureWarnings();
@@ -141,7 +129,7 @@ it.each(['0.10.0', '0.11.0', 'current'])(
   'a grant that was revoked after %s installed stays revoked, even through a repair',
   async (release) => {
     const shop = await Shop.createUnwatched(server());
-    await libraries[release]!.postgres(shop.pool).install();
+    await installerOf(release, shop.pool).install();
     await shop.sql("SELECT tgcache.allow('app'); REVOKE ALL ON FUNCTION tgcache_clear FROM PUBLIC");
     await shop.source.install();
     await shop.sql('DROP FUNCTION tgcache_invalidate; DROP VIEW tgcache.backlog');
@@ -164,7 +152,7 @@ describe('where PUBLIC has no privileges', () => {
       ALTER DEFAULT PRIVILEGES FOR ROLE boss REVOKE ALL ON TYPES FROM PUBLIC;
       CREATE SCHEMA AUTHORIZATION app CREATE TABLE notes (id integer)`);
     const [boss, app] = [shop.newPool({ user: 'boss' }), shop.newPool({ user: 'app' })];
-    await installAndWatch(libraries[release]!.postgres(boss));
+    await installAndWatch(installerOf(release, boss));
     return { shop, boss, app, warnings: captureWarnings() };
   }
 
@@ -198,7 +186,7 @@ describe('where PUBLIC has no privileges', () => {
     await boss.query("SELECT tgcache.allow('app'); GRANT USAGE ON SCHEMA public TO app");
     const readOnly = shop.newPool({ options: '-c default_transaction_read_only=on' });
     for (const pool of [app, readOnly]) await installAndWatch(current.postgres(pool));
-    await current.postgres(app).openOutbox(prefix).check!.run();
+    await current.postgres(app).openOutbox(prefix).check.run();
     await expect(app.query(invalidate)).rejects.toThrow('permission denied for function');
     const pass = await follow(shop);
     await shop.begin(update(1));
@@ -226,33 +214,11 @@ describe('where PUBLIC has no privileges', () => {
     await current.postgres(boss).install();
     expect(await shop.sql(canClear('app'))).toEqual([false]);
   });
-
-  it.each(['0.10.0', '0.11.0'])('the library of %s works with the current SQL', async (release) => {
-    const [{ shop, boss, app, warnings }, node] = [await start('current'), await startNode()];
-    const library = libraries[release]!;
-    await boss.query("SELECT tgcache.allow('app')");
-    for (const pool of [boss, app]) await installAndWatch(library.postgres(pool));
-    const client = await library.connect({ servers: [node.url] });
-    const old = library.nearCache(client, { prefix, ttl: '1h', source: library.postgres(app) });
-    try {
-      await shop.warm(old, 1);
-      const caches = [old, await shop.cacheAt(node)];
-      await shop.sql(update(1));
-      for (const cache of caches) {
-        await caughtUp(cache);
-        expect(await shop.price(cache, 1)).toBe(1);
-      }
-    } finally {
-      await old.close().finally(() => client.destroy());
-    }
-    await library.postgres(boss).uninstall();
-    expect([await shop.sql("SELECT to_regnamespace('tgcache')"), warnings()]).toEqual([[null], []]);
-  });
 });
 
 it('install does not share a function that the owner has made SECURITY DEFINER', async () => {
   const shop = await Shop.createUnwatched(server());
-  await libraries['0.11.0']!.postgres(shop.pool).install();
+  await installerOf('0.11.0', shop.pool).install();
   await shop.sql(`ALTER FUNCTION tgcache_clear(text) SECURITY DEFINER;
     REVOKE EXECUTE ON FUNCTION tgcache_clear(text) FROM PUBLIC`);
   await shop.source.install();

@@ -25,7 +25,9 @@ export const productsTable = `
 let databases = 0;
 
 /** Does what an application does at each start. */
-export async function installAndWatch(source: PostgresSource): Promise<void> {
+export async function installAndWatch(
+  source: Pick<PostgresSource, 'install' | 'watch'>,
+): Promise<void> {
   await source.install();
   await source.watch('products', products);
 }

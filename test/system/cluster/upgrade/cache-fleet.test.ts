@@ -1,6 +1,5 @@
-/** Processes with this library and with that of an older release share a cache, in virtual time. */
-import { createRequire } from 'node:module';
-import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
+/** Processes with this library and with the previous release's share a cache, in virtual time. */
+import { beforeEach, describe, expect, it } from 'vitest';
 import {
   connect,
   type NearCache,
@@ -13,96 +12,70 @@ import type { Library } from '../../../harness/caching/world.js';
 import { hostApplications } from '../../../harness/scenario/applications.js';
 import { pass, startNode } from '../../../harness/scenario/index.js';
 import { startShards } from '../../../harness/scenario/shards.js';
-import { releaseFolder } from './releases.js';
+import { previousRelease } from './differential/reviewed.js';
+import { loadReleasedLibrary } from './releases.js';
 
-const versions = ['0.8.0', '0.9.0'] as const;
-const released = {} as Record<(typeof versions)[number], Library>;
-beforeAll(() => {
-  for (const version of versions) {
-    const program = `${releaseFolder(version)}/dist/src/client/index.js`;
-    // Releases are built as ES modules, in which their own `connect` cannot load node-redis.
-    released[version] = { connect, nearCache: createRequire(import.meta.url)(program).nearCache };
-  }
-});
+const released = loadReleasedLibrary<Library>(previousRelease);
 
-it.each([1, 2, 3, 4, 5, 6])('seed %i passes with 0.9.0 in every second process', async (seed) => {
-  let count = seed;
-  const either: typeof nearCache = (client, options) =>
-    (count++ % 2 === 0 ? nearCache : released['0.9.0'].nearCache)(client, options);
-  expect(await checkCaching(seed, { connect, nearCache: either })).toEqual([]);
-});
-
-it('the seeded check finds the faults of 0.8.0', async () => {
-  const faults = new Set([
-    'was invalidated',
-    'unhandled rejection',
-    'takes over',
-    'out of order',
-    'after close()',
-    'is loaded again',
-    'no near hit',
-    'outlives its load',
-    'has the TTL -1',
-    'a key of the library',
-  ]);
-  for (let seed = 1; seed <= 100 && faults.size > 0; seed++) {
-    const found = JSON.stringify(await checkCaching(seed, released['0.8.0']));
-    for (const fault of faults) if (found.includes(fault)) faults.delete(fault);
-  }
-  expect([...faults]).toEqual([]);
-});
-
-const fleets = versions.flatMap((version) =>
-  ['one cluster', 'shards'].map((kind) => [version, kind] as const),
+it.each([1, 2, 3, 4, 5, 6])(
+  'seed %i passes with the older library in every second process',
+  async (seed) => {
+    let count = seed;
+    const either: typeof nearCache = (client, options) =>
+      (count++ % 2 === 0 ? nearCache : released.nearCache)(client, options);
+    expect(await checkCaching(seed, { connect, nearCache: either })).toEqual([]);
+  },
 );
 
-describe.each(fleets)('a fleet with %s on %s', (version, kind) => {
+const fleets = [false, true].flatMap((leases) =>
+  ['one cluster', 'shards'].map((kind) => [kind, leases] as const),
+);
+
+describe.each(fleets)('a fleet on %s, whose older processes have leases: %s', (kind, leases) => {
   beforeEach(hostApplications);
 
   /** Returns an older and a newer process, in both orders. */
-  async function fleet(options: NearCacheOptions<unknown>, leases = false) {
+  async function fleet(options: NearCacheOptions<unknown>) {
     const node =
       kind === 'shards'
         ? (await startShards(2, { nodes: 1, isSpread: true }))[0].leader
         : await startNode();
-    const older = await cacheAt(node, options, released[version].nearCache);
-    const newer = await cacheAt(node, { ...options, leases: leases && version === '0.8.0' });
+    // Without this permission, the older library relies on its leases alone.
+    await node.command(...'ACL SETUSER narrow on >pw ~* +@all -tgcache|unchanged'.split(' '));
+    const url = leases && kind !== 'shards' ? node.url.replace('//', '//narrow:pw@') : node.url;
+    const older = await cacheAt({ url }, { ...options, leases }, released.nearCache);
+    const newer = await cacheAt(node, options);
     return [
       [older, newer],
       [newer, older],
     ] as const;
   }
 
-  it.each<[string, boolean, (cache: NearCache<unknown>, key: string) => Promise<unknown>]>([
-    ['delete', false, (cache, key) => cache.delete(key)],
-    ['set', false, (cache, key) => cache.set(key, 'new')],
-    ['invalidateTags', false, (cache) => cache.invalidateTags('t')],
-    ['clear()', false, (cache) => cache.clear()],
-    ['clear(start)', true, (cache, key) => cache.clear(key)],
-    ['update', true, (cache, key) => cache.update(key, () => undefined)],
-  ])(
-    '%s ends the loads and cached misses of the other, with leases for 0.8.0: %s',
-    async (name, leases, invalidate) => {
-      const hasTags = name === 'invalidateTags';
-      const pairs = await fleet({ missTtl: '1h', tags: hasTags ? ['t'] : [] }, leases);
-      for (const [nth, [reader, writer]] of pairs.entries()) {
-        for (const key of [`a${nth}`, `b${nth}`, `c{${nth}`]) {
-          await reader.getOrLoad(key, () => invalidate(writer, key).then(() => 'old'));
-          await pass(1000);
-          expect(await reader.getOrLoad(key, () => 'new')).toBe('new');
-          await pass(1000);
-          expect(await writer.get(key)).toBe('new');
-        }
-        // The cached misses of 0.8.0 have no tags.
-        if (hasTags && nth === 0 && version === '0.8.0') continue;
-        await reader.getOrLoad(`miss${nth}`, () => undefined);
-        await pass(100);
-        await invalidate(writer, `miss${nth}`);
+  it.each<[string, (cache: NearCache<unknown>, key: string) => Promise<unknown>]>([
+    ['delete', (cache, key) => cache.delete(key)],
+    ['set', (cache, key) => cache.set(key, 'new')],
+    ['invalidateTags', (cache) => cache.invalidateTags('t')],
+    ['clear()', (cache) => cache.clear()],
+    ['clear(start)', (cache, key) => cache.clear(key)],
+    ['update', (cache, key) => cache.update(key, () => undefined)],
+  ])('%s ends the loads and cached misses of the other', async (name, invalidate) => {
+    const hasTags = name === 'invalidateTags';
+    const pairs = await fleet({ missTtl: '1h', tags: hasTags ? ['t'] : [] });
+    for (const [nth, [reader, writer]] of pairs.entries()) {
+      for (const key of [`a${nth}`, `b${nth}`, `c{${nth}`]) {
+        await reader.getOrLoad(key, () => invalidate(writer, key).then(() => 'old'));
         await pass(1000);
-        expect(await reader.getOrLoad(`miss${nth}`, () => 'new')).toBe('new');
+        expect(await reader.getOrLoad(key, () => 'new')).toBe('new');
+        await pass(1000);
+        expect(await writer.get(key)).toBe('new');
       }
-    },
-  );
+      await reader.getOrLoad(`miss${nth}`, () => undefined);
+      await pass(100);
+      await invalidate(writer, `miss${nth}`);
+      await pass(1000);
+      expect(await reader.getOrLoad(`miss${nth}`, () => 'new')).toBe('new');
+    }
+  });
 
   it('one waits for the load of the other, and the older one reads cached misses', async () => {
     const pairs = await fleet({ singleFlight: 'cluster', tags: ['t'], missTtl: '1h' });

@@ -33,6 +33,10 @@ export const reviewedChanges: readonly ReviewedChange[] = [
     ],
   },
   {
+    reason: 'clear() no longer probes before its fence, so the reply that it loses is to a write.',
+    differences: [/^full outage, early: NearCache.clear returns 'TIMEOUT' => 'UNCERTAIN'$/],
+  },
+  {
     reason: 'failFast implies guardFills, so a deleted row is no longer stored.',
     differences: [/Keyv.set after a deletion with failFast stores .*"value":"old".* => nothing$/],
   },

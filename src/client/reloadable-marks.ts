@@ -1,10 +1,8 @@
 /**
- * Finds out whether a shard supports guarded fills and SET's NOEVICT option, which protects a key
- * from eviction until it expires, and whether this user may use them. It does the same for SET's
- * RELOADABLE option, which came later. It probes with the read
- * TGCACHE UNCHANGED. Probing with one of the writes would have a side effect: a newly upgraded
- * cluster raises its feature level when it first logs a new feature, and from then on its nodes
- * can't be downgraded.
+ * Finds out whether a shard supports SET's RELOADABLE option, which needs level 15. It probes with
+ * the read TGCACHE UNCHANGED. Probing with a write would have a side effect: a newly upgraded
+ * cluster raises its level when it first logs a new feature, and from then on its nodes can't be
+ * downgraded.
  */
 import { elapsedMs } from './clock.js';
 import type { CommandSender } from './command-sender.js';
@@ -21,22 +19,18 @@ interface Known {
   untilMs: number;
 }
 
-export class FillSupport {
+export class ReloadableMarks {
   private readonly byShard = new Map<string | undefined, Known>();
 
-  /** Without `options`, it probes for guarded fills, and so also for NOEVICT and fences. */
-  constructor(
-    private readonly sender: CommandSender,
-    private readonly options: readonly 'RELOADABLE'[] = [],
-  ) {}
+  constructor(private readonly sender: CommandSender) {}
 
-  /** Resolves to whether this key's shard supports the feature. */
+  /** Resolves to whether this key's shard supports the option. */
   isAvailableFor(fullKey: string): Promise<boolean> {
     const { directory } = this.sender;
     const shard = directory.isSharded ? directory.ownerOf(slotOf(fullKey)) : undefined;
     const before = this.byShard.get(shard);
     if (before !== undefined && elapsedMs() < before.untilMs) return before.answer;
-    const answer = this.sender.read(['TGCACHE', 'UNCHANGED', fullKey, '0', ...this.options]).then(
+    const answer = this.sender.read(['TGCACHE', 'UNCHANGED', fullKey, '0', 'RELOADABLE']).then(
       () => true,
       (error: unknown) => {
         probe.untilMs = 0;
