@@ -89,17 +89,14 @@ export interface NearCacheOptions<T> extends Omit<LoadOptions<T>, 'signal'>, Key
    */
   readonly maxLag?: Duration;
   /**
-   * Takes a lease for every load, at the cost of two extra writes. A lease is a temporary key that
-   * an invalidation deletes, which stops the load from storing a stale value. Turn this on while
-   * processes running version 0.8 or older of this library use the same prefix and either clear
-   * part of it, as in `clear('user:')`, or delete keys with `update`. Defaults to `false`.
+   * Guarded fills have replaced this option, so `true` is an error. Defaults to `false`.
    */
   readonly leases?: boolean;
   /**
-   * Retries a failed invalidation in the background until it succeeds. The original call still
-   * rejects, and this process doesn't return the stale values in the meantime. If `set` or `update`
-   * fails, the key is deleted. If more than 10,000 keys or tags are pending, the whole `prefix` is
-   * cleared, so it must only hold data that can be reloaded. Defaults to `false`.
+   * Lets the cache delete more after a failure, so its `prefix` must only hold data that can be
+   * reloaded. A failed `delete` or `invalidateTags` is always retried. With this option, so is
+   * `clear`, the key of a failed `set` or `update` is deleted, and the whole prefix is cleared if
+   * more than 10,000 keys or tags are pending. Defaults to `false`.
    */
   readonly retryInvalidations?: boolean;
 }
@@ -116,8 +113,6 @@ export interface LoadSettings extends Expiry {
   /** True for `singleFlight: 'cluster'`. */
   readonly isClusterWide: boolean;
   readonly storesInBackground: boolean;
-  /** The `leases` option: every load takes a lease, even where guarded fills are available. */
-  readonly keepsLeases: boolean;
   readonly signal: AbortSignal | null;
 }
 
@@ -131,7 +126,8 @@ export interface CacheSettings<T> {
   readonly maxLagMs: number;
   /** A number is the `staleFor` of `whenDisconnected: { staleFor }`, in milliseconds. */
   readonly whenDisconnected: 'read-through' | 'fail' | number;
-  readonly retriesInvalidations: boolean;
+  /** The `retryInvalidations` option. */
+  readonly mayDropValues: boolean;
   readonly loads: LoadSettings;
 }
 
@@ -173,6 +169,12 @@ export function parseCacheOptions<T>(options: NearCacheOptions<T>): CacheSetting
   const { maxEntries = 100_000, maxBytes = 64 * 1024 * 1024 } = options;
   const { whenDisconnected = 'read-through', leases = false, retryInvalidations = false } = options;
   checkCodec(codec);
+  if (checkBoolean(leases, 'leases')) {
+    throw new TypeError(
+      'leases: true is no longer supported: remove it, and make any program that deletes part of ' +
+        'this prefix by pattern send TGCACHE FENCE first',
+    );
+  }
   if (checkBoolean(retryInvalidations, 'retryInvalidations') && prefix === '') {
     throw new TypeError(
       "retryInvalidations needs a prefix, because it may have to clear all of the cache's keys",
@@ -195,7 +197,7 @@ export function parseCacheOptions<T>(options: NearCacheOptions<T>): CacheSetting
       typeof whenDisconnected === 'object'
         ? milliseconds(whenDisconnected.staleFor, 'staleFor')
         : whenDisconnected,
-    retriesInvalidations: retryInvalidations,
+    mayDropValues: retryInvalidations,
     loads: withDefaults(options, {
       ttl: null,
       jitter: 0,
@@ -206,7 +208,6 @@ export function parseCacheOptions<T>(options: NearCacheOptions<T>): CacheSetting
       hardTimeoutMs: null,
       isClusterWide: false,
       storesInBackground: false,
-      keepsLeases: checkBoolean(leases, 'leases'),
       signal: null,
     }),
   };
@@ -256,7 +257,6 @@ function withDefaults<T>(options: LoadOptions<T>, defaults: LoadSettings): LoadS
       hardTimeout === undefined ? defaults.hardTimeoutMs : milliseconds(hardTimeout, 'hardTimeout'),
     isClusterWide: singleFlight === undefined ? defaults.isClusterWide : singleFlight === 'cluster',
     storesInBackground: checkBoolean(backgroundStore, 'backgroundStore'),
-    keepsLeases: defaults.keepsLeases,
     signal: signal ?? null,
   };
 }

@@ -10,7 +10,7 @@ import { Connection, type PostgresClient, queryPoolRow, rowOf } from './connecti
 import { PostgresCheck } from './database-check.js';
 import { installedVersion, installSql, strictInstallSql, uninstallSql } from './install-sql.js';
 import { PostgresOutbox } from './outbox.js';
-import { canSeePublications, publicationWarning } from './publications-sql.js';
+import { canSeePublications, publicationAdvice } from './publications-sql.js';
 import { RequestedWatches } from './requested-watches.js';
 import { literal, schemaVersion } from './sql-text.js';
 import { searchedSchemas } from './watch-sql.js';
@@ -78,11 +78,11 @@ export class PostgresSource implements InvalidationSource {
 
   /**
    * Creates the outbox and its functions, or upgrades and repairs them. If it can't change an
-   * existing installation, it emits a process warning and succeeds. It also warns about
-   * `FOR ALL TABLES` publications, whose subscribers need the outbox too.
+   * existing installation, it emits a process warning and succeeds. The subscribers of a
+   * `FOR ALL TABLES` publication need the outbox too, so a first installation fails until that
+   * publication has a comment that mentions tgcache.
    */
   async install(): Promise<void> {
-    await this.warnAboutPublications();
     try {
       await queryPoolRow(this.pool, strictInstallSql);
     } catch (error) {
@@ -94,6 +94,7 @@ export class PostgresSource implements InvalidationSource {
       if (version === 0) throw error;
       this.warnAboutSchema(version, `install() could not change it: ${(error as Error).message}`);
     }
+    await this.warnAboutPublications();
   }
 
   /** Removes the outbox, its functions and the triggers that `watch` created. */
@@ -154,29 +155,26 @@ export class PostgresSource implements InvalidationSource {
   /** Opens the outbox for a near cache's relay. Applications don't need to call this. */
   openOutbox(prefix: string): Outbox {
     const { newClient, requested, checks } = this.state;
-    const onVersion = (version: number) => {
-      if (version > 0 && version < schemaVersion) this.warnAboutSchema(version);
-    };
-    const check = new PostgresCheck({ prefix, queue: checks, requested, onVersion });
+    const check = new PostgresCheck({ prefix, queue: checks, requested });
     return new PostgresOutbox(new Connection(newClient, 'the relay'), prefix, check);
   }
 
   private async warnAboutPublications(): Promise<void> {
     if (!(await rowOf<object | undefined>(this.pool, `SELECT 1 WHERE ${canSeePublications}`)))
       return;
-    const text = `SELECT ${publicationWarning} AS warning`;
+    const text = `SELECT ${publicationAdvice} AS warning`;
     const { warning } = await rowOf<{ warning: string | null }>(this.pool, text);
     if (!warning || this.state.warned.has('publications')) return;
     this.state.warned.add('publications');
     process.emitWarning(warning, { code: 'TGCACHE_PUBLICATION' });
   }
 
-  private warnAboutSchema(version: number, detail?: string): void {
+  private warnAboutSchema(version: number, detail: string): void {
     if (this.state.warned.has('schema')) return;
     this.state.warned.add('schema');
     const [code, problem] =
       version < schemaVersion
-        ? ['TGCACHE_UPGRADE_DUE', 'is due for an upgrade, because its triggers change lastval()']
+        ? ['TGCACHE_UPGRADE_DUE', 'is outdated, so its caches get no proof']
         : ['TGCACHE_REPAIR_DUE', 'may be incomplete'];
     const advice = 'Run install() or postgresSql.install as the owner of the outbox.';
     process.emitWarning(`The PostgreSQL schema tgcache ${problem}. ${advice}`, { code, detail });
