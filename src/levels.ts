@@ -325,6 +325,11 @@ const table = {
    * of removals also records the versions of the removed keys.
    */
   missingKeyWatches: 15,
+  /**
+   * Sessions record the database of each blocking command's held reply. After a flush, a client
+   * that looks such a reply up in order to put its job back gets nil.
+   */
+  flushedPops: 15,
 };
 
 /** The level of the cluster from which each feature or behavior is on. */

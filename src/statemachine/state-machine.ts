@@ -52,7 +52,7 @@ import { IndexDefinitions } from './parts/indexes/indexes-part.js';
 import type { Homes } from './parts/links/homes.js';
 import { LinkState } from './parts/links/link-state.js';
 import { AnswerRecorder, replayAnswer } from './parts/once/answers.js';
-import { isHeld, noSpaceToHold } from './parts/once/held-answers.js';
+import { heldDatabase, isHeld, noSpaceToHold } from './parts/once/held-answers.js';
 import { Sessions } from './parts/once/sessions.js';
 import type { PartView } from './parts/part.js';
 import { Shards } from './parts/shards/shards.js';
@@ -315,7 +315,12 @@ export class StateMachine {
   ): void {
     const { sessions, nowMs } = this;
     const storedAnswer = sessions.find(attempt);
-    if (storedAnswer !== null) return replayAnswer(storedAnswer, reply);
+    if (storedAnswer !== null) {
+      // A retry of a blocking command gets its job, which it took before the flush. Any other
+      // command with that number is a lookup by a client that would put the job back.
+      const isDropped = spec.waiting === undefined && sessions.isFlushed(attempt);
+      return isDropped ? reply.nil() : replayAnswer(storedAnswer, reply);
+    }
     const holds = isHeld(spec, this.level);
     if (holds && !sessions.makeRoomToHold(nowMs)) return reply.error(noSpaceToHold);
     const recorder = holds ? this.heldRecorder : this.recorder;
@@ -329,7 +334,7 @@ export class StateMachine {
     if (isRefused) recorder.error(outOfMemoryText(spec, fullText(this.keyspace)));
     else this.carryOut(spec, recorder, watcher);
     sessions.keep(recorder.shortAnswer);
-    if (holds) sessions.hold(recorder.answer, nowMs);
+    if (holds) sessions.hold(recorder.answer, nowMs, heldDatabase(spec, this.applyContext));
   }
 
   /** Executes a write and sends its reply. */

@@ -1,7 +1,8 @@
 /**
  * Recovers the job of a pop that timed out while its outcome was unknown. The only copy of that job
  * may be the reply that the cluster has stored under the pop's number. The job is put back if
- * possible, and otherwise handed to the next call that asks for it.
+ * possible, and otherwise handed to the next call that asks for it. A job that was moved to another
+ * list isn't lost, so it stays there.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { codeOf } from '../driver/driver.js';
@@ -98,7 +99,8 @@ export class JobRecovery {
     if (command === null) return;
     const putBack = ({ exact, reply }: Found) => {
       const keep = () => this.keep({ pop, nth, reply });
-      if (command.undo === null) return keep();
+      if (command.undo === 'leave') return;
+      if (command.undo === 'deliver') return keep();
       const undo = command.undo(exact as never);
       const send: Send = (connection, attempt) => connection.send([...attempt, ...undo]);
       const failed = (error: unknown) => (isDefinite(error) ? keep() : warnOfLoss(pop, error));

@@ -9,8 +9,13 @@ export interface JobCommand {
    * stored reply if it ran, and otherwise stops it from running later.
    */
   readonly noOp: CommandArguments;
-  /** Builds the command that puts a reply's jobs back. Stream entries can't be put back. */
-  readonly undo: ((reply: never) => CommandArguments) | null;
+  /**
+   * Builds the command that puts a reply's jobs back, unless that is impossible:
+   * - `deliver`: stream entries are handed to the next call instead.
+   * - `leave`: a moved job stays in its destination. The job that is there now may look the same,
+   *   but belong to another worker, because a monitor has requeued it in the meantime.
+   */
+  readonly undo: ((reply: never) => CommandArguments) | 'deliver' | 'leave';
 }
 
 export interface GroupRead {
@@ -27,16 +32,6 @@ export interface GroupRead {
  * strings.
  */
 export const exactReading = { typeMapping: { 36: Buffer, 44: String } };
-
-/**
- * Moves a job back, unless someone else has already removed it from the destination. The keys are
- * the source and the destination. The arguments are the job, the push command that puts it back,
- * and LREM's count, whose sign selects the end to search from.
- */
-const moveBack = `if redis.call('LPOS', KEYS[2], ARGV[1]) then
-  redis.call(ARGV[2], KEYS[1], ARGV[1])
-  redis.call('LREM', KEYS[2], ARGV[3], ARGV[1])
-end`;
 
 type Scored = readonly [member: Buffer, score: Buffer | string];
 
@@ -65,15 +60,12 @@ export function parseJobCommand(name: string, args: CommandArguments): JobComman
     case 'bzmpop':
       return { noOp, undo: ([from, jobs]: [Buffer, Scored[]]) => addBack(from, jobs) };
     case 'blmove':
-    case 'brpoplpush': {
-      const [from, to] = name === 'blmove' ? args.slice(3) : ['right', 'left'];
-      const sides = [pushTo(from), isWord(to, 'left') ? '1' : '-1'];
-      return { noOp, undo: (job: Buffer) => ['EVAL', moveBack, '2', key, args[2]!, job, ...sides] };
-    }
+    case 'brpoplpush':
+      return { noOp, undo: 'leave' };
     case 'xreadgroup': {
       const { group, streams } = parseGroupRead(args)!;
       if (!streams.some(({ isNew }) => isNew)) return null;
-      return { noOp: ['XACK', streams[0]!.key, group, '0-0'], undo: null };
+      return { noOp: ['XACK', streams[0]!.key, group, '0-0'], undo: 'deliver' };
     }
     default:
       return null;

@@ -40,8 +40,6 @@ it.each([
   ['BRPOP q 2', 2],
   ['BLMPOP 2 2 other q LEFT COUNT 2', 3],
   ['BLMPOP 2 1 q RIGHT COUNT 2', 2],
-  ['BLMOVE q active LEFT RIGHT 2', 3],
-  ['BRPOPLPUSH q q 2', 2],
   ['BZPOPMIN q 2', 3],
   ['BZPOPMAX q 2', 2],
   ['BZMPOP 2 1 q MAX COUNT 2', 3],
@@ -75,6 +73,33 @@ it('a pop that took nothing leaves later jobs alone', async () => {
   expect([await send('KEYS *'), warnings]).toEqual([['q'], []]);
 });
 
+it.each(['BLMOVE q active LEFT LEFT 2', 'BRPOPLPUSH q active 2'])(
+  'the job of %s stays in its destination, where another worker may be running it',
+  async (pop) => {
+    const { cluster, send, abandon, warnings } = await start();
+    await abandon(pop, 'RPUSH q a');
+    cluster.heal();
+    expect([await send(pop), await send('LRANGE active 0 -1'), warnings]).toEqual([
+      null,
+      ['a'],
+      [],
+    ]);
+  },
+);
+
+it.each([
+  ['FLUSHDB', []],
+  ['FLUSHALL ASYNC', []],
+  ['EXISTS q', ['a']],
+])('if %s follows a pop during the outage, the queue then has %j', async (line, jobs) => {
+  const { cluster, run, send, abandon, warnings } = await start();
+  await abandon('BLPOP q 2', 'RPUSH q a');
+  const ran = run(line);
+  cluster.heal();
+  await ran;
+  expect([await send('LRANGE q 0 -1'), warnings]).toEqual([jobs, []]);
+});
+
 it('a moved job is not put back if someone else has taken it', async () => {
   const { cluster, run, send, abandon } = await start();
   await abandon('BLMOVE q active LEFT LEFT 2', 'RPUSH q a');
@@ -100,7 +125,6 @@ it.each([
 it.each([
   [['BLPOP q 2', 'BLPOP q 2', 'BLPOP q 2']],
   [['BRPOP q 2', 'BLPOP q 2', 'BRPOP q 1', 'BLMPOP 2 1 q LEFT COUNT 2']],
-  [['BLMOVE q active LEFT LEFT 2', 'BLMOVE q active LEFT LEFT 2']],
 ])('the jobs of %j return in their original order', async (pops) => {
   const { cluster, run, abandon } = await start();
   await abandon(pops, 'RPUSH q a b c d e f');

@@ -44,7 +44,7 @@ import { refusalOfSlot, slotRefusal } from '../../specs/slot-guard.js';
 import { noCheck, noKeys, writeSpec } from '../../specs/spec-helpers.js';
 import { LinkState } from '../links/link-state.js';
 import { AnswerRecorder, isNil } from '../once/answers.js';
-import { isHeld, noSpaceToWait } from '../once/held-answers.js';
+import { heldDatabase, isHeld, noSpaceToWait } from '../once/held-answers.js';
 import { Sessions } from '../once/sessions.js';
 import type { HandOutListener } from './hand-out-listener.js';
 import { type Handed, HandedOut } from './handed-out.js';
@@ -144,7 +144,7 @@ function answerOnce(context: ApplyContext, args: Args, spec: WriteSpec): string 
   const isOver = args.is(3, Wait.ends) && isNothing;
   const answer = isOver ? nilAnswer : found;
   if (answer !== null) sessions.keep(answer);
-  if (answer !== null && holds) sessions.hold(answer, context.nowMs);
+  if (answer !== null && holds) sessions.hold(answer, context.nowMs, heldDatabase(spec, context));
   return answer;
 }
 

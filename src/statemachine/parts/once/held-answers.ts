@@ -4,7 +4,7 @@
  */
 
 import { Level } from '../../../levels.js';
-import type { SpecBase } from '../../specs/command-spec.js';
+import type { SpecBase, WriteSpec } from '../../specs/command-spec.js';
 
 /** Other commands that can take jobs: scripts, transactions, and XREADGROUP with NOACK. */
 const alsoTaking: ReadonlySet<string> = new Set(['eval', 'evalsha', 'fcall', 'exec', 'xreadgroup']);
@@ -14,6 +14,14 @@ export function isHeld({ name, keys }: SpecBase, level: number): boolean {
   return (
     level >= Level.heldAnswers && (keys.uses?.[0] === 'RW access delete' || alsoTaking.has(name))
   );
+}
+
+/** Returns the database for Sessions.hold(), which only records those of blocking commands. */
+export function heldDatabase(
+  { waiting }: WriteSpec,
+  { level, database }: { readonly level: number; readonly database: number },
+): number | null {
+  return waiting !== undefined && level >= Level.flushedPops ? database : null;
 }
 
 const noSpace = 'too many answers to TGCACHE ONCE are not confirmed by their clients';

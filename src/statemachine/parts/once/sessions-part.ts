@@ -9,6 +9,7 @@ export const sessionsPart: Part<Sessions> = {
   commands: [openSessionSpec],
   create: () => new Sessions(),
   stored: storedSessions,
+  databaseWatcher: (sessions) => sessions,
   // A restore may lose writes that were already answered, along with their stored replies. The
   // restored sessions therefore can't tell whether a write was executed.
   beginLog: (sessions) => sessions.endAll(),

@@ -10,7 +10,8 @@
  *
  * Replies that may contain jobs are also *held* separately, until their client confirms them. If
  * too many are held, new commands are refused, unless some have been held for `onceHeldMs` and can
- * be released.
+ * be released. A blocking command's held reply also records whether its database has been flushed
+ * since, because its job must then not be put back.
  */
 
 import { agreedLimits } from '../../../agreed-limits.js';
@@ -18,6 +19,7 @@ import { assert } from '../../../errors.js';
 import type { Args } from '../../../resp/args.js';
 import { equalBytes } from '../../bytes/byte-ranges.js';
 import { latin1Bytes } from '../../bytes/latin1.js';
+import type { DatabaseWatcher } from '../../specs/command-spec.js';
 import { isNil } from './answers.js';
 
 export interface Session {
@@ -35,6 +37,8 @@ export interface Session {
   answers: (string | undefined)[];
   /** The held replies that the client hasn't confirmed yet, by number, in log order. */
   readonly held: Map<number, string>;
+  /** The database of each held reply to a blocking command, by number, or `flushedDatabase`. */
+  databases: Map<number, number>;
   /** The log time at which the latest held reply was added. */
   heldSinceMs: number;
 }
@@ -60,6 +64,8 @@ const forgottenNumber =
   '-FORGOTTEN this number is too far behind the newest one: nothing was done now, but what ' +
   'became of earlier tries is not known any more\r\n';
 
+const flushedDatabase = -1;
+
 /** Approximate memory overhead of a reply, of an element of `answers`, and of an empty session. */
 const answerBytes = 32;
 const ringEntryBytes = 8;
@@ -70,7 +76,7 @@ const minus = 45;
 const colon = 58;
 const zero = 48;
 
-export class Sessions {
+export class Sessions implements DatabaseWatcher {
   /** Number of sessions ever opened. */
   opened = 0;
   readonly watchers = new Set<SessionWatcher>();
@@ -82,6 +88,10 @@ export class Sessions {
   /** The session and number of the attempt for which find() last returned null. */
   private current: Linked | null = null;
   private number = 0;
+  /** The sessions whose `databases` isn't empty. */
+  private readonly popping = new Set<Linked>();
+  /** For each savepoint, the earlier `databases` of the sessions that have changed since. */
+  private readonly before: (Map<Linked, Session['databases']> | null)[] = [];
 
   get count(): number {
     return this.byId.size;
@@ -102,8 +112,8 @@ export class Sessions {
       if (unneeded === null) return null;
       this.remove(unneeded);
     }
-    const unused = { newest: 0, forgotten: 0, answers: [], held: new Map(), heldSinceMs: 0 };
-    this.add({ id: ++this.opened, secret, ...unused });
+    const nothingHeld = { held: new Map(), databases: new Map(), heldSinceMs: 0 };
+    this.add({ id: ++this.opened, secret, newest: 0, forgotten: 0, answers: [], ...nothingHeld });
     return `${this.opened}-${secret}`;
   }
 
@@ -120,6 +130,7 @@ export class Sessions {
     this.byId.set(session.id, linked);
     this.answersBytes += bytes;
     for (const answer of session.held.values()) this.heldBytes += chargeOf(answer);
+    if (session.databases.size > 0) this.popping.add(linked);
     this.append(linked);
   }
 
@@ -169,14 +180,65 @@ export class Sessions {
     if (this.answersBytes > agreedLimits.onceBytesMax) this.makeRoom(session);
   }
 
-  /** Also holds that attempt's reply until its client confirms it, unless the reply is nil. */
-  hold(answer: string, nowMs: number): void {
+  /**
+   * Also holds that attempt's reply until its client confirms it, unless the reply is nil.
+   * `database` is where a blocking command has taken the job from.
+   */
+  hold(answer: string, nowMs: number, database: number | null = null): void {
     if (isNil(answer)) return;
     const session = this.current!;
     this.notifyWatchers(session);
     session.held.set(this.number, answer);
     session.heldSinceMs = nowMs;
     this.heldBytes += chargeOf(answer);
+    if (database === null) return;
+    session.databases.set(this.number, database);
+    this.popping.add(session);
+  }
+
+  /** Returns true if this number's reply has a job from a database that was flushed afterward. */
+  isFlushed(attempt: Args): boolean {
+    return this.named(attempt)?.databases.get(numberOf(attempt)) === flushedDatabase;
+  }
+
+  flushed(database: number | null): void {
+    this.changeDatabases((each) =>
+      database === null || each === database ? flushedDatabase : each,
+    );
+  }
+
+  swapped(one: number, other: number): void {
+    this.changeDatabases((each) => {
+      if (each === one) return other;
+      return each === other ? one : each;
+    });
+  }
+
+  /** Builds new maps rather than changing the current ones, which a rollback may restore. */
+  private changeDatabases(change: (database: number) => number): void {
+    for (const session of this.popping) {
+      const old = session.databases;
+      if ([...old.values()].every((each) => change(each) === each)) continue;
+      this.notifyWatchers(session);
+      session.databases = new Map([...old].map(([number, each]) => [number, change(each)]));
+      for (const at of this.before.keys()) {
+        this.before[at] ??= new Map();
+        if (!this.before[at].has(session)) this.before[at].set(session, old);
+      }
+    }
+  }
+
+  /** Only `flushed` and `swapped` change the sessions until the savepoint ends. */
+  beginUndoable(): void {
+    this.before.push(null);
+  }
+
+  keepChanges(): void {
+    this.before.pop();
+  }
+
+  undoChanges(): void {
+    for (const [session, databases] of this.before.pop() ?? []) session.databases = databases;
   }
 
   /**
@@ -204,6 +266,9 @@ export class Sessions {
       if (number >= below) return;
       this.notifyWatchers(session);
       session.held.delete(number);
+      if (session.databases.delete(number) && session.databases.size === 0) {
+        this.popping.delete(session);
+      }
       this.heldBytes -= chargeOf(answer);
     }
   }

@@ -4,7 +4,8 @@
  *
  * The chunks contain latin1 text. Each session starts with the line `session id secret newest
  * forgotten`. Each of its replies is the line `number length`, followed by the reply itself. For a
- * held reply, that line also ends with `heldSinceMs`. `Session` explains the fields.
+ * held reply, that line continues with `heldSinceMs`, and then with its database if it has one.
+ * `Session` explains the fields.
  */
 
 import { agreedLimits } from '../../../agreed-limits.js';
@@ -68,20 +69,30 @@ class SessionsView implements PartView, SessionWatcher {
 
   private *walk(): Generator<string, void, void> {
     for (const [session, kept] of this.kept) {
-      const { id, secret, newest, forgotten, answers, held, heldSinceMs } = kept ?? copyOf(session);
+      const { id, secret, newest, forgotten, answers, held, databases, heldSinceMs } =
+        kept ?? copyOf(session);
       this.kept.delete(session);
       yield `session ${id} ${secret} ${newest} ${forgotten}\n`;
       for (let at = highestDiscarded({ newest, forgotten }) + 1; at <= newest; at++) {
         const answer = answers[at & (answers.length - 1)];
         if (answer !== undefined) yield `${at} ${answer.length}\n${answer}`;
       }
-      for (const [at, answer] of held) yield `${at} ${answer.length} ${heldSinceMs}\n${answer}`;
+      for (const [at, answer] of held) {
+        const database = databases.has(at) ? ` ${databases.get(at)}` : '';
+        yield `${at} ${answer.length} ${heldSinceMs}${database}\n${answer}`;
+      }
     }
   }
 }
 
 function copyOf(session: Session): Session {
-  return { ...session, answers: session.answers.slice(), held: new Map(session.held) };
+  const { answers, held, databases } = session;
+  return {
+    ...session,
+    answers: answers.slice(),
+    held: new Map(held),
+    databases: new Map(databases),
+  };
 }
 
 export class SessionsRestorer {
@@ -123,6 +134,7 @@ export class SessionsRestorer {
       else {
         session.held.set(Number(first), answer);
         session.heldSinceMs = Number(rest[0]);
+        if (rest.length > 1) session.databases.set(Number(first), Number(rest[1]));
       }
     }
   }
@@ -141,6 +153,7 @@ function sessionOf(id: number, [secret, newest, forgotten]: readonly string[]): 
     forgotten: Number(forgotten),
     answers: [],
     held: new Map(),
+    databases: new Map(),
     heldSinceMs: 0,
   };
   return { ...session, answers: emptyRing(session) };
