@@ -94,7 +94,10 @@ function afterDamage({ id, dataDir, initialCluster, join }: NodeConfig): string 
 function adviceFor(errorKind: DiskErrorKind | null, dataDir: string): string {
   switch (errorKind) {
     case 'full':
-      return `The data is intact, but no space is left for ${dataDir}: free some space`;
+      return (
+        `The data is intact, but no space is left for ${dataDir}: free some space. If df shows ` +
+        'free space, check the inodes (df -i) and any quota'
+      );
     case 'read-only':
       return (
         `Remount the disk that holds ${dataDir} as writable; the system log may say why ` +

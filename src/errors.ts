@@ -73,13 +73,31 @@ const diskErrors: readonly (readonly [DiskErrorKind, readonly string[], RegExp])
   ],
 ];
 
+/**
+ * Node.js has no names for these errors, so it calls them "Unknown system error -122" and so on.
+ * Each has one number on Linux, and another on macOS and the BSDs.
+ */
+const unnamedErrors = [
+  { numbers: [122, 69], code: 'EDQUOT', text: 'disk quota exceeded' },
+  { numbers: [116, 70], code: 'ESTALE', text: 'stale file handle' },
+  { numbers: [37, 77], code: 'ENOLCK', text: 'no locks available' },
+] as const;
+
+/** Returns an error's code and message, with the missing name filled in. */
+function withName(error: Error): { readonly code: string; readonly message: string } {
+  const code = 'code' in error ? String(error.code) : '';
+  const number = Number(/^Unknown system error -(\d+)$/.exec(code)?.[1]);
+  const known = unnamedErrors.find(({ numbers }) => numbers.some((each) => each === number));
+  if (known === undefined) return { code, message: error.message };
+  const message = error.message.replace(`${code}: ${code}`, `${known.code}: ${known.text}`);
+  return { code: known.code, message };
+}
+
 /** Returns why the system refused an operation, or null for other errors, such as damaged data. */
 export function diskErrorKind(error: unknown): DiskErrorKind | null {
   if (!(error instanceof Error)) return null;
-  const code = 'code' in error ? String(error.code) : '';
-  const found = diskErrors.find(
-    ([, codes, text]) => codes.includes(code) || text.test(error.message),
-  );
+  const { code, message } = withName(error);
+  const found = diskErrors.find(([, codes, text]) => codes.includes(code) || text.test(message));
   return found?.[0] ?? diskErrorKind(error.cause);
 }
 
@@ -123,7 +141,7 @@ export function storageFault(error: unknown, what: string): TgError {
  */
 function reasonOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
-  return error.cause instanceof Error ? reasonOf(error.cause) : error.message;
+  return error.cause instanceof Error ? reasonOf(error.cause) : withName(error).message;
 }
 
 /** A bug has thrown an exception while this entry of the log was applied. */

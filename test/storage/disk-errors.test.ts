@@ -1,6 +1,8 @@
 /** Errors that keep a node from its data are distinguished from damage. */
+import { constants } from 'node:os';
+import { getSystemErrorName } from 'node:util';
 import { describe, expect, it } from 'vitest';
-import { diskErrorKind, readFailed } from '../../src/errors.js';
+import { diskErrorKind, readFailed, writeFailed } from '../../src/errors.js';
 
 describe('errors of the operating system', () => {
   const level = (text: string) =>
@@ -9,7 +11,15 @@ describe('errors of the operating system', () => {
         code: 'LEVEL_IO_ERROR',
       }),
     });
-  const node = (code: string) => Object.assign(new Error(`${code}: x, open 'y'`), { code });
+  /** Builds an error as Node.js does, which has no name for some numbers. */
+  const node = (name: keyof typeof constants.errno) => {
+    const code = getSystemErrorName(-constants.errno[name]);
+    return Object.assign(new Error(`${code}: ${code}, open 'y'`), { code });
+  };
+
+  it('a quota is reported by name', () => {
+    expect(writeFailed('/d', node('EDQUOT')).message).toContain('EDQUOT');
+  });
 
   // Texts of glibc, musl and macOS.
   it.each([
@@ -23,6 +33,8 @@ describe('errors of the operating system', () => {
     ['no-files', level('No file descriptors available')],
     ['device', level('I/O error')],
     ['device', node('EIO')],
+    ['device', node('ESTALE')],
+    ['no-locks', node('ENOLCK')],
     [null, level('No such file or directory')],
     [null, new Error('Corruption: bad entry in block')],
   ])('%s: %s', (trouble, error) => {
