@@ -290,6 +290,16 @@ export interface PeerHello {
   readonly leaseMs: number;
   /** The node's memory limit. Releases up to 0.6 don't send it. */
   readonly memory?: MemoryLimit;
+  /** The `DiskShare.id` of the node's data directory, if it has one. */
+  readonly diskId?: string;
+}
+
+/** The disk that holds a node's data, which other members of its cluster may use too. */
+export interface DiskShare {
+  /** The same for all directories on one disk of one machine. Null if that can't be determined. */
+  readonly id: string | null;
+  /** The number of members that divide the free space among them, including this node. */
+  nodeCount: number;
 }
 
 /** The memory of a node. */

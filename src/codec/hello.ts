@@ -56,6 +56,7 @@ type HelloExtensions = Pick<
   | 'isPortClosed'
   | 'clientTlsAddress'
   | 'memory'
+  | 'diskId'
 >;
 /** The values of `spare=` for a spare node that is standing by or joining. It's 0 for others. */
 const [standsBy, joinsAsSpare] = [1, 2];
@@ -107,7 +108,8 @@ function encodeExtensions(
   const closed = hello.isPortClosed ? ';closed=1' : '';
   const tls = hello.clientTlsAddress === undefined ? '' : `;tls=${hello.clientTlsAddress}`;
   const peerTls = usesTls ? ';peertls=1' : '';
-  const flags = `${spare}${learner}${restores}${filling}${closed}${tls}${peerTls}`;
+  const disk = hello.diskId === undefined ? '' : `;disk=${hello.diskId}`;
+  const flags = `${spare}${learner}${restores}${filling}${closed}${tls}${peerTls}${disk}`;
   return `${location ?? ''};${numbers}${flags}${memoryOf(hello)}`;
 }
 
@@ -133,6 +135,7 @@ function decodeExtensions(text: string | null): DecodedExtensions {
     const number = Number(valueByName.get(name) ?? least);
     return Number.isSafeInteger(number) && number >= least ? number : damaged(`a ${name}`);
   };
+  const diskId = valueByName.get('disk');
   const tls = valueByName.get('tls');
   if (tls !== undefined && readHostPort(tls) === null) damaged('an address for TLS');
   const memory = {
@@ -157,6 +160,7 @@ function decodeExtensions(text: string | null): DecodedExtensions {
     ...(numberOf('closed', 0) > 0 ? { isPortClosed: true } : {}),
     ...(tls === undefined ? {} : { clientTlsAddress: tls }),
     ...(memory.limitBytes > 0 ? { memory } : {}),
+    ...(diskId === undefined ? {} : { diskId }),
   };
 }
 

@@ -497,8 +497,13 @@ export interface OwnHealth {
   /** Roughly how long an entry waits at this node between its commit and being applied. */
   readonly backlogMs: number;
   readonly own: NodeHealth;
-  /** Whether this node's disk, or a majority of the disks, have no space left for new data. */
-  readonly space: { readonly isFull: boolean; readonly isMajorityFull: boolean };
+  readonly space: {
+    /** Whether this node's disk, or a majority of the disks, have no space left for new data. */
+    readonly isFull: boolean;
+    readonly isMajorityFull: boolean;
+    /** `nodeCount` is the number of members on this node's disk, including this one. */
+    readonly diskShare: { readonly nodeCount: number };
+  };
 }
 
 export interface Group extends Operations, Applied, Leadership {

@@ -26,7 +26,11 @@ export const wrongDataError =
   'CLUSTERDOWN the data of this node needs repair; the command was not executed: use another node';
 
 const fullDiskError = 'OOM the cluster is out of disk space; the command was not executed';
-export const fullDiskRetryError =
+/** For a TGCACHE ONCE write. The client library matches this text, and doesn't resend the write. */
+const fullDiskOnceError =
+  'TRYAGAIN the cluster is out of disk space for this command; it was not executed';
+/** For all commands of a forwarded batch, some of which may fit when they are sent again. */
+export const fullDiskBatchError =
   'TRYAGAIN the cluster is out of disk space; the command was not executed';
 
 export const loadingError = 'LOADING tgcache is loading the dataset in memory';
@@ -108,7 +112,7 @@ export function refusalText(
       return outOfMemoryText(spec, tooLarge(group.keyspace(), args));
     case 'full-disk':
       // An earlier attempt at a TGCACHE ONCE write may still take effect, which OOM would deny.
-      return args.attempt === null ? outOfMemoryText(spec, fullDiskError) : fullDiskRetryError;
+      return args.attempt === null ? outOfMemoryText(spec, fullDiskError) : fullDiskOnceError;
     default:
       return `TRYAGAIN ${transientCauses[refusal]}; the command was not executed`;
   }

@@ -170,7 +170,10 @@ export const nodeLimits = {
    * Maximum number of batches that a follower has forwarded to the leader or is waiting to forward.
    */
   sentBatchesMax: 4096,
-  /** Maximum size of forwarded commands that a leader holds while it transfers leadership. */
+  /**
+   * Maximum size of forwarded commands that a leader holds until it can log them, in addition to
+   * one large batch per follower.
+   */
   heldForwardBytesMax: 16 * MiB,
   /**
    * Nodes exchange their pub/sub subscriptions in pieces of this size. Channels with longer names

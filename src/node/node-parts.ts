@@ -6,7 +6,7 @@
 
 import type { SendToPeer } from '../codec/application.js';
 import { EntryMemory } from '../codec/entry-memory.js';
-import type { Clock } from '../ports.js';
+import type { Clock, DiskShare } from '../ports.js';
 import type { NodeId } from '../raft/types.js';
 import type { Settings } from '../settings/settings.js';
 import { BatchWriter } from '../statemachine/api/entries.js';
@@ -19,6 +19,7 @@ import { SpaceWatch } from './health/space-watch.js';
 import type { ClusterView } from './members/cluster-view.js';
 import { Holds } from './members/hold.js';
 import { type DetectedMemory, NodeMemory } from './memory/node-memory.js';
+import { backlogBytesMax } from './memory/plan.js';
 import { Freshness } from './operations/freshness.js';
 import { Hooks } from './operations/hooks.js';
 import { LeaseReads } from './operations/lease-reads.js';
@@ -54,6 +55,8 @@ export interface NodePartsOptions {
   readonly sendApplication: SendToPeer;
   /** Measures the free space on the data directory's disk. */
   readonly readFreeBytes: () => Promise<number>;
+  /** Absent if the disk is simulated. */
+  readonly diskShare?: DiskShare | undefined;
   readonly plainTextPeers: () => number;
   /** Returns the connected peers that use `second-cluster-secret`. */
   readonly secondSecretPeers: () => readonly NodeId[];
@@ -172,10 +175,21 @@ export class NodeParts {
     const { self, clock, settings, readFreeBytes, sendApplication: send } = this.options;
     const voters = () => this.consensus.core?.configuration.voters ?? [];
     const onChange = () => this.signal.changed();
+    const space = new SpaceWatch({
+      self,
+      clock,
+      readFreeBytes,
+      diskShare: this.options.diskShare ?? { id: null, nodeCount: 1 },
+      voters,
+      members: () => this.consensus.core?.configuration.members ?? [],
+      snapshotter: () => this.snapshotter,
+      send,
+      onChange,
+    });
     return new Health({
       clock,
       send,
-      space: new SpaceWatch({ self, clock, readFreeBytes, voters, send, onChange }),
+      space,
       state: this.state,
       freshness: this.freshness,
       electionTimeoutMs: settings.number('election-timeout-ms'),
@@ -286,6 +300,8 @@ export class NodeParts {
           (!group.hasAppliedSettings ||
             group.hooks.hasBriefGate ||
             group.spaceAdmission.delaysBatches)),
+      backlogBytesMax: () =>
+        backlogBytesMax(this.memory.shares, consensus.core!.configuration.members.length - 1),
       refusal: () => group.batchRefusal,
     });
   }

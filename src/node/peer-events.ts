@@ -53,9 +53,11 @@ export class PeerEvents implements TransportHandler {
   }
 
   hello(): PeerHello {
-    const { peerManager, opener, server } = this.options;
+    const { peerManager, opener, server, health } = this.options;
+    const diskId = health.space.diskShare.id;
     return {
       ...peerManager.hello(),
+      ...(diskId === null ? {} : { diskId }),
       ...(this.runner === null && opener.isFilling ? { isFilling: true } : {}),
       ...(server.isPortClosed() ? { isPortClosed: true } : {}),
     };

@@ -24,6 +24,7 @@ import { mkdir, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { assert, TgError, writeFailed } from '../errors.js';
 import type {
+  DiskShare,
   LogStore,
   OnShorterLog,
   SnapshotStore,
@@ -33,6 +34,7 @@ import type {
   UndoStore,
 } from '../ports.js';
 import type { GroupId, NodeId } from '../raft/types.js';
+import { diskIdOf } from './disk-space.js';
 import { DurableIndex } from './durable-index.js';
 import { exists, freeBytes } from './files.js';
 import { type Identity, IdentityFile, newIncarnation } from './identity-file.js';
@@ -124,6 +126,8 @@ export class DataDirectory {
     /** False if other users of the machine can read the files. */
     readonly isPrivate: boolean,
     private identityFile: IdentityFile,
+    /** The node keeps its `nodeCount` current, and the stores only use their share of the disk. */
+    readonly diskShare: DiskShare,
   ) {}
 
   static async open(dir: string, options: DataDirectoryOptions): Promise<DataDirectory> {
@@ -147,7 +151,8 @@ export class DataDirectory {
     // A new identity is written only under the lock.
     const created = (await exists(path.join(dir, 'identity'))) ? null : await lock(dir, options);
     const identity = created?.identity ?? (await openIdentity(dir, options));
-    const directory = new DataDirectory(dir, options, isPrivate, identity);
+    const diskShare = { id: await diskIdOf(dir), nodeCount: 1 };
+    const directory = new DataDirectory(dir, options, isPrivate, identity, diskShare);
     directory.databases = created;
     return directory;
   }
@@ -208,13 +213,15 @@ export class DataDirectory {
       outlineFile: path.join(this.dir, `outline-${group}`),
       fsync: this.fsync,
       layout: this.layout,
+      diskShare: this.diskShare,
       onShorterLog,
     });
     return this.store;
   }
 
   snapshotStore(group: GroupId): Promise<SnapshotStore> {
-    return LevelDbSnapshotStore.open(this.opened.snapshots, group, this.fsync, this.layout);
+    const { opened, fsync, layout, diskShare } = this;
+    return LevelDbSnapshotStore.open(opened.snapshots, group, fsync, layout, diskShare);
   }
 
   /** Reads the `trust` file, unless it is from another incarnation, as it is after a recovery. */
@@ -249,7 +256,7 @@ export class DataDirectory {
   }
 
   undoStore(): UndoStore {
-    return new UndoFiles(this.dir);
+    return new UndoFiles(this.dir, this.diskShare);
   }
 
   /**

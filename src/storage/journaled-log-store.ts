@@ -10,7 +10,7 @@ import { randomBytes } from 'node:crypto';
 import { seal, unseal } from '../codec/sealed.js';
 import { assert, assertFollows } from '../errors.js';
 import { Level } from '../levels.js';
-import type { LogBacklog, LogStore } from '../ports.js';
+import type { DiskShare, LogBacklog, LogStore } from '../ports.js';
 import type { LogWrite } from '../raft/effects.js';
 import type { Entry, LogIndex, RestoredLog, SnapshotMeta } from '../raft/types.js';
 import { Journal } from './journal/journal.js';
@@ -26,6 +26,8 @@ import { LogOutline, noSalt, type TermStart } from './log-outline.js';
 export interface JournaledLogStoreOptions extends LevelDbLogStoreOptions {
   readonly journalFile: string;
   readonly outlineFile: string;
+  /** Absent if no other node uses the disk. */
+  readonly diskShare?: DiskShare;
 }
 
 /**
@@ -342,6 +344,7 @@ export class JournaledLogStore implements LogStore {
       isBuffer: this.isBuffer,
       mayFlush: () => this.mayFlush,
       reservedBytes: () => this.reservedBytes,
+      nodesOnDisk: () => this.options.diskShare?.nodeCount ?? 1,
       onDrainBlocked: (through) => this.spaceBlocked(through),
       inTurn: (work) => this.inTurn(work),
       hasFailed: () => this.failed !== null,

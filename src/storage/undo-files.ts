@@ -11,7 +11,7 @@ import path from 'node:path';
 import { decodeVerifiedEntry, encodeEntry } from '../codec/log-record.js';
 import { seal, unseal } from '../codec/sealed.js';
 import { MiB } from '../limits.js';
-import type { UndoSpan, UndoStore } from '../ports.js';
+import type { DiskShare, UndoSpan, UndoStore } from '../ports.js';
 import type { Entry } from '../raft/types.js';
 import { writeBackupFile } from './backup-file.js';
 import { BackupReader, encodePart } from './backup-format.js';
@@ -36,7 +36,10 @@ function spanOf(name: string): UndoSpan {
 export class UndoFiles implements UndoStore {
   private readonly folder: string;
 
-  constructor(private readonly dataDir: string) {
+  constructor(
+    private readonly dataDir: string,
+    private readonly diskShare: Pick<DiskShare, 'nodeCount'> = { nodeCount: 1 },
+  ) {
     this.folder = path.join(dataDir, 'undo');
   }
 
@@ -64,8 +67,8 @@ export class UndoFiles implements UndoStore {
     }
   }
 
-  freeBytes(): Promise<number> {
-    return freeBytes(this.dataDir);
+  async freeBytes(): Promise<number> {
+    return (await freeBytes(this.dataDir)) / this.diskShare.nodeCount;
   }
 
   /** Lists the undo files, including partial ones, but not files that a user has added. */

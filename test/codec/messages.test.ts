@@ -243,6 +243,7 @@ describe('hellos as bytes', () => {
     { ...full, isSpare: true, joining: true },
     { ...full, restores: true as const, isFilling: true as const },
     { ...full, isPortClosed: true as const },
+    { ...full, diskId: '0123456789abcdef' },
     { ...full, joinsAsLearner: true as const, joining: true },
   ])('come back as they were', (hello) => {
     const said = { hello, purpose: 'snapshot', sequence: 7 } as const;

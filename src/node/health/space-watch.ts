@@ -4,6 +4,8 @@
  * how much a majority can still store, and refuses writes in time (operations/space-admission.ts).
  *
  * A node with ample space sends nothing, so it looks the same as one from an older release.
+ *
+ * Members that keep their data on the same disk each only count on an equal share of it.
  */
 import {
   ApplicationKind,
@@ -12,20 +14,31 @@ import {
   type FreeSpace,
 } from '../../codec/application.js';
 import type { ByteReader } from '../../codec/byte-cursor.js';
-import { KiB, MiB } from '../../limits.js';
-import type { Clock, PeerHello } from '../../ports.js';
+import { KiB, MiB, snapshotSpareBytes } from '../../limits.js';
+import type { Clock, DiskShare, PeerHello } from '../../ports.js';
 import type { NodeId } from '../../raft/types.js';
 import { nodeLimits } from '../limits.js';
 
 export interface SpaceWatchOptions {
   readonly self: NodeId;
   readonly clock: Pick<Clock, 'monotonicMs'>;
-  /** Resolves to infinity if the free space is unknown. */
+  /** Measures the whole disk. Resolves to infinity if the free space is unknown. */
   readonly readFreeBytes: () => Promise<number>;
+  readonly diskShare: DiskShare;
   readonly voters: () => readonly NodeId[];
+  readonly members: () => readonly { readonly id: NodeId }[];
+  /** Returns null until the node has a log. */
+  readonly snapshotter: () => SnapshotUse | null;
   readonly send: (to: NodeId, payload: Uint8Array) => void;
   /** Called when writes that were refused may fit now. */
   readonly onChange: () => void;
+}
+
+/** Snapshotter implements and explains these. */
+export interface SnapshotUse {
+  checkSpace(): void;
+  readonly unsavedBytes: number | null;
+  readonly bytesBeforeNext: number;
 }
 
 /** What this node has written, and what it is certain to write even without further entries. */
@@ -46,9 +59,14 @@ const ampleSpaceIntervalMs = 2000;
 const stepBytes = 256 * KiB;
 /** The log store moves up to this much at a time, and briefly needs twice the space for it. */
 const moveBytesMax = 4 * MiB;
+/** The snapshot store wants space for its next write, in addition to its spare space. */
+const snapshotWriteBytes = 2 * MiB;
 
 export class SpaceWatch {
-  /** The last measurement. It is infinity before the first, and if the space can't be measured. */
+  /**
+   * This node's share of the free space at the last measurement. It is infinity before the first,
+   * and if the space can't be measured.
+   */
   freeBytes = Number.POSITIVE_INFINITY;
   /** Null while this node has ample space. */
   own: FreeSpace | null = null;
@@ -58,6 +76,8 @@ export class SpaceWatch {
   private readonly reports = new Map<NodeId, FreeSpace | null>();
   /** The connected peers that understand reports. */
   private readonly recipients = new Set<NodeId>();
+  /** The peers on this node's disk. One that is down will need its share again when it returns. */
+  private readonly neighbors = new Set<NodeId>();
   private hasReported = false;
   private isMeasuring = false;
   private measuredMs = Number.NEGATIVE_INFINITY;
@@ -66,6 +86,10 @@ export class SpaceWatch {
   private loggedAtPrevious = 0;
 
   constructor(private readonly options: SpaceWatchOptions) {}
+
+  get diskShare(): Readonly<DiskShare> {
+    return this.options.diskShare;
+  }
 
   /** True if this node's disk has nothing left but its reserve. */
   get isFull(): boolean {
@@ -100,15 +124,24 @@ export class SpaceWatch {
 
   /** `use` is from before the measurement, so nothing that is written meanwhile is missed. */
   private async measure(use: SpaceUse): Promise<void> {
-    const { clock, readFreeBytes } = this.options;
+    const { clock, readFreeBytes, diskShare, members } = this.options;
     this.isMeasuring = true;
     this.measuredMs = clock.monotonicMs();
     // The server logs a warning if the space can't be measured (server/metrics/machine-usage.ts).
-    this.freeBytes = await readFreeBytes().catch(() => Number.POSITIVE_INFINITY);
+    const wholeBytes = await readFreeBytes().catch(() => Number.POSITIVE_INFINITY);
+    diskShare.nodeCount = 1 + members().filter(({ id }) => this.neighbors.has(id)).length;
+    this.freeBytes = Math.floor(wholeBytes / diskShare.nodeCount);
     this.isMeasuring = false;
     this.loggedAtPrevious = this.loggedAtLast;
     this.loggedAtLast = use.loggedBytes;
-    this.report(spaceOf(this.freeBytes, use));
+    // A snapshot that is due must claim its space first. If writes got it, the snapshot might never
+    // fit again, and nothing else can free the disk.
+    const snapshotter = this.options.snapshotter();
+    // If a snapshot has only just ended, the measurement may not include what it has freed.
+    if (use.unsavedBytes === null) snapshotter?.checkSpace();
+    const unsavedBytes = use.unsavedBytes ?? snapshotter?.unsavedBytes ?? null;
+    const bytesBeforeNext = snapshotter?.bytesBeforeNext ?? Number.POSITIVE_INFINITY;
+    this.report(spaceOf(this.freeBytes, { ...use, unsavedBytes }, bytesBeforeNext));
     this.findMajority();
   }
 
@@ -138,7 +171,9 @@ export class SpaceWatch {
     this.findMajority();
   }
 
-  peerUp({ nodeId, messageKinds }: Pick<PeerHello, 'nodeId' | 'messageKinds'>): void {
+  peerUp({ nodeId, messageKinds, diskId }: PeerHello): void {
+    if (diskId === this.options.diskShare.id) this.neighbors.add(nodeId);
+    else this.neighbors.delete(nodeId);
     if (!this.reports.has(nodeId)) this.reports.set(nodeId, null);
     this.findMajority();
     if (messageKinds < ApplicationKind.freeSpace) return;
@@ -153,19 +188,22 @@ export class SpaceWatch {
   }
 }
 
-function spaceOf(freeBytes: number, use: SpaceUse): FreeSpace | null {
+function spaceOf(freeBytes: number, use: SpaceUse, bytesBeforeNext: number): FreeSpace | null {
   const { dataBytes, unmovedBytes, unsavedBytes } = use;
   const { ampleDiskBytes, reservedDiskBytesMin, reservedDiskBytesMax, lastDiskShare } = nodeLimits;
   const owedBytes = unmovedBytes + Math.min(unmovedBytes, moveBytesMax) + (unsavedBytes ?? 0);
-  const usableBytes = freeBytes - owedBytes;
-  if (usableBytes >= ampleDiskBytes) return null;
-  const beyond = (keptBytes: number) =>
-    Math.max(0, Math.floor((usableBytes - keptBytes) / stepBytes)) * stepBytes;
+  const usableBytes = Math.min(freeBytes - owedBytes, ampleDiskBytes);
+  const growthBytes = Math.min(usableBytes, bytesBeforeNext);
+  if (growthBytes >= ampleDiskBytes) return null;
+  const rounded = (bytes: number) => Math.max(0, Math.floor(bytes / stepBytes)) * stepBytes;
   const reservedBytes = Math.min(reservedDiskBytesMin + dataBytes, reservedDiskBytesMax);
-  const bytesForDeletions = beyond(reservedBytes * lastDiskShare);
-  // A snapshot is about to free space, so deletions need no reserve while one is being written.
   const isFreeing = unsavedBytes !== null;
-  const bytesForData = isFreeing ? bytesForDeletions : beyond(reservedBytes);
+  // With less than this, the store would give up the snapshot that is about to free the disk.
+  const spareBytes = isFreeing ? snapshotSpareBytes(dataBytes) + snapshotWriteBytes : 0;
+  const bytesForDeletions = rounded(
+    usableBytes - Math.max(spareBytes, reservedBytes * lastDiskShare),
+  );
+  const bytesForData = rounded(growthBytes - Math.max(spareBytes, reservedBytes));
   return { bytesForData, bytesForDeletions, isFreeing };
 }
 

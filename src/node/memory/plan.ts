@@ -182,6 +182,14 @@ export function inputBytesMax({ garbage }: MemoryShares): number {
   return Math.max(2 * limits.batchBytesMax, Math.floor((garbage - 32 * MiB) / 4));
 }
 
+/**
+ * Returns how much of one follower's writes may wait in a leader's memory after their commit.
+ * Together, the followers get as much as the commands in flight.
+ */
+export function backlogBytesMax(shares: MemoryShares, followerCount: number): number {
+  return Math.floor(inputBytesMax(shares) / Math.max(1, followerCount));
+}
+
 /** Returns how much of the garbage share may be free buffers, which are reused instead. */
 export function spareBuffersBytesMax({ garbage }: MemoryShares): number {
   return Math.min(spareBuffersBytesLimit, Math.floor(garbage / 4));

@@ -1,8 +1,10 @@
 /**
- * Holds the batches that followers forward while this leader is new or is transferring leadership,
- * just as its own clients' commands wait. The messages are then executed in order of arrival.
+ * Holds the batches that followers forward while this leader can't log them yet, for example
+ * because it is new or is transferring leadership, just as its own clients' commands wait. Each
+ * follower's messages are then executed in order of arrival.
  */
 import { ByteReader } from '../../codec/byte-cursor.js';
+import { keepBytes } from '../../codec/entry-memory.js';
 import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { NodeId } from '../../raft/types.js';
@@ -10,61 +12,77 @@ import { nodeLimits } from '../limits.js';
 
 export interface HeldMessagesOptions {
   readonly clock: Pick<Clock, 'monotonicMs'>;
-  /** Returns true while forwarded batches must wait. */
-  readonly isHeld: () => boolean;
+  /** Returns true while this follower's batches must wait. */
+  readonly isHeld: (from: NodeId) => boolean;
   readonly execute: (from: NodeId, reader: ByteReader) => void;
 }
 
-interface HeldMessage {
-  readonly from: NodeId;
-  readonly bytes: Uint8Array;
+interface Queue {
+  readonly messages: Uint8Array[];
   readonly sinceMs: number;
+  /** The size of the messages, except for a large one. */
+  bytes: number;
+  hasLarge: boolean;
 }
 
 export class HeldMessages {
-  private held: HeldMessage[] = [];
+  private readonly queues = new Map<NodeId, Queue>();
 
   constructor(private readonly options: HeldMessagesOptions) {}
 
   get isEmpty(): boolean {
-    return this.held.length === 0;
+    return this.queues.size === 0;
   }
 
   /** Executes a message now or later. */
   received(from: NodeId, reader: ByteReader): void {
-    const { isHeld, clock, execute } = this.options;
-    const heldBytes = this.held.reduce((sum, { bytes }) => sum + bytes.length, 0);
-    const fits = heldBytes + reader.remaining <= nodeLimits.heldForwardBytesMax;
-    if (isHeld() && fits) {
-      const bytes = new Uint8Array(reader.view(reader.remaining));
-      this.held.push({ from, bytes, sinceMs: clock.monotonicMs() });
-      return;
-    }
+    if (this.options.isHeld(from) && this.hold(from, reader)) return;
     // Execute the held messages first, to keep the order. If we only got here because the queue is
     // full, the leader can't accept writes yet, so their commands are refused.
-    this.executeHeld();
-    execute(from, reader);
+    this.executeHeld(from);
+    this.options.execute(from, reader);
+  }
+
+  /** Returns false if the message doesn't fit. Each follower may have one of any size. */
+  private hold(from: NodeId, reader: ByteReader): boolean {
+    const sinceMs = this.options.clock.monotonicMs();
+    const queue = this.queues.get(from) ?? { messages: [], sinceMs, bytes: 0, hasLarge: false };
+    const isLarge = reader.remaining >= limits.wholeRoomFromBytes && !queue.hasLarge;
+    let totalBytes = reader.remaining;
+    for (const { bytes } of this.queues.values()) totalBytes += bytes;
+    if (!isLarge && totalBytes > nodeLimits.heldForwardBytesMax) return false;
+    const bytes = reader.view(reader.remaining);
+    // A large message has its own buffer, so it needs no copy.
+    if (isLarge) keepBytes(bytes);
+    else queue.bytes += bytes.length;
+    queue.hasLarge ||= isLarge;
+    queue.messages.push(isLarge ? bytes : new Uint8Array(bytes));
+    this.queues.set(from, queue);
+    return true;
   }
 
   /**
-   * Executes the held messages once the hold is over or the oldest has timed out. In the second
-   * case their commands are refused, because the clients may have resent them elsewhere. Call it
-   * regularly.
+   * Executes a follower's held messages once the hold is over or the oldest has timed out. In the
+   * second case their commands are refused, because the clients may have resent them elsewhere.
+   * Call it regularly.
    */
   resume(): void {
-    const [oldest] = this.held;
-    if (oldest === undefined) return;
-    const waitedMs = this.options.clock.monotonicMs() - oldest.sinceMs;
-    if (!this.options.isHeld() || waitedMs >= limits.waitMsMax) this.executeHeld();
+    if (this.isEmpty) return;
+    const { clock, isHeld } = this.options;
+    for (const [from, { sinceMs }] of this.queues) {
+      if (!isHeld(from) || clock.monotonicMs() - sinceMs >= limits.waitMsMax)
+        this.executeHeld(from);
+    }
   }
 
   peerDown(peer: NodeId): void {
-    this.held = this.held.filter(({ from }) => from !== peer);
+    this.queues.delete(peer);
   }
 
-  private executeHeld(): void {
-    const { held } = this;
-    this.held = [];
-    for (const { from, bytes } of held) this.options.execute(from, new ByteReader(bytes));
+  private executeHeld(from: NodeId): void {
+    const queue = this.queues.get(from);
+    if (queue === undefined) return;
+    this.queues.delete(from);
+    for (const bytes of queue.messages) this.options.execute(from, new ByteReader(bytes));
   }
 }

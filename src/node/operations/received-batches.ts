@@ -8,7 +8,7 @@ import type { ByteReader } from '../../codec/byte-cursor.js';
 import { type BatchHead, encodeBatchRefusal, readBatchHead } from '../../codec/forwarding.js';
 import type { Refusal } from '../../group/group.js';
 import type { GroupView } from '../../group/nodes.js';
-import { fullDiskRetryError, refusalText, usersChanging } from '../../group/refusals.js';
+import { fullDiskBatchError, refusalText, usersChanging } from '../../group/refusals.js';
 import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { LogIndex, NodeId } from '../../raft/types.js';
@@ -25,6 +25,7 @@ import type { AppliedState } from '../consensus/applied-state.js';
 import type { Consensus } from '../consensus/consensus.js';
 import type { ClusterLevel } from '../shared-settings/cluster-level.js';
 import type { CurrentUsers } from '../shared-settings/current-users.js';
+import { ForwardedBacklog } from './forwarded-backlog.js';
 import { HeldMessages } from './held-messages.js';
 import type { Proposer } from './proposer.js';
 import type { ReplicatedGroup } from './replicated-group.js';
@@ -39,6 +40,8 @@ export interface ReceivedBatchesOptions {
   readonly state: Pick<AppliedState, 'machine'>;
   readonly users: Pick<CurrentUsers, 'mark'>;
   readonly isHeld: () => boolean;
+  /** Returns how much of one follower's commands may be committed, but not applied here. */
+  readonly backlogBytesMax: () => number;
   /** Returns ReplicatedGroup.batchRefusal. */
   readonly refusal: () => Refusal | null;
   readonly send: (to: NodeId, payload: Uint8Array) => boolean;
@@ -48,13 +51,19 @@ const overloadedText = 'TRYAGAIN the leader is overloaded; the command was not e
 
 export class ReceivedBatches {
   private readonly held: HeldMessages;
+  private readonly backlog: ForwardedBacklog;
   /** The header of each follower's newest message. */
   private readonly newest = new Map<NodeId, BatchHead>();
   private readonly reader = new PayloadReader();
 
   constructor(private readonly options: ReceivedBatchesOptions) {
-    const execute = (from: NodeId, reader: ByteReader) => this.execute(from, reader);
-    this.held = new HeldMessages({ clock: options.clock, isHeld: options.isHeld, execute });
+    const { clock, consensus, backlogBytesMax } = options;
+    this.backlog = new ForwardedBacklog({ log: () => consensus.core, bytesMax: backlogBytesMax });
+    this.held = new HeldMessages({
+      clock,
+      isHeld: (from) => options.isHeld() || (consensus.isLeader && this.backlog.isFull(from)),
+      execute: (from, reader) => this.execute(from, reader),
+    });
   }
 
   get isIdle(): boolean {
@@ -91,11 +100,15 @@ export class ReceivedBatches {
     const bytes = reader.rest();
     if (bytes.length > 0 && head.usersMark !== this.options.users.mark)
       return refuse(usersChanging);
+    if (bytes.length > 0 && this.backlog.isFull(from)) return refuse(overloadedText);
     const { error, ...examined } = this.examine(bytes);
     if (error !== null) return refuse(error);
     const { sender, message } = head;
-    const logged = (index: LogIndex) =>
+    const { length } = bytes;
+    const logged = (index: LogIndex) => {
+      this.backlog.add(from, index, length);
       consensus.driver!.act((core) => core.awaitedBy(from, index));
+    };
     const refused = () => refuse(isInTerm() ? overloadedText : null);
     proposer.writeReceived({ sender, message, ...examined, logged, refused }, bytes);
   }
@@ -134,7 +147,7 @@ export class ReceivedBatches {
   private spaceError(spec: KeyspaceSpec, args: Args): string | null {
     const refusal = this.options.group.spaceAdmission.forwardedWrite(spec, args);
     if (refusal === null) return null;
-    return refusal === 'full-disk' ? fullDiskRetryError : overloadedText;
+    return refusal === 'full-disk' ? fullDiskBatchError : overloadedText;
   }
 
   /** Logs the level that the command needs. Returns the error if that is not possible. */

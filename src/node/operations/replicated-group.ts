@@ -174,7 +174,7 @@ export class ReplicatedGroup implements Group {
     const refusal =
       this.currentStatus.get().writes ?? this.admission.write(spec, args, origin?.database);
     if (refusal !== 'not-leader' || !this.forwardsWrite(origin, spec)) return refusal;
-    return this.options.level.refusal(spec, args);
+    return this.options.level.refusal(spec, args) ?? this.spaceAdmission.write(spec, args);
   }
 
   read(origin: Origin, spec: KeyspaceSpec | SessionReadSpec, args: Args): Refusal | null {

@@ -7,7 +7,7 @@ import type { Refusal } from '../../group/group.js';
 import { limits } from '../../limits.js';
 import type { Args } from '../../resp/args.js';
 import { mayGrow } from '../../statemachine/api/admission.js';
-import { execSpec, hasQueued, specByOpcode } from '../../statemachine/api/commands.js';
+import { execSpec, forEachQueued, specByOpcode } from '../../statemachine/api/commands.js';
 import type { SpecBase } from '../../statemachine/api/specs.js';
 import type { AppliedState } from '../consensus/applied-state.js';
 import type { Consensus } from '../consensus/consensus.js';
@@ -22,8 +22,7 @@ export interface SpaceAdmissionOptions {
 /** An entry is written to the journal, and then copied to its final location. */
 const copiesPerEntry = 2;
 
-/** Memory is only checked while a script runs, but by then it has been logged. */
-const scriptCommands: readonly string[] = ['eval', 'evalsha', 'fcall', 'load'];
+const scriptCommands: readonly string[] = ['eval', 'evalsha', 'fcall'];
 const flushCommands: readonly string[] = ['flushall', 'flushdb'];
 
 export class SpaceAdmission {
@@ -80,8 +79,21 @@ export class SpaceAdmission {
     // A TGCACHE ONCE write that has been answered before only fetches its stored reply.
     const { sessions } = this.options.state.machine;
     if (args.attempt !== null && !sessions.isOpen(args.attempt)) return false;
-    const isScript = ({ name }: SpecBase) => scriptCommands.includes(name);
-    if (mayGrow(spec, args) || isScript(spec)) return true;
-    return spec === execSpec && hasQueued(args, (opcode) => isScript(specByOpcode(opcode)));
+    if (mayGrow(spec, args)) return true;
+    if (spec !== execSpec) return this.isGrowingScript(spec, args);
+    let hasScript = false;
+    forEachQueued(args, (opcode, queued) => {
+      hasScript ||= this.isGrowingScript(specByOpcode(opcode), queued);
+    });
+    return hasScript;
+  }
+
+  /** What a script does only shows once it has been logged, so its flags have to decide. */
+  private isGrowingScript({ container, name }: SpecBase, args: Args): boolean {
+    const { scripts } = this.options.state.machine;
+    // Some clients answer NOSCRIPT with SCRIPT LOAD instead of EVAL.
+    if (container === 'script')
+      return name === 'load' && !scripts.runsWhenFull('eval', args.text(2));
+    return scriptCommands.includes(name) && !scripts.runsWhenFull(name, args.text(1));
   }
 }

@@ -19,11 +19,14 @@ const movingBytesMax = 16 * MiB;
 /** On a full disk, even a snapshot that frees this little is worthwhile. */
 const fullDiskGainBytes = 1 * MiB;
 
+/** A disk is tight if a snapshot would leave less than this. */
+export const tightBytes = nodeLimits.reservedDiskBytesMax + nodeLimits.tightDiskBytes;
+
 export class SnapshotSpace {
   constructor(private readonly options: SnapshotSpaceOptions) {}
 
   /** The space that would be free just before a snapshot replaces the old data. */
-  private get leftBytes(): number {
+  get leftBytes(): number {
     const { space, logStore, snapshotBytes } = this.options;
     const movingBytes = Math.min(logStore.unmovedBytes ?? 0, movingBytesMax);
     return space.freeBytes - movingBytes - snapshotBytes();
@@ -31,9 +34,13 @@ export class SnapshotSpace {
 
   /** True if the log can hardly grow before a snapshot no longer fits, or writes are refused. */
   get isTight(): boolean {
-    const { reservedDiskBytesMax, tightDiskBytes } = nodeLimits;
     const bytesForData = this.options.space.own?.bytesForData ?? Number.POSITIVE_INFINITY;
-    return Math.min(this.leftBytes - reservedDiskBytesMax, bytesForData) < tightDiskBytes;
+    return this.leftBytes < tightBytes || bytesForData < nodeLimits.tightDiskBytes;
+  }
+
+  /** True if a snapshot can't be postponed any longer, because it is about to stop fitting. */
+  get isLastChance(): boolean {
+    return this.leftBytes < tightBytes - nodeLimits.tightDiskBytes / 2;
   }
 
   /** Returns true if a snapshot should replace this much stored data now. */

@@ -15,7 +15,7 @@ import type { StateView } from '../../statemachine/state-machine.js';
 import type { RaftDriver } from '../consensus/raft-driver.js';
 import { nodeLimits } from '../limits.js';
 import { SnapshotScheduler } from './snapshot-scheduler.js';
-import { SnapshotSpace, type SnapshotSpaceOptions } from './snapshot-space.js';
+import { SnapshotSpace, type SnapshotSpaceOptions, tightBytes } from './snapshot-space.js';
 import { SpooledView } from './spooled-view.js';
 import type { UndoKeeper } from './undo-keeper.js';
 
@@ -144,8 +144,10 @@ export class Snapshotter {
   private readonly space: SnapshotSpace;
   /** The expected size of the snapshot in progress. */
   private expectedBytes = 0;
-  /** True if the disk was short of space when this snapshot began, so it keeps no tail. */
+  /** True if the disk is short of space, so that this snapshot keeps no tail. */
   private dropsTail = false;
+  /** What would be free after the snapshot in progress, without a tail or any further entries. */
+  private freeAfterBytes = Number.POSITIVE_INFINITY;
   private spaceDueMs = Number.NEGATIVE_INFINITY;
 
   constructor(private readonly options: SnapshotterOptions) {
@@ -189,15 +191,30 @@ export class Snapshotter {
     return this.saved;
   }
 
-  /** Takes a snapshot early if the disk needs the space. Call it regularly. */
+  /** Takes a snapshot early if the disk needs the space. Call it after each measurement. */
   checkSpace(): void {
     const { clock, isLoading, keyspace } = this.options;
-    if (this.saving || this.isReserved || isLoading() || keyspace().isReleased) return;
-    const logBytes = this.appliedBytes - this.bytesAtLogStart;
-    if (!this.space.isDue(this.lastSnapshotBytes + logBytes)) return;
+    if (this.saving || isLoading() || keyspace().isReleased) return;
+    if (this.isReserved && !this.space.isLastChance) return;
+    if (!this.space.isDue(this.storedBytes)) return;
     if (this.lastFailed && clock.monotonicMs() < this.spaceDueMs) return;
     this.spaceDueMs = clock.monotonicMs() + spaceRetryMs;
     void this.start();
+  }
+
+  /** The size of the last snapshot and the log, which a new snapshot would replace. */
+  private get storedBytes(): number {
+    return this.lastSnapshotBytes + this.appliedBytes - this.bytesAtLogStart;
+  }
+
+  /**
+   * How much more may be logged during the snapshot in progress, if the next one is still to fit.
+   * It is infinity while none is being written.
+   */
+  get bytesBeforeNext(): number {
+    if (!this.saving) return Number.POSITIVE_INFINITY;
+    const loggedBytes = this.appliedBytes - this.bytesAtSnapshot;
+    return this.freeAfterBytes - loggedBytes - this.nextSnapshotBytes;
   }
 
   /** What the snapshot in progress has yet to write, or null if there is none. */
@@ -438,6 +455,7 @@ export class Snapshotter {
     this.writtenBytes = 0;
     this.expectedBytes = this.nextSnapshotBytes;
     this.dropsTail = this.space.isTight;
+    this.freeAfterBytes = this.space.leftBytes + this.storedBytes;
     this.isOverdue = isOverdue || this.dropsTail;
     this.savingSinceMs = this.options.clock.monotonicMs();
     this.resetCounts();
@@ -593,6 +611,7 @@ export class Snapshotter {
   private async compact(meta: SnapshotMeta): Promise<void> {
     const { driver, logStore } = this.options;
     if (this.stopped) return;
+    this.dropsTail ||= this.bytesBeforeNext < nodeLimits.logTailBytes + tightBytes;
     const tailStart = this.dropsTail
       ? meta.lastIncludedIndex
       : Math.max(this.tailStart(), this.blockingIndex);

@@ -464,7 +464,7 @@ function persistence(parts: InfoCommandParts): Fields {
     ['aof_last_rewrite_time_sec', -1],
     ['aof_current_rewrite_time_sec', parts.logRewrite.isRunning ? seconds(currentMs) : -1],
     ['aof_last_bgrewrite_status', 'ok'],
-    ['aof_last_write_status', 'ok'],
+    ['aof_last_write_status', parts.group.health.space.isMajorityFull ? 'err' : 'ok'],
     ['aof_last_cow_size', 0],
     ['module_fork_in_progress', 0],
     ['module_fork_last_cow_size', 0],

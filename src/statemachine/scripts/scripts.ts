@@ -238,10 +238,25 @@ export class Scripts implements KnownScripts {
 
   /** Returns true if the script named by EVAL, EVALSHA or FCALL has the flag `no-writes`. */
   onlyReads(command: string, named: string): boolean {
-    if (command === 'fcall') return saysNoWrites(this.functions.find(named)?.flags);
+    return saysNoWrites(this.flagsOf(command, named));
+  }
+
+  /**
+   * Returns true if such a script has the flag `no-writes` or `allow-oom`. That is also true of an
+   * unknown script, which can only fail, with an error that tells the client to send its source.
+   */
+  runsWhenFull(command: string, named: string): boolean {
+    const flags = this.flagsOf(command, named);
+    return flags === undefined || saysNoWrites(flags) || flags?.includes('allow-oom') === true;
+  }
+
+  /** Returns null for a script without a valid shebang line, and undefined for an unknown one. */
+  private flagsOf(command: string, named: string): readonly ScriptFlag[] | null | undefined {
+    if (command === 'fcall') return this.functions.find(named)?.flags;
     const source = command === 'evalsha' ? this.store.find(named.toLowerCase()) : named;
-    const line = source === null ? null : firstLineOf(source);
-    return line !== null && typeof line !== 'string' && saysNoWrites(line.flags);
+    if (source === null) return undefined;
+    const line = firstLineOf(source);
+    return typeof line === 'string' ? null : line.flags;
   }
 
   levelOf(command: string, named: string): number {

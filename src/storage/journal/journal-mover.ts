@@ -32,6 +32,8 @@ export interface JournalMoverOptions {
   readonly mayFlush: () => boolean;
   /** The disk space that the rest of the node may need. */
   readonly reservedBytes: () => number;
+  /** The number of nodes that divide the disk among them. */
+  readonly nodesOnDisk: () => number;
   /** Called once per period while only a compaction through this entry can finish a drain. */
   readonly onDrainBlocked: (through: LogIndex) => void;
   /** Runs work after all earlier operations on LevelDB. If it fails, the store has failed. */
@@ -346,7 +348,10 @@ export class JournalMover {
     const space = await diskSpace(path.dirname(this.options.journalFile)).catch(() => full);
     // If the file system doesn't report its size, we assume that there is no limit.
     const unknown = { freeBytes: Number.POSITIVE_INFINITY, totalBytes: 0 };
-    return { ...(space ?? unknown), reservedBytes: this.options.reservedBytes() };
+    const { freeBytes, totalBytes } = space ?? unknown;
+    const count = this.options.nodesOnDisk();
+    const reservedBytes = this.options.reservedBytes();
+    return { freeBytes: freeBytes / count, totalBytes: totalBytes / count, reservedBytes };
   }
 
   /** Returns the greatest length that the ring may be extended to, in whole blocks. */

@@ -14,7 +14,7 @@ import { seal, unseal } from '../../codec/sealed.js';
 import { readFailed, TgError } from '../../errors.js';
 import { firstLevel, Level } from '../../levels.js';
 import { snapshotSpareBytes } from '../../limits.js';
-import type { SnapshotSpool, SnapshotStore, SnapshotWriter } from '../../ports.js';
+import type { DiskShare, SnapshotSpool, SnapshotStore, SnapshotWriter } from '../../ports.js';
 import type { GroupId, SnapshotMeta } from '../../raft/types.js';
 import { missingSpace } from '../disk-space.js';
 import type { Layout } from '../layout.js';
@@ -74,6 +74,7 @@ export class LevelDbSnapshotStore implements SnapshotStore {
     private readonly group: GroupId,
     private readonly fsync: boolean,
     private readonly layout: Layout,
+    private readonly diskShare: Pick<DiskShare, 'nodeCount'>,
   ) {}
 
   static async open(
@@ -81,8 +82,9 @@ export class LevelDbSnapshotStore implements SnapshotStore {
     group: GroupId,
     fsync: boolean,
     layout: Layout,
+    diskShare: Pick<DiskShare, 'nodeCount'> = { nodeCount: 1 },
   ): Promise<LevelDbSnapshotStore> {
-    const store = new LevelDbSnapshotStore(database, group, fsync, layout);
+    const store = new LevelDbSnapshotStore(database, group, fsync, layout, diskShare);
     await store.load();
     return store;
   }
@@ -195,12 +197,14 @@ export class LevelDbSnapshotStore implements SnapshotStore {
   /**
    * Checks for space before writing, because a failed write would stop the node. This way, only the
    * snapshot fails, and the node continues with its log. A small snapshot needs little to spare,
-   * so that it can free a full disk after a flush.
+   * so that it can free a full disk after a flush. The other nodes on this disk may be writing
+   * their snapshots at the same time.
    */
   private async checkSpace(bytes: number, snapshotBytes: number): Promise<void> {
     const spareBytesMax = Math.max(largeSpareBytes, spareTables * this.database.tableBytes);
     const spareBytes = snapshotSpareBytes(snapshotBytes, spareBytesMax);
-    const missing = await missingSpace(this.database.path, bytes + spareBytes);
+    const neededBytes = this.diskShare.nodeCount * (bytes + spareBytes);
+    const missing = await missingSpace(this.database.path, neededBytes);
     if (missing !== null) throw new Error(`no space left for a snapshot: ${missing}`);
   }
 

@@ -16,6 +16,7 @@ import { fillUp, freeUp, leaveFree } from './full-disks.js';
 
 const outOfSpace = 'OOM the cluster is out of disk space; the command was not executed';
 const tryAgain = outOfSpace.replace('OOM', 'TRYAGAIN');
+const onceError = 'TRYAGAIN the cluster is out of disk space for this command; it was not executed';
 const page = 'x'.repeat(200 * KiB);
 
 async function three(set: Record<string, string> = {}) {
@@ -125,6 +126,54 @@ describe('while a majority of the disks is full', () => {
     for (const node of cluster.nodes) expect(await ask(node, 'INCR', 'a')).toBeTypeOf('number');
   });
 
+  it('scripts with allow-oom or no-writes still run, however they are sent', async () => {
+    const { cluster, n1 } = await three();
+    const library = `#!lua name=lib
+      local function one() return 1 end
+      redis.register_function{function_name='frees', callback=one, flags={'allow-oom'}}
+      redis.register_function('adds', one)`;
+    await n1.command('FUNCTION', 'LOAD', library);
+    const plain = String(await n1.command('SCRIPT', 'LOAD', 'return 1'));
+    await fillUp(cluster.nodes);
+    for (const node of cluster.nodes) {
+      for (const flag of ['allow-oom', 'no-writes']) {
+        const script = `#!lua flags=${flag}\nreturn 1`;
+        expect(await ask(node, 'EVAL', script, 0)).toBe(1);
+        const sha = String(await ask(node, 'SCRIPT', 'LOAD', script));
+        const client = await node.connect();
+        for (const words of [['MULTI'], ['DEL', 'a'], ['EVALSHA', sha, '0']]) {
+          await client.reply(...words);
+        }
+        expect(await client.reply('EXEC')).toEqual([0, 1]);
+      }
+      expect(await ask(node, 'FCALL', 'frees', 0)).toBe(1);
+      expect(await ask(node, 'EVALSHA', '0'.repeat(40), 0)).toMatch(/^NOSCRIPT/);
+      expect(await ask(node, 'FCALL', 'adds', 0)).toBe(outOfSpace);
+      expect(await ask(node, 'EVALSHA', plain, 0)).toBe(outOfSpace);
+      expect(await ask(node, 'EVAL', '#!lua\nreturn 1', 0)).toBe(outOfSpace);
+      expect(await ask(node, 'FUNCTION', 'LOAD', 'REPLACE', library)).toBe(outOfSpace);
+    }
+  });
+
+  it('INFO reports failing writes', async () => {
+    const { cluster, n2 } = await three();
+    await fillUp(cluster.nodes);
+    expect(await ask(n2, 'INFO', 'persistence')).toContain('aof_last_write_status:err');
+    await freeUp(cluster.nodes);
+    expect(await ask(n2, 'INFO', 'persistence')).toContain('aof_last_write_status:ok');
+  });
+
+  it('followers refuse the same blocking commands as the leader', async () => {
+    const { cluster } = await withKeysThatDontFitTwice(async (leader) => {
+      await leader.command('RPUSH', 'jobs', 'j1');
+    });
+    for (const node of cluster.nodes) {
+      expect(await ask(node, 'BLMOVE', 'jobs', 'active', 'LEFT', 'LEFT', 1)).toBe(outOfSpace);
+    }
+    await leaveFree(cluster.nodes, 11 * MiB);
+    for (const node of cluster.nodes) expect(await ask(node, 'BLPOP', 'jobs', 1)).toBe(outOfSpace);
+  });
+
   it('a new leader refuses writes too, and a node that is down is no help', async () => {
     const { cluster, n1, n2, n3 } = await three();
     await n1.command('SET', 'a', 1);
@@ -156,7 +205,7 @@ describe('while a majority of the disks is full', () => {
     expect(await once(n1, 1)).toBe(1);
     await fillUp(cluster.nodes);
     for (const node of cluster.nodes) {
-      expect([await once(node, 1), await once(node, 2)]).toEqual([1, tryAgain]);
+      expect([await once(node, 1), await once(node, 2)]).toEqual([1, onceError]);
     }
     await freeUp(cluster.nodes);
     expect(await once(n1, 2)).toBe(2);

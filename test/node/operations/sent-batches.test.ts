@@ -59,6 +59,7 @@ class Leader {
       proposer: { writeReceived, proposeFormingBatch() {} },
       users: this.users,
       isHeld: () => false,
+      backlogBytesMax: () => Number.POSITIVE_INFINITY,
       refusal: () => this.refusal,
       send: (_to, payload) => this.answers.push(payload) > 0,
     });

@@ -32,6 +32,7 @@ class World extends DriverWorld {
   maxmemory = 0;
   snapshotBytes = 0;
   cowBytesMax = 64 * mib;
+  readonly space = { freeBytes: Number.POSITIVE_INFINITY, own: null, isFull: false };
 
   /** The log store calls this while only a compaction can free its space. */
   spaceBlocked: (through: number) => void = () => {};
@@ -49,7 +50,7 @@ class World extends DriverWorld {
       this.spaceBlocked = listener;
     };
     this.snapshotter = new Snapshotter({
-      space: { freeBytes: Number.POSITIVE_INFINITY, own: null, isFull: false },
+      space: this.space,
       groupId: 1,
       driver: this.driver,
       logStore: this.logStore,
@@ -146,6 +147,40 @@ describe('Snapshotter', () => {
     Object.assign(world, { chunks: 1, chunkBytes: 64 * mib });
     await world.grow(1, 300);
     expect(world.compactions.at(-1)?.through).toBe(through);
+  });
+
+  it.each([
+    [300, 32],
+    [180, 64],
+  ])(
+    'with %i MiB free, keeps only a tail that leaves space for the next',
+    async (free, through) => {
+      const world = new World();
+      Object.defineProperty(world.driver.core, 'lastApplied', { get: () => 64 });
+      world.space.freeBytes = free * mib;
+      world.stateBytes = 64 * mib;
+      for (let index = 1; index <= 64; index++) world.snapshotter.applied(index, mib, false);
+      void world.snapshotter.takeNow();
+      world.stateBytes = 100 * mib;
+      expect(world.snapshotter.bytesBeforeNext).toBe((free - 100) * mib);
+      await world.grow(65, 0);
+      expect(world.compactions.at(-1)?.through).toBe(through);
+    },
+  );
+
+  it('a reservation only postpones a snapshot until it is about to stop fitting', async () => {
+    const world = new World();
+    world.stateBytes = 20 * mib;
+    world.snapshotter.reservations++;
+    await world.grow(1, 40);
+    for (const [free, isSaving] of [
+      [80, false],
+      [60, true],
+    ] as const) {
+      world.space.freeBytes = free * mib;
+      world.snapshotter.checkSpace();
+      expect(world.snapshotter.isSaving).toBe(isSaving);
+    }
   });
 
   it('does not call a follower that refuses for every heartbeat it answers', async () => {
