@@ -4,7 +4,7 @@
  *
  * Writes are numbered. Each carries this pipeline's session and a sequence number, under which the
  * nodes store its first reply (TGCACHE ONCE). So a write is never executed twice, however often it
- * is sent.
+ * is sent. A write that was refused is only resent if that keeps the writes in order.
  */
 
 import { monotonicMs } from '../clock.js';
@@ -16,6 +16,7 @@ import type { CommandArguments, Connection } from './connection.js';
 import { InFlight } from './in-flight.js';
 import { firstRank, Operation } from './operation.js';
 import {
+  endsConnection,
   isRejectedBeforeLookup,
   movedIn,
   outcomeOf,
@@ -23,6 +24,7 @@ import {
   shownName,
   UncertainError,
 } from './outcome.js';
+import { RefusedWrites } from './refused-writes.js';
 import { Route, type RouteParts, type Traffic } from './route.js';
 import { SilenceDetector } from './silence.js';
 
@@ -102,6 +104,9 @@ export class CommandPipeline implements Traffic {
   /** The operation that must be answered before others are sent. Null if there is none. */
   private alone: Operation | null = null;
   private readonly inFlight = new InFlight();
+  private readonly refused = new RefusedWrites();
+  /** The connections whose node has announced that it won't execute any further commands. */
+  private readonly ended = new WeakSet<Connection>();
   /**
    * Operations to be sent again. They return to their original positions among the waiting ones.
    */
@@ -183,7 +188,8 @@ export class CommandPipeline implements Traffic {
 
   /** Removes and returns the operations that match `isChosen` and can't have been executed. */
   takeUnsent(isChosen: (operation: Operation) => boolean): ReadonlySet<Operation> {
-    const isUnsent = (each: Operation) => !this.inFlight.has(each) && !this.mayHaveExecuted(each);
+    const isUnsent = (each: Operation) =>
+      !this.inFlight.has(each) && !this.refused.has(each) && !this.mayHaveExecuted(each);
     const taken = new Set(this.operations.filter((each) => isUnsent(each) && isChosen(each)));
     this.again = this.again.filter((each) => !taken.has(each));
     this.waiting = this.waiting.filter((each) => !taken.has(each));
@@ -218,11 +224,12 @@ export class CommandPipeline implements Traffic {
   /** Sends as many waiting operations as possible, in order. */
   flow(): void {
     // Sending a write may request a session, which calls this method again.
-    if (this.isFlowing || this.holdCount > 0 || this.route.connection === null) return;
+    if (this.isFlowing || this.isHeld || this.route.connection === null) return;
     this.isFlowing = true;
     do {
       if (this.again.length > 0) {
-        this.waiting = [...this.again, ...this.waiting].sort(inSendingOrder);
+        const again = this.again.filter(({ isSettled }) => !isSettled);
+        this.waiting = [...again, ...this.waiting].sort(inSendingOrder);
         this.again = [];
       }
       let count = 0;
@@ -232,11 +239,15 @@ export class CommandPipeline implements Traffic {
     this.isFlowing = false;
   }
 
+  private get isHeld(): boolean {
+    return this.holdCount > 0 || this.refused.areWaiting;
+  }
+
   /** Sends an operation if possible. Returns false if it has to wait. */
   private sendNow(operation: Operation): boolean {
     const { connection } = this.route;
     if (connection === null || connection.isLost) return false;
-    if (this.holdCount > 0 || this.inFlight.size >= inFlightMax) return false;
+    if (this.isHeld || this.inFlight.size >= inFlightMax) return false;
     if (this.isStarting && operation.at > 0) return false;
     if (operation.losses >= losses.together && this.inFlight.size > 0) return false;
     if (this.alone !== null && this.inFlight.has(this.alone)) return false;
@@ -319,17 +330,40 @@ export class CommandPipeline implements Traffic {
       (answer) => {
         this.onReply(operation, connection);
         if (operation.kind.repeat === 'again') connection.refusesReadsSinceMs = null;
+        this.refused.noteExecuted(operation);
         if (!operation.isSettled) operation.answer(answer);
+        this.failOvertaken();
         const isFree = this.inFlight.size <= inFlightMax - freeMin;
-        if (operation.isRecovery || (isFree && this.waiting.length > 0)) this.flow();
+        const hasNext = this.waiting.length + this.again.length > 0;
+        if (operation.isRecovery || (isFree && hasNext)) this.flow();
       },
       (error) => {
         this.onReply(operation, connection);
+        if (this.parts.isErrorReply(error) && endsConnection(error)) this.ended.add(connection);
+        if (!this.isRefusal(connection, error)) this.refused.noteExecuted(operation);
         if (!operation.isSettled) this.failed(operation, connection, error);
+        this.failOvertaken();
         this.flow();
       },
     );
   }
+
+  /** Returns true if the attempt that ended with this error certainly had no effect. */
+  private isRefusal(connection: Connection, error: unknown): boolean {
+    if (!this.parts.isErrorReply(error)) return this.ended.has(connection);
+    const outcome = outcomeOf(error);
+    return outcome === 'answered' ? isRejectedBeforeLookup(error) : outcome !== 'open';
+  }
+
+  /** Once nothing is in flight, fails the refused writes that can't be resent in order. */
+  private failOvertaken(): void {
+    if (this.inFlight.size === 0) this.refused.judge(this.onOvertaken);
+  }
+
+  private readonly onOvertaken = (operation: Operation): void => {
+    const why = `a later write overtook it after ${reasonText(operation.reason)}`;
+    this.giveUp(operation, why, operation.reason);
+  };
 
   private onReply(operation: Operation, connection: Connection): void {
     this.inFlight.delete(operation);
@@ -348,7 +382,12 @@ export class CommandPipeline implements Traffic {
       return this.answerLost(operation, connection.lostBy);
     }
     if (!this.parts.isErrorReply(error)) return operation.fail(error);
-    switch (outcomeOf(error)) {
+    // A recovery step that looks for a stored reply must not give up, or the job would be lost.
+    const isLookup = operation.isRecovery && operation.mayHaveExecuted;
+    const outcome = outcomeOf(error);
+    switch (outcome === 'no-space' && isLookup ? 'undone' : outcome) {
+      case 'no-space':
+        return this.failForSpace(operation, error);
       case 'answered':
         return this.failWithReply(operation, error);
       case 'open':
@@ -358,7 +397,7 @@ export class CommandPipeline implements Traffic {
       case 'forgotten':
         return this.forgotten(operation, error);
       case 'undone':
-        this.repeat(operation, error);
+        this.repeatRefused(operation, error);
         if (operation.kind.repeat === 'again' && refusesReads(connection)) {
           return this.route.leave(connection, error);
         }
@@ -375,7 +414,7 @@ export class CommandPipeline implements Traffic {
     const redirect = moved && { ...moved, operation, connection, error, pipeline: this };
     const next = redirect && this.parts.redirect?.(redirect);
     if (next === 'taken') return;
-    this.repeat(operation, error);
+    this.repeatRefused(operation, error);
     if (next !== 'again') this.route.leave(connection, error);
   }
 
@@ -383,6 +422,15 @@ export class CommandPipeline implements Traffic {
     const { kind, mayHaveExecuted } = operation;
     const isUnknown = mayHaveExecuted && kind.repeat !== 'again' && isRejectedBeforeLookup(error);
     operation.fail(isUnknown ? new UncertainError(kind.name, error.message, error) : error);
+  }
+
+  /**
+   * Fails a write that doesn't fit on the disks. A node can't reply OOM to a numbered write,
+   * because an earlier attempt may still take effect. Only the client knows if there was one.
+   */
+  private failForSpace(operation: Operation, error: Error): void {
+    if (operation.mayHaveExecuted) return this.giveUp(operation, error.message, error);
+    operation.fail(Object.assign(error, { message: error.message.replace('TRYAGAIN', 'OOM') }));
   }
 
   /**
@@ -399,6 +447,11 @@ export class CommandPipeline implements Traffic {
     else operation.fail(new UncertainError(kind.name, reasonText(reason), reason));
   }
 
+  private repeatRefused(operation: Operation, error: Error): void {
+    this.refused.add(operation);
+    this.repeat(operation, error);
+  }
+
   private repeat(operation: Operation, reason: unknown): void {
     operation.reason = reason;
     // An operation that was certainly not executed gets a new number, as the old one may be too far
@@ -413,7 +466,7 @@ export class CommandPipeline implements Traffic {
       return operation.fail(new UncertainError(operation.kind.name, error.message, error));
     }
     if (this.session === operation.attempt?.session) this.session = null;
-    this.repeat(operation, error);
+    this.repeatRefused(operation, error);
   }
 
   // Time limits
@@ -459,10 +512,15 @@ export class CommandPipeline implements Traffic {
   }
 
   private expire(operation: Operation): void {
-    const { kind, reason } = operation;
-    const problem = reason ?? this.route.problem;
+    const problem = operation.reason ?? this.route.problem;
     const why =
       problem === null ? 'no answer in time' : `no answer in time, ${reasonText(problem)}`;
+    this.giveUp(operation, why, problem);
+  }
+
+  /** Fails an operation that has no reply of its own, and recovers any job that it has taken. */
+  private giveUp(operation: Operation, why: string, problem: unknown): void {
+    const { kind } = operation;
     operation.fail(
       this.mayHaveExecuted(operation)
         ? new UncertainError(kind.name, why, problem)

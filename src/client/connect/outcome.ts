@@ -23,12 +23,13 @@ export class UncertainError extends TgcacheError {
 /**
  * What an error says about its command:
  * - `undone`: it wasn't executed, so it can be retried.
+ * - `no-space`: it wasn't executed, and retrying is pointless until someone frees disk space.
  * - `elsewhere`: it wasn't executed, but another node may be able to execute it.
  * - `open`: it may have been executed.
  * - `forgotten`: this attempt wasn't executed, and earlier attempts' results are no longer known.
  * - `answered`: the error is the command's own reply.
  */
-export type Outcome = 'undone' | 'elsewhere' | 'open' | 'forgotten' | 'answered';
+export type Outcome = 'undone' | 'no-space' | 'elsewhere' | 'open' | 'forgotten' | 'answered';
 
 const outcomes: ReadonlyMap<string, Outcome> = new Map([
   ['TRYAGAIN', 'undone'],
@@ -43,7 +44,13 @@ const outcomes: ReadonlyMap<string, Outcome> = new Map([
 export function outcomeOf({ message }: Error): Outcome {
   // If EXEC itself was refused, the real error follows this prefix.
   const cause = message.replace(/^EXECABORT Transaction discarded because of: /, '');
+  if (cause.startsWith('TRYAGAIN the cluster is out of disk space for this')) return 'no-space';
   return outcomes.get(cause.split(' ', 1)[0]!) ?? 'answered';
+}
+
+/** Returns true if the node closes the connection after this error, and executes nothing more. */
+export function endsConnection({ message }: Error): boolean {
+  return /\bCLUSTERDOWN the (disk|data) of this node /.test(message);
 }
 
 /** Parses a MOVED error, or returns null for other errors. IPv6 addresses may lack brackets. */

@@ -14,9 +14,13 @@ import type { Route } from './route.js';
 
 /**
  * How much longer a silent connection is kept after its node has served a read on the spare
- * connection. `uploading` applies while a large command is being sent, and `dead` otherwise.
+ * connection. `uploading` applies while a large command is being sent, `pipelined` to several
+ * writes, and `dead` otherwise.
+ *
+ * A node lets a write wait for up to 1.6 seconds before it refuses it and runs the next one. A
+ * pipeline must outlast that, or we would miss the refusal and resend the write out of order.
  */
-const lastChanceMs = { dead: 400, uploading: 800 };
+const lastChanceMs = { dead: 400, pipelined: 600, uploading: 800 };
 /**
  * Each time that a silent connection is replaced, the silence that its commands tolerate is
  * multiplied by this factor.
@@ -97,10 +101,9 @@ export class SilenceDetector {
     const suspicion = canRepeat && !isNeeded ? this.judge(inFlight.oldest!, silentMs) : 'none';
     const isUploading = typeof suspicion === 'object';
     const isStalled = isUploading && connection.servesAtMs !== null;
-    if (
-      suspicion !== 'none' &&
-      nowMs - (connection.servesAtMs ?? nowMs) >= lastChanceMs[isUploading ? 'uploading' : 'dead']
-    ) {
+    const isPipelined = open.filter(({ kind }) => kind.repeat === 'once').length > 1;
+    const graceMs = lastChanceMs[isUploading ? 'uploading' : isPipelined ? 'pipelined' : 'dead'];
+    if (suspicion !== 'none' && nowMs - (connection.servesAtMs ?? nowMs) >= graceMs) {
       for (const operation of open) operation.silences++;
       connection.close(new Error('the node answers only on other connections'));
     } else if (isStalled || nowMs - connection.aliveAtMs >= probeAfterMs) {
