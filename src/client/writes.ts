@@ -9,6 +9,7 @@ import type { Keyspace } from './keyspace.js';
 import { isLibraryKey, loadKey, sourceKeys, tagKey } from './library-keys.js';
 import { checkName } from './names.js';
 import { refuseUnknown } from './option-checks.js';
+import { prepared } from './prepared-write.js';
 import { type TagVersions, tagAttemptsMax, tagConflict } from './tag-versions.js';
 import { noTags, type Versions, withTags } from './tagged.js';
 import { type Turn, WriteOrder } from './write-order.js';
@@ -65,10 +66,10 @@ export class Writes<T> {
     const { keyspace } = this;
     const fullKey = keyspace.fullKey(key);
     const send = (versions: Versions) =>
-      Promise.all([
+      prepared(
         this.forgetMiss(key),
         keyspace.write(['SET', fullKey, withTags(bytes, versions), ...expiryArguments(ttlMs)]),
-      ]);
+      );
     const written = { keys: [key], tags, overwrites: true };
     if (tags.length > 0) return this.order.run(written, this.taggedWrite(tags, ttlMs, send));
     return this.order.run(written, async ({ pass }) => {
@@ -112,11 +113,11 @@ export class Writes<T> {
     for (const key of keys) checkName(key, 'key');
     return this.order.run({ keys, tags: [], overwrites: true }, async ({ pass }) => {
       // Delete the leases first, or a load that relies on one could store its result in between.
-      const sent = Promise.all([this.forgetLoads(keys), this.keyspace.delete(keys)]);
+      const sent = prepared(this.forgetLoads(keys), this.keyspace.delete(keys));
       // Later writes wait until a multi-key deletion is answered. If the cluster turns out to have
       // shards, it is resent as one DEL per slot, which could otherwise delete their values.
       if (keys.length === 1) pass();
-      return (await sent)[1];
+      return sent;
     });
   }
 

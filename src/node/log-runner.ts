@@ -312,7 +312,6 @@ export class LogRunner {
       this.raiseLevel();
       this.options.logStore.useLevel?.(parts.state.machine.level);
       this.options.logStore.reserveSpace?.(this.undo.neededBytes);
-      this.snapshotter.checkSpace();
       this.capacity.check();
       this.correction.check();
       this.verifier.check();

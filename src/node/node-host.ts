@@ -181,6 +181,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       level: this.level,
       sendApplication,
       readFreeBytes: () => this.directory.freeBytes(),
+      diskShare: this.directory.diskShare,
       plainTextPeers: () => this.transport.plainTextPeers ?? 0,
       secondSecretPeers: () => this.transport.secondSecretPeers ?? [],
       clockAheadMs: () => this.wallClocks.aheadMs,

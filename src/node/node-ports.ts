@@ -95,7 +95,8 @@ export interface NodeAdapters<Server extends ClientServer = ClientServer> {
     | 'lastLeaderMs'
     | 'recordLeader'
     | 'close'
-  >;
+  > &
+    Partial<Pick<DataDirectory, 'diskShare'>>;
   readonly transport: Transport & {
     refreshHello(): void;
     /** Absent if the network is simulated. */

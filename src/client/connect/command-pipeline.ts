@@ -278,11 +278,9 @@ export class CommandPipeline implements Traffic {
     }
     const { session, number } = operation.attempt;
     // A plain number tells the cluster that all earlier replies have arrived, so it may discard
-    // them. `NUMBER:OLDEST` makes it keep the replies from OLDEST on. Older releases don't know
-    // that form, so the cluster puts a dot in a session's ID to show that all its nodes support it.
+    // them. `NUMBER:OLDEST` makes it keep the replies from OLDEST on.
     const oldest = session === this.session ? this.oldestUnanswered() : 1;
-    const hasOlder = oldest < number && session.includes('.');
-    return ['TGCACHE', 'ONCE', session, hasOlder ? `${number}:${oldest}` : `${number}`];
+    return ['TGCACHE', 'ONCE', session, oldest < number ? `${number}:${oldest}` : `${number}`];
   }
 
   /** Returns the lowest number in the session whose reply is still needed. */

@@ -7,6 +7,7 @@ import { randomBytes } from 'node:crypto';
 import { elapsedMs } from '../clock.js';
 import { TgcacheError } from '../errors.js';
 import { checkName } from '../names.js';
+import { prepared } from '../prepared-write.js';
 import { type TagVersions, tagAttemptsMax, tagConflict } from '../tag-versions.js';
 import { type Versions, withTags } from '../tagged.js';
 import { clearTimeout, setTimeout } from '../timers.js';
@@ -89,10 +90,10 @@ export class Updates<T> {
     const { keyspace } = this.store;
     // If the key was absent, DELEX compares it with random bytes, so it deletes nothing. The
     // command still makes the cluster refuse the fills of loads that began earlier.
-    const [, count] = await Promise.all([
+    const count = await prepared(
       this.writes.forgetLoads([key]),
       keyspace.write(['DELEX', keyspace.fullKey(key), 'IFEQ', raw ?? randomBytes(16)]),
-    ]);
+    );
     if (raw !== null) return Number(count) === 1;
     return (await this.store.reads.read([key])).value(key) === null;
   }
@@ -120,9 +121,11 @@ export class Updates<T> {
         ? versions
         : await this.currentVersions(newTags, keepsTtl ? leftMs : newTtlMs),
     );
-    const [, , reply] = await Promise.all([
-      this.writes.forgetMiss(key),
-      newTags === null && !keepsTtl ? this.tags.extendAll(versions, newTtlMs) : null,
+    const reply = await prepared(
+      Promise.all([
+        this.writes.forgetMiss(key),
+        newTags === null && !keepsTtl ? this.tags.extendAll(versions, newTtlMs) : null,
+      ]),
       keyspace.write([
         'SET',
         keyspace.fullKey(key),
@@ -130,7 +133,7 @@ export class Updates<T> {
         ...(raw === null ? ['NX'] : ['IFEQ', raw]),
         ...(keepsTtl ? ['KEEPTTL'] : expiryArguments(newTtlMs)),
       ]),
-    ]);
+    );
     return reply !== null;
   }
 

@@ -9,7 +9,7 @@ import type { MachineUsage } from '../metrics/machine-usage.js';
 
 export interface NoticeParts {
   readonly nodeId: string;
-  readonly group: Pick<Group, 'keyspace'>;
+  readonly group: Pick<Group, 'keyspace' | 'health'>;
   readonly machineUsage: Pick<MachineUsage, 'disk'>;
   readonly report: GroupReport;
   readonly settings: SettingsAccess;
@@ -94,14 +94,16 @@ const logBytesMin = 128 * MiB;
 export function findSmallDisk({ nodeId, group, machineUsage }: NoticeParts): Notice | null {
   const { disk } = machineUsage;
   const { maxmemory } = group.keyspace();
-  const neededBytes = 2 * maxmemory + logBytesMin;
+  const { nodeCount } = group.health.space.diskShare;
+  const neededBytes = nodeCount * (2 * maxmemory + logBytesMin);
   if (disk === null || maxmemory === 0 || disk.totalBytes >= neededBytes) return null;
   const mebibytes = (bytes: number) => `${Math.round(bytes / MiB)} MiB`;
+  const sharers = nodeCount > 1 ? `${nodeCount} nodes with ` : '';
   return {
     check: 'small-disk',
     nodes: [nodeId],
     cause:
-      `A disk of ${mebibytes(disk.totalBytes)} is too small for a maxmemory of ` +
+      `A disk of ${mebibytes(disk.totalBytes)} is too small for ${sharers}a maxmemory of ` +
       `${mebibytes(maxmemory)}, so writes may be rejected once the cache fills up.`,
     remedy: `Use a disk of at least ${mebibytes(neededBytes)}, or lower maxmemory.`,
   };

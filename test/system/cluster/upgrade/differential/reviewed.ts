@@ -48,6 +48,10 @@ export const reviewedChanges: readonly ReviewedChange[] = [
       /Keyv.get without options returns undefined => 'TypeError'$/,
     ],
   },
+  {
+    reason: 'Moving a recovered job back could run it twice, so it stays in its destination.',
+    differences: [/^network outage, early: worker.blMove returns 1 => 0$/],
+  },
 ];
 
 /** Returns the differences that no reviewed change explains. */
