@@ -12,10 +12,9 @@ import type { Library } from '../../../harness/caching/world.js';
 import { hostApplications } from '../../../harness/scenario/applications.js';
 import { pass, startNode } from '../../../harness/scenario/index.js';
 import { startShards } from '../../../harness/scenario/shards.js';
-import { previousRelease } from './differential/reviewed.js';
 import { loadReleasedLibrary } from './releases.js';
 
-const released = loadReleasedLibrary<Library>(previousRelease);
+const released = loadReleasedLibrary<Library>();
 
 it.each([1, 2, 3, 4, 5, 6])(
   'seed %i passes with the older library in every second process',

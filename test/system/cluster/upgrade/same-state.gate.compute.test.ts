@@ -12,8 +12,8 @@ import { lastRelease, releaseFolder } from './releases.js';
 const digestEvery = 50;
 
 it('each entry changes the state as in the last release', async () => {
-  const { release, level } = lastRelease;
-  const folder = releaseFolder(release);
+  const { level } = lastRelease;
+  const folder = releaseFolder();
   for (let seed = 1; seed <= byTier({ usual: 2, full: 30 }); seed++) {
     const maker = new LogMaker(level, seed, digestEvery);
     maker.make();

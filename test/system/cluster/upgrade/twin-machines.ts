@@ -5,7 +5,7 @@ import { expect } from 'vitest';
 import { compiled } from '../../../harness/processes/shared/compiled.js';
 import { recordCounts } from '../../../statemachine/counts.js';
 import { digestOf, machineOf } from './released-machine.js';
-import { lastRelease, releaseFolder } from './releases.js';
+import { releaseFolder } from './releases.js';
 
 /** Returns a function that applies an entry, and returns all that can be observed about it. */
 async function observe(directory: string) {
@@ -30,7 +30,7 @@ async function observe(directory: string) {
 
 export async function twinMachines() {
   const ours = await observe(compiled('..'));
-  const released = await observe(releaseFolder(lastRelease.release));
+  const released = await observe(releaseFolder());
   return {
     /** Fails unless both builds reply and count the same. Returns the replies in RESP2. */
     apply(entry: Uint8Array | null, what: string): string {

@@ -4,7 +4,7 @@ import { expect } from 'vitest';
 import { TestCluster, waitFor } from '../../../harness/processes/clusters.js';
 import { compiledUrl, program } from '../../../harness/processes/shared/compiled.js';
 import type { NodeClusterOptions } from '../../../harness/processes/shared/places.js';
-import { lastRelease, releaseFolder } from './releases.js';
+import { releaseFolder } from './releases.js';
 
 /** For a busy machine. */
 const withinMs = 60_000;
@@ -14,7 +14,7 @@ export type Version = 'last' | 'this' | 'next';
 
 export function programOf(version: Version): string {
   if (version !== 'last') return program;
-  return `${releaseFolder(lastRelease.release)}/dist/cmd/tgcache-node.js`;
+  return `${releaseFolder()}/dist/cmd/tgcache-node.js`;
 }
 
 export class VersionedCluster {

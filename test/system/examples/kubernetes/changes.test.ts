@@ -10,7 +10,6 @@ import {
 } from '../../cluster/upgrade/releases.js';
 import { Installation, readPage } from './installation.js';
 
-const { release } = lastRelease;
 const cache = new Installation();
 const upgrade = (values: string) =>
   cache.box.run(`helm upgrade --install tgcache ${chart} --wait --set ${values}`);
@@ -23,7 +22,7 @@ const expectInfo = (line: string) =>
 it('applies the plain manifest over the released one, and then adopts it', async () => {
   const page = readPage();
   const rollout = 'kubectl rollout status statefulset tgcache';
-  cache.box.write('released.yaml', releasedFile(release, 'examples/kubernetes/tgcache.yaml'));
+  cache.box.write('released.yaml', releasedFile('examples/kubernetes/tgcache.yaml'));
   await cache.type(page.take('--from-literal=password'));
   await cache.type(`kubectl apply --filename released.yaml; ${rollout}`);
   const keys = await cache.writeDuring('plain', () =>
@@ -83,8 +82,8 @@ it('upgrades from the last release, and applies only the shared settings that ch
   const { box } = cache;
   const setting = async (name: string) => (await cache.ask(`config get ${name}`)).split('\n')[1];
   const program = box.read('bin/tgcache-node');
-  const released = `${releaseFolder(release)}/dist/cmd/tgcache-node.js`;
-  extractReleased(release, 'examples', `${box.dir}/released`);
+  const released = `${releaseFolder()}/dist/cmd/tgcache-node.js`;
+  extractReleased('examples', `${box.dir}/released`);
   box.write('bin/tgcache-node', `#!/bin/sh\nexec node '${released}' "$@"\n`);
   await box.run(`helm install tgcache released/${chart} --wait --set settings.max-ttl=9000`);
   box.write('bin/tgcache-node', program);

@@ -3,13 +3,13 @@ import { expect, it } from 'vitest';
 import { record } from '../../../../../bench/published/libraries/recording.js';
 import { workloads } from '../../../../../bench/published/libraries/workloads.js';
 import { byTier } from '../../../../harness/tiers/by-tier.js';
-import { lastRelease, releaseFolder } from '../../../cluster/upgrade/releases.js';
+import { releaseFolder } from '../../../cluster/upgrade/releases.js';
 import { twinMachines } from '../../../cluster/upgrade/twin-machines.js';
 
 it.for(workloads)('replaying $name gives the same replies and state', async (workload) => {
   // BullMQ starts to remove completed jobs after the first thousand.
   const units = byTier({ usual: 1500, full: 15_000 });
-  const released = releaseFolder(lastRelease.release);
+  const released = releaseFolder();
   const { entries } = await record(workload, units, `${released}/dist`);
   const twins = await twinMachines();
   let replyBytes = 0;

@@ -13,7 +13,7 @@ import { loadReleasedLibrary } from '../releases.js';
 import type { Library } from './application.js';
 import { type Observations, observe } from './observe.js';
 import { programs } from './programs.js';
-import { previousRelease, withoutReviewed } from './reviewed.js';
+import { withoutReviewed } from './reviewed.js';
 import { situations } from './situations.js';
 
 const project = new ClientProject();
@@ -23,7 +23,7 @@ const { Keyv: Keyv6 } = createRequire(`${project.dir}/`)('keyv');
 
 const read = (name: string) => readFileSync(new URL(name, import.meta.url), 'utf8');
 
-const libraries = { previous: loadReleasedLibrary<Library>(previousRelease), current };
+const libraries = { previous: loadReleasedLibrary<Library>(), current };
 const isGate = process.env.TESTS === 'system';
 const chosen = isGate ? ['network outage', 'shutdown'] : Object.keys(situations);
 const observed = new Map<string, Observations>();
@@ -46,7 +46,7 @@ describe.each(Object.entries(libraries))('with the %s library', (name, library) 
   });
 });
 
-it(`every difference from ${previousRelease} has been reviewed`, () => {
+it('every difference from the last release has been reviewed', () => {
   expect(withoutReviewed(findDifferences())).toEqual([]);
 });
 

@@ -6,7 +6,7 @@ import { waitFor } from '../../../../harness/processes/clusters.js';
 import { prefix, Shop, sharedServer, startNode } from '../../../client/postgres/shop.js';
 import { loadReleasedLibrary } from '../releases.js';
 import type { Library } from './application.js';
-import { previousRelease, withoutReviewed } from './reviewed.js';
+import { withoutReviewed } from './reviewed.js';
 
 interface Stage {
   readonly library: Library;
@@ -60,7 +60,7 @@ const programs: Readonly<Record<string, (stage: Stage) => Promise<unknown>>> = {
 };
 
 const server = sharedServer();
-const libraries = { previous: loadReleasedLibrary<Library>(previousRelease), current };
+const libraries = { previous: loadReleasedLibrary<Library>(), current };
 const observed = new Map<string, unknown>();
 
 async function prove(library: Library, ...[pool, meanwhile]: Parameters<Stage['prove']>) {
@@ -93,6 +93,6 @@ describe.each(Object.entries(libraries))('with the %s library', (name, library) 
   });
 });
 
-it(`every difference from ${previousRelease} has been reviewed`, () => {
+it('every difference from the last release has been reviewed', () => {
   expect(findUnexplained()).toEqual([]);
 });

@@ -7,9 +7,7 @@ export interface ReviewedChange {
   readonly differences: readonly RegExp[];
 }
 
-/** The release to compare with. Empty `reviewedChanges` when you change it. */
-export const previousRelease = '0.14.0';
-
+/** Empty this list after each release. */
 export const reviewedChanges: readonly ReviewedChange[] = [
   {
     reason: 'A long outage used to lose invalidations. They are now retried, and so UNCERTAIN.',

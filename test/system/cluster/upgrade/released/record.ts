@@ -14,7 +14,7 @@ import { commandsBeforeSnapshot, commandsInLog, sampleLogs } from './samples.js'
 
 const { release, level } = lastRelease;
 const files = filesOf(release);
-const folder = releaseFolder(release);
+const folder = releaseFolder();
 const program = `${folder}/dist/cmd/tgcache-node.js`;
 mkdirSync(files.dir, { recursive: true });
 
