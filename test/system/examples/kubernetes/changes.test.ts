@@ -2,12 +2,7 @@
 import { expect, it } from 'vitest';
 import { chart, createSecret, enterNamespace } from '../../../harness/deployment/control-plane.js';
 import { startStore, storeVariables } from '../../../harness/deployment/object-store.js';
-import {
-  extractReleased,
-  lastRelease,
-  releasedFile,
-  releaseFolder,
-} from '../../cluster/upgrade/releases.js';
+import { extractReleased, releasedFile, releaseFolder } from '../../cluster/upgrade/releases.js';
 import { Installation, readPage } from './installation.js';
 
 const cache = new Installation();
