@@ -115,7 +115,7 @@ it('is not healthy with a stuck queue, and lists one that grows', () => {
 });
 
 const following = (leader: string | null) => ({
-  says: { standing: { leader, behindMs: null } } as NodeFacts,
+  says: { standing: { leader, behindMs: null }, health: { isStuck: false } } as NodeFacts,
 });
 
 it('a node that is cut off reports an unknown state, with one row per finding', () => {
