@@ -313,6 +313,8 @@ const table = {
    * only such keys. SET has the options RELOADABLE and RETAIN.
    */
   reloadableKeys: 15,
+  /** If the cluster never had the limits on one command's work and memory, the leader logs them. */
+  defaultCommandLimits: 15,
   /** A restored home refuses writes until its links have confirmed that it hasn't moved. */
   confirmedHomes: 15,
   /**
@@ -343,10 +345,11 @@ export interface Release {
 }
 
 /**
- * The oldest release whose nodes can be in one cluster with this build. The data of all releases
- * can be read, so the cluster may still work at a lower level.
+ * The oldest release whose nodes can be in one cluster with this build. A node only serves clients
+ * from that release's level on, so the code outside the state machine can rely on everything up to
+ * it. The data of all releases can be read, and the leader then raises the level this far.
  */
-export const oldestPeer: Release = { release: '0.4.0', level: 5 };
+export const oldestPeer: Release = { release: '0.14.0', level: 14 };
 
 /** The tests of upgrades raise this level, to stand in for the next release. */
 export const thisBuild = { level: Math.max(...Object.values(Level)) };

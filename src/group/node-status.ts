@@ -107,6 +107,11 @@ const table = {
   /** This node hasn't formed or joined a cluster yet. */
   noCluster: { ...noReads('no-leader'), ...leaderless },
   noLeader: { reads: 'no-leader', ...leaderless },
+  /**
+   * The applied state is below the oldest level that this release serves (`oldestPeer`). The leader
+   * raises it immediately, unless it runs the previous release.
+   */
+  oldLevel: { ...noClients('loading'), batches: 'loading', fails: 'caught-up' },
   /** The applied state has not been current since the start. */
   starting: { fails: 'caught-up' },
   /** The applied state of this follower has not been current for seconds. */

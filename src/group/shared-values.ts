@@ -24,8 +24,8 @@ export const evictPrefixes = 'evict-prefixes';
  */
 export const evictableQueues = 'evictable-queues';
 /**
- * The settings that limit one command's memory and work. A cluster from an older release has
- * neither limit until it is set.
+ * The settings that limit one command's memory and work. A cluster that was created before they
+ * existed has neither, until it is set or the cluster reaches `Level.defaultCommandLimits`.
  */
 export const commandLimits = [memoryLimitSetting, workLimitSetting];
 

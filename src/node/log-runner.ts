@@ -139,7 +139,11 @@ export class LogRunner {
     this.verifier = new Verifier({ ...parts, ...options, snapshotter, undo });
     this.scrubber = new Scrubber({ ...options, driver, snapshotter });
     parts.scrubber = this.scrubber;
-    this.capacity = new CapacityRecorder({ ...parts, level: options.level });
+    this.capacity = new CapacityRecorder({
+      ...parts,
+      level: options.level,
+      ownSettings: options.firstSettings,
+    });
     this.installer = this.makeInstaller();
     this.busyFollowers = new BusyFollowers({ ...options, health: parts.health });
     const { space } = parts.health;
@@ -444,18 +448,19 @@ export class LogRunner {
       // time ahead of it, so that they don't see expired keys.
       parts.readTime.floor();
     }
+    if (state.hasOldLevel) this.raiseLevel();
     // Wake waiting commands if the users have just become current, or the clock has just started.
     if (users.appliedThrough(state.machine.appliedIndex) || startsClock) signal.changed();
   }
 
   private writeFirstSettings(): void {
-    const { parts, level, firstSettings } = this.options;
+    const { parts, level } = this.options;
     const { core } = this.driver;
     if (this.settingsProposed || core.role !== 'leader' || !core.readyToServe) return;
     if (parts.state.machine.settingsInitialised || !parts.consensus.hasTime) return;
     this.settingsProposed = true;
     void parts.sharedSettings
-      .propose([...this.capacity.firstSettings(firstSettings()), ...level.formedSettings])
+      .propose([...this.capacity.firstSettings(), ...level.formedSettings])
       .then((refusal) => {
         if (refusal !== null) this.settingsProposed = false;
       });
@@ -487,7 +492,8 @@ export class LogRunner {
     const { parts, level } = this.options;
     const due = level.due();
     const { consensus, sharedSettings, group } = parts;
-    if (!consensus.isLeader) return;
+    // A new cluster's level has to follow its first settings, which writeFirstSettings() ensures.
+    if (!consensus.isLeader || !parts.state.machine.settingsInitialised) return;
     if (due !== null) consensus.raiseLevel(due);
     // If the proposal below is lost, the next call repeats it.
     if (level.isFormedTooHigh && group.hasAppliedSettings && !group.isHeld && sharedSettings.isIdle)

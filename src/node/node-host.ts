@@ -139,6 +139,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     const sendApplication = (to: NodeId, ...payload: readonly Uint8Array[]) =>
       this.transport.sendApplication(to, theGroupId, ...payload);
     this.parts = this.makeParts(sendApplication, adapters);
+    this.parts.state.servedLevelMin = adapters.oldestPeer.level;
     this.spares = this.makeSpares();
     this.peerRpc = this.createRpcEndpoint(sendApplication);
     this.broadcast = new Broadcast({
@@ -229,10 +230,11 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     return this.runner?.driver ?? null;
   }
 
-  private makeLevel({ clock, level }: NodeAdapters): ClusterLevel {
+  private makeLevel({ clock, level, oldestPeer }: NodeAdapters): ClusterLevel {
     return new ClusterLevel({
       self: this.config.id,
       own: level,
+      oldest: oldestPeer.level,
       risesByItself: () => this.config.settings.get('auto-raise-level') === 'yes',
       levelOf: (peer) => this.view.level(peer),
       leads: () => this.core?.role === 'leader',

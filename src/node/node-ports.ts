@@ -75,7 +75,7 @@ export interface NodeAdapters<Server extends ClientServer = ClientServer> {
   readonly detectedMemory: DetectedMemory;
   /** Feature level of the build (levels.ts). */
   readonly level: number;
-  /** Peers of a lower level are refused. */
+  /** Peers of a lower level are refused, and clients aren't served below that level. */
   readonly oldestPeer: Release;
   /** The node's data directory. */
   readonly directory: Pick<

@@ -1,7 +1,6 @@
 /** Empty nodes form a cluster from a backup, whatever happens to them meanwhile. */
 import { beforeAll, describe, expect, it } from 'vitest';
-import { Level } from '../../src/levels.js';
-import { encodeBackup } from '../../src/storage/backup-format.js';
+import { backupOf } from '../harness/scenario/backups.js';
 import { type Cluster, type ClusterOptions, placeCluster } from '../harness/scenario/cluster.js';
 import { pass, type ScenarioNode, startNode, until } from '../harness/scenario/index.js';
 import { stream } from '../harness/sim/profile.js';
@@ -13,26 +12,7 @@ let tuesday: Uint8Array[];
 
 async function backUp(node: ScenarioNode, day: string): Promise<Uint8Array[]> {
   await node.command('SET', 'day', day);
-  const view = node.machine.openSnapshot();
-  const chunks: Buffer[] = [];
-  for (let chunk = view.next(); chunk !== null; chunk = view.next())
-    chunks.push(Buffer.from(chunk));
-  view.close();
-  const head = {
-    index: node.machine.appliedIndex,
-    term: 7,
-    clusterId: node.disk.clusterId!,
-    node: node.id,
-    version: '',
-    takenAtMs: node.wallMs,
-    bytes: Buffer.concat(chunks).length,
-  };
-  async function* all() {
-    yield* chunks;
-  }
-  const pieces: Uint8Array[] = [];
-  for await (const piece of encodeBackup(head, all())) pieces.push(piece);
-  return pieces;
+  return backupOf(node);
 }
 
 beforeAll(async () => {
@@ -131,14 +111,6 @@ describe('empty nodes with restore-from', () => {
     n1.sim.backup = monday;
     await n1.start();
     await expectWhole(cluster);
-  });
-
-  it('keep nodes of an older release from forming an empty cluster', async () => {
-    const { cluster, n2, n3 } = place({ set: (id) => (id === 'n1' ? restoring : {}) });
-    for (const { sim } of [n2, n3]) sim.level = Level.restoreFrom - 1;
-    await startAll(cluster);
-    await pass(5000);
-    expect(cluster.nodes.map(({ disk }) => disk.clusterId)).toEqual([null, null, null]);
   });
 
   it('are joined by a spare that starts with them', async () => {

@@ -16,6 +16,7 @@ leftBehind   hung-disk       hung-disk       provisional hung-disk  caught-up
 hungDisk     -               -               provisional -          -
 noCluster    no-leader       no-leader       local       -          leader-known
 noLeader     no-leader       no-leader       local       -          leader-known
+oldLevel     loading         loading         -           loading    caught-up
 starting     -               -               -           -          caught-up
 lagging      -               -               -           -          caught-up
 stalled      -               -               provisional -          -
@@ -35,6 +36,7 @@ leftBehind   -               -               -           -       true
 hungDisk     -               -               -           -       true
 noCluster    no-leader       no-leader       -           -       -
 noLeader     -               no-leader       -           -       -
+oldLevel     loading         loading         -           -       -
 starting     -               -               -           -       -
 lagging      -               -               -           -       -
 stalled      -               -               -           -       true

@@ -56,6 +56,7 @@ export function leaderGroup(
     level: new ClusterLevel({
       risesByItself: () => true,
       self: 'n1',
+      oldest: 1,
       own: newestLevel(),
       levelOf: () => null,
       leads: () => true,

@@ -3,6 +3,7 @@
  * other parts reach it through this object. Listeners and counters are kept here too, so that they
  * survive the replacement.
  */
+import { firstLevel } from '../../levels.js';
 import type { Clock } from '../../ports.js';
 import type { LogIndex } from '../../raft/types.js';
 import type { KeyListener } from '../../statemachine/api/keys.js';
@@ -24,6 +25,8 @@ export class AppliedState {
    * True after a consistency check has found this state wrong, until a later one finds it correct.
    */
   isWrong = false;
+  /** The lowest cluster level at which this node serves clients. */
+  servedLevelMin = firstLevel;
   readonly loadingProgress: Loading;
   /** Bytes received of a snapshot from the leader, or null if none is being received. */
   receivedBytes: number | null = null;
@@ -58,6 +61,11 @@ export class AppliedState {
    */
   get changingWrites(): number {
     return this.earlierWrites + this.machine.changingWrites;
+  }
+
+  /** True in a new cluster, and after old data was loaded, until the leader has raised the level. */
+  get hasOldLevel(): boolean {
+    return this.machine.level < this.servedLevelMin;
   }
 
   listen(listener: KeyListener | null): void {

@@ -4,7 +4,7 @@
  */
 
 import { newestApplicationKind } from '../../codec/application.js';
-import { Level, type Release } from '../../levels.js';
+import type { Release } from '../../levels.js';
 import type { Logger } from '../../log.js';
 import { formatHostPort } from '../../net/host-port.js';
 import type { Clock, MemoryLimit, PeerAddresses, PeerHello } from '../../ports.js';
@@ -245,18 +245,10 @@ export class PeerManager {
     if (peer.level < oldestPeer.level) {
       const { release } = oldestPeer;
       return (
-        `${config.id} requires nodes of release ${release} or later: start a newer version ` +
-        `of tgcache on ${nodeId}. To avoid downtime, upgrade all nodes to ${release} first`
+        `${config.id} requires nodes of release ${release} or later: stop all nodes, upgrade ` +
+        `them, including ${nodeId}, and start them again. To avoid downtime, upgrade every node ` +
+        `to ${release} first`
       );
-    }
-    // An older release would take this node for an empty one, and form a cluster without the data.
-    if (
-      ownClusterId === null &&
-      clusterId === null &&
-      peer.level < Level.restoreFrom &&
-      hasRestoreFrom(config)
-    ) {
-      return `${config.id} has restore-from: start release 0.8.0 or later on ${nodeId}`;
     }
     if (this.configuration === null) return null;
     const named = memberOf(this.configuration, nodeId);

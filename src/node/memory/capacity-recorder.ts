@@ -1,8 +1,10 @@
 /**
  * Keeps the logged memory limits in line with the voters' memory. The leader periodically compares
- * the two, and proposes any settings that differ (cluster-memory.ts).
+ * the two, and proposes any settings that differ (cluster-memory.ts). It also adds the limits on
+ * one command's work and memory to a cluster that was created before they existed.
  */
 import type { SettingPairs } from '../../group/group.js';
+import { commandLimits } from '../../group/shared-values.js';
 import { Level } from '../../levels.js';
 import { memoryLimitSetting, workLimitSetting } from '../../statemachine/api/admission.js';
 import type { Consensus } from '../consensus/consensus.js';
@@ -17,6 +19,8 @@ export interface CapacityRecorderOptions {
   readonly consensus: Pick<Consensus, 'isLeader' | 'raiseLevel'>;
   readonly level: Pick<ClusterLevel, 'reachable' | 'lowestKnown' | 'logged'>;
   readonly sharedSettings: Pick<ReplicatedSettings, 'isIdle' | 'propose'>;
+  /** Returns the values that this node has for the shared settings. */
+  readonly ownSettings: () => SettingPairs;
   readonly group: Pick<ReplicatedGroup, 'hasAppliedSettings' | 'isHeld'>;
 }
 
@@ -26,8 +30,9 @@ export class CapacityRecorder {
   /**
    * Adds the memory limits to a new cluster's first settings, so that they apply from the start.
    */
-  firstSettings(given: SettingPairs): SettingPairs {
-    const { memory, level } = this.options;
+  firstSettings(): SettingPairs {
+    const { memory, level, ownSettings } = this.options;
+    const given = ownSettings();
     const isCurrent = level.lowestKnown >= Level.commandBudgets;
     const maxmemory = memory.settingsFor(new Map(given).get('maxmemory')!, level.lowestKnown);
     const all = new Map([...given, ...maxmemory]);
@@ -55,7 +60,15 @@ export class CapacityRecorder {
         consensus.raiseLevel(Level.memoryCapacity);
       return;
     }
-    const due = dueSettings(voters, memory.shared, level.logged);
+    const due = [...dueSettings(voters, memory.shared, level.logged), ...this.missingLimits()];
     if (due.length > 0) void sharedSettings.propose(due);
+  }
+
+  /** A limit that an operator has turned off isn't missing, because the log stores it as 0. */
+  private missingLimits(): SettingPairs {
+    const { memory, level, ownSettings } = this.options;
+    const missing = commandLimits.filter((name) => memory.shared(name) === null);
+    if (missing.length === 0 || level.logged < Level.defaultCommandLimits) return [];
+    return ownSettings().filter(([name]) => missing.includes(name));
   }
 }

@@ -4,6 +4,9 @@
  * for an hour. Until then, any node can be downgraded to its previous version. Only the logged
  * level counts, so nodes don't have to agree on anything in this file. With `auto-raise-level no`,
  * the leader waits for TGCACHE RAISE-LEVEL instead.
+ *
+ * Old data is the exception. It is raised to the oldest peer's level without waiting for anything,
+ * because nodes serve no clients below that level, and refuse any peer that doesn't support it.
  */
 import type { Refusal, SettingPairs, SharedSettings } from '../../group/group.js';
 import type { Clock } from '../../ports.js';
@@ -17,6 +20,8 @@ export interface ClusterLevelOptions {
   readonly self: NodeId;
   /** Level of this build. */
   readonly own: number;
+  /** Level of the oldest release that is accepted as a peer. */
+  readonly oldest: number;
   readonly levelOf: (id: NodeId) => number | null;
   /** Returns the setting `auto-raise-level`. */
   readonly risesByItself: () => boolean;
@@ -48,12 +53,13 @@ export class ClusterLevel {
   }
 
   /**
-   * The lowest level of all members, including learners. The leader assumes the logged level for
-   * members that have not reported theirs. Any other node assumes its own level for them, so it
-   * doesn't refuse a command on their account and leaves that to the leader.
+   * The lowest level of all members, including learners. The leader assumes the lowest possible
+   * level for members that have not reported theirs. Any other node assumes its own level for them,
+   * so it doesn't refuse a command on their account and leaves that to the leader.
    */
   get lowest(): number {
-    return this.lowestWith(this.options.leads() ? this.logged : this.own);
+    const { leads, oldest } = this.options;
+    return this.lowestWith(leads() ? Math.max(this.logged, oldest) : this.own);
   }
 
   /** The highest level that may be logged without an operator's TGCACHE RAISE-LEVEL. */
@@ -132,7 +138,8 @@ export class ClusterLevel {
       this.lowestSinceMs = nowMs;
     }
     const hasWaited = nowMs - this.lowestSinceMs >= downgradeMs;
-    const due = hasWaited ? this.reachable : Math.min(lowest, this.formedLevel);
+    const agreed = hasWaited ? this.reachable : Math.min(lowest, this.formedLevel);
+    const due = Math.max(agreed, options.oldest);
     return due > logged ? due : null;
   }
 

@@ -51,6 +51,7 @@ export class ReplicatedSettings implements SharedSettings {
       timeoutTicks,
       send: options.sendApplication,
       users,
+      state,
       consensus,
       holds,
       catchUp,

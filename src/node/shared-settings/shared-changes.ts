@@ -17,6 +17,7 @@ import type { SettingOutcome, SettingPairs, SharedSettings } from '../../group/g
 import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { NodeId } from '../../raft/types.js';
+import type { AppliedState } from '../consensus/applied-state.js';
 import type { Consensus } from '../consensus/consensus.js';
 import type { Holds } from '../members/hold.js';
 import type { CurrentUsers } from './current-users.js';
@@ -27,6 +28,7 @@ export type CatchUp = () => Promise<boolean>;
 export interface SharedChangesOptions {
   readonly clock: Pick<Clock, 'monotonicMs' | 'after'>;
   readonly consensus: Pick<Consensus, 'leader' | 'isLeader'>;
+  readonly state: Pick<AppliedState, 'hasOldLevel'>;
   readonly holds: Pick<Holds, 'isActive'>;
   readonly catchUp: CatchUp;
   /** The settings that this node has applied. */
@@ -69,7 +71,7 @@ export class SharedChanges {
     const untilMs = clock.monotonicMs() + limits.waitMsMax;
     for (;;) {
       const outcome = await this.attempt(pairs, basis);
-      const mayPass = outcome === 'no-leader' || outcome === 'overloaded';
+      const mayPass = outcome === 'no-leader' || outcome === 'loading' || outcome === 'overloaded';
       if (!mayPass || clock.monotonicMs() >= untilMs) return outcome;
       await this.waitForChange(untilMs - clock.monotonicMs());
     }
@@ -102,6 +104,7 @@ export class SharedChanges {
     const { options } = this;
     const leader = options.consensus.leader;
     if (leader === null) return 'no-leader';
+    if (options.state.hasOldLevel) return 'loading';
     if (options.consensus.isLeader) return this.runOnLeader(pairs, basis);
     if (pairs.length === 0) return (await options.catchUp()) ? null : 'no-leader';
     const outcome = await this.ask(leader, pairs, basis);

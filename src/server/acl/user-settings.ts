@@ -3,16 +3,14 @@
  * that create the user. Settings are name=value lines, so names are escaped. Rules never contain
  * line breaks or tabs.
  *
- * An older release must preserve rules for commands that it doesn't know. So a rule for a command
- * that tgcache's first release lacked (`laterCommands`) is disguised as an argument of UNWATCH,
- * which takes none: "-eval" is stored as "+unwatch|-eval". The older release keeps that rule when
- * it changes the user, and the rule allows nothing there. Release 0.4.0 would decode it, and drop
- * it if the name is unknown, so newer names also get a "!" mark: "+unwatch|!-@json".
+ * A rule for one of `laterCommands` is stored as an argument of UNWATCH, which takes none: "-eval"
+ * becomes "+unwatch|-eval". A release that doesn't know the command keeps that rule when it changes
+ * the user, and the rule allows nothing there. Newer names also get a "!" mark: "+unwatch|!-@json".
+ * Shards compare the stored text, so a rule's form must never change.
  */
 
 import { TgError } from '../../errors.js';
 import { userPrefix } from '../../group/group.js';
-import { oldestPeer } from '../../levels.js';
 import { keyspaceSpecs } from '../../statemachine/api/commands.js';
 import { fullName } from '../../statemachine/api/specs.js';
 import type { AclCommands } from './acl-commands.js';
@@ -25,10 +23,13 @@ const separator = '\t';
 const escapePrefix = '+unwatch|';
 const newerMark = '!';
 
-/** The commands and categories that the oldest member of a cluster may not know. */
+/** The commands of higher levels are stored with `newerMark`. */
+const unmarkedLevelMax = 5;
+
+/** The commands and categories that are stored with `newerMark`. */
 const newerNames: ReadonlySet<string> = new Set([
   ...['json', 'bloom', ...lackingCategories].map((category) => `@${category}`),
-  ...keyspaceSpecs.filter(({ level = 0 }) => level > oldestPeer.level).map(fullName),
+  ...keyspaceSpecs.filter(({ level = 0 }) => level > unmarkedLevelMax).map(fullName),
   ...lackingCommands.keys(),
 ]);
 

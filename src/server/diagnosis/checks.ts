@@ -7,6 +7,7 @@ import { duration, finding, unreachable } from '../../group/findings.js';
 import type { Group, GroupReport } from '../../group/group.js';
 import type { CertificateFacts, Finding } from '../../group/node-reports.js';
 import { canStore } from '../../group/node-status.js';
+import { oldestPeer } from '../../levels.js';
 import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { StreamedView } from '../../statemachine/api/keys.js';
@@ -44,6 +45,10 @@ function service({ nodeId, group }: CheckedParts): Finding[] {
         return [];
       case 'loading':
         return [finding('lagging', nodeId, `${nodeId} is loading its data.`)];
+      case 'oldLevel':
+        // A node that is still catching up may simply not have reached the entry with the level.
+        if (group.isLeader || !group.isCurrent) break;
+        return [waitingForLevel(nodeId, group.level)];
       case 'stuck':
       case 'lagging':
         // A node that can't write to its disk gets a finding about the disk instead.
@@ -61,6 +66,16 @@ function service({ nodeId, group }: CheckedParts): Finding[] {
     }
   }
   return [];
+}
+
+function waitingForLevel(nodeId: string, level: number): Finding {
+  const cause =
+    `${nodeId} can't serve clients, because the cluster is at level ${level} and this release ` +
+    `needs level ${oldestPeer.level}.`;
+  const remedy =
+    `Make sure that every member runs ${oldestPeer.release} or later, and send ` +
+    'TGCACHE RAISE-LEVEL to the leader.';
+  return { ...finding('lagging', nodeId, cause), remedy };
 }
 
 function describeLag(nodeId: string, backlogMs: number): string {

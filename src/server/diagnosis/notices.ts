@@ -1,7 +1,7 @@
 /** Finds settings that may not do what an operator expects. Features add their own notices. */
 import type { Group, GroupReport, SharedSettings } from '../../group/group.js';
 import type { Notice } from '../../group/node-reports.js';
-import { commandLimits, effectiveValue, isFormed, sharedValue } from '../../group/shared-values.js';
+import { effectiveValue, isFormed, sharedValue } from '../../group/shared-values.js';
 import { MiB } from '../../limits.js';
 import type { SettingsAccess } from '../../settings/settings-access.js';
 import { policySetting } from '../../statemachine/api/admission.js';
@@ -61,21 +61,6 @@ function* replacedPolicy({ nodeId, settings, sharedSettings }: NoticeParts): Ite
   };
 }
 
-/** Reports the limits on one command's memory and work that haven't been set. */
-function* missingLimits({ settings, sharedSettings }: NoticeParts): Iterable<Notice> {
-  const missing = commandLimits.filter((name) => sharedSettings.clusterSetting(name) === null);
-  if (missing.length === 0) return;
-  const values = missing.map((name) => `${name} ${settings.redisValue(name)}`);
-  yield {
-    check: 'no-command-limits',
-    nodes: [],
-    cause:
-      "This cluster was created by an older release, so it doesn't enforce " +
-      `${missing.join(' or ')}.`,
-    remedy: `Once you no longer need to roll back, run CONFIG SET ${values.join(' ')}.`,
-  };
-}
-
 function* leftoverRestore({ nodeId, settings }: NoticeParts): Iterable<Notice> {
   if (!settings.configured.get('restore-from')) return;
   yield {
@@ -117,7 +102,6 @@ export function findNotices(parts: NoticeParts): Notice[] {
   return [
     ...ignoredSettings(parts),
     ...replacedPolicy(parts),
-    ...missingLimits(parts),
     ...leftoverRestore(parts),
     ...(smallDisk === null ? [] : [smallDisk]),
   ];

@@ -52,8 +52,6 @@ export const notices = {
   'replaced-policy':
     'A node was given a Redis [eviction policy](../operate/eviction.md) that is not available, ' +
     'so the cluster uses TLRU instead.',
-  'no-command-limits':
-    'A limit is still off [after an upgrade](../operate/upgrading.md#after-the-upgrade).',
   'leftover-restore':
     'A member still has `restore-from`. If all disks are lost, that backup may be restored again.',
   'small-disk':

@@ -11,7 +11,7 @@ import type { AssembledNode } from '../../../src/assembly/start-node.js';
 import { TgError } from '../../../src/errors.js';
 import type { Feature } from '../../../src/features/feature.js';
 import type { Membership } from '../../../src/group/membership.js';
-import { firstLevel, newestLevel } from '../../../src/levels.js';
+import { firstLevel, newestLevel, oldestPeer } from '../../../src/levels.js';
 import type { Logger } from '../../../src/log.js';
 import { formatHostPort } from '../../../src/net/host-port.js';
 import { NodeHost } from '../../../src/node/node-host.js';
@@ -121,10 +121,12 @@ export class SimNode {
   applyMs = 0;
   /** True if the disk is full. The process cannot run then. */
   diskFull = false;
-  /** The level of the running version (src/levels.ts). */
+  /**
+   * The level of the running version (src/levels.ts). A lower one stands in for an earlier release,
+   * which accepts any peer and serves at any level. Below `oldestPeer`, it is only good for writing
+   * old data with simple commands.
+   */
   level = newestLevel();
-  /** Simulated nodes of all levels know the same messages, so they accept each other. */
-  oldestPeer: NodeAdapters['oldestPeer'] = { release: '0.1.0', level: firstLevel };
   /** The pieces of the file that `restore-from` names. Null if it does not exist. */
   backup: readonly Uint8Array[] | null = null;
   /** True if the node has run an older version in this run. */
@@ -249,7 +251,7 @@ export class SimNode {
         heapBytes: this.heapBytes,
       },
       level: this.level,
-      oldestPeer: this.oldestPeer,
+      oldestPeer: this.level < newestLevel() ? { release: '0.1.0', level: firstLevel } : oldestPeer,
       clock,
       random: seeded,
       directory: this.directory(life, clock),

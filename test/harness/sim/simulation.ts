@@ -6,7 +6,7 @@
  */
 
 import { agreedLimits } from '../../../src/agreed-limits.js';
-import { firstLevel } from '../../../src/levels.js';
+import { oldestPeer } from '../../../src/levels.js';
 import { nodeLimits } from '../../../src/node/limits.js';
 import type { NodeConfig } from '../../../src/settings/node-config.js';
 import { BulkClients } from './bulk-clients.js';
@@ -169,7 +169,7 @@ export class Simulation implements Recovered {
         expectsMismatch: () => this.invariants.wrongStates.hasChangedState,
         clients: { wires: this.wires, region: 'nodes' },
       });
-      if (at < olderNodes) Object.assign(node, { level: firstLevel, wasOlder: true });
+      if (at < olderNodes) Object.assign(node, { level: oldestPeer.level, wasOlder: true });
       if (wildWalls) node.wallOffsetMs = (random(1000) - 500) * 10_000;
       return node;
     });

@@ -28,6 +28,7 @@ beforeEach(() => {
     risesByItself: () => true,
     self: 'n1',
     own: 3,
+    oldest: 1,
     levelOf: (id) => said.get(id) ?? null,
     leads: () => leads,
     configuration: () => configuration,

@@ -36,6 +36,7 @@ class World {
           return world.leader === id;
         },
       },
+      state: { hasOldLevel: false },
       holds: {
         get isActive() {
           return world.held === id;

@@ -58,17 +58,6 @@ it('names a shared setting that is ignored, once for all nodes', async () => {
   await followRemedy(leader, 'ignored-setting');
 });
 
-it('names limits that were never set, but not those that were turned off', async () => {
-  const node = await startNode();
-  await node.server.sharedSettings.changeSettings([
-    ['command-memory-limit', ''],
-    ['command-work-limit', ''],
-  ]);
-  await followRemedy(node, 'no-command-limits');
-  await node.command('CONFIG', 'SET', 'command-work-limit', 0);
-  expect(await noticesAt(node)).toEqual([]);
-});
-
 it('names a shard without shard-name, and a leftover restore-from', async () => {
   const node = await startNode();
   await node.command('TGCACHE', 'SHARD', 'ENABLE', 'a');
