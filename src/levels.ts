@@ -8,6 +8,9 @@
  * next number here. Its new commands, arguments and changed behavior refer to their entry
  * (statemachine/specs/command-spec.ts).
  *
+ * An entry up to the level of `oldestPeer` is only needed to replay stored logs and to read or
+ * write stored data.
+ *
  * Each comment below says what is true from that level on. GLOSSARY.md defines their terms.
  */
 
@@ -90,20 +93,11 @@ const table = {
    * (Redis's compact lists) with the length encoding that Redis has written since 2026.
    */
   valkeyPayloads: 5,
-  /**
-   * To check that they have the same ACL users, nodes compare the sum of each user's hash, instead
-   * of one hash over all users.
-   */
-  summedUserHashes: 5,
 
   json: 6,
   bloomFilters: 6,
-  /** A node can hold a lease, during which it answers reads without asking the other nodes. */
-  readLeases: 6,
   /** An operator can finish an upgrade immediately, with a command that raises the level. */
   raiseLevelCommand: 6,
-  /** A cluster can look like a single server to its clients. */
-  standaloneMode: 6,
   /** After deletions, the remaining keys are packed together, so memory and snapshots shrink. */
   compaction: 6,
   /** Existing commands accept the options and syntax that Redis 8.8 and Valkey 9.1 added. */
@@ -171,13 +165,9 @@ const table = {
   pastDeadlinesCountAsExpired: 7,
   /** Error messages and edge cases that changed in Redis 8.8 match that version. */
   redis8Replies: 7,
-  /** `notify-keyspace-events` has the letters a, o, c, S, T, I and V. */
-  redis8KeyEvents: 7,
   /** In scripts, a metatable can make `cjson` encode its table as an array, as in Redis 8. */
   cjsonArrayMetatables: 7,
 
-  /** Search has GEO fields, INDEXEMPTY, INDEXMISSING, and other vectors than FLOAT32. */
-  extendedSearchFields: 8,
   /**
    * Shards that have lost data can be repaired from what all the other shards know about the slots'
    * owners.
@@ -185,10 +175,6 @@ const table = {
   shardRepairs: 8,
   /** The target of a slot migration can evict keys to make space, and gets their use counts. */
   evictingMoves: 8,
-  /** All shards can have the same ACL users. */
-  sharedUsers: 8,
-  /** Nodes can pause writes while a backup of all shards is taken. */
-  writeHolds: 8,
   /** The data must fit into the memory of the voting member that has the least. */
   memoryCapacity: 8,
   /**
@@ -203,12 +189,6 @@ const table = {
    * limit takes its parent cgroups into account.
    */
   commandBudgets: 9,
-  /** Nodes compare digests of their data, to find a replica that has diverged. */
-  consistencyChecks: 9,
-  /** Empty nodes can form their cluster from the backup in the setting `restore-from`. */
-  restoreFrom: 9,
-  /** Log positions in the HTTP API can end with a label that identifies their shard. */
-  labelledPositions: 9,
   /**
    * If a bug throws an exception in a script, the script is rolled back, and all nodes give the
    * same error.
@@ -282,15 +262,11 @@ const table = {
    * how many comparisons the sort makes, which differs between Node.js versions.
    */
   fixedJsonSortCost: 13,
-  /** Nodes report how many published messages they have yet to deliver. */
-  messageBacklogReports: 13,
   /**
    * A key that a client blocks on, as with BLPOP, is normally protected from eviction. That no
    * longer applies to keys that match a pattern in the setting `evictable-queues`.
    */
   evictableQueues: 13,
-  /** Heartbeats report the newest round that a majority has answered, which bounds stale reads. */
-  majorityInHeartbeats: 13,
 
   /** Lua's `^` costs the same steps for each power that is slow to compute, and none for others. */
   evenPowerCosts: 14,

@@ -268,7 +268,7 @@ tests:
           - exp_labels: { severity: warning, instance: stays }
             exp_annotations:
               summary: stays has allocated more than twice the memory that its keys use
-              action: Upgrade all members, because compaction requires cluster level 6. If they are already upgraded, report a bug.
+              action: Compaction should have freed this memory, so report a bug.
               manual: docs/reference/findings-and-alerts.md
   - name: a queue grows, a group has no worker, and the name of another queue is hidden
     interval: 10s

@@ -233,7 +233,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has allocated more than twice the memory that its keys use"
-          action: Upgrade all members, because compaction requires cluster level 6. If they are already upgraded, report a bug.
+          action: Compaction should have freed this memory, so report a bug.
           manual: docs/reference/findings-and-alerts.md
       - alert: TgcacheQueueStuck
         # Without the permission for TYPE, the user of Prometheus gets no names of keys.

@@ -10,7 +10,7 @@ import { ByteReader, GrowingWriter } from './byte-cursor.js';
 /** Sends an application message to a peer. Returns false if it was certainly not sent. */
 export type SendToPeer = (to: NodeId, ...payload: readonly Uint8Array[]) => boolean;
 
-/** Don't reuse 2, 3 and 5, which releases up to 0.3.0 used. */
+/** Don't reuse 2, 3 and 5, which earlier releases used. */
 export const ApplicationKind = {
   touches: 1,
   publish: 4,

@@ -39,14 +39,11 @@ const numbers: Readonly<Record<Kind, number>> = {
 };
 /**
  * A flag in the kind byte: the message ends with `leaseMs` (u32), which says how much longer read
- * leases may last. Releases below level 6 don't support it.
+ * leases may last.
  */
 const withLease = 128;
 const leaseBytes = 4;
-/**
- * A flag in a heartbeat's kind byte: `majorityAnswered` (f64) follows its other fields. Releases
- * below level 13 don't support it.
- */
+/** A flag in a heartbeat's kind byte: `majorityAnswered` (f64) follows its other fields. */
 const withMajority = 64;
 
 const envelopeBytes = 1 + 4 + 8;

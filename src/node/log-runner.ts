@@ -8,7 +8,6 @@ import { agreedLimits } from '../agreed-limits.js';
 import { ApplicationKind } from '../codec/application.js';
 import type { ByteReader } from '../codec/byte-cursor.js';
 import { TgError } from '../errors.js';
-import { Level } from '../levels.js';
 import { limits } from '../limits.js';
 import type { LogStore, SnapshotStore, Transport } from '../ports.js';
 import type { RoleChange } from '../raft/effects.js';
@@ -71,8 +70,6 @@ export interface LogRunnerOptions
   readonly random: (bound: number) => number;
   /** Returns the settings that the first leader of a new cluster writes into the log. */
   readonly firstSettings: () => readonly (readonly [string, string])[];
-  /** Returns the feature level (levels.ts) that a peer last reported, or null. */
-  readonly levelOf: (peer: NodeId) => number | null;
   readonly snapshotThresholdBytes: () => number;
   readonly servesLocalReads: () => boolean;
   readonly readsLocallyAsLeader: () => boolean;
@@ -120,7 +117,7 @@ export class LogRunner {
     this.driver = new RaftDriver({
       core: new RaftCore(raftConfig(options, this.firstSnapshot), log),
       logStore,
-      transport: { send: (to, messages) => transport.send(to, this.knownTo(to, messages)) },
+      transport,
       clock,
       disk: parts.health.disk,
       applier: this.makeApplier(replayThrough, loadedThrough),
@@ -173,21 +170,6 @@ export class LogRunner {
     // Some peers may have connected before the log was read.
     this.peerUp();
     this.driver.schedule();
-  }
-
-  /** Removes the fields that the peer's release couldn't decode. */
-  private knownTo(peer: NodeId, messages: readonly Message[]): readonly Message[] {
-    const level = this.options.levelOf(peer) ?? Level.readLeases;
-    if (level >= Level.majorityInHeartbeats) return messages;
-    const withoutMajority = messages.map((each) => {
-      if (each.kind !== 'heartbeat-request') return each;
-      const { majorityAnswered: _, ...older } = each;
-      return older;
-    });
-    if (level >= Level.readLeases) return withoutMajority;
-    // A node that has just started sets `leaseMs`, in case it promised leases before its restart.
-    // We can drop it, because a cluster with such an old member has never used leases.
-    return withoutMajority.map((each) => ('leaseMs' in each ? { ...each, leaseMs: 0 } : each));
   }
 
   private makeSnapshotter(): Snapshotter {
@@ -251,7 +233,7 @@ export class LogRunner {
   }
 
   private makeApplier(replayThrough: LogIndex, loadedThrough: LogIndex): Applier {
-    const { parts, logClock, clockStarter } = this.options;
+    const { parts, logClock } = this.options;
     const { state, consensus, hooks, queue, reads, sent, proposer, sharedSettings, entryRecorder } =
       parts;
     return new Applier({
@@ -265,7 +247,6 @@ export class LogRunner {
       sharedSettings,
       entryRecorder,
       logClock,
-      clockStarter,
       clock: this.options.clock,
       arrivals: this.arrivals,
       slowEntries: this.slowEntries,

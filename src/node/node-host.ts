@@ -19,7 +19,6 @@ import { checkWithheldPeerPort } from '../settings/peer-port.js';
 import { version } from '../version.js';
 import type { RaftDriver } from './consensus/raft-driver.js';
 import { RoleLog } from './consensus/role-log.js';
-import { clockSlewMaxMs } from './consensus/wall-correction.js';
 import { releaseIdleBuffers } from './idle-buffers.js';
 import { LogOpener } from './log-opener.js';
 import { LogRunner } from './log-runner.js';
@@ -43,7 +42,7 @@ import type { Recovered } from './snapshots/recovery.js';
 import { ClockStarter } from './time/clock-starter.js';
 import { LogClock } from './time/log-clock.js';
 import { Ticker, tickMs } from './time/ticker.js';
-import { WallClocks, type WallClocksOptions } from './time/wall-clocks.js';
+import { clockToleranceMs, WallClocks, type WallClocksOptions } from './time/wall-clocks.js';
 
 interface Stores {
   readonly trust: Trust;
@@ -318,7 +317,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       const nowMs = this.wallClocks.nowMs(elapsedMs);
       return nowMs === null ? null : nowMs - keyspace().wallAheadMs;
     };
-    return new LogClock(this.clock, wallMs, () => clockSlewMaxMs(keyspace().level));
+    return new LogClock(this.clock, wallMs, clockToleranceMs);
   }
 
   private makePeerManager({ oldestPeer }: NodeAdapters): PeerManager {
@@ -361,7 +360,6 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     const logStore = directory.logStore(theGroupId);
     const snapshotStore = await directory.snapshotStore(theGroupId);
     const stores = { logStore, snapshotStore, trust: await directory.readTrust() };
-    await this.waitOutOldLeasePromise();
     this.logOpener = this.makeLogOpener(stores);
     const recovered = await this.logOpener.open();
     const { snapshot, configurations } = recovered.log;
@@ -453,18 +451,6 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       opener,
       refuseNewerCluster: (peer) => this.refuseNewerCluster(peer),
     });
-  }
-
-  /**
-   * Waits out any promise not to vote for another node that release 0.4.0 made to its leader while
-   * it ran in this directory. This must finish before the node's first vote.
-   */
-  private async waitOutOldLeasePromise(): Promise<void> {
-    const { directory, clock } = this;
-    const promisedMs = await directory.leasePromiseMs();
-    if (promisedMs === 0) return;
-    await new Promise<void>((done) => clock.after(promisedMs, done));
-    await directory.endLeasePromise();
   }
 
   untilLoaded(): Promise<void> {
@@ -567,7 +553,6 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       electionTicks: electionTicksOf(config),
       heartbeatTicks: Math.max(1, Math.round(settings.number('heartbeat-interval-ms') / tickMs)),
       random: this.random,
-      levelOf: (peer) => this.view.level(peer),
       undoStore: this.directory.undoStore(),
       undoWindowMs: () => 1000 * settings.number('undo-window'),
       clusterId: () => this.directory.identity.clusterId,

@@ -90,8 +90,6 @@ export interface NodeAdapters<Server extends ClientServer = ClientServer> {
     | 'readTrust'
     | 'saveTrust'
     | 'setClusterId'
-    | 'leasePromiseMs'
-    | 'endLeasePromise'
     | 'lastLeaderMs'
     | 'recordLeader'
     | 'close'

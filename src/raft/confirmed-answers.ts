@@ -20,21 +20,11 @@ export class ConfirmedAnswers {
   newest = 0;
   /** The newest round that a majority is known to have answered. */
   majorityRound = 0;
-  private hasLeaderReportedMajority = false;
   private readonly waiting: Pick<HeartbeatRequest, 'round' | 'answered'>[] = [];
 
   /** Takes note of a heartbeat from the leader. */
   record({ round, answered, majorityAnswered }: HeartbeatRequest): void {
-    if (majorityAnswered === undefined) {
-      // A leader of an older release never reports its majority, so we have to trust it. A newer
-      // one only leaves the field out while it doesn't know this node's release.
-      if (this.hasLeaderReportedMajority) return;
-      this.newest = answered;
-      this.majorityRound = answered;
-      return;
-    }
-    if (!this.hasLeaderReportedMajority) this.clear();
-    this.hasLeaderReportedMajority = true;
+    if (majorityAnswered === undefined) return;
     this.majorityRound = Math.max(this.majorityRound, majorityAnswered);
     const { waiting } = this;
     const isNews = answered > (waiting[waiting.length - 1]?.answered ?? this.newest);
@@ -47,7 +37,6 @@ export class ConfirmedAnswers {
   clear(): void {
     this.newest = 0;
     this.majorityRound = 0;
-    this.hasLeaderReportedMajority = false;
     this.waiting.length = 0;
   }
 }

@@ -82,7 +82,10 @@ export interface HeartbeatRequest extends Envelope {
    * sent this message after the follower's answer, even if the network delivers it much later.
    */
   readonly answered: number;
-  /** Newest round that a majority has answered. Absent if either node runs 0.12.0 or earlier. */
+  /**
+   * Newest round that a majority has answered. A 0.14.0 leader omits it until it knows this node's
+   * level, and such a heartbeat proves nothing about staleness.
+   */
   readonly majorityAnswered?: number;
   /** For how long leases that this round confirms may be valid. Absent if there are none. */
   readonly leaseMs?: number;

@@ -2,7 +2,6 @@
  * Combines a keyspace command and its variants (CommandVariant), such as XREAD with BLOCK, into a
  * single local command, which chooses between them based on the arguments.
  */
-import { firstLevel } from '../levels.js';
 import type { Args } from '../resp/args.js';
 import type { KeyspaceSpec } from '../statemachine/api/specs.js';
 import type { CommandVariant } from './extension.js';
@@ -30,8 +29,6 @@ export function withVariants(
       summary,
       complexity,
       syntax,
-      // Variants run on this node and aren't logged, so they work at any cluster level.
-      level: firstLevel,
       keys: { ...keys, isFree },
       // `no_multi` only affects the variants. If none applies, the dispatcher uses the original
       // spec instead.

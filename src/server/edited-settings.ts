@@ -8,8 +8,7 @@ import type { Group, GroupReport, SettingPairs, SharedSettings } from '../group/
 import type { MemberRow, Membership } from '../group/membership.js';
 import type { Notice } from '../group/node-reports.js';
 import { changeRefusal } from '../group/refusals.js';
-import { effectiveValue, isFormed, keepPrefixes, sharedValue } from '../group/shared-values.js';
-import { Level } from '../levels.js';
+import { isFormed, sharedValue } from '../group/shared-values.js';
 import type { Clock, StartValue, StartValuesStore } from '../ports.js';
 import { Args } from '../resp/args.js';
 import { bytesOfSetting, type SettingsAccess } from '../settings/settings-access.js';
@@ -19,8 +18,7 @@ import { hashPassword } from './acl/passwords.js';
 import { keyEventsSetting, loggedKeyEvents } from './commands/key-events-setting.js';
 import { EditVotes } from './edit-votes.js';
 import type { Faults } from './faults.js';
-import { clusterEnabled } from './live-settings.js';
-import { highestLevelOf, isShared, pairsToLog, passwordSetting } from './shared-change.js';
+import { isShared, pairsToLog, passwordSetting, tooNewFor } from './shared-change.js';
 
 export interface EditedSettingsParts {
   readonly nodeId: string;
@@ -287,12 +285,7 @@ export class EditedSettings {
 
   /** Unlike CONFIG SET, an edit never raises the level, because that would prevent a downgrade. */
   private needsHigherLevel(name: string): boolean {
-    const { group, sharedSettings } = this.parts;
-    const value = this.configured(name);
-    if (name === keepPrefixes) return group.level < Level.protectedKeys;
-    if (name === clusterEnabled) return value === 'no' && group.level < Level.standaloneMode;
-    if (effectiveValue(sharedSettings, name, value) !== value) return true;
-    return highestLevelOf(new Map([[name, value]])).level > group.level;
+    return tooNewFor(this.parts.group.level, new Map([[name, this.configured(name)]])) !== null;
   }
 
   /** Logs a change that is computed from the current settings. Returns false if that fails. */

@@ -8,13 +8,11 @@
  * The mark is checked here, so the log doesn't need to know the user.
  *
  * A client may send `number:oldest` instead of the number. `oldest` is the lowest number whose
- * reply it still lacks, so `7:5` confirms that it has received all replies below 5. Older releases
- * don't understand that form, so it is only allowed if the session's name has a dot before the
- * mark, which is added once all members support it.
+ * reply it still lacks, so `7:5` confirms that it has received all replies below 5. Clients only
+ * use that form if the session's name has a dot before the mark, so every new name has one.
  */
 
 import { createHash } from 'node:crypto';
-import { Level } from '../levels.js';
 import type { Random } from '../ports.js';
 import type { Args } from '../resp/args.js';
 import { parseInt64 } from '../statemachine/api/bytes.js';
@@ -26,13 +24,11 @@ const attemptAt = 2;
 const commandAt = 4;
 const secretBytes = 16;
 const markLength = 8;
-const dot = 46;
 /** Maximum length of a session's name, `ID-SECRET`. The secret comes from newSecret() below. */
 const nameLengthMax = 64;
 
 const wrongNumber = `ERR the number of an attempt must be from 1 to ${Number.MAX_SAFE_INTEGER}`;
 const wrongOldest = 'ERR in number:oldest, the oldest number must be from 1 to the number';
-const noOldest = 'ERR number:oldest needs a session with a dot in its name';
 export const onlyExec =
   'ERR in a transaction, use TGCACHE ONCE only with EXEC; it then applies to the whole transaction';
 export const alreadyOnce = 'ERR TGCACHE ONCE cannot contain another TGCACHE ONCE';
@@ -53,9 +49,9 @@ function markOf(user: User): string {
 }
 
 /** Returns a random secret that only this user can use. */
-export function newSecret(user: User, random: Random, level: number): string {
+export function newSecret(user: User, random: Random): string {
   const secret = random.bytes(secretBytes).toString('base64url');
-  return `${secret}${level < Level.heldAnswers ? '' : '.'}${markOf(user)}`;
+  return `${secret}.${markOf(user)}`;
 }
 
 /** Points `attempt` and `command` to the two parts of the arguments. */
@@ -88,7 +84,6 @@ export function attemptFault(user: User, attempt: Args): string | null {
     if (attempt.bytes[start + at] !== mark.charCodeAt(at)) return unknownSession;
   }
   if (numberEnd === attempt.end(1)) return null;
-  if (attempt.bytes[start - 1] !== dot) return noOldest;
   const oldest = parseInt64(attempt.bytes, numberEnd + 1, attempt.end(1));
   return oldest === null || oldest < 1 || oldest > number ? wrongOldest : null;
 }

@@ -1,20 +1,11 @@
 /** What it takes to change shared settings, whether by CONFIG SET or by restarts with an edit. */
 import type { GroupReport, SettingPairs } from '../group/group.js';
-import {
-  commandLimits,
-  evictableQueues,
-  evictPrefixes,
-  storedPairs,
-} from '../group/shared-values.js';
+import { evictPrefixes, storedPairs } from '../group/shared-values.js';
 import { Level } from '../levels.js';
 import { bytesOfSetting, type SettingsAccess } from '../settings/settings-access.js';
 import { policySetting } from '../statemachine/api/admission.js';
 import type { Acl } from './acl/acl.js';
-import {
-  keyEventsSetting,
-  levelOfKeyEvents,
-  sharedKeyEvents,
-} from './commands/key-events-setting.js';
+import { keyEventsSetting, sharedKeyEvents } from './commands/key-events-setting.js';
 
 export const passwordSetting = 'requirepass';
 
@@ -34,16 +25,13 @@ export function pairsToLog(
   return name === keyEventsSetting ? sharedKeyEvents(value) : storedPairs(name, value);
 }
 
-/** Returns the setting whose new value needs the highest level. */
-export function highestLevelOf(values: ReadonlyMap<string, string>): {
-  name: string;
-  level: number;
-} {
-  if (values.get(policySetting) === 'reloadable-tlru')
-    return { name: 'reloadable-tlru', level: Level.reloadableKeys };
-  if (values.get(evictPrefixes)) return { name: evictPrefixes, level: Level.reloadableKeys };
-  if (values.get(evictableQueues)) return { name: evictableQueues, level: Level.evictableQueues };
-  const limit = commandLimits.find((name) => (values.get(name) ?? '0') !== '0');
-  if (limit !== undefined) return { name: limit, level: Level.commandBudgets };
-  return { name: keyEventsSetting, level: levelOfKeyEvents(values.get(keyEventsSetting) ?? '') };
+/** Returns the name of a new value or setting that needs more than the given level, or null. */
+export function tooNewFor(
+  clusterLevel: number,
+  values: ReadonlyMap<string, string>,
+): { name: string; level: number } | null {
+  const level = Level.reloadableKeys;
+  if (clusterLevel >= level) return null;
+  if (values.get(policySetting) === 'reloadable-tlru') return { name: 'reloadable-tlru', level };
+  return values.get(evictPrefixes) ? { name: evictPrefixes, level } : null;
 }

@@ -1,8 +1,8 @@
 /**
  * Stores the data directory's identity, and the node's term and vote. They are kept in a small file
  * outside LevelDB, because LevelDB opens as an empty database if its log is lost, and a node that
- * forgot its vote could vote twice. The file also records the directory's layout. Releases up to
- * 0.4.0 ignore that field, and drop it when they rewrite the file.
+ * forgot its vote could vote twice. The file also records the directory's layout. Files from 0.4.0
+ * and earlier lack that field.
  */
 import { randomBytes } from 'node:crypto';
 import path from 'node:path';

@@ -1,6 +1,5 @@
 /** With each capacity made tiny, a full cluster refuses writes or evicts, and goes on working. */
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { Level } from '../../src/levels.js';
 import {
   type Client,
   type Cluster,
@@ -10,7 +9,6 @@ import {
   until,
   type Value,
 } from '../harness/scenario/index.js';
-import { startMixed } from '../harness/scenario/situations.js';
 import { useLimits } from '../harness/sim/profile.js';
 
 type Words = readonly (string | number)[];
@@ -191,16 +189,4 @@ it('an element that a lost client did not get returns also if no reserve is left
   lost.crash();
   await until(() => cluster.leader.machine.handedOut.count === 0);
   expect(await client.call('LLEN', 'jobs')).toBe(1);
-});
-
-it('the leader refuses writes before it logs them while a member is older', {
-  tags: 'release',
-}, async () => {
-  onTestFinished(useLimits(fewPages));
-  cluster = await startMixed(Level.nodeCapacities - 1);
-  client = await cluster.leader.connect();
-  expect(cluster.leader.machine.level).toBeLessThan(Level.nodeCapacities);
-  expect(await fill(setValue)).toContain(`${refusal}no page of memory is free`);
-  expect(await client.call('DEL', 'k0')).toBe(1);
-  await cluster.equalDigest();
 });

@@ -29,34 +29,29 @@ async function expectPolicy(node: ScenarioNode, name: string): Promise<void> {
 const oldKeys = Array.from({ length: 50 }, (_, at) => `old${at + 1}`);
 
 it.each([
-  ['missed at a follower', 11, 0.7],
-  ['missed at a follower', 10, 0.1],
-  ['missed by GETDEL', 11, 0.7],
-  ['loaded in vain', 11, 0.1],
-])(
-  'after evicted keys are %s at level %i, probation has the share %f',
-  async (how, level, share) => {
-    const cluster = await startCluster({
-      level,
-      set: { maxkeys: '400', 'maxmemory-policy': 'allkeys-tlru' },
-    });
-    const node = cluster.node('n2');
-    await fill(cluster, 'old', 300);
-    await fill(cluster, 'new', 200);
-    if (how === 'missed by GETDEL') for (const key of oldKeys) await node.command('GETDEL', key);
-    else {
-      const [position] = (await node.command('TGCACHE', 'GET', ...oldKeys)) as string[];
-      await pass(2000);
-      await node.command('DEL', ...oldKeys);
-      for (const key of how === 'loaded in vain' ? oldKeys : []) {
-        expect(await node.command('SET', key, 'v', 'IFUNCHANGED', position!)).toBeNull();
-      }
+  ['missed at a follower', 0.7],
+  ['missed by GETDEL', 0.7],
+  ['loaded in vain', 0.1],
+])('after evicted keys are %s, probation has the share %f', async (how, share) => {
+  const cluster = await startCluster({
+    set: { maxkeys: '400', 'maxmemory-policy': 'allkeys-tlru' },
+  });
+  const node = cluster.node('n2');
+  await fill(cluster, 'old', 300);
+  await fill(cluster, 'new', 200);
+  if (how === 'missed by GETDEL') for (const key of oldKeys) await node.command('GETDEL', key);
+  else {
+    const [position] = (await node.command('TGCACHE', 'GET', ...oldKeys)) as string[];
+    await pass(2000);
+    await node.command('DEL', ...oldKeys);
+    for (const key of how === 'loaded in vain' ? oldKeys : []) {
+      expect(await node.command('SET', key, 'v', 'IFUNCHANGED', position!)).toBeNull();
     }
-    await fill(cluster, 'later', 30);
-    await cluster.equalDigest();
-    expect(cluster.node('n3').machine.keyspace.evictionPreview.probationShare).toBe(share);
-  },
-);
+  }
+  await fill(cluster, 'later', 30);
+  await cluster.equalDigest();
+  expect(cluster.node('n3').machine.keyspace.evictionPreview.probationShare).toBe(share);
+});
 
 it('a new cluster has the LRU of its flags, and CONFIG SET changes it', async () => {
   const cluster = await startCluster({
@@ -83,12 +78,7 @@ it('below level 11 the names mean TLRU, and an upgrade changes no policy', async
   node.sim.level = newestLevel();
   await node.start();
   await cluster.ready();
-  expect(await setPolicy(node, 'volatile-lru')).toBe('OK');
-  expect(node.machine.level).toBe(10);
-  // A node of an older release would stop at any other value.
-  expect(node.machine.clusterSetting('maxmemory-policy')).toBe('volatile-tlru');
-  await node.command('TGCACHE', 'RAISE-LEVEL');
-  await expectPolicy(node, 'volatile-tlru');
+  await expectPolicy(node, 'allkeys-tlru');
   await setPolicy(node, 'volatile-lru');
   await expectPolicy(node, 'volatile-lru');
 });
@@ -153,22 +143,6 @@ it('slots move between shards with LRU and with TLRU', async () => {
   await moveSlots(a, b, rangeOfKey('k'));
   await moveSlots(b, a, rangeOfKey('k'));
   expect(await a.leader.command('GET', 'k')).toBe('v');
-});
-
-it('CONFIG SET gives LRU to a sharing shard that has reached level 11 last', async () => {
-  const set = { maxmemory: '9mb', 'maxmemory-policy': 'allkeys-tlru' };
-  const shards = await startShards(2, { nodes: 1, level: 10, isShared: true, set });
-  for (const shard of shards) {
-    const node = shard.leader;
-    await node.stop();
-    node.sim.level = newestLevel();
-    await node.start();
-    await shard.ready();
-    await node.command('TGCACHE', 'RAISE-LEVEL');
-    await expectPolicy(node, 'allkeys-tlru');
-    expect(await setPolicy(node, 'allkeys-lru')).toBe('OK');
-    await expectPolicy(node, 'allkeys-lru');
-  }
 });
 
 it('a policy from a shard of an older release ends the newer policies', () => {

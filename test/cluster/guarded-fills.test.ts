@@ -1,5 +1,6 @@
 /** Guarded fills at whole nodes: through failovers, upgrades and moves, and with permissions. */
 import { expect, it } from 'vitest';
+import { newestLevel } from '../../src/levels.js';
 import { type ScenarioNode, startCluster, startNode } from '../harness/scenario/index.js';
 import { moveSlots, rangeOfKey, startShards } from '../harness/scenario/shards.js';
 import { ask, logIn } from '../harness/scenario/users.js';
@@ -34,14 +35,12 @@ it('a position holds at the next leader, and feeds report no absent keys', async
 it('a position from before level 10 is refused', async () => {
   const cluster = await startCluster({ nodes: 1, level: 9 });
   const node = cluster.leader;
+  const position = await miss(node);
   await node.stop();
-  node.sim.level = 10;
+  node.sim.level = newestLevel();
   await node.start();
   await cluster.ready();
-  const position = await miss(node);
-  await expect(node.command('TGCACHE', 'UNCHANGED', 'k', position)).rejects.toThrow(
-    'need level 10',
-  );
+  expect(await node.command('TGCACHE', 'UNCHANGED', 'k', position)).toBeNull();
   expect(await fill(node, position)).toBeNull();
   expect(await fill(node, await miss(node))).toBe('OK');
 });

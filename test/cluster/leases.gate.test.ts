@@ -213,18 +213,6 @@ it('INFO, the metrics and the nodes of the console say who holds a lease', async
   expect(nodes[0].says.lease).toMatchObject({ isHeld: true, waitedMs: { n2: expect.any(Number) } });
 });
 
-it('a node keeps the promise that release 0.4.0 has stored, once', async () => {
-  const cluster = await startCluster();
-  const node = cluster.followers[0]!;
-  node.crash();
-  node.sim.disk.leasePromiseMs = 1000;
-  await node.start();
-  await pass(990);
-  expect(node.sim.core).toBeNull();
-  await cluster.ready();
-  expect(node.sim.disk.leasePromiseMs).toBe(0);
-});
-
 describe.each(['leader', 'follower'] as const)('the lease of a suspended %s ends', (role) => {
   it.each(
     byTier({ quick: 1 }, [

@@ -151,7 +151,7 @@ it.each(['allkeys-lru', 'volatile-ttl', 'reloadable-tlru'])(
   },
 );
 
-describe("an upgraded node among nodes of the previous release that haven't raised the level", () => {
+describe('an upgraded node whose leader runs the previous release at a lower level', () => {
   async function startWaiting(): Promise<{ cluster: Cluster; waiting: ScenarioNode }> {
     const cluster = await startOld(oldestPeer.level - 1);
     for (const node of cluster.nodes) {
@@ -165,7 +165,7 @@ describe("an upgraded node among nodes of the previous release that haven't rais
     return { cluster, waiting };
   }
 
-  it('asks for TGCACHE RAISE-LEVEL in its log and its findings, and serves after that', async () => {
+  it('asks for TGCACHE RAISE-LEVEL in its log and findings, and then serves', async () => {
     const { cluster, waiting } = await startWaiting();
     await expectNoService(waiting);
     await pass(12_000);

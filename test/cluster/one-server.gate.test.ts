@@ -91,13 +91,6 @@ describe('cluster-enabled no', () => {
     expect(await dryRun('+cluster')).toBe('OK');
     expect(await dryRun('+@all', '-cluster')).toMatch(/no permissions/);
   });
-
-  it('is refused while a member would ignore it', async () => {
-    const cluster = await startCluster({ level: 5 });
-    const set = cluster.leader.command('CONFIG', 'SET', 'cluster-enabled', 'no');
-    await expect(set).rejects.toThrow("'cluster-enabled' is for clusters whose nodes all know it");
-    expect(await cluster.leader.command('INFO', 'cluster')).toContain('cluster_enabled:1');
-  });
 });
 
 describe('notify-keyspace-events', () => {

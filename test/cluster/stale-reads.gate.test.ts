@@ -153,17 +153,3 @@ it('a cut-off follower returns an expired key for at most max-staleness-ms', asy
   expect(lastReadMs).toBeGreaterThan(expiryMs);
   expect(lastReadMs - expiryMs).toBeLessThanOrEqual(limitMs);
 });
-
-it('a follower of 0.12.0 is not made to wait for a distant majority', async () => {
-  const set = { 'read-consistency': 'local', 'max-staleness-ms': 420 };
-  const cluster = await startCluster({ nodes: 5, level: 12, set });
-  await cluster.leader.command('SET', 'k', 'old');
-  for (const far of ['n3', 'n4', 'n5']) cluster.links.clog(cluster.leader.id, far, 600);
-  await pass(1500);
-  const client = await connectReader(cluster.node('n2'));
-  for (const endMs = now() + 500; now() < endMs; await pass(readEveryMs)) {
-    const sentMs = now();
-    expect(await client.call('GET', 'k')).toBe('old');
-    expect(now() - sentMs).toBeLessThan(readEveryMs);
-  }
-});

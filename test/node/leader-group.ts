@@ -79,7 +79,6 @@ export function leaderGroup(
     isHeld: () => false,
     ...parts,
     logClock,
-    clockStarter: { isLeaderOlder: false },
     clock,
     slowEntries: new SlowEntries({ clock, logStore: {}, logger }),
     keyLosses: new KeyLosses({ ...parts, logger, replayThrough: 0, onMostLost: () => {} }),

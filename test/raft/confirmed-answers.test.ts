@@ -43,9 +43,9 @@ test('one of three voters is confirmed immediately, unless the leader knows of m
   expect(beat(3, 2, 1)).toEqual([1, 1]);
 });
 
-test('a leader is only trusted without a majority if it has never reported one', () => {
+test('a heartbeat that reports no majority confirms nothing', () => {
   const beat = follower();
-  expect(beat(2, 1)).toEqual([1, 1]);
+  expect(beat(2, 1)).toEqual([0, 0]);
   expect(beat(3, 2, 1)).toEqual([1, 0]);
   expect(beat(4, 3)).toEqual([1, 0]);
 });

@@ -293,6 +293,6 @@ export function heartbeat(
   committed = leaderCommit,
   answered = 0,
 ): Bench {
-  const told = { leaderCommit, committed, answered };
+  const told = { leaderCommit, committed, answered, majorityAnswered: answered };
   return bench.step({ kind: 'heartbeat-request', from, term, round, ...told });
 }

@@ -125,17 +125,10 @@ describe('a large reply', () => {
     expect(closes(home.log)).toEqual([]);
   });
 
-  it.each([
-    [
-      'a transaction at level 9',
-      9,
-      [['MULTI'], ['MGET', ...repeated(9000, 'k')], ['DEL', 'k'], ['EXEC']],
-    ],
-    ['local commands', 10, [['MULTI'], ...repeated(9, ['ECHO', 'x'.repeat(600_000)]), ['EXEC']]],
-  ])('of %s closes the client, which is logged', async (_name, level, commands) => {
-    const { leader } = await startCluster({ nodes: 1, level, set: () => small });
+  it('of local commands closes the client, which is logged', async () => {
+    const commands = [['MULTI'], ...repeated(9, ['ECHO', 'x'.repeat(600_000)]), ['EXEC']];
+    const { leader } = await startCluster({ nodes: 1, set: () => small });
     const client = await leader.connect();
-    await client.call('SET', 'k', 'v'.repeat(500));
     await expect(client.pipeline(commands)).rejects.toThrow(/closed/);
     expect(await leader.command('INFO', 'stats')).toContain('output_buffer_limit_disconnections:1');
     expect(closes(leader.log)).toEqual([expect.stringContaining('command-memory-limit')]);

@@ -1,5 +1,6 @@
 /** The newest commands in a cluster: clients that wait, older members, and lacking types. */
 import { describe, expect, it } from 'vitest';
+import { oldestPeer } from '../../src/levels.js';
 import { now, pass, startCluster, startNode } from '../harness/scenario/index.js';
 import { startMixed } from '../harness/scenario/situations.js';
 
@@ -31,16 +32,9 @@ it('a consumer that waits with CLAIM gets entries that are released or become id
   expect(now() - deliveredMs).toBeLessThan(5300);
 });
 
-it('what a member of 0.4.0 does not know is refused with its name', async () => {
-  const cluster = await startMixed(5);
-  for (const line of [
-    'BF.ADD f a',
-    'BITOP ONE d a b',
-    'HSETEX h NX FIELDS 1 f v',
-    'XADD x IDMPAUTO p * f v',
-    'XNACK x g FAIL IDS 1 1-0',
-    'XREADGROUP GROUP g c BLOCK 0 CLAIM 5 STREAMS x >',
-  ]) {
+it('what a member of the previous release does not know is refused with its name', async () => {
+  const cluster = await startMixed(oldestPeer.level);
+  for (const line of ['SET k v RELOADABLE', 'CONFIG SET evict-prefixes cache:']) {
     await expect(cluster.leader.command(...words(line)), line).rejects.toThrow(
       'is for clusters whose nodes all know it: n3 runs an older version',
     );

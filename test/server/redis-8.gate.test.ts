@@ -1,13 +1,11 @@
 /** What programs for Redis 8 expect of tracking, events, scripts, errors and statistics. */
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { newestLevel } from '../../src/levels.js';
 import { serverLimits } from '../../src/server/limits.js';
 import {
   type Client,
   encode,
   pass,
   type ScenarioNode,
-  startCluster,
   startNode,
 } from '../harness/scenario/index.js';
 import { setLimits } from '../harness/set-limits.js';
@@ -170,51 +168,10 @@ describe('keyspace events', () => {
   });
 });
 
-describe('results that depend on the level', () => {
-  const lua = (source: string) => `EVAL "${source}" 0`;
-  const again = "return cjson.encode(cjson.decode('[[],{}]'))";
-  /** A command with a part of its reply at level 6, and from level 7 on. */
-  const results = [
-    ['DELEX set IFEQ x', 'WRONGTYPE', 'ERR Key should be of string type'],
-    ['HEXPIRE h 9 NX GT FIELDS 1 a', 'Mandatory', 'Multiple condition flags'],
-    ['HEXPIRE h 9 NX NX FIELDS 1 a', 'Mandatory', '-2'],
-    ['HGETEX h SOON 1 FIELDS 1 a', 'Mandatory', 'unknown argument: SOON'],
-    ['HSETEX h FIELDS 1 a b c', 'wrong number', 'unknown argument: c'],
-    [lua("return redis.call('BITCOUNT', 'no', 'x', 'y') + 7e9"), '7000000000', 'not an integer'],
-    [lua("return redis.call('BITPOS', 'no', 1, 'x')"), '-1', 'not an integer'],
-    [lua("return redis.call('SORT', 'set', 'BY', 'no')"), 'c,a,b', 'a,b,c'],
-    ['SORT set BY no', 'c,a,b', 'c,a,b'],
-    [lua("return tostring(redis.acl_check_cmd('GET'))"), 'true', 'Wrong number of args'],
-    [lua("return tostring(redis.acl_check_cmd('PUBLISH'))"), 'true', 'Wrong number of args'],
-    [lua(`cjson.decode_array_with_array_mt(true) ${again}`), 'attempt to call', '[[],{}]'],
-    [lua(again), '[{},{}]', '[{},{}]'],
-    [lua('return cjson.encode(setmetatable({}, {__is_cjson_array = true}))'), '{}', '[]'],
-    ['INFO stats', 'expired_keys:0', 'expired_keys:1'],
-    ['INFO stats', 'expired_subkeys:0', 'expired_subkeys:1'],
-  ] as const;
-
-  it('newer letters of events need all nodes to know them, and raise the level', async () => {
-    const cluster = await startCluster({ level: 6 });
-    const set = () => cluster.node('n3').command('CONFIG', 'SET', 'notify-keyspace-events', 'hS');
-    for (const id of ['n3', 'n2', 'n1']) {
-      const upgraded = cluster.node(id);
-      await upgraded.stop();
-      upgraded.sim.level = newestLevel();
-      await upgraded.start();
-      await cluster.ready();
-      if (id !== 'n1') await expect(set()).rejects.toThrow('n1 runs an older version');
-    }
-    expect(await set()).toBe('OK');
-    expect(cluster.leader.group.level).toBe(7);
-  });
-
-  it.each([6, 7])('at level %i', async (level) => {
-    admin = await (await startCluster({ level })).leader.connect();
-    await run('SADD set c a b', 'SET k v PXAT 1', 'HSETEX h PXAT 1 FIELDS 1 a 1');
-    for (const [line, before, after] of results) {
-      expect(String(await run(line)), line).toContain(level < 7 ? before : after);
-    }
-  });
+it('a key or field with a deadline in the past counts as expired', async () => {
+  await start();
+  await run('SET k v PXAT 1', 'HSETEX h PXAT 1 FIELDS 1 a 1');
+  await expectInfo('expired_keys:1', 'expired_subkeys:1');
 });
 
 describe('clients and statistics', () => {

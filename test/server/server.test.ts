@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
+import { oldestPeer } from '../../src/levels.js';
 import { limits } from '../../src/limits.js';
 import {
   type Client,
@@ -256,7 +257,7 @@ describe('refusals in a cluster', () => {
   });
 
   it('wait while the answer would be unknown-member', async () => {
-    const cluster = await startMixed(3, redirects);
+    const cluster = await startMixed(oldestPeer.level, redirects);
     const [leader, older] = [cluster.node('n2'), cluster.node('n3')];
     // The next leader has not heard since its start which release the lost member runs.
     older.crash();
@@ -264,12 +265,12 @@ describe('refusals in a cluster', () => {
     await leader.start();
     await use(await cluster.changeLeader(leader));
     const write = vi.spyOn(node.group, 'write');
-    client.send('HSET a f 1\r\nSET b 2\r\nHGET a f\r\n');
+    client.send('SET a 1 RELOADABLE\r\nSET b 2\r\nGET a\r\n');
     await until(() => parkedAt(node).length === 1);
     expect(write).toHaveLastReturnedWith('unknown-member');
     older.sim.level = node.sim.level;
     await older.start();
-    expect(await client.take(16)).toBe(':1\r\n+OK\r\n$1\r\n1\r\n');
+    expect(await client.take(17)).toBe('+OK\r\n+OK\r\n$1\r\n1\r\n');
   });
 });
 

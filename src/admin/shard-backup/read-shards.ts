@@ -11,7 +11,7 @@ import { CommandError } from '../command-error.js';
 import { type Operator, type Output, reportEveryMs } from '../operator.js';
 import { pollMs, sendCommand } from '../shards/shards.js';
 import { ownsEachSlotOnce } from './manifest.js';
-import { isUnknownStep, type ListedShard, olderRelease, ShardLink } from './shard-link.js';
+import { type ListedShard, ShardLink } from './shard-link.js';
 
 /** A shard whose snapshot has been opened, which fixes the state that its backup will contain. */
 export interface FixedShard {
@@ -98,11 +98,7 @@ function interruption(error: unknown): Interrupted {
 }
 
 async function listShards(nodes: NodeFinder): Promise<ListedShard[]> {
-  const reply = await sendCommand(nodes, 'TGCACHE', 'SHARD-BACKUP', 'SHARDS').catch(
-    (error: Error) => {
-      throw isUnknownStep(error) ? new CommandError(`the node ${olderRelease}`) : error;
-    },
-  );
+  const reply = await sendCommand(nodes, 'TGCACHE', 'SHARD-BACKUP', 'SHARDS');
   const shards: ListedShard[] = JSON.parse(reply);
   return shards.sort((one, other) => one.name.localeCompare(other.name, 'en', { numeric: true }));
 }

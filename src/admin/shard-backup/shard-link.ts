@@ -20,9 +20,6 @@ export interface ListedShard {
   readonly nodes: readonly { readonly address: string; readonly tlsAddress: string | null }[];
 }
 
-export const olderRelease = 'runs a version that cannot back up all shards together: upgrade it';
-export const isUnknownStep = ({ message }: Error) => /unknown subcommand/i.test(message);
-
 /**
  * The timeout for one step. PAUSE may have to wait for a slot handover, the moment in a migration
  * when the slots change their owner.
@@ -96,7 +93,6 @@ export class ShardLink {
 
 /** Returns an Interrupted if another attempt may succeed. */
 function failureAt({ name }: ListedShard, error: Error): CommandError {
-  if (isUnknownStep(error)) return new CommandError(`shard ${name} ${olderRelease}`);
   const text = `shard ${name}: ${errorForPeople(error.message)}`;
   const isFinal = error instanceof ErrorReply && !isTransient(error);
   return isFinal ? new CommandError(text) : new Interrupted(text);

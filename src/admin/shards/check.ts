@@ -1,7 +1,6 @@
 /** Implements `shard check`, which watches live traffic for anything that sharding would break. */
 import { randomBytes } from 'node:crypto';
 import type { NodeFinder } from '../client/nodes.js';
-import { CommandError } from '../command-error.js';
 import type { Operator } from '../operator.js';
 import { type CheckReport, CheckTally } from './check-report.js';
 import { sendCommand } from './shards.js';
@@ -22,12 +21,7 @@ export async function checkForShards(
   const tally = new CheckTally();
   const renew = async (...words: string[]) =>
     tally.add(JSON.parse(await sendCommand(nodes, 'TGCACHE', 'SHARD-CHECK', id, ...words)));
-  await renew().catch((error: Error) => {
-    if (!error.message.startsWith('unknown subcommand')) throw error;
-    throw new CommandError(
-      "this node's version does not support this check: upgrade the cluster first",
-    );
-  });
+  await renew();
   say(`Watching the cluster for ${seconds} s. Press Ctrl-C to stop early`);
   const begunMs = performance.now();
   let untilMs = begunMs + seconds * 1000;

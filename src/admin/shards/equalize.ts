@@ -123,7 +123,7 @@ function textsIn(reply: Reply): Texts {
 }
 
 function adjustmentOf(shard: string, found: Setup, wanted: Setup): Adjustment {
-  // Releases before 0.8.0 lack some of these settings.
+  // The previous release lacks the newest of these settings.
   const settings = comparedSettings
     .filter((name) => found.settings.has(name) && wanted.settings.has(name))
     .map((name) => ({ name, from: found.settings.get(name)!, to: wanted.settings.get(name)! }))

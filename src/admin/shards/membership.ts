@@ -17,7 +17,6 @@ import {
   shardStatus,
   statusWhen,
 } from './shards.js';
-import { sharingOrder } from './sharing.js';
 
 export const shardName = (nth: number) => `s${nth}`;
 
@@ -30,7 +29,7 @@ export async function enableShards(
 ): Promise<string> {
   const name = wanted ?? ((await nameIn(shardOrder(nodes, 'NAME'))).name || shardName(1));
   const enabled = isShared
-    ? sharingOrder(nodes, 'ENABLE', name, 'SHARED')
+    ? shardOrder(nodes, 'ENABLE', name, 'SHARED')
     : shardOrder(nodes, 'ENABLE', name);
   await enabled.catch(async (error) => {
     const status = isShardAlready(error) ? await shardStatus(nodes) : null;
@@ -39,7 +38,7 @@ export async function enableShards(
     if (status.shards.length > 1) {
       throw new CommandError(`${error.message}: use 'tgcache-node shard share --from ${name}'`);
     }
-    await sharingOrder(nodes, 'SHARE');
+    await shardOrder(nodes, 'SHARE');
   });
   return name;
 }

@@ -18,7 +18,6 @@ import { type PlannedMove, planBalance, planEmptying } from './balance.js';
 import { checkFit, type SizedShard } from './fit.js';
 import {
   findProblem,
-  isUnknownOrder,
   type MoveRow,
   nodesOfShards,
   pollMs,
@@ -167,9 +166,6 @@ async function begin(nodes: NodeFinder, move: Wanted, mayEvict: boolean): Promis
       ...(mayEvict ? ['EVICT'] : []),
     );
   } catch (error) {
-    if (mayEvict && isUnknownOrder(error as Error)) {
-      throw new CommandError(`shard ${move.from} does not support --evict: upgrade it first`);
-    }
     // If the first reply was lost, the retry is refused even though the migration has started.
     if ((await unplanned()).slots.length === 0) return;
     if (!(error instanceof CommandError)) throw error;

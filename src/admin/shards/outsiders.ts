@@ -3,7 +3,7 @@ import { urlsIn } from '../client/login.js';
 import type { NodeFinder } from '../client/nodes.js';
 import { isUserRefused } from '../client/refusals.js';
 import { CommandError } from '../command-error.js';
-import { isUnknownOrder, shardOrder } from './shards.js';
+import { shardOrder } from './shards.js';
 
 export const isShardAlready = ({ message }: Error) => message === 'this cluster is a shard already';
 
@@ -42,17 +42,14 @@ export async function outsiderOrder(
 export interface NameReport {
   /** The setting `shard-name` of the node, which may be empty. */
   readonly name: string;
-  /** The `shard-name` that each running node was started with. Releases up to 0.14.0 omit this. */
+  /** The `shard-name` that each running node was started with. 0.14.0 omits this. */
   readonly startupNames?: Readonly<Record<string, string>>;
   /** True if the cluster has a `shard-name` but isn't a shard yet, so it can replace that shard. */
   readonly isUnassigned: boolean;
   readonly keys: number;
 }
 
-/** Parses the reply to TGCACHE SHARD NAME, with defaults for releases that don't support it. */
+/** Parses the reply to TGCACHE SHARD NAME. */
 export function nameIn(reply: Promise<string>): Promise<NameReport> {
-  return reply.then(JSON.parse, (error) => {
-    if (!isUnknownOrder(error)) throw error;
-    return { name: '', isUnassigned: false, keys: 0 };
-  });
+  return reply.then(JSON.parse);
 }

@@ -11,7 +11,6 @@ import { type FoundShards, findShards, type Returning } from './find-shards.js';
 import { isLoginRefused, isShardAlready, outsiderOrder } from './outsiders.js';
 import {
   askedShard,
-  isUnknownOrder,
   nodesOfShards,
   pollMs,
   problemsIn,
@@ -80,10 +79,7 @@ export async function repairShards(
   });
   const plan = await checkedPlan(nodes, found, options);
   checkNoneOverlooked(found, request);
-  if (dryRun) {
-    if (plan === null) throw new CommandError('the shards do not support --dry-run: upgrade them');
-    return onResult(plan);
-  }
+  if (dryRun) return onResult(plan);
   const all = [...found.running];
   for (const cluster of found.returning) {
     await rejoin(nodes, cluster);
@@ -188,24 +184,17 @@ function viaOptions(nodes: NodeFinder, shards: readonly ShardRow[]): string[] {
   return addresses.flatMap((address) => ['VIA', formatHostPort(address)]);
 }
 
-/**
- * Does a dry run on every cluster before any of them changes anything. Returns the plan, or null if
- * all shards run a release that doesn't support dry runs.
- */
+/** Does a dry run on every cluster before any of them changes anything, and returns the plan. */
 async function checkedPlan(
   nodes: NodeFinder,
   { running, returning }: FoundShards,
   options: readonly string[],
-): Promise<Repaired[] | null> {
+): Promise<Repaired[]> {
   const assumed = returning.flatMap(({ id, keys }) => [keys > 0 ? 'OLDER' : 'EMPTY', id]);
   const words = ['PLAN', ...options, ...viaOptions(nodes, running), ...assumed];
-  let plan: Repaired[] | null = null;
+  let plan: Repaired[] = [];
   for (const shard of running.filter(takesPart)) {
-    try {
-      plan = JSON.parse(await shardOrder(nodesOfShards(nodes, shard), ...words)).shards;
-    } catch (error) {
-      if (!isUnknownOrder(error as Error)) throw error;
-    }
+    plan = JSON.parse(await shardOrder(nodesOfShards(nodes, shard), ...words)).shards;
   }
   for (const cluster of returning) await rejoin(nodes, cluster, 'DRYRUN');
   return plan;

@@ -142,7 +142,7 @@ function sameNameIn(shards: readonly ShardRow[]): string | null {
   const twice = members.find(({ id, name }) =>
     members.some((each) => each.name === name && each.id !== id),
   );
-  return twice ? `two shards are called ${twice.name}: upgrade both to 0.8.0 or later` : null;
+  return twice ? `two shards are called ${twice.name}: wait until one has renamed itself` : null;
 }
 
 export function problemsIn({
@@ -186,9 +186,6 @@ export function missingLimit(shards: readonly ShardRow[], name: string): string[
       'with CONFIG SET before you give it slots',
   ];
 }
-
-/** Returns true if a node of an older release has refused a subcommand of TGCACHE SHARD. */
-export const isUnknownOrder = ({ message }: Error) => message.startsWith('syntax error');
 
 /** The start of the error that a cluster returns if it isn't a shard. */
 export const noShard = 'this cluster is no shard';

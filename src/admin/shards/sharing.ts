@@ -4,16 +4,8 @@
  */
 import { formatHostPort } from '../../net/host-port.js';
 import { type NodeFinder, parseConnect } from '../client/nodes.js';
-import { CommandError } from '../command-error.js';
 import type { Operator } from '../operator.js';
-import {
-  isUnknownOrder,
-  nodesOfShards,
-  type ShardsReport,
-  shardNamed,
-  shardOrder,
-  shardStatus,
-} from './shards.js';
+import { nodesOfShards, type ShardsReport, shardNamed, shardOrder, shardStatus } from './shards.js';
 
 /** The reply to TGCACHE SHARD SHARE. */
 export interface SharingPlan {
@@ -36,15 +28,6 @@ export const oldUsersText =
   'No shard survived, so users, tokens and settings come from the newest backup. If you ' +
   'revoked any access since then, revoke it again';
 
-/** Sends a TGCACHE SHARD command, and explains the error if a node is too old to share users. */
-export function sharingOrder(nodes: NodeFinder, ...words: readonly string[]): Promise<string> {
-  return shardOrder(nodes, ...words).catch((cause: Error) => {
-    if (!isUnknownOrder(cause)) throw cause;
-    const text = 'shared users need level 8, but a node runs an older version: upgrade it';
-    throw new CommandError(text, 1, { cause });
-  });
-}
-
 async function nodesOfNamed(nodes: NodeFinder, name: string): Promise<NodeFinder> {
   return nodesOfShards(nodes, shardNamed(await shardStatus(nodes), name));
 }
@@ -57,7 +40,7 @@ export async function shareUsers(
   isDryRun = false,
 ): Promise<SharingPlan> {
   const source = await nodesOfNamed(nodes, from);
-  const plan: SharingPlan = JSON.parse(await sharingOrder(source, 'SHARE', 'DRYRUN'));
+  const plan: SharingPlan = JSON.parse(await shardOrder(source, 'SHARE', 'DRYRUN'));
   for (const { name, added, replaced, removed } of plan.shards) {
     const lines = [
       ...added.map((what) => `${name} would get ${what}`),
@@ -66,13 +49,13 @@ export async function shareUsers(
     ];
     for (const line of lines.length > 0 ? lines : [`${name} already matches ${from}`]) say(line);
   }
-  if (!isDryRun) await sharingOrder(source, 'SHARE');
+  if (!isDryRun) await shardOrder(source, 'SHARE');
   return plan;
 }
 
 /** Makes the named shard the `ShardsReport.orderingShard`. */
 export async function appointShard(nodes: NodeFinder, name: string): Promise<Missing> {
-  return JSON.parse(await sharingOrder(await nodesOfNamed(nodes, name), 'APPOINT')).missing;
+  return JSON.parse(await shardOrder(await nodesOfNamed(nodes, name), 'APPOINT')).missing;
 }
 
 /**
@@ -85,7 +68,7 @@ export async function changeBlock(
   action: 'BLOCK' | 'UNBLOCK',
   user: string,
 ): Promise<{ readonly missing: Missing; readonly isAlone?: true }> {
-  return JSON.parse(await sharingOrder(nodes, action, user));
+  return JSON.parse(await shardOrder(nodes, action, user));
 }
 
 /** Sends the current users to restored shards at these addresses. Returns true if any accepted. */

@@ -5,10 +5,8 @@
  * whether SET can use that option without raising the cluster's level.
  */
 
-import type { Group, SessionReadSpec, SharedSettings } from '../../group/group.js';
+import type { Group, SessionReadSpec } from '../../group/group.js';
 import { Level } from '../../levels.js';
-import { policySetting } from '../../statemachine/api/admission.js';
-import { formedSetting } from '../../statemachine/api/entries.js';
 import {
   checkPosition,
   isUnchangedSince,
@@ -19,8 +17,11 @@ import { ShardLabel } from './shard-label.js';
 
 export interface PositionParts {
   readonly group: Group;
-  readonly sharedSettings: Pick<SharedSettings, 'clusterSetting'>;
 }
+
+const noMarksError =
+  `ERR reloadable keys need level ${Level.reloadableKeys}: upgrade all nodes, and send ` +
+  'TGCACHE RAISE-LEVEL';
 
 export function getCommand({ group }: PositionParts): SessionReadSpec {
   const label = new ShardLabel(group);
@@ -75,36 +76,11 @@ export function unchangedCommand(parts: PositionParts): SessionReadSpec {
     run(_origin, context, args, reply) {
       const asksForMarks = args.count === 5 && args.is(4, 'RELOADABLE');
       if (args.count > 4 && !asksForMarks) return reply.error('ERR syntax error');
-      const [needed, feature] = asksForMarks
-        ? [Level.reloadableKeys, 'reloadable keys']
-        : [Level.guardedFills, 'guarded fills'];
-      const error =
-        context.level < needed ? lowLevelError(parts, needed, feature) : checkPosition(args, 3);
+      const isTooNew = asksForMarks && context.level < Level.reloadableKeys;
+      const error = isTooNew ? noMarksError : checkPosition(args, 3);
       if (error !== null) return reply.error(error);
       if (!isUnchangedSince(context, args, 2, 3)) return reply.nil();
       reply.text(group.appliedIndex + label.suffixFor(args, 2));
     },
   };
-}
-
-/**
- * Returns the error for a cluster whose level is too low for a feature. Clients take ERR to
- * mean an older cluster, and stop using that feature. But a new cluster also serves reads for a
- * moment before its level is in the log, so in that case we return TRYAGAIN.
- */
-function lowLevelError(
-  { group, sharedSettings }: PositionParts,
-  needed: number,
-  feature: string,
-): string {
-  const isAboutToRise =
-    Number(sharedSettings.clusterSetting(formedSetting)) >= needed &&
-    group
-      .nodes()
-      .every(({ self, connected, level }) => self || (connected && (level ?? 0) >= needed));
-  // The first leader logs `maxmemory-policy` along with its other settings. So if that setting is
-  // missing, the cluster is also still forming.
-  return isAboutToRise || sharedSettings.clusterSetting(policySetting) === null
-    ? 'TRYAGAIN the cluster is still forming'
-    : `ERR ${feature} need level ${needed}: upgrade all nodes, and send TGCACHE RAISE-LEVEL`;
 }

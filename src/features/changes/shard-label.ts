@@ -24,14 +24,13 @@ export class ShardLabel {
    * Returns the suffix to the log position that a command such as TGCACHE GET reports for the key
    * in argument `at`.
    *
-   * Once there is a second shard, the suffix is `@SHARD@EPOCH`. Client libraries up to 0.5.0 fail
-   * on it, which is safer than letting them compare positions from different logs.
+   * Once there is a second shard, the suffix is `@SHARD@EPOCH`, so that clients can't compare
+   * positions from different logs.
    *
-   * `shard disable` turns a shard back into an ordinary cluster. Those libraries must then work
-   * again, so the suffix is normally empty. But a lock's fencing token, a number that must grow
-   * each time the lock is granted, still includes the epoch. So a lock requests the suffix
-   * `@@EPOCH` by passing its key twice, as in `TGCACHE GET key key`. Nodes of every release accept
-   * that form, and it needs no extra permission.
+   * `shard disable` turns a shard back into an ordinary cluster, whose suffix is normally empty.
+   * But a lock's fencing token, a number that must grow each time the lock is granted, still
+   * includes the epoch. So a lock requests the suffix `@@EPOCH` by passing its key twice, as in
+   * `TGCACHE GET key key`, which needs no extra permission.
    */
   suffixFor(args: Args, at: number): string {
     const { state, formerEpoch, keyspace } = this.group.state.shards;

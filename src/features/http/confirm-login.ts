@@ -1,7 +1,4 @@
-/**
- * Asks another node to confirm a provisional login before a request changes something there. Nodes
- * up to 0.8.0 don't know this request, so they never confirm one.
- */
+/** Asks another node to confirm a provisional login before a request changes something there. */
 import { unconfirmedLogin } from '../../group/refusals.js';
 import { limits } from '../../limits.js';
 import { Args } from '../../resp/args.js';

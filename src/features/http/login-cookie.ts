@@ -3,7 +3,7 @@
  * signature that only this cluster's nodes can create. It is valid on every node until it expires,
  * the user logs out or is disabled, or the user's passwords change. A login sets three cookies:
  *
- * - `tgcache-login` is the only one known to releases before 0.3, and programs written for them.
+ * - `tgcache-login` has a fixed name, which the OpenAPI description gives to programs.
  * - `tgcache-login-CLUSTER` is a copy. Browsers share cookies among all ports of a host, so several
  *   clusters on one host would overwrite each other's first cookie.
  * - `tgcache-page-CLUSTER` is sent even when a link on another site opens the console, unlike the

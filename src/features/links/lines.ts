@@ -182,13 +182,9 @@ export function withHomeMoved(state: PrefixState, to: string): PrefixState {
 /**
  * Makes this cluster the home by force. The new epoch is the current time, which far exceeds any
  * count of moves, so the latest FORCE wins as long as the clocks agree. `newLine` is a random name
- * in case a new lineage is needed, or undefined if the cluster's level is too low for lineages.
+ * in case a new lineage is needed.
  */
-export function withHomeForced(
-  state: PrefixState,
-  nowMs: number,
-  newLine: string | undefined,
-): PrefixState {
+export function withHomeForced(state: PrefixState, nowMs: number, newLine: string): PrefixState {
   const known = (state.home ?? state.past.home)!;
   const epoch = Math.max(nowMs, known.epoch + 1, lastEpochOf(state) + 1);
   const line = isPending(known) ? (state.past.home?.line ?? newLine) : known.line;
@@ -240,11 +236,7 @@ export function refusalOf(state: PrefixState, caller: Caller): Reason | null {
 }
 
 /** Registers a reader, unless it is refused. A prefix's first reader starts a new lineage. */
-export function withReader(
-  state: PrefixState,
-  caller: Caller,
-  newLine: string | undefined,
-): PrefixState {
+export function withReader(state: PrefixState, caller: Caller, newLine: string): PrefixState {
   const { own, past } = state;
   const others = state.readers.filter((name) => name !== caller.name);
   if (refusalOf(state, caller) !== null) return withHomeSettled({ ...state, readers: others });
@@ -282,8 +274,8 @@ export function afterNews(state: PrefixState, link: string, theirs: Home): Prefi
 }
 
 /**
- * Applies a source's answer to a new connection, before any key is written. `theirs` may be
- * missing, because releases up to 0.5.0 only report their home later. A link that resumes from its
+ * Applies a source's answer to a new connection, before any key is written. `theirs` is
+ * missing if the source has refused the prefix. A link that resumes from its
  * position ignores the answer, and learns of a new home later, along with the changes that preceded
  * it. `isServed` is true if the source sends the prefix's keys over this connection.
  */

@@ -7,7 +7,6 @@
 import type { Group, SharedSettings } from '../../group/group.js';
 import type { LogWriter } from '../../group/log-writer.js';
 import { refusalText } from '../../group/refusals.js';
-import { firstLevel, Level } from '../../levels.js';
 import type { Random } from '../../ports.js';
 import { Args } from '../../resp/args.js';
 import {
@@ -49,12 +48,9 @@ export class LinkChanges {
     return (await this.parts.group.catchUp()) ? null : notCurrent;
   }
 
-  /** Returns a random name for a new lineage, or undefined if the level is too low for lineages. */
-  newLine(): string | undefined {
-    const { group, random } = this.parts;
-    return group.level < Level.homeLineages
-      ? undefined
-      : Buffer.from(random.bytes(8)).toString('hex');
+  /** Returns a random name for a new lineage. */
+  newLine(): string {
+    return Buffer.from(this.parts.random.bytes(8)).toString('hex');
   }
 
   /** Logs a no-op entry. Returns an error message, or null on success. */
@@ -86,13 +82,6 @@ export class LinkChanges {
         .flatMap(([name, value]) => [name, known(name), value])
         .map((text) => Buffer.from(text, 'latin1'));
       if (words.length === 0) return null;
-      // A new cluster reports the lowest level until it has logged its real one, and the level
-      // decides whether homes get lineages. So log a no-op first, and compute the change again.
-      if (group.level === firstLevel && attempt === 1) {
-        const error = await this.advance();
-        if (error !== null) return error;
-        continue;
-      }
       // A change also depends on settings that it only reads. Checking the version covers all of
       // them.
       const version = known(versionSetting);

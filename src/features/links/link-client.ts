@@ -34,7 +34,7 @@ import { foundEmpty } from './lines.js';
 import { LinkConnection, type LinkConnectionParts } from './link-connection.js';
 import { LinkHomes, type LinkHomesParts, Outdated } from './link-homes.js';
 import type { BatchHead, LinkRequest } from './link-messages.js';
-import { batchHeadIn, type Opened, openedIn, originsIn } from './link-messages.js';
+import { batchHeadIn, type Opened, oldReleaseError, openedIn, originsIn } from './link-messages.js';
 import { homesIn, type LinkDefinition, ownName, positionOf } from './link-settings.js';
 import { nestingError } from './nesting.js';
 import { hasKeys, visitPrefixes } from './prefix-scan.js';
@@ -259,7 +259,7 @@ export class LinkClient {
     // A home may have moved while we were waiting for the answer.
     this.check();
     if (connection.isClosed) return;
-    const error = refusedText(opened.refused ?? {}, this.name, ownName(sharedSettings) ?? '');
+    const error = refusedText(opened.refused, this.name, ownName(sharedSettings) ?? '');
     if (error !== null && error !== this.error) {
       logger.warn(
         { link: this.name, error },
@@ -300,7 +300,7 @@ export class LinkClient {
     const homes = homesIn(sharedSettings);
     const { prefixes } = this.definition;
     const kept = prefixes.filter((prefix) => homes.get(prefix)?.keepsKeys);
-    // Releases up to 0.5.0 don't store a home for a pending link.
+    // A pending link that was stored by 0.5.0 or earlier has no home.
     const pending = [...kept, ...prefixes.filter((prefix) => !homes.has(prefix))];
     if (pending.length === 0) return;
     if (await hasKeys(this.parts, kept)) {
@@ -361,7 +361,10 @@ export class LinkClient {
     const reply = await connection.ask('TGCACHE', 'LINK-READ', 'OPEN', JSON.stringify(request));
     if (!(reply instanceof Error)) {
       const opened = openedIn(String(reply));
-      if (typeof opened === 'string') throw wrongAnswer(opened);
+      if (typeof opened === 'string') {
+        const tooOld = oldReleaseError(String(reply), 'origins');
+        throw tooOld === null ? wrongAnswer(opened) : new Error(tooOld);
+      }
       if (areIn(opened.served, prefixes)) return opened;
       throw wrongAnswer('served: a prefix that this cluster has not asked for');
     }
@@ -397,15 +400,14 @@ export class LinkClient {
     // source's changes anyway. But if the source has refused the prefix because it believes in a
     // different home, we lack its writes, and must not acknowledge anything. That doesn't apply if
     // it doesn't know the home yet, or doesn't share the prefix.
-    const agrees = Object.values(session.refused ?? {}).every(
+    const agrees = Object.values(session.refused).every(
       (reason) => reason === 'pending' || reason === 'unlinked',
     );
     const coming: NextBatch[] = [];
     const request = (index: number) => {
       const lacking = this.lacking.ask(linkLimits.linkBatchKeysMax);
       const { evictedLinked } = this.parts.group.keyspace().stats;
-      const evicted = session.takesEvicted ? ['EVICTED', String(evictedLinked)] : [];
-      const words = [...evicted, ...lacking.flatMap(({ words }) => words)];
+      const words = ['EVICTED', String(evictedLinked), ...lacking.flatMap(({ words }) => words)];
       const reply = connection.ask('TGCACHE', 'LINK-READ', 'NEXT', String(index), ...words);
       coming.push({ reply, keys: lacking.length });
     };

@@ -4,7 +4,6 @@
  */
 
 import type { Group, GroupReport } from '../../group/group.js';
-import { Level } from '../../levels.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
@@ -14,7 +13,7 @@ import type { CommandTable } from '../../server/command-table.js';
 import { type LocalSpec, local } from '../../server/local-spec.js';
 import { DATABASES_MAX } from '../../statemachine/api/keys.js';
 import { decodePrefix, isPrefixText, startsWith } from '../../statemachine/api/links.js';
-import { requestIn } from './link-messages.js';
+import { oldReleaseError, requestIn } from './link-messages.js';
 import type { KeyName, LinkReader } from './link-reader.js';
 import type { LinkReaders } from './link-readers.js';
 import { comparisonEnded, type Links, type NewLink, prefixText } from './links.js';
@@ -30,7 +29,7 @@ export interface LinkCommandParts {
 }
 
 /** `since` is a Redis version. Redis lacks these commands, so the value is only nominal. */
-const shared = { group: 'cluster', since: '7.2.4', level: Level.links } as const;
+const shared = { group: 'cluster', since: '7.2.4' } as const;
 const syntaxError = 'ERR syntax error. Try TGCACHE HELP.';
 
 export function linkCommands(parts: LinkCommandParts): LocalSpec[] {
@@ -279,7 +278,8 @@ async function answerHomes(parts: LinkCommandParts, client: Client, args: Args):
 async function open(parts: LinkCommandParts, client: Client, text: string): Promise<void> {
   const asked = requestIn(text);
   if (typeof asked === 'string') {
-    return client.reply.error(`ERR the request of the link is wrong: ${asked}`);
+    const tooOld = oldReleaseError(text, 'takesRefused');
+    return client.reply.error(`ERR ${tooOld ?? `the request of the link is wrong: ${asked}`}`);
   }
   const error = unreadable(parts, client, asked.linked);
   if (error !== null) return client.reply.error(error);
@@ -287,7 +287,8 @@ async function open(parts: LinkCommandParts, client: Client, text: string): Prom
   if (typeof reader === 'string') return client.reply.error(reader);
   const { group, report } = parts;
   const opened = { cluster: report.clusterId, isLeader: group.isLeader, ...reader.offer };
-  client.reply.text(JSON.stringify({ ...opened, takesEvicted: true }));
+  // A 0.14.0 reader insists on `moved`, and only reports its evictions after `takesEvicted`.
+  client.reply.text(JSON.stringify({ ...opened, moved: {}, takesEvicted: true }));
 }
 
 /** Returns an error if a link's user may not read every key under these prefixes. */

@@ -5,7 +5,6 @@
  */
 
 import type { Group, SharedSettings } from '../../group/group.js';
-import { Level } from '../../levels.js';
 import { type Home, versionSetting } from '../../statemachine/api/links.js';
 import { reasonText } from './line-texts.js';
 import {
@@ -113,12 +112,12 @@ export class LinkHomes {
    */
   open(opened: Opened): Promise<void> {
     const { link } = this;
-    const found = this.usable(opened.homes ?? opened.moved);
+    const found = this.usable(opened.homes);
     return this.store([...this.bases.keys()], (state, prefix) => {
       const theirs = found.get(prefix);
       const answered = afterAnswer(state, link, theirs, opened.served.includes(prefix));
       // With these refusals, the source names another home that may be the real one.
-      const reason = opened.refused?.[prefix];
+      const reason = opened.refused[prefix];
       const isDisputed = reason === 'tie' || reason === 'stranger';
       const next = isDisputed ? answered : withHomeConfirmed(answered, link);
       return theirs ? withOrigins(next, link, theirs.home, originsIn(opened, prefix)) : next;
@@ -170,11 +169,11 @@ export class LinkHomes {
 
   /**
    * Filters the homes down to our linked prefixes. Throws if one conflicts with the home that we
-   * know, for example by having another lineage. A source that runs a newer release detects such a
-   * conflict itself and refuses the prefix, but an older one doesn't.
+   * know, for example by having another lineage. The source normally detects such a conflict
+   * itself, and refuses the prefix.
    */
   private usable(homes: SentHomes): ReadonlyMap<string, SentHome> {
-    const { group, sharedSettings } = this.parts;
+    const { sharedSettings } = this.parts;
     const found = new Map<string, SentHome>();
     if (Object.keys(homes).length === 0) return found;
     this.version();
@@ -184,7 +183,7 @@ export class LinkHomes {
       const { own, home } = prefixStateOf(prefix);
       const reason = home && conflictOf(home, sent);
       if (reason !== null) throw new Error(reasonText(reason, prefix, this.link, own));
-      found.set(prefix, group.level < Level.homeLineages ? { ...sent, line: undefined } : sent);
+      found.set(prefix, sent);
     }
     return found;
   }

@@ -4,6 +4,7 @@
  * allowed, because later releases may add some.
  */
 
+import { oldestPeer } from '../../levels.js';
 import {
   type Home,
   isHome,
@@ -42,16 +43,11 @@ export interface LinkRequest {
   readonly homes: Readonly<Record<string, Home>>;
   /**
    * The prefixes whose previous home was the reader, so that it only needs the changes since the
-   * move. A 0.4.0 reader sets `isLast` in `homes` instead. Later readers don't set that, because a
-   * 0.4.0 source would respond by skipping the writes that share a log entry with the move. A 0.4.0
-   * source doesn't know `lastHomeOf`, so it sends all keys, which is safe.
+   * move.
    */
-  readonly lastHomeOf?: readonly string[];
-  /**
-   * True if the reader understands `refused` in the answer. Releases up to 0.5.0 get an error
-   * instead.
-   */
-  readonly takesRefused?: boolean;
+  readonly lastHomeOf: readonly string[];
+  /** Always true. A 0.14.0 source only puts `refused` in its answer if it is. */
+  readonly takesRefused: true;
 }
 
 /** The JSON header of each batch. `at` is the position that the batch brings the reader to. */
@@ -72,18 +68,18 @@ export interface BatchHead {
 export interface SentHome extends Home {
   /**
    * The key names and prefixes that the old home never evicts, so that the new home can protect
-   * them too. It is only sent to the new home, and 0.4.0 doesn't send it. It isn't validated in
-   * this file, but by the state machine when it applies the batch.
+   * them too. It is only sent to the new home. It isn't validated in this file, but
+   * by the state machine when it applies the batch.
    */
   readonly kept?: ProtectedAtHome;
 }
 
 interface WithOrigins {
-  /** The origins of the prefixes that have some (nesting.ts). Releases up to 0.6.0 send none. */
-  readonly origins?: Readonly<Record<string, readonly Origin[]>>;
+  /** The origins of the prefixes that have some (nesting.ts). */
+  readonly origins: Readonly<Record<string, readonly Origin[]>>;
 }
 
-export const originsIn = ({ origins = {} }: WithOrigins, prefix: string): readonly Origin[] =>
+export const originsIn = ({ origins }: WithOrigins, prefix: string): readonly Origin[] =>
   Object.hasOwn(origins, prefix) ? origins[prefix]! : [];
 
 /** The source's answer to OPEN. `served` lists the prefixes whose keys it will send. */
@@ -91,14 +87,10 @@ export interface Opened extends WithOrigins {
   readonly cluster: string;
   readonly isLeader: boolean;
   readonly served: readonly string[];
-  /** The prefixes that the reader still believes it is the home of, with their new homes. */
-  readonly moved: Readonly<Record<string, Home>>;
-  /** The homes of all prefixes that are not refused. Releases up to 0.5.0 send only `moved`. */
-  readonly homes?: Readonly<Record<string, Home>>;
+  /** The homes of all prefixes that are not refused. */
+  readonly homes: Readonly<Record<string, Home>>;
   /** The prefixes for which neither keys nor homes are sent, with the reasons. */
-  readonly refused?: Readonly<Record<string, Reason>>;
-  /** True if NEXT may include the reader's count of evicted linked keys. 0.4.0 rejects that. */
-  readonly takesEvicted?: boolean;
+  readonly refused: Readonly<Record<string, Reason>>;
 }
 
 /** The answer to `TGCACHE LINK-READ HOMES`. */
@@ -164,6 +156,17 @@ function read<Message extends object>(
   return wrong === undefined ? found : `the field '${wrong}'`;
 }
 
+/**
+ * Returns an error if the first message of a connection lacks `field`, which every supported
+ * release sends, and otherwise null. The messages have no version to go by.
+ */
+export function oldReleaseError(text: string, field: 'takesRefused' | 'origins'): string | null {
+  const found = jsonIn(text);
+  if (found === null || Object.hasOwn(found, field)) return null;
+  const cluster = field === 'origins' ? 'the source' : 'the copying cluster';
+  return `${cluster} runs a release that is too old: upgrade it to ${oldestPeer.release} or later`;
+}
+
 export function requestIn(text: string): LinkRequest | string {
   const request = read<LinkRequest>(
     {
@@ -177,8 +180,8 @@ export function requestIn(text: string): LinkRequest | string {
       copiesAgain: isBoolean,
       bytesPerSecond: (found) => isNumber(found) && (found as number) >= 0,
       homes: areHomes,
-      lastHomeOf: optional(arePrefixes),
-      takesRefused: optional(isBoolean),
+      lastHomeOf: arePrefixes,
+      takesRefused: (found) => found === true,
     },
     text,
   );
@@ -193,11 +196,9 @@ export const openedIn = (text: string): Opened | string =>
       cluster: isCluster,
       isLeader: isBoolean,
       served: arePrefixes,
-      moved: areHomes,
-      takesEvicted: optional(isBoolean),
-      homes: optional(areHomes),
-      refused: optional(areReasons),
-      origins: optional(areOrigins),
+      homes: areHomes,
+      refused: areReasons,
+      origins: areOrigins,
     },
     text,
   );
@@ -216,7 +217,7 @@ export const batchHeadIn = (text: string): BatchHead | string =>
   );
 
 export const knownHomesIn = (text: string): KnownHomes | string =>
-  read<KnownHomes>({ homes: areHomes, origins: optional(areOrigins) }, text);
+  read<KnownHomes>({ homes: areHomes, origins: areOrigins }, text);
 
 export const digestIn = (text: string): PrefixDigest | string =>
   read<PrefixDigest>({ keys: isNumber, digest: matches(/^[0-9a-f]+$/) }, text);

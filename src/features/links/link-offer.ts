@@ -12,7 +12,7 @@ import type { Settings } from './link-settings.js';
 import { originsFor, ringIn } from './nesting.js';
 import { allPrefixStates, callerOf, prefixStatesIn } from './prefix-states.js';
 
-export type Offer = Required<Pick<Opened, 'served' | 'moved' | 'homes' | 'refused' | 'origins'>>;
+export type Offer = Pick<Opened, 'served' | 'homes' | 'refused' | 'origins'>;
 
 export function originsOf(
   settings: Settings,
@@ -29,7 +29,7 @@ export function originsOf(
 
 export function offerOf(settings: Settings, asked: LinkRequest): Offer {
   const prefixStateOf = prefixStatesIn(settings);
-  const [homes, moved] = [new Map<string, Home>(), new Map<string, Home>()];
+  const homes = new Map<string, Home>();
   const refused = new Map<string, Reason>();
   const origins = originsOf(settings, asked.linked, asked.reader);
   for (const prefix of asked.linked) {
@@ -40,12 +40,9 @@ export function offerOf(settings: Settings, asked: LinkRequest): Offer {
     const home = offerTo(state, caller);
     const isRing = ringIn(originsIn({ origins }, prefix), prefix, caller.name) !== undefined;
     homes.set(prefix, isRing ? { ...home, via: [] } : home);
-    const isLost = caller.home?.home === caller.name && home.epoch > caller.home.epoch;
-    if (isLost && home.home !== caller.name) moved.set(prefix, { ...home, via: [] });
   }
   return {
     served: asked.prefixes.filter((prefix) => (homes.get(prefix)?.via.length ?? 0) > 0),
-    moved: Object.fromEntries(moved),
     homes: Object.fromEntries(homes),
     refused: Object.fromEntries(refused),
     origins,

@@ -62,10 +62,7 @@ export interface KeyName {
 export class LinkReader {
   /** The log index up to which the other cluster has everything. */
   acknowledged = 0;
-  /**
-   * The total number of linked keys that the other cluster has evicted, or 0 if it doesn't report
-   * it.
-   */
+  /** The total number of linked keys that the other cluster has evicted. */
   evicted = 0;
   readonly openedMs: number;
   /** The prefixes whose keys this connection sends, which may be fewer than were requested. */
@@ -492,14 +489,13 @@ function recordedFor(
  */
 function returnedTo(
   settings: SharedSettings,
-  { homes, lastHomeOf = [] }: LinkRequest,
+  { homes, lastHomeOf }: LinkRequest,
   prefixes: readonly string[],
   recorded: Readonly<Record<string, number>>,
 ): ReadonlyMap<string, number> {
   const found = new Map<string, number>();
   for (const [prefix, { epoch, since }] of homesIn(settings)) {
-    const there = homes[prefix];
-    const isLast = there?.epoch === epoch && (lastHomeOf.includes(prefix) || there.isLast === true);
+    const isLast = homes[prefix]?.epoch === epoch && lastHomeOf.includes(prefix);
     if (!prefixes.includes(prefix) || !isLast || since === undefined) continue;
     // Include the entry that moved the home, because it may also contain the first client writes.
     const before = since - 1;

@@ -10,7 +10,6 @@ import type { Clock } from '../../ports.js';
 import type { Client } from '../../server/clients/client.js';
 import { jsonText, ownNameSetting } from '../../statemachine/api/links.js';
 import { linkLimits } from './limits.js';
-import { refusedText } from './line-texts.js';
 import { withHomeSettled, withReader } from './lines.js';
 import type { LinkChanges, SettingChange } from './link-changes.js';
 import type { LinkRequest } from './link-messages.js';
@@ -23,8 +22,8 @@ export interface ReaderReport {
   readonly name: string;
   /** The `acknowledged` index of that cluster's LinkReader. */
   readonly acknowledged: number;
-  /** That LinkReader's `evicted` count. 0.4.0 nodes omit this. */
-  readonly evicted?: number;
+  /** That LinkReader's `evicted` count. */
+  readonly evicted: number;
 }
 
 export interface LinkReadersParts extends LinkReaderParts {
@@ -86,11 +85,6 @@ export class LinkReaders {
     await group.catchUp();
     const reader = LinkReader.open(asked, report.clusterId ?? '', this.parts);
     if (typeof reader === 'string') return reader;
-    const { refused, homes } = reader.offer;
-    const text = refusedText(refused, asked.source, asked.reader);
-    const fails =
-      Object.keys(homes).length === 0 || asked.prefixes.some((each) => !(each in homes));
-    if (text !== null && fails && asked.takesRefused !== true) return `ERR ${text}`;
     if (!client.closed) this.byClient.set(client, reader);
     return reader;
   }

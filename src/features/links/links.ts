@@ -8,7 +8,6 @@
 import type { Group, SharedSettings } from '../../group/group.js';
 import type { LinkStatus, LinksReport } from '../../group/node-reports.js';
 import type { PeerRpc } from '../../group/peer-rpc.js';
-import { Level } from '../../levels.js';
 import { readHostPort } from '../../net/host-port.js';
 import type { Clock } from '../../ports.js';
 import {
@@ -436,7 +435,7 @@ export class Links {
    * writes until the new home has the final changes, so this first waits for it to nearly catch up.
    */
   async giveHome(prefix: string, to: string, isIncomplete: boolean): Promise<string | null> {
-    const { group, clock, linkChanges, sharedSettings } = this.parts;
+    const { clock, linkChanges, sharedSettings } = this.parts;
     const outdated = await linkChanges.catchUp();
     if (outdated !== null) return outdated;
     const changes = this.givenHome(prefix, to);
@@ -446,10 +445,7 @@ export class Links {
     const untilMs = clock.monotonicMs() + copiedWithinMs;
     const evicted = await this.waitForChanges(to, untilMs);
     if (typeof evicted === 'string') return evicted;
-    // Below this level, the cluster doesn't support an extra full copy, so the home moves even if
-    // evictions have left the two clusters with different keys.
-    const mayDiffer = isIncomplete || group.keyspace().level < Level.protectedCopies;
-    const error = mayDiffer ? null : await this.makeEqual(prefix, to, evicted, untilMs);
+    const error = isIncomplete ? null : await this.makeEqual(prefix, to, evicted, untilMs);
     if (error !== null) return error;
     return linkChanges.change(() => {
       const next = this.givenHome(prefix, to);
@@ -474,7 +470,7 @@ export class Links {
     const isCancelled = () => false;
     const report = await linkReaders.wait(name, group.appliedIndex, untilMs, isCancelled);
     if (typeof report === 'string') return report;
-    if (report !== null) return report.evicted ?? 0;
+    if (report !== null) return report.evicted;
     return (
       `ERR the cluster '${name}' does not have all changes: send this again when LINK LIST there ` +
       'shows that its link follows'

@@ -112,7 +112,7 @@ export function forceRefusal(all: PrefixStates, prefix: string): string | null {
 
 /**
  * Returns the error for a link whose keys have two homes or none, or null. Concurrent commands can
- * cause that, and so could any commands in releases up to 0.6.0.
+ * cause that, and links that were stored by 0.6.0 or earlier may have been set up that way.
  */
 export function nestingError(
   all: PrefixStates,

@@ -29,7 +29,7 @@ export function prefixStatesIn(
   own = ownName(settings) ?? '',
 ): (prefix: string) => PrefixState {
   const [homes, links, readers] = [homesIn(settings), [...linksIn(settings)], readersIn(settings)];
-  // Releases up to 0.5.0 store links without a home, which become pending ones here.
+  // Releases up to 0.5.0 stored links without a home, which become pending ones here.
   return (prefix) =>
     withHomeSettled({
       own,

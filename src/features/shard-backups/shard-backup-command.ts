@@ -3,7 +3,6 @@
  * backup` captures all shards at the same moment.
  */
 
-import { Level } from '../../levels.js';
 import { formatHostPort } from '../../net/host-port.js';
 import type { Client } from '../../server/clients/client.js';
 import { type LocalSpec, local } from '../../server/local-spec.js';
@@ -62,18 +61,18 @@ async function run(parts: CommandParts, client: Client, step: string) {
       // Fail here, or a backup script could mistake a shard that lost its disks for an unsharded
       // cluster.
       if (shardName.isUnassigned) throw shardName.unassignedError();
-      return shardsIn(usable(parts, log.known()));
+      return shardsIn(usable(log.known()));
     case 'prepare':
-      usable(parts, await log.current());
+      usable(await log.current());
       return reservations.prepare(client) ? Answer.ok : Answer.busy;
     case 'pause':
-      usable(parts, log.known());
+      usable(log.known());
       return hold.pause(client);
     case 'hold':
       return hold.hold(client);
     case 'fix':
       await reservations.fix(client);
-      return contentsOf(usable(parts, log.known()));
+      return contentsOf(usable(log.known()));
     case 'release':
       return hold.release(client);
     case 'keep':
@@ -85,14 +84,7 @@ async function run(parts: CommandParts, client: Client, step: string) {
 }
 
 /** Returns the state, or throws if this shard can't take part in a backup of all shards. */
-function usable({ group }: CommandParts, state: ShardState): ShardState {
-  const older = group.nodes().filter(({ level }) => level !== null && level < Level.writeHolds);
-  if (older.length > 0) {
-    const names = older.map(({ id }) => `${id} runs an older version`).join(', ');
-    throw new ShardError(
-      `ERR 'tgcache|shard-backup' is for clusters whose nodes all know it: ${names}`,
-    );
-  }
+function usable(state: ShardState): ShardState {
   if (state.isRestored) throw new ShardError(restoredError);
   if (ownShard(state).isRemoved) throw new ShardError('ERR this shard was removed: ask another');
   if (state.contested === undefined) return state;

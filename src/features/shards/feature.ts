@@ -106,7 +106,7 @@ function create(host: FeatureHost): ShardParts {
     target: () => sharing.ifCurrent(() => factsAsTarget(server)),
     ...targetAnswers(server, log),
     scripts: () => server.group.state.scripts.store.allScripts,
-    setup: (details) => sharing.ifShareable(details, () => setupOf(parts)),
+    setup: () => setupOf(parts),
     ...sharing.answers,
   };
   return {

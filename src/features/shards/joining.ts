@@ -26,10 +26,11 @@ import {
   shardOf,
 } from '../../statemachine/api/shards.js';
 import type { WriteSpec } from '../../statemachine/api/specs.js';
+import { shardLimits } from './limits.js';
 import type { OwnFacts } from './own-facts.js';
 import type { ShardMethods } from './peers/methods.js';
 import type { PeerConnections } from './peers/peer-connections.js';
-import { loadScripts, scriptsAt } from './setup/loaded-scripts.js';
+import { loadScripts } from './setup/loaded-scripts.js';
 import { ownLimits } from './setup/own-setup.js';
 import { expected, ShardError, type ShardLog } from './shard-log.js';
 import type { ShardName } from './shard-name.js';
@@ -56,10 +57,7 @@ const invitationShape = z.object({
   nodes: z.array(address.extend({ tls: address.nullable() })),
 });
 
-/**
- * Makes this cluster the first shard. With `isShared`, the shards will share their users, so the
- * cluster is first raised to the level that supports this.
- */
+/** Makes this cluster the first shard. With `isShared`, the shards will share their users. */
 export async function enable(
   parts: JoiningParts,
   name: string,
@@ -70,7 +68,6 @@ export async function enable(
   const key = parts.random.bytes(32).toString('hex');
   const epoch = parts.group.state.shards.formerEpoch;
   const owners: Beginning['owners'] = [[0, HASH_SLOTS - 1, epoch, id]];
-  if (isShared) await parts.store.raiseLevel();
   await begin(parts, { id, key, shards: [shard], owners, isShared: isShared || undefined });
   if (isShared) await parts.store.found().catch(unfinished);
   return Answer.ok;
@@ -107,7 +104,6 @@ export async function join(parts: JoiningParts, name: string, text: string): Pro
     );
   }
   await claimName(parts.peers, news, key, shard);
-  if (isShared) await parts.store.raiseLevel();
   await loadScripts(parts.log, scripts);
   await adopt(parts, setup, isShared);
   await begin(parts, { id: shard.id, key, owners, shards: [...shards, shard], isShared });
@@ -155,7 +151,7 @@ async function askInviter({ peers, facts }: JoiningParts, invitation: string) {
       [
         await other.ask('news', null),
         await other.ask('setup', { canShare: true }),
-        await scriptsAt(other),
+        await other.ask('scripts', null, shardLimits.scriptsAnswerMs),
       ] as const,
     key,
   );
@@ -197,7 +193,7 @@ async function adopt(
   const tokens = acl.tokens.all
     .filter(({ user }) => !staying.has(user))
     .map(({ id }) => [tokenPrefix + id, ''] as const);
-  // Clear the eviction policy flags first, because an older shard doesn't send the newer ones.
+  // Clear the eviction policy flags first, because a 0.14.0 shard doesn't send the newest one.
   const flags = policyFlags.map((flag) => [flag, ''] as const);
   const pairs = new Map([...flags, ...ownUsers, ...tokens, ...settings]);
   const outcome = await sharedSettings.changeSettings([...pairs]);
@@ -226,10 +222,7 @@ async function checkBeginning({ log, group, live }: JoiningParts, mayHaveKeys: b
 async function begin(parts: JoiningParts, beginning: Beginning): Promise<string> {
   const { log, random, store } = parts;
   await store.forget();
-  // Starting as a restored shard or with shared users needs a level above 7, because older nodes
-  // wouldn't understand those fields. To signal that, we append an extra argument: the command then
-  // requires the higher level, whatever the argument's value.
-  const isLevel7 = beginning.held === undefined && beginning.isShared === undefined;
-  const nonce = isLevel7 ? [] : [random.bytes(4).toString('hex')];
-  return log.write(shardBeginSpec, jsonText(beginning), ...nonce);
+  // A shard that starts as a restored one derives the offset of its key versions from this.
+  const nonce = random.bytes(4).toString('hex');
+  return log.write(shardBeginSpec, jsonText(beginning), nonce);
 }

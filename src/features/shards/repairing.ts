@@ -171,10 +171,7 @@ export class Repairs {
     return census;
   }
 
-  /**
-   * Applies the `reclaim` rule. An intact shard that wouldn't change doesn't log it, so that the
-   * repair works even if that shard has members that are too old to know the rule.
-   */
+  /** Applies the `reclaim` rule. An intact shard that wouldn't change doesn't log it. */
   private async reclaim(census: Census) {
     const { log, group } = this.parts;
     const before = log.known();

@@ -144,7 +144,7 @@ async function askAll(parts: StatusParts) {
     const slots = report?.slots ?? slotsOf(state.owners, id);
     return { id, name, slots, nodes: nodesOf(shard), isRemoved, report, error };
   });
-  const setups = answers.flatMap(({ answer }) => ('setup' in answer ? (answer.setup ?? []) : []));
+  const setups = answers.flatMap(({ answer }) => ('setup' in answer ? [answer.setup] : []));
   const down = shards.filter(({ report }) => report === null || report.isRestored);
   return {
     self: state.id,
@@ -164,7 +164,7 @@ async function askAll(parts: StatusParts) {
     differentLibraries: differences(setups.map(({ libraries }) => libraries)),
     differentSettings: [
       ...differences(setups.map(({ settings }) => settings)),
-      ...differences(setups.flatMap(({ limits }) => (limits ? [limits] : []))),
+      ...differences(setups.map(({ limits }) => limits)),
     ],
   };
 }
@@ -183,6 +183,5 @@ function nodesOf(shard: Shard): readonly ShardNodeStatus[] {
 function differences(lists: readonly SettingPairs[]): readonly string[] {
   const all = lists.map((users) => new Map(users));
   const names = new Set(lists.flat().map(([name]) => name));
-  // A shard omits newer settings while they have their defaults, but 0.13.0 reports an empty one.
-  return [...names].filter((name) => new Set(all.map((each) => each.get(name) ?? '')).size > 1);
+  return [...names].filter((name) => new Set(all.map((each) => each.get(name))).size > 1);
 }

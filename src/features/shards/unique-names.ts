@@ -72,8 +72,7 @@ export async function claimName(
     const isFree = await peers
       .using(shard, (other) => other.ask('reserveName', { id, name, cluster }), key)
       .catch(expected);
-    // A shard that is down or too old to answer doesn't block the join. `renaming` covers that
-    // case.
+    // A shard that is down doesn't block the join. `renaming` covers that case.
     if (isFree !== false) continue;
     throw new ShardError(`ERR another cluster is being added as ${name}: choose another name`);
   }

@@ -14,7 +14,6 @@ import {
   type Verification,
   verificationSetting,
 } from '../../group/verification.js';
-import { Level } from '../../levels.js';
 import { writeValue } from '../../resp/reply-fields.js';
 import type { Client } from '../../server/clients/client.js';
 import type { Extension, InfoFields } from '../../server/extension.js';
@@ -29,8 +28,7 @@ const leaderlessMsMax = 30_000;
 /** How long a divergence or a damaged file is still reported after it has been repaired. */
 const reportedMs = 3_600_000;
 
-const notCleared =
-  'ERR nothing was cleared: all nodes must run release 0.9.0 or later, and have equal data';
+const notCleared = 'ERR nothing was cleared: all nodes must have equal data';
 
 const described = {
   acl: ['admin', 'slow', 'dangerous'],
@@ -76,16 +74,10 @@ function ageMsOf({ clock }: Server, { atMs }: Verification): number {
 
 /** Polls the leader until a check has finished. `clears` also clears a dispute that has ended. */
 async function runCheck(
-  { peerRpc, clock, group }: Server,
+  { peerRpc, clock }: Server,
   client: Client,
   clears: boolean,
 ): Promise<void> {
-  if (group.level < Level.consistencyChecks) {
-    return client.reply.error(
-      `ERR checks need level ${Level.consistencyChecks}: ` +
-        'upgrade all nodes, and send TGCACHE RAISE-LEVEL',
-    );
-  }
   let request: CheckRequest = { after: null, isUrgent: true, clears };
   let answeredMs = clock.monotonicMs();
   while (!client.closed && clock.monotonicMs() - answeredMs < leaderlessMsMax) {

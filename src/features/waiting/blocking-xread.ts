@@ -1,7 +1,6 @@
 /** XREAD with BLOCK. The client waits at its own node, which applies all changes to streams. */
 
 import type { Group } from '../../group/group.js';
-import { olderNodes, refusalText } from '../../group/refusals.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import {
@@ -14,7 +13,7 @@ import type { Client } from '../../server/clients/client.js';
 import type { CommandVariant } from '../../server/extension.js';
 import { specByName } from '../../statemachine/api/commands.js';
 import { slotRefusal } from '../../statemachine/api/shards.js';
-import { keyPositions, neededLevel } from '../../statemachine/api/specs.js';
+import { keyPositions } from '../../statemachine/api/specs.js';
 import {
   isFeed,
   type ReadOptions,
@@ -68,9 +67,6 @@ async function waitForEntries(
 ): Promise<void> {
   const spec = specByName('xread')!;
   const { database } = client;
-  if (group.level < neededLevel(spec, args) && olderNodes(group, spec, args).length > 0) {
-    return client.reply.error(refusalText('older-member', group, spec, args));
-  }
   const recordOf = (key: number) =>
     group.keyspace().find(args.bytes, args.start(key), args.end(key), database);
   return whileWaiting(client, { clock, ms: options.blockMs ?? 0 }, async (wait) => {

@@ -27,15 +27,13 @@ export interface WaitChanges {
   readonly ended: readonly number[];
   /**
    * The ended waits that must take nothing, even if there are elements, as their clients have left.
-   * Nodes of 0.4.0 do not send this field.
    */
-  readonly withdrawn?: readonly number[];
+  readonly withdrawn: readonly number[];
   /**
    * The log index that the node had applied. After a node was cut off, the leader only accepts its
    * waits once it has applied the `HAND-OUT`s that it missed, so that no wait is served twice.
-   * Nodes of 0.4.0 do not send this field.
    */
-  readonly appliedIndex?: number;
+  readonly appliedIndex: number;
 }
 
 export interface WaitAnswer {

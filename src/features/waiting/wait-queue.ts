@@ -8,7 +8,6 @@
 
 import type { WriteTrigger } from '../../group/group.js';
 import { LogWriter } from '../../group/log-writer.js';
-import { Level } from '../../levels.js';
 import { Args } from '../../resp/args.js';
 import { commandOfAll, commandOfLatin1 } from '../../resp/words.js';
 import type { KeyListeners } from '../../server/pushes/key-listeners.js';
@@ -223,9 +222,7 @@ export class WaitQueue implements HandOutListener, WriteTrigger {
    * example because this node is not the leader.
    */
   async change(request: WaitChanges): Promise<WaitAnswer | undefined> {
-    const { owner, begun, ended, ...changes } = request;
-    const { withdrawn = this.unchecked(owner, ended), appliedIndex = Number.POSITIVE_INFINITY } =
-      changes;
+    const { owner, begun, ended, withdrawn, appliedIndex } = request;
     const { group } = this.parts;
     const { lostNodes } = this;
     if (!group.isLeader || !(lostNodes.isReady || (await lostNodes.ready()))) return undefined;
@@ -255,18 +252,6 @@ export class WaitQueue implements HandOutListener, WriteTrigger {
       return isWithdrawn.has(wait) && group.state.handedOut.find(owner, wait) === null;
     };
     return { ended: ended.filter(hasEnded), refused };
-  }
-
-  /**
-   * Returns the waits whose permissions were checked against outdated users. These are treated as
-   * withdrawn, because a 0.4.0 node reports a client that lost its permissions as a timeout.
-   */
-  private unchecked(owner: string, waits: readonly number[]): number[] {
-    const { usersMark } = this.parts.group;
-    return waits.filter((wait) => {
-      const queued = this.waits.get(nameOf(owner, wait));
-      return queued !== undefined && queued.usersMark !== usersMark;
-    });
   }
 
   /**
@@ -541,11 +526,8 @@ export class WaitQueue implements HandOutListener, WriteTrigger {
   /** Logs the command of a client. Returns false if it must wait. */
   private serve(queued: QueuedWait, claim: Claim): boolean {
     const { group } = this.parts;
-    const { owner, wait, spec, words, attempt, keys } = queued;
-    // Given `Wait.waits`, releases below this level only check the first key for elements. So while
-    // there may be such members, a command with several keys gets `Wait.new`, which always runs it.
-    const mayWait = keys.length === 1 || group.level >= Level.wholeBlockedCommands;
-    const isNew = this.due.has(queued) || claim.key.group !== null || !mayWait;
+    const { owner, wait, spec, words, attempt } = queued;
+    const isNew = this.due.has(queued) || claim.key.group !== null;
     const head = [owner, String(wait), isNew ? Wait.new : Wait.waits, ...attempt, spec.name];
     const rest = words.slice(1).map((word) => Buffer.from(word, 'latin1'));
     const done = (isApplied: boolean) => {

@@ -10,7 +10,6 @@
 import type { Group, GroupReport } from '../../group/group.js';
 import { LogWriter } from '../../group/log-writer.js';
 import type { PeerRpc } from '../../group/peer-rpc.js';
-import { Level } from '../../levels.js';
 import { limits } from '../../limits.js';
 import type { Clock, Random } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
@@ -449,8 +448,6 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
       this.isKnown = false;
       this.sendEach();
     }
-    // Try this on every change: introduce() depends on the cluster's level, and a starting node may
-    // find out who the leader is before it knows that level.
     this.introduce();
   }
 
@@ -460,7 +457,7 @@ export class WaitingClients implements HandOutListener, BlockingWrites {
   }
 
   private introduce(): void {
-    if (this.hasNews && this.parts.group.level >= Level.blockingCommands) this.sendSoon();
+    if (this.hasNews) this.sendSoon();
   }
 
   /** Tells the leader again about all clients. */

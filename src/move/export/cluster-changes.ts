@@ -80,11 +80,7 @@ export class ClusterChanges implements KeysAndChanges {
   /** Throws CommandError if the changes cannot be read, for example for lack of a permission. */
   async check(): Promise<void> {
     const { session } = await this.open('$').catch(({ message }: Error) => {
-      const isOld = /unknown subcommand/i.test(message);
-      const why = isOld
-        ? 'the nodes run an older release than this command requires: upgrade them'
-        : message;
-      throw new CommandError(`the changes cannot be read: ${errorForPeople(why)}`);
+      throw new CommandError(`the changes cannot be read: ${errorForPeople(message)}`);
     });
     session.close();
   }

@@ -63,7 +63,7 @@ export class AppliedState {
     return this.earlierWrites + this.machine.changingWrites;
   }
 
-  /** True in a new cluster, and after old data was loaded, until the leader has raised the level. */
+  /** True for a new cluster or old data, until the leader has raised the level. */
   get hasOldLevel(): boolean {
     return this.machine.level < this.servedLevelMin;
   }

@@ -30,14 +30,6 @@ export interface WallCorrectionOptions {
  */
 const stableOffsetMs = 20_000;
 
-/**
- * Returns the largest difference that LogClock corrects by slewing, that is, by running slightly
- * fast or slow. There is no limit while the cluster's level is too low for logged corrections.
- */
-export function clockSlewMaxMs(level: number): number {
-  return level < Level.wallClockDeadlines ? Number.POSITIVE_INFINITY : clockToleranceMs;
-}
-
 /** The shared setting that holds the offset after a forward step, until that is corrected. */
 const pendingOffsetSetting = 'pending-wall-offset';
 
@@ -99,7 +91,8 @@ export class WallCorrection {
   /** Returns how far the wall clock is ahead of the log's time, or null unless we lead and know. */
   private measure(): number | null {
     const { state, consensus, wallMs } = this.options;
-    if (!consensus.isLeader || !consensus.hasTime || state.loading) return null;
+    if (!consensus.isLeader || !consensus.hasTime) return null;
+    if (state.loading || state.hasOldLevel) return null;
     const wall = wallMs();
     return wall === null ? null : Math.round(wall - consensus.stamp());
   }
@@ -110,7 +103,7 @@ export class WallCorrection {
    */
   private wantedMs(aheadMs: number): number | null {
     const { keyspace } = this.options.state.machine;
-    if (keyspace.level < Level.wallClockDeadlines || keyspace.isCorrecting) return null;
+    if (keyspace.isCorrecting) return null;
     if (Math.abs(aheadMs - keyspace.wallAheadMs) <= clockToleranceMs) return null;
     return Math.abs(aheadMs) <= clockToleranceMs ? 0 : aheadMs;
   }

@@ -11,7 +11,6 @@ import {
   type PublishedMessage,
 } from '../../group/cluster-subscribers.js';
 import type { PeerRpc } from '../../group/peer-rpc.js';
-import { Level } from '../../levels.js';
 import type { Logger } from '../../log.js';
 import type { Clock, PeerHello } from '../../ports.js';
 import type { NodeId } from '../../raft/types.js';
@@ -38,7 +37,7 @@ export class Broadcast implements MessageBroadcast {
   readonly exchange: SubscriberExchange;
   isCongested = false;
   dropped = 0;
-  /** Each connected peer's backlog. Peers on older releases can't report one, and are left out. */
+  /** Each connected peer's backlog. */
   private readonly backlogs = new Map<NodeId, MessageBacklog>();
   /** The number of dropped messages that haven't been logged yet, by peer. */
   private readonly unlogged = new Map<NodeId, number>();
@@ -53,9 +52,9 @@ export class Broadcast implements MessageBroadcast {
     this.exchange = new SubscriberExchange(options);
   }
 
-  peerUp({ nodeId, level }: Pick<PeerHello, 'nodeId' | 'level'>): void {
+  peerUp({ nodeId }: Pick<PeerHello, 'nodeId'>): void {
     this.exchange.peerUp(nodeId);
-    if (level < Level.messageBacklogReports || this.backlogs.has(nodeId)) return;
+    if (this.backlogs.has(nodeId)) return;
     const { self, clock, peerRpc } = this.options;
     const ask = () =>
       peerRpc.call(nodeId, 'undelivered-messages', self, nodeLimits.backlogReportMsMax);

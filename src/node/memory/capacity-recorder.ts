@@ -6,7 +6,6 @@
 import type { SettingPairs } from '../../group/group.js';
 import { commandLimits } from '../../group/shared-values.js';
 import { Level } from '../../levels.js';
-import { memoryLimitSetting, workLimitSetting } from '../../statemachine/api/admission.js';
 import type { Consensus } from '../consensus/consensus.js';
 import type { ReplicatedGroup } from '../operations/replicated-group.js';
 import type { ClusterLevel } from '../shared-settings/cluster-level.js';
@@ -16,8 +15,8 @@ import type { NodeMemory } from './node-memory.js';
 
 export interface CapacityRecorderOptions {
   readonly memory: NodeMemory;
-  readonly consensus: Pick<Consensus, 'isLeader' | 'raiseLevel'>;
-  readonly level: Pick<ClusterLevel, 'reachable' | 'lowestKnown' | 'logged'>;
+  readonly consensus: Pick<Consensus, 'isLeader'>;
+  readonly level: Pick<ClusterLevel, 'logged'>;
   readonly sharedSettings: Pick<ReplicatedSettings, 'isIdle' | 'propose'>;
   /** Returns the values that this node has for the shared settings. */
   readonly ownSettings: () => SettingPairs;
@@ -31,36 +30,22 @@ export class CapacityRecorder {
    * Adds the memory limits to a new cluster's first settings, so that they apply from the start.
    */
   firstSettings(): SettingPairs {
-    const { memory, level, ownSettings } = this.options;
+    const { memory, ownSettings } = this.options;
     const given = ownSettings();
-    const isCurrent = level.lowestKnown >= Level.commandBudgets;
-    const maxmemory = memory.settingsFor(new Map(given).get('maxmemory')!, level.lowestKnown);
-    const all = new Map([...given, ...maxmemory]);
-    if (isCurrent) all.set(hardLimitsSetting, 'yes');
-    // These two settings limit a single command's work and memory, but have no effect until all
-    // members support them. Omit them, or commands that worked before would suddenly be refused
-    // after the older member's upgrade.
-    else for (const name of [workLimitSetting, memoryLimitSetting]) all.delete(name);
-    if (level.lowestKnown < Level.memoryCapacity) return [...all];
+    const all = new Map([...given, ...memory.settingsFor(new Map(given).get('maxmemory')!)]);
+    all.set(hardLimitsSetting, 'yes');
     all.set(detectsSetting, 'yes');
-    const voters = memory.voters.map((each) => (each && isCurrent ? withHardLimit(each) : each));
-    return [...all, ...dueSettings(voters, (name) => all.get(name) ?? null, level.lowestKnown)];
+    const voters = memory.voters.map((each) => each && withHardLimit(each));
+    return [...all, ...dueSettings(voters, (name) => all.get(name) ?? null)];
   }
 
   /** Call it regularly. If a change is lost, the next call finds the same difference. */
   check(): void {
-    const { memory, consensus, level, sharedSettings, group } = this.options;
+    const { memory, consensus, sharedSettings, group } = this.options;
     if (!consensus.isLeader || !group.hasAppliedSettings || group.isHeld) return;
     // A change of maxmemory that is in flight must not be overwritten.
     if (!sharedSettings.isIdle) return;
-    const { voters } = memory;
-    if (level.logged < Level.memoryCapacity) {
-      const isRequested = memory.isAuto || voters.some((each) => each?.isSet);
-      if (isRequested && level.reachable >= Level.memoryCapacity)
-        consensus.raiseLevel(Level.memoryCapacity);
-      return;
-    }
-    const due = [...dueSettings(voters, memory.shared, level.logged), ...this.missingLimits()];
+    const due = [...dueSettings(memory.voters, memory.shared), ...this.missingLimits()];
     if (due.length > 0) void sharedSettings.propose(due);
   }
 

@@ -4,7 +4,6 @@
  * hello, and the leader logs the smallest voter's capacity.
  */
 import type { SettingPairs } from '../../group/group.js';
-import { Level } from '../../levels.js';
 import type { MemoryLimit } from '../../ports.js';
 import {
   memoryCapacitySetting,
@@ -13,18 +12,14 @@ import {
 } from '../../statemachine/api/admission.js';
 import { autoMaxmemory, capacityBytes, commandBytes, lendableBytes } from './plan.js';
 
-/**
- * `maxmemory` counts as automatic while this setting has the same value. So even an older release,
- * which doesn't know this setting, turns `auto` off when it changes `maxmemory`.
- */
+/** `maxmemory` counts as automatic while this setting has the same value. */
 const autoSetting = 'maxmemory-auto';
 /** Present if detected memory limits have been binding since the cluster's first write. */
 export const detectsSetting = 'memory-detected';
 /**
  * Present if the cluster uses the lowest limit of each node's cgroup and its parents. That applies
- * if it was formed at level 9 or later, or has been set to `maxmemory auto` at such a level. Other
- * clusters keep using the innermost cgroup's limit, as older releases do, so that an upgrade
- * doesn't evict anything.
+ * if it was formed at level 9 or later, or has since been set to `maxmemory auto`. Other clusters
+ * keep using the innermost cgroup's limit, so that an upgrade doesn't evict anything.
  */
 export const hardLimitsSetting = 'memory-hard-limits';
 
@@ -66,7 +61,7 @@ export function maxmemorySettings(
 }
 
 /** Returns the shared settings that must change to match these voters' limits. */
-export function dueSettings(voters: Voters, shared: Shared, level: number): SettingPairs {
+export function dueSettings(voters: Voters, shared: Shared): SettingPairs {
   const reported = voters.filter((each) => each !== null);
   const areAllKnown = reported.length === voters.length;
   const binding = reported.filter((each) => isBinding(each, shared));
@@ -88,9 +83,7 @@ export function dueSettings(voters: Voters, shared: Shared, level: number): Sett
     least(memoryCapacitySetting, (each) => capacityBytes(each, maxmemory, isAuto(shared))),
     least(memoryHeadroomSetting, lendableBytes),
     // This setting doesn't refuse anything by itself, so it includes limits that aren't binding.
-    ...(level < Level.commandBudgets
-      ? []
-      : [least(plannedMemorySetting, (each) => commandBytes(withHardLimit(each)), reported)]),
+    least(plannedMemorySetting, (each) => commandBytes(withHardLimit(each)), reported),
     ...(grows ? maxmemorySettings('auto', reported, shared) : []),
   ].filter(([name, value]) => (shared(name) ?? '') !== value);
 }

@@ -4,7 +4,6 @@
  */
 import type { MemoryReport, SettingPairs } from '../../group/group.js';
 import type { MemoryFacts, MemoryShares } from '../../group/node-reports.js';
-import { Level } from '../../levels.js';
 import { MiB } from '../../limits.js';
 import type { MemoryLimit } from '../../ports.js';
 import type { NodeId } from '../../raft/types.js';
@@ -38,7 +37,7 @@ import {
 /** The memory that the container or the machine provides for this node, in bytes. */
 export interface DetectedMemory {
   readonly hardBytes: number;
-  /** What releases below level 9 detect: the limit or the reservation of the innermost cgroup. */
+  /** The limit or the reservation of the innermost cgroup (see `hardLimitsSetting`). */
   readonly innermostBytes: number;
   readonly heapBytes: number;
 }
@@ -110,16 +109,11 @@ export class NodeMemory implements MemoryReport {
     return isAuto(this.shared);
   }
 
-  /**
-   * Choosing `auto` also switches the cluster to hard limits, if it has reached the level that
-   * introduced them (`commandBudgets`).
-   */
-  settingsFor(maxmemory: string, level = this.options.state.machine.level): SettingPairs {
+  /** Choosing `auto` also switches the cluster to hard limits. */
+  settingsFor(maxmemory: string): SettingPairs {
     const voterLimits = this.voters.filter((each) => each !== null);
     const limits = voterLimits.length > 0 ? voterLimits : [this.limit];
-    if (maxmemory !== 'auto' || level < Level.commandBudgets) {
-      return maxmemorySettings(maxmemory, limits, this.shared);
-    }
+    if (maxmemory !== 'auto') return maxmemorySettings(maxmemory, limits, this.shared);
     const settings = maxmemorySettings(maxmemory, limits.map(withHardLimit), this.shared);
     return [...settings, [hardLimitsSetting, 'yes']];
   }
@@ -152,7 +146,6 @@ export class NodeMemory implements MemoryReport {
 
   get usedBytesMax(): number {
     const { maxmemory } = this;
-    if (this.options.state.machine.level < Level.memoryCapacity) return maxmemory;
     const fitting = countedBytes(Number(this.shared(memoryCapacitySetting)));
     return Math.min(maxmemory, fitting) || Math.max(maxmemory, fitting);
   }

@@ -4,7 +4,6 @@
  */
 
 import type { Refusal } from '../../group/group.js';
-import { Level } from '../../levels.js';
 import type { Args } from '../../resp/args.js';
 import {
   CHARGE_OVERHEAD_BYTES,
@@ -64,9 +63,7 @@ export class Admission {
     // A TGCACHE ONCE write may be a retry of one that succeeded. It then needs no memory, and
     // refusing it would wrongly report that nothing happened. Only applying it can tell.
     if (args.attempt !== null) return null;
-    const isFull =
-      !keyspace.canMakeRoom() ||
-      (keyspace.level < Level.nodeCapacities && keyspace.capacity.earlyRefusal !== null);
+    const isFull = !keyspace.canMakeRoom();
     if ((!isFull && keyspace.maxmemory === 0) || !mayGrow(spec, args)) return null;
     if (isFull) return 'out-of-memory';
     const size = args.end(args.count - 1) - args.start(0) + CHARGE_OVERHEAD_BYTES;

@@ -22,7 +22,6 @@ import type { SlowEntries } from '../consensus/slow-entries.js';
 import { nodeLimits } from '../limits.js';
 import type { ReplicatedSettings } from '../shared-settings/replicated-settings.js';
 import type { Arrivals } from '../time/arrivals.js';
-import type { ClockStarter } from '../time/clock-starter.js';
 import type { LogClock } from '../time/log-clock.js';
 import type { Hooks } from './hooks.js';
 import type { OperationQueue } from './operation-queue.js';
@@ -46,7 +45,6 @@ export interface ApplierOptions {
   readonly proposer: Pick<Proposer, 'scheduleIterationEnd'>;
   readonly sharedSettings: Pick<ReplicatedSettings, 'check' | 'settingsKnown'>;
   readonly logClock: LogClock;
-  readonly clockStarter: Pick<ClockStarter, 'isLeaderOlder'>;
   readonly entryRecorder: Pick<EntryRecorder, 'committed' | 'applied'>;
   readonly slowEntries: SlowEntries;
   readonly keyLosses: KeyLosses;
@@ -202,16 +200,15 @@ export class Applier implements EntryApplier {
   /**
    * A stamp is fresh if this node has caught up with a leader since it started, and the entry is
    * from the current term. But a process that doesn't know the log's time yet asks the leader for
-   * it, because a stamp may have been delayed. It only relies on stamps if the leader's release is
-   * too old to answer.
+   * it, because a stamp may have been delayed.
    */
   private hasFreshStamp({ index, term }: Entry): boolean {
-    const { consensus, sharedSettings, logClock, clockStarter, replayThrough } = this.options;
+    const { consensus, sharedSettings, logClock, replayThrough } = this.options;
     return (
       index > replayThrough &&
       term === consensus.core!.term &&
       sharedSettings.settingsKnown === 'current' &&
-      (logClock.isRunning || clockStarter.isLeaderOlder)
+      logClock.isRunning
     );
   }
 

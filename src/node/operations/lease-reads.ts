@@ -7,7 +7,6 @@
 import { agreedLimits } from '../../agreed-limits.js';
 import type { SessionReadSpec } from '../../group/group.js';
 import type { LeaseReport } from '../../group/node-reports.js';
-import { Level } from '../../levels.js';
 import type { Clock } from '../../ports.js';
 import type { Lease } from '../../raft/leases.js';
 import type { RaftCore } from '../../raft/raft.js';
@@ -58,7 +57,6 @@ export class LeaseReads {
   mayRun(spec: KeyspaceSpec | SessionReadSpec, args: Args, database: number): boolean {
     const { consensus, state, clock } = this.options;
     const { machine } = state;
-    if (machine.level < Level.readLeases) return false;
     const core = consensus.core!;
     const { lease } = core;
     const nowMs = clock.elapsedMs();

@@ -10,13 +10,12 @@
  */
 import { createHash } from 'node:crypto';
 import { blockedUsersSetting, userPrefix } from '../../group/group.js';
-import { Level } from '../../levels.js';
 import type { RaftCore } from '../../raft/raft.js';
 import type { LogIndex } from '../../raft/types.js';
 import { isSettings } from '../../statemachine/api/entries.js';
 import type { StateMachine } from '../../statemachine/state-machine.js';
 
-type Users = Pick<StateMachine, 'clusterSetting' | 'clusterSettings' | 'level'>;
+type Users = Pick<StateMachine, 'clusterSetting' | 'clusterSettings'>;
 type Core = Pick<RaftCore, 'lastApplied' | 'lastLogIndex' | 'unappliedEntries'>;
 
 export class CurrentUsers {
@@ -24,12 +23,9 @@ export class CurrentUsers {
    * True once this leader has applied every user change that earlier leaders may have acknowledged.
    */
   known = true;
-  private machine: Users | null = null;
   /** Each user's hash, by setting name. `sum` is their total, modulo 2^32. */
   private readonly hashes = new Map<string, number>();
   private sum = 0;
-  /** The mark as earlier releases compute it, or null if it needs to be recomputed. */
-  private earlierMark: number | null = 0;
   /** The end of the log when this node was elected. Applying it makes `known` true. */
   private floor: LogIndex = 0;
 
@@ -54,11 +50,9 @@ export class CurrentUsers {
    * state was replaced.
    */
   check(machine: Users, changed: ReadonlySet<string> | null): void {
-    this.machine = machine;
     if (changed === null) {
       this.hashes.clear();
       this.sum = 0;
-      this.earlierMark = null;
     }
     const names = changed ?? [
       ...machine.clusterSettings(userPrefix).map(([name]) => name),
@@ -71,19 +65,12 @@ export class CurrentUsers {
       this.sum = (this.sum - (this.hashes.get(name) ?? 0) + hash) >>> 0;
       if (rules === null) this.hashes.delete(name);
       else this.hashes.set(name, hash);
-      this.earlierMark = null;
     }
   }
 
   /** A 32-bit fingerprint of the users that this node has applied, or 0 if there are none. */
   get mark(): number {
-    const { machine } = this;
-    if (machine === null || machine.level >= Level.summedUserHashes) return this.sum;
-    if (this.earlierMark === null) {
-      const users = [...machine.clusterSettings(userPrefix)].sort(([a], [b]) => (a < b ? -1 : 1));
-      this.earlierMark = users.length === 0 ? 0 : hashOf(users);
-    }
-    return this.earlierMark;
+    return this.sum;
   }
 }
 

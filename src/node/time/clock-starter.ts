@@ -7,7 +7,6 @@
  * leader once its clock has started.
  */
 import {
-  ApplicationKind,
   decodeClockRequest,
   decodeClockResponse,
   encodeClockRequest,
@@ -52,8 +51,7 @@ const compareEveryMs = 1000;
 const roundMsMax = 500;
 
 export class ClockStarter {
-  /** Connected peers, and whether their release answers clock requests. */
-  private readonly peers = new Map<NodeId, boolean>();
+  private readonly peers = new Set<NodeId>();
   /** An answer stays valid when its node goes down. */
   private readonly answers = new Map<NodeId, Reading & { readonly askingMs: number }>();
   /** For each connected peer whose answers are arriving late, when that began. */
@@ -74,20 +72,14 @@ export class ClockStarter {
 
   constructor(private readonly options: ClockStarterOptions) {}
 
-  peerUp({ nodeId, messageKinds }: Pick<PeerHello, 'nodeId' | 'messageKinds'>): void {
-    this.peers.set(nodeId, messageKinds >= ApplicationKind.clockResponse);
+  peerUp({ nodeId }: Pick<PeerHello, 'nodeId'>): void {
+    this.peers.add(nodeId);
     if (!this.options.logClock.isRunning) this.ask(nodeId);
   }
 
   peerDown(id: NodeId): void {
     this.peers.delete(id);
     this.lateSinceMs.delete(id);
-  }
-
-  /** True if the leader runs 0.5.0 or older, so that its time is only known from its timestamps. */
-  get isLeaderOlder(): boolean {
-    const leader = this.options.leader();
-    return leader !== null && this.peers.get(leader) === false;
   }
 
   tick(): void {
@@ -98,7 +90,7 @@ export class ClockStarter {
     if (nowMs - this.askedAtMs < Math.min(askEveryMsMax, electionTimeoutMs / 2)) return;
     this.askingMs += Math.min(nowMs - this.askedAtMs, roundMsMax);
     this.askedAtMs = nowMs;
-    for (const id of this.peers.keys()) this.ask(id);
+    for (const id of this.peers) this.ask(id);
   }
 
   private compareWithLeader(): void {
@@ -112,7 +104,7 @@ export class ClockStarter {
 
   private ask(id: NodeId): void {
     const { clock, send } = this.options;
-    if (this.peers.get(id)) send(id, encodeClockRequest(Math.floor(clock.elapsedMs())));
+    if (this.peers.has(id)) send(id, encodeClockRequest(Math.floor(clock.elapsedMs())));
   }
 
   receivedRequest(from: NodeId, reader: ByteReader): void {
@@ -237,8 +229,6 @@ export class ClockStarter {
     const answer = this.answers.get(id);
     if (answer !== undefined && this.askingMs - answer.askingMs <= reportValidMs) return answer;
     const wall = wallClocks.offsetOf(id);
-    // An older release doesn't answer clock requests, so its periodic reports have to be trusted.
-    const isPrompt = id === self || this.peers.get(id) === false;
-    return wall === null ? null : { wall, log: null, isPrompt };
+    return wall === null ? null : { wall, log: null, isPrompt: id === self };
   }
 }

@@ -31,7 +31,7 @@ export class LogClock {
   constructor(
     private readonly clock: Pick<Clock, 'elapsedMs'>,
     private readonly wall: (elapsedMs: number) => number | null,
-    private readonly slewMaxMs: () => number = () => Number.POSITIVE_INFINITY,
+    private readonly slewMaxMs = Number.POSITIVE_INFINITY,
   ) {}
 
   /**
@@ -110,7 +110,7 @@ export class LogClock {
     const elapsed = Math.max(0, now - this.atMs);
     const free = this.value + elapsed;
     const offset = (this.wall(now) ?? free) - free;
-    const bound = Math.abs(offset) > this.slewMaxMs() ? 0 : elapsed * slewMax;
+    const bound = Math.abs(offset) > this.slewMaxMs ? 0 : elapsed * slewMax;
     this.value = free + Math.max(-bound, Math.min(bound, offset));
     this.atMs = now;
     return Math.floor(this.value);

@@ -6,7 +6,6 @@
  * which can differ while the data is still equal.
  */
 import type { PeerRpc } from '../../group/peer-rpc.js';
-import { Level } from '../../levels.js';
 import type { Logger } from '../../log.js';
 import type { Clock } from '../../ports.js';
 import type { LogIndex, NodeId } from '../../raft/types.js';
@@ -33,7 +32,7 @@ export const mismatchLogText =
 
 export interface SummaryComparerOptions {
   readonly id: NodeId;
-  readonly state: Pick<AppliedState, 'machine' | 'onReplaced' | 'isWrong'>;
+  readonly state: Pick<AppliedState, 'machine' | 'onReplaced' | 'isWrong' | 'hasOldLevel'>;
   readonly consensus: Pick<Consensus, 'isLeader' | 'leader'>;
   readonly peerRpc: Pick<PeerRpc, 'call' | 'callAll'>;
   readonly clock: Pick<Clock, 'monotonicMs'>;
@@ -57,11 +56,11 @@ export class SummaryComparer {
 
   /** Call it after each applied entry. */
   applied(): void {
-    const { machine } = this.options.state;
+    const { machine, hasOldLevel } = this.options.state;
     const summary = machine.takeEntrySummary();
-    // At lower levels, the work and memory charged to a script could depend on what a node had run
+    // At old levels, the work and memory charged to a script could depend on what a node had run
     // before, so healthy nodes could have different summaries.
-    if (machine.level < Level.consistencyChecks) this.ring.restart(machine.appliedIndex);
+    if (hasOldLevel) this.ring.restart(machine.appliedIndex);
     else this.ring.add(summary);
   }
 

@@ -17,7 +17,6 @@ import {
   type Verification,
   verificationSetting,
 } from '../../group/verification.js';
-import { Level } from '../../levels.js';
 import type { Logger } from '../../log.js';
 import type { Clock, Trust } from '../../ports.js';
 import type { LogIndex, NodeId } from '../../raft/types.js';
@@ -177,7 +176,7 @@ export class Verifier {
   /** Compares summaries, drives a repair, and requests or starts checks. Call it regularly. */
   check(): void {
     const { state, consensus } = this.options;
-    if (state.loading || state.machine.level < Level.consistencyChecks) return;
+    if (state.loading || state.hasOldLevel) return;
     this.summaries.check();
     const { own } = this;
     const mayReturn = own?.isOut === true && !staysOut(own);

@@ -12,7 +12,6 @@ import { assert } from '../../errors.js';
 import type { Group, Origin, ReadTracker, Refusal, SessionReadSpec } from '../../group/group.js';
 import { canReach } from '../../group/nodes.js';
 import { noAuth, usersChanging } from '../../group/refusals.js';
-import { Level } from '../../levels.js';
 import { withoutMapping } from '../../net/host-port.js';
 import type { Clock } from '../../ports.js';
 import { Args } from '../../resp/args.js';
@@ -532,19 +531,16 @@ export class Client implements Origin, Subscriber, Recipient {
   }
 
   /**
-   * The client is closed if a single reply reaches this size. This is a last resort for replies
-   * that the state machine doesn't limit: local commands, and writes at older cluster levels.
+   * The client is closed if a single reply reaches this size. This is a last resort for local
+   * commands, whose replies the state machine doesn't limit.
    */
   private get replyBytesMax(): number {
-    const { group } = this.parts;
-    const { budget, level } = group.keyspace();
     // A local command's reply is only limited here if the command has no keys and isn't a TGCACHE
     // subcommand. That exempts XREAD on a change feed, and the TGCACHE subcommands that copy keys
     // to other servers, which limit the size of their replies themselves.
-    const isUnchecked = this.isReplyLocal
-      ? this.lastSpec?.keys.first === 0 && this.lastSpec.container !== 'tgcache'
-      : level < Level.writeReplyLimit && group.hooks.applyingOrigin === this;
-    return isUnchecked ? budget.bytesMax : Number.POSITIVE_INFINITY;
+    const isUnchecked =
+      this.isReplyLocal && this.lastSpec?.keys.first === 0 && this.lastSpec.container !== 'tgcache';
+    return isUnchecked ? this.parts.group.keyspace().budget.bytesMax : Number.POSITIVE_INFINITY;
   }
 
   get output(): ReplyBuffer {

@@ -4,9 +4,8 @@ import { matchesGlob } from '../../group/glob-names.js';
 import type { Group, GroupReport, SharedSettings } from '../../group/group.js';
 import { LogWriter } from '../../group/log-writer.js';
 import { seenBy } from '../../group/nodes.js';
-import { changeRefusal, olderNodes, refusalText } from '../../group/refusals.js';
-import { effectiveValue, keepPrefixes, sharedValue } from '../../group/shared-values.js';
-import { Level } from '../../levels.js';
+import { changeRefusal, refusalText } from '../../group/refusals.js';
+import { effectiveValue, sharedValue } from '../../group/shared-values.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import { mapOf, writeValue } from '../../resp/reply-fields.js';
@@ -19,16 +18,15 @@ import {
 } from '../../settings/settings-access.js';
 import { raiseLevelSpec } from '../../statemachine/api/commands.js';
 import { noKeys } from '../../statemachine/api/specs.js';
-import { keepSpec } from '../../statemachine/api/waiting.js';
 import type { Acl } from '../acl/acl.js';
 import { isUncertain } from '../acl/acl-changes.js';
 import type { Client } from '../clients/client.js';
 import type { EditedSettings } from '../edited-settings.js';
-import { clusterEnabled, type LiveSettings } from '../live-settings.js';
+import type { LiveSettings } from '../live-settings.js';
 import { container, type LocalSpec, local, type Outcome } from '../local-spec.js';
 import type { ServerStats } from '../metrics/stats.js';
 import type { UsageMeter } from '../metrics/usage.js';
-import { highestLevelOf, isShared, pairsToLog, passwordSetting } from '../shared-change.js';
+import { isShared, pairsToLog, passwordSetting, tooNewFor } from '../shared-change.js';
 import { adoptKeyEvents, followKeyEvents, keyEventsSetting } from './key-events-setting.js';
 
 export interface ConfigCommandParts {
@@ -297,25 +295,12 @@ async function olderMemberError(
   values: ReadonlyMap<string, string>,
   args: Args,
 ): Promise<string | null> {
-  const seen = seenBy(client, group);
-  const standalone = { keys: noKeys, name: clusterEnabled, level: Level.standaloneMode };
-  if (values.get(clusterEnabled) === 'no' && olderNodes(group, standalone, args).length > 0) {
-    return refusalText('older-member', seen, standalone, args);
-  }
-  const { name, level } = highestLevelOf(values);
-  if (level > group.level) {
-    const raised = await new LogWriter(group, clock).write(raiseLevelSpec, [String(level)]);
-    const setting = { keys: noKeys, name, level };
-    if ('refusal' in raised) return refusalText(raised.refusal, seen, setting, args);
-    if (raised.reply instanceof Error) return raised.reply.message;
-  }
-  if ((values.get(keepPrefixes) ?? '') === '') return null;
-  // To test whether all members support `keep-prefixes`, log the command that protects keys,
-  // without any keys.
-  const kept = await new LogWriter(group, clock).write(keepSpec, []);
-  const spec = { keys: noKeys, name: keepPrefixes, level: keepSpec.level! };
-  if ('refusal' in kept) return refusalText(kept.refusal, seen, spec, args);
-  return kept.reply instanceof Error ? kept.reply.message : null;
+  const tooNew = tooNewFor(group.level, values);
+  if (tooNew === null) return null;
+  const raised = await new LogWriter(group, clock).write(raiseLevelSpec, [String(tooNew.level)]);
+  if ('refusal' in raised)
+    return refusalText(raised.refusal, seenBy(client, group), { keys: noKeys, ...tooNew }, args);
+  return raised.reply instanceof Error ? raised.reply.message : null;
 }
 
 function succeed(

@@ -4,7 +4,6 @@
  * from its own flags and configuration file.
  */
 import type { SettingPairs, SharedSettings } from '../../group/group.js';
-import { firstLevel, Level } from '../../levels.js';
 import type { SettingsAccess } from '../../settings/settings-access.js';
 import type { LiveSettings } from '../live-settings.js';
 
@@ -19,14 +18,6 @@ interface Parts {
   readonly sharedSettings: SharedSettings;
   readonly settings: SettingsAccess;
   readonly live: Pick<LiveSettings, 'refresh'>;
-}
-
-/**
- * Returns the cluster level at which all members understand every letter of this value. Each letter
- * selects a kind of event or channel, and the ones below come from Redis 8.
- */
-export function levelOfKeyEvents(value: string): number {
-  return /[aocSTIV]/.test(value) ? Level.redis8KeyEvents : firstLevel;
 }
 
 /** Returns what the log stores for this value. */

@@ -1,8 +1,6 @@
 /** TGCACHE SESSION, and the specification of TGCACHE ONCE, which the dispatcher implements. */
 
 import { assert } from '../../errors.js';
-import type { Group } from '../../group/group.js';
-import { Level } from '../../levels.js';
 import type { Random } from '../../ports.js';
 import { openSessionSpec } from '../../statemachine/api/sessions.js';
 import type { Dispatcher } from '../dispatcher.js';
@@ -12,10 +10,9 @@ import { newSecret } from '../once.js';
 export interface OnceCommandParts {
   readonly random: Random;
   readonly dispatcher: Dispatcher;
-  readonly group: Pick<Group, 'level'>;
 }
 
-const shared = { group: 'transactions', since: '7.2.4', level: Level.onceSessions } as const;
+const shared = { group: 'transactions', since: '7.2.4' } as const;
 
 export function onceCommands(parts: OnceCommandParts): readonly LocalSpec[] {
   return [
@@ -31,7 +28,7 @@ export function onceCommands(parts: OnceCommandParts): readonly LocalSpec[] {
         summary: openSessionSpec.summary,
       },
       (client, given) => {
-        const args = given.with(newSecret(client.user, parts.random, parts.group.level));
+        const args = given.with(newSecret(client.user, parts.random));
         return parts.dispatcher.execute(client, openSessionSpec, args) ?? undefined;
       },
     ),

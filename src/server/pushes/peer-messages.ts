@@ -135,7 +135,7 @@ export class PeerMessages {
     queue.bytes += messageCost(message);
     this.bytes += messageCost(message);
     this.queues.set(sender, queue);
-    // Some senders don't wait, such as older releases. A stall is better than losing messages.
+    // Some senders don't wait. A stall is better than losing messages.
     while (this.bytes > serverLimits.queuedMessageBytesMax && this.queues.has(sender)) {
       this.parts.pubsub.deliver(this.shift(sender, queue));
     }

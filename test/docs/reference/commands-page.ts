@@ -1,6 +1,5 @@
 /** Generates docs/reference/commands.md from the table of commands of a node. */
 
-import { Level } from '../../../src/levels.js';
 import { lackingCommands, laterCommands } from '../../../src/server/acl/later-commands.js';
 import type { AnySpec, CommandTable } from '../../../src/server/command-table.js';
 import { lackingTypes, whyLacking } from '../../../src/statemachine/specs/lacking-types.js';
@@ -15,8 +14,6 @@ Use \`COMMAND DOCS\` to look up a command's arguments. Any write is refused if i
 single value larger than \`maxmemory\`.`;
 
 const ownTitle = 'tgcache commands';
-/** All clusters that this version can be a member of have at least this level. */
-const usualLevel = 5;
 
 interface Entry {
   /** Such as `client|list`. */
@@ -43,22 +40,6 @@ export function entriesOf(spec: AnySpec): Entry[] {
 function notesOf({ name }: Entry): string {
   const own = notes.filter(([names]) => names.split(' ').includes(name));
   return own.map(([, note]) => note).join(' ');
-}
-
-function levelsTable(entries: readonly Entry[]): string {
-  // The commands of search run at one node, and the entries that they log have the level.
-  const levelOf = ({ spec, group }: Entry) =>
-    group === 'search' ? Level.searchIndexes : (spec.level ?? 1);
-  const later = entries.filter((entry) => entry.group !== 'tgcache' && levelOf(entry) > usualLevel);
-  const rows = [...new Set(later.map(levelOf))]
-    .sort((a, b) => a - b)
-    .map((level) => {
-      const names = later
-        .filter((entry) => levelOf(entry) === level)
-        .map(({ name }) => code(shown(name)));
-      return [String(level), names.join(', ')];
-    });
-  return table(['level', 'commands'], rows);
 }
 
 function redisTable(entries: readonly Entry[]): string {
@@ -125,7 +106,7 @@ export function commandsPage(commands: CommandTable): string {
   );
   return page('Commands', [
     intro,
-    contents([...sections.map(({ title }) => title), ownTitle, 'Refused', 'In older clusters']),
+    contents([...sections.map(({ title }) => title), ownTitle, 'Refused']),
     ...sections.flatMap(({ title, group, intro = '' }) => [
       `## ${title}`,
       intro,
@@ -136,9 +117,5 @@ export function commandsPage(commands: CommandTable): string {
     '## Refused',
     'These Redis 8.8 and Valkey 9.1 commands return an error. ACL rules can still refer to them.',
     refusedTable(commands),
-    '## In older clusters',
-    'These Redis commands require a minimum [cluster level](cluster-levels.md), as do some ' +
-      'options.',
-    levelsTable(entries),
   ]);
 }

@@ -121,12 +121,6 @@ it('a user who may not fence can still delete, and is told about the fence', asy
   expect(await ended(job)).toMatchObject({ state: 'done', done: 2 });
 });
 
-it('a count with a fence raises no level', async () => {
-  const { leader } = await startCluster({ nodes: 1, level: 9 });
-  const { body } = await leader.http('GET', '/v1/key-count?match=s*&fence');
-  expect(JSON.parse(String(body)).whyNotFenced).toBe('that needs level 10');
-});
-
 describe('a job', () => {
   it('deletes the counted keys, and none that were set later', async () => {
     await setMany('s:', 500);

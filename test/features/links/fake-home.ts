@@ -13,7 +13,14 @@ function encoded(value: Value): string {
 }
 
 export class FakeHome {
-  opened: Opened = { cluster: 'c', isLeader: false, served: ['k:'], moved: {} };
+  opened: Opened = {
+    cluster: 'c',
+    isLeader: false,
+    served: ['k:'],
+    homes: {},
+    refused: {},
+    origins: {},
+  };
   /** If false, the test calls answerOpen(). */
   answersOpens = true;
   /** If true, it closes connections without an answer. */

@@ -69,7 +69,7 @@ it.each(byTier({ quick: 1 }, cases as [number, boolean][]))(
   },
 );
 
-it('a former home says so in a way that 0.4.0 ignores, and not during a copy', async () => {
+it('a former home says that it was the home, except during a copy', async () => {
   const [eu, us] = await startLinked();
   const home = new FakeHome(6001);
   await link(eu, 'us', home.port, 'eu');
@@ -86,7 +86,19 @@ it('a former home says so in a way that 0.4.0 ignores, and not during a copy', a
   expect(home.opens.at(-1)!.lastHomeOf).toEqual([]);
 });
 
-it('a former home of 0.4.0 gets only the changes since the move', async () => {
+it('a link to a source of a release that is too old says what to do', async () => {
+  const [eu] = await startLinked();
+  const home = new FakeHome(6001);
+  const { origins: _, ...old } = home.opened;
+  home.opened = old as never;
+  await link(eu, 'us', home.port, 'eu');
+  await until(() => home.opens.length > 1);
+  expect(statusAt(eu).error).toBe(
+    'the source runs a release that is too old: upgrade it to 0.14.0 or later',
+  );
+});
+
+it('a former home gets only the changes since the move', async () => {
   const [eu, us] = await startLinked();
   await eu.command('SET', 'k:before', 'v');
   await eu.command('TGCACHE', 'LINK-WAIT', 'us', 0);
@@ -103,7 +115,9 @@ it('a former home of 0.4.0 gets only the changes since the move', async () => {
     copies: [],
     copiesAgain: false,
     bytesPerSecond: 0,
-    homes: { 'k:': { home: 'us', epoch: 2, via: [], isLast: true } },
+    homes: { 'k:': { home: 'us', epoch: 2, via: [] } },
+    lastHomeOf: ['k:'],
+    takesRefused: true,
   };
   const client = await us.connect();
   await client.call('TGCACHE', 'LINK-READ', 'OPEN', JSON.stringify(request));

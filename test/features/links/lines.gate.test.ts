@@ -250,7 +250,8 @@ it('the last FORCE wins, also in a cluster that has missed a move', async () => 
 });
 
 it('a home without a line keeps its keys, and gets a line with new links', async () => {
-  const newLine = vi.spyOn(LinkChanges.prototype, 'newLine').mockReturnValue(undefined);
+  // Homes that were stored below level 7 have no line.
+  const newLine = vi.spyOn(LinkChanges.prototype, 'newLine').mockReturnValue(undefined as never);
   onTestFinished(() => newLine.mockRestore());
   await pointUsAtAp();
   newLine.mockRestore();
@@ -263,22 +264,4 @@ it('a home without a line keeps its keys, and gets a line with new links', async
   expect(await run('us', 'GET', 'k:1')).toBe('eu');
   for (const name of ['eu', 'us'] as const)
     expect(await typed(name, 'list')).not.toContain('no line');
-});
-
-it('a change in a new cluster gets a line, although the level was not applied yet', async () => {
-  const group = { level: 1, catchUp: async () => true };
-  const written: string[] = [];
-  const write = async (_spec: unknown, words: readonly unknown[]) => {
-    group.level = 7;
-    written.push(...words.map(String));
-    return { reply: 'OK' };
-  };
-  const changes = new LinkChanges({
-    group,
-    logWriter: { write },
-    sharedSettings: { clusterSetting: () => null },
-    random: { bytes: () => Uint8Array.of(0xab) },
-  } as never);
-  expect(await changes.change(() => [['link-home:k', changes.newLine() ?? 'none']])).toBeNull();
-  expect(written.slice(-3)).toEqual(['link-home:k', '', 'ab']);
 });

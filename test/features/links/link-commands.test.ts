@@ -34,7 +34,16 @@ const request: LinkRequest = {
   copiesAgain: false,
   bytesPerSecond: 0,
   homes: {},
+  lastHomeOf: [],
+  takesRefused: true,
 };
+
+it('a cluster of a release that is too old is told to upgrade', async () => {
+  const { takesRefused: _, lastHomeOf: __, ...old } = request;
+  await expect(reader.call('TGCACHE', 'LINK-READ', 'OPEN', JSON.stringify(old))).rejects.toThrow(
+    'ERR the copying cluster runs a release that is too old: upgrade it to 0.14.0 or later',
+  );
+});
 
 async function open(asked: Partial<LinkRequest> = {}, client = reader) {
   const text = JSON.stringify({ ...request, ...asked });
@@ -397,18 +406,18 @@ it('replaces copies by those from the same home without a question', async () =>
   onTestFinished(() => ask.mockRestore());
   const add = () => link('ADD', 'oc', 'host:1', 'PREFIX', 'j:');
   // The key was written here, so it only counts as a copy once a link may replace it.
-  ask.mockResolvedValue(JSON.stringify({ homes: { 'j:': known } }));
+  ask.mockResolvedValue(JSON.stringify({ homes: { 'j:': known }, origins: {} }));
   await expect(add()).rejects.toThrow(/there are keys under these prefixes/);
   await link('ADD', 'sa', 'host:1', 'PREFIX', 'j:', 'REPLACE');
   for (const answer of [
     new NoAnswer('silence', { wasSent: false }),
-    JSON.stringify({ homes: { 'j:': { ...known, home: 'oc' } } }),
+    JSON.stringify({ homes: { 'j:': { ...known, home: 'oc' } }, origins: {} }),
     'a wrong answer',
   ]) {
     ask.mockResolvedValue(answer);
     await expect(add(), String(answer)).rejects.toThrow(/there are keys under these prefixes/);
   }
-  ask.mockResolvedValue(JSON.stringify({ homes: { 'j:': known } }));
+  ask.mockResolvedValue(JSON.stringify({ homes: { 'j:': known }, origins: {} }));
   expect(await add()).toBe('OK');
   await reader.call('TGCACHE', 'LINK-READ', 'CLOSE', 'us');
   await link('REMOVE', 'oc');

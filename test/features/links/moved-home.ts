@@ -15,6 +15,8 @@ export async function moveHome(node: TestNode, prefix: string): Promise<void> {
     copiesAgain: false,
     bytesPerSecond: 0,
     homes: { [prefix]: { home: 'eu', epoch: 9, via: [] } },
+    lastHomeOf: [],
+    takesRefused: true,
   };
   for (const asked of [{ ...request, homes: {} }, request]) {
     await node.command('TGCACHE', 'LINK-READ', 'OPEN', JSON.stringify(asked));

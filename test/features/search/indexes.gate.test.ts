@@ -8,8 +8,6 @@ import {
   startNode,
   until,
 } from '../../harness/scenario/index.js';
-import { beginMove, endOfMove, rangeOfKey, startShards } from '../../harness/scenario/shards.js';
-import { startMixed } from '../../harness/scenario/situations.js';
 import { ask, logIn } from '../../harness/scenario/users.js';
 import { setLimits } from '../../harness/set-limits.js';
 import { byTier } from '../../harness/tiers/by-tier.js';
@@ -25,55 +23,6 @@ async function fill(node: ScenarioNode, keys: number, from = 0): Promise<void> {
   await client.pipeline(times(keys, (n) => ['HSET', `k:${from + n}`, 't', text(from + n)]));
   client.close();
 }
-
-it('FT.CREATE needs all members to know it, and scripts keep their old error', async () => {
-  const { leader } = await startMixed(6);
-  await expect(leader.command(...create)).rejects.toThrow(/'ft.create' is for .* n3 runs an older/);
-  const script = "return redis.pcall('FT.INFO').err";
-  expect(await leader.command('EVAL', script, 0)).toMatch(/does not support search$/);
-});
-
-it('newer kinds of fields are refused beside 0.6.0, and later raise the level', async () => {
-  const cluster = await startMixed(7);
-  const [follower, old] = [cluster.node('n2'), cluster.node('n3')];
-  const vector = (type: string) => `VECTOR FLAT 6 TYPE ${type} DIM 2 DISTANCE_METRIC L2`;
-  const createWith = (node: ScenarioNode, name: string, kind: string) =>
-    node.command(...`FT.CREATE ${name} SCHEMA t TAG f ${kind}`.split(' '));
-  const vectors = ['FLOAT16', 'BFLOAT16', 'FLOAT64'].map(vector);
-  for (const kind of ['GEO', 'TEXT INDEXEMPTY', 'NUMERIC INDEXMISSING', ...vectors]) {
-    for (const node of [cluster.leader, follower]) {
-      await expect(createWith(node, 'new', kind)).rejects.toThrow('n3 runs an older');
-    }
-  }
-  await old.stop();
-  old.sim.level = follower.sim.level;
-  await old.start();
-  await cluster.ready();
-  await createWith(follower, 'old', vector('FLOAT32'));
-  expect(follower.group.level).toBe(7);
-  await createWith(follower, 'new', 'GEO');
-  expect(follower.group.level).toBeGreaterThan(7);
-});
-
-it('a move that has begun brings no newer kind of index to a shard of 0.6.0', async () => {
-  useLimits({ moveBatchBytes: 200 });
-  const [a, b] = await startShards(2, { nodes: 1, level: 7 });
-  const source = a.leader;
-  await source.stop();
-  source.sim.level = 8;
-  await source.start();
-  await a.ready();
-  await source.command('MSET', ...times(100, (n) => [`{k}${n}`, 'x'.repeat(200)]).flat());
-  const begun = beginMove(a, b, rangeOfKey('k'));
-  await until(() => b.leader.machine.keyspace.size > 0);
-  await source.command(...'FT.CREATE k PREFIX 1 {k} SCHEMA p GEO'.split(' '));
-  await begun;
-  expect(JSON.stringify(await endOfMove(a))).toContain('lower level');
-  expect([await source.command('FT._LIST'), await b.leader.command('FT._LIST')]).toEqual([
-    ['k'],
-    [],
-  ]);
-});
 
 it('one of several clients creates an index, and an isolated node does not answer', async () => {
   const cluster = await startCluster();

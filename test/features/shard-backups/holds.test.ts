@@ -196,7 +196,7 @@ it('a failure or Ctrl-C leaves no file, and a lost node causes another attempt',
   expect(await writeMs(a.leader)).toBeLessThan(50);
 });
 
-it('it needs shards, permissions, and nodes that all know it', { tags: 'release' }, async () => {
+it('it needs shards and permissions', { tags: 'release' }, async () => {
   const backUp = (cluster: Cluster, user?: string) =>
     new Desk().backUp(nodesOf(cluster, { password: user ?? '', ...(user && { user }) }));
   await expect(backUp(await startCluster({ nodes: 1 }))).rejects.toThrow(
@@ -208,14 +208,6 @@ it('it needs shards, permissions, and nodes that all know it', { tags: 'release'
   await expect(backUp(a, 'u')).rejects.toThrow('and to run TGCACHE BACKUP');
   await allow('+tgcache|backup');
   expect((await backUp(a, 'u')).shards).toHaveLength(1);
-
-  const [old] = await startShards(1, { level: 7 });
-  const upgraded = old.node('n3');
-  upgraded.crash();
-  upgraded.sim.level = 8;
-  await upgraded.start();
-  await old.ready();
-  await expect(stepsAt(upgraded, 'SHARDS')).rejects.toThrow('n1 runs an older version, n2 runs');
 });
 
 it('an export has each key of all shards once, also while keys are in two of them', {

@@ -1,13 +1,7 @@
 /** Shards are added, removed, restored and given up. */
 import { expect, it } from 'vitest';
 import { restored } from '../../../src/statemachine/parts/shards/repair.js';
-import {
-  type Cluster,
-  pass,
-  placeCluster,
-  startCluster,
-  until,
-} from '../../harness/scenario/index.js';
+import { type Cluster, pass, startCluster, until } from '../../harness/scenario/index.js';
 import {
   addShard,
   agreed,
@@ -140,14 +134,6 @@ it('shards whose addresses have all changed find each other through a repair', a
   await shard(a, 'REPAIR', 'VIA', '127.0.0.1:7502');
   await agreed([a, b]);
   await expect(b.leader.command('GET', 'k')).rejects.toThrow(/^MOVED .*:7501/);
-});
-
-it('is refused while a member runs an older version', async () => {
-  const cluster = placeCluster();
-  cluster.node('n3').sim.level = 6;
-  await Promise.all(cluster.nodes.map((node) => node.start()));
-  await cluster.changeLeader(cluster.node('n1'));
-  await expect(shard(cluster, 'ENABLE', 'a')).rejects.toThrow('n3 runs an older version');
 });
 
 it('the last shard becomes an ordinary cluster again', async () => {

@@ -9,7 +9,6 @@ import {
   stateOf,
   statusAt,
 } from '../../harness/scenario/shards.js';
-import { startMixed } from '../../harness/scenario/situations.js';
 import { backupOf } from '../../harness/sim/backups.js';
 
 const one = { nodes: 1 };
@@ -314,20 +313,4 @@ it('a new shard keeps no token of a user that it loses', { tags: 'release' }, as
   await setUser(b, 'stranger', 'on');
   const users = tokens.map((token) => b.leader.server.acl.tokenLogin(token)?.user.name);
   expect(users).toEqual(['app', 'default', undefined]);
-});
-
-it('an older node is named before anything is changed', { tags: 'release' }, async () => {
-  const [a] = await startShards(1, shared);
-  const mixed = await startMixed(7);
-  const older = 'shared users need level 8, but n3 runs an older version';
-  await setUser(mixed, 'own');
-  await expect(shard(mixed, 'ENABLE', 'm', 'SHARED')).rejects.toThrow(older);
-  await expect(addShard(a, mixed, 'm')).rejects.toThrow(older);
-  expect(await mixed.leader.command('ACL', 'USERS')).toContain('own');
-  await shard(mixed, 'ENABLE', 'm');
-  const added = await startCluster({ ...one, seed: 3 });
-  await addShard(mixed, added, 'n');
-  await expect(shard(added, 'SHARE', 'DRYRUN')).rejects.toThrow(
-    'the shard m has an older version on n3',
-  );
 });

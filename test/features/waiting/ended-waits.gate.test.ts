@@ -1,9 +1,7 @@
 /** A wait that has ended, for example by CLIENT KILL, takes nothing that is added afterwards. */
 
-import { beforeEach, describe, expect, it, vi } from 'vitest';
-import * as features from '../../../src/features/features.js';
+import { beforeEach, describe, expect, it } from 'vitest';
 import { waitingLimits } from '../../../src/features/waiting/limits.js';
-import type { WaitChanges } from '../../../src/features/waiting/messages.js';
 import { limits } from '../../../src/limits.js';
 import {
   type Cluster,
@@ -151,24 +149,4 @@ describe('after a short break between a node and the leader', () => {
     expect(await leader.command('BLPOP', 'k', 5)).toEqual(['k', 'second']);
     expect(now() - sinceMs).toBeLessThan(1000);
   });
-});
-
-it('a client of a node of 0.4.0 that has lost its rights moves no later job', async () => {
-  const { leader } = cluster;
-  const { queue } = leader.use(features.waiting).waitingClients;
-  const change = queue.change.bind(queue);
-  vi.spyOn(queue, 'change').mockImplementation((details) => {
-    const { owner, begun, ended } = details as WaitChanges;
-    return change({ owner, begun, ended });
-  });
-  await leader.command('ACL', 'SETUSER', 'worker', 'on', '>secret', '~*', '+@all');
-  await pass(200);
-  const worker = await cluster.node('n2').connect();
-  await worker.reply('AUTH', 'worker', 'secret');
-  const reply = worker.reply(...move.split(' '));
-  await pass(20);
-  await leader.command('ACL', 'SETUSER', 'worker', '-blmove');
-  await leader.command('RPUSH', 'k', 'job');
-  expect(String(await reply)).toContain('NOPERM');
-  expect(await leader.command('LLEN', 'k')).toBe(1);
 });

@@ -1,8 +1,7 @@
 /** Lists that blocking commands don't protect, and the notice about those that nobody reads. */
 import { expect, it } from 'vitest';
-import { Level } from '../../../src/levels.js';
 import { pass, type ScenarioNode, startNode, until } from '../../harness/scenario/index.js';
-import { countWrites, restartWith, startMixed } from '../../harness/scenario/situations.js';
+import { countWrites, restartWith } from '../../harness/scenario/situations.js';
 
 const value = 'x'.repeat(10_000);
 const small = { maxmemory: '200kb', 'maxmemory-policy': 'allkeys-lru' };
@@ -69,16 +68,6 @@ it('blocking protects a list again once its pattern is removed', async () => {
   await expect(
     node.command('CONFIG', 'SET', 'evictable-queues', names(33).join(' ')),
   ).rejects.toThrow('at most 32 patterns');
-});
-
-it('the setting is refused, and has no effect, while a member runs an older release', async () => {
-  const cluster = await startMixed(Level.evictableQueues - 1, { 'evictable-queues': '*.reply' });
-  const { leader } = cluster;
-  await expect(leader.command('CONFIG', 'SET', 'evictable-queues', 'a*')).rejects.toThrow(
-    /evictable-queues.*n3/,
-  );
-  await replyLate(leader, names(1));
-  expect(leader.group.keyspace().protectedKeys).toBe(1);
 });
 
 it('a notice gives examples of unread lists, if all users may read them', async () => {

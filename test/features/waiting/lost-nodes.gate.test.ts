@@ -16,7 +16,7 @@ import {
   startCluster,
   until,
 } from '../../harness/scenario/index.js';
-import { blockedAt, cutOff, startMixed } from '../../harness/scenario/situations.js';
+import { blockedAt, cutOff } from '../../harness/scenario/situations.js';
 import { byTier } from '../../harness/tiers/by-tier.js';
 
 let cluster: Cluster;
@@ -56,13 +56,6 @@ async function disconnect(): Promise<void> {
   cluster.links.disconnect(leader.id, follower.id);
   await until(isLost);
 }
-
-it('a client is refused while there are nodes of an earlier release, which it names', async () => {
-  const mixed = await startMixed(4);
-  await expect(mixed.leader.command(...pop)).rejects.toThrow(
-    "ERR 'blpop' is for clusters whose nodes all know it: n3 runs an older version",
-  );
-});
 
 describe('a client of a node that was cut off', () => {
   beforeEach(start);

@@ -1,7 +1,6 @@
 /** A command with several keys takes from the first one that has elements. */
 import { describe, expect, it } from 'vitest';
 import { type Cluster, pass, startCluster } from '../../harness/scenario/index.js';
-import { startMixed } from '../../harness/scenario/situations.js';
 
 const words = (line: string) => line.split(' ');
 
@@ -17,12 +16,9 @@ async function together(cluster: Cluster, ...lines: string[]): Promise<void> {
   await client.pipeline([['MULTI'], ...lines.map(words), ['EXEC']]);
 }
 
-describe.each([
-  ['at the newest level', () => startCluster()],
-  ['with a node of 0.4.0', () => startMixed(5)],
-])('%s', (_, start) => {
+describe('a pop on several keys', () => {
   it('each pop prefers its first key after a transaction that fills the last first', async () => {
-    const cluster = await start();
+    const cluster = await startCluster();
     for (const [pop, add] of [
       ['BLPOP high low 0', 'RPUSH'],
       ['BRPOP high low 0', 'RPUSH'],
@@ -39,7 +35,7 @@ describe.each([
   });
 
   it('a push to the second key directly after one to the first does not overtake it', async () => {
-    const cluster = await start();
+    const cluster = await startCluster();
     const { reply } = await worker(cluster, 'BLPOP high low 0');
     const script = ['EVAL', "redis.call('RPUSH', 'high', 'h')", '0'];
     await (await cluster.leader.connect()).pipeline([script, words('RPUSH low l')]);

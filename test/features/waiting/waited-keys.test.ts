@@ -4,7 +4,7 @@ import { beforeEach, expect, it } from 'vitest';
 import * as features from '../../../src/features/features.js';
 import type { RespPipe } from '../../harness/conformance/resp-pipe.js';
 import { pass, type ScenarioNode, startNode, until } from '../../harness/scenario/index.js';
-import { countWrites, restartWith, startMixed } from '../../harness/scenario/situations.js';
+import { countWrites, restartWith } from '../../harness/scenario/situations.js';
 import { ask } from '../../harness/scenario/users.js';
 
 let node: ScenarioNode;
@@ -46,14 +46,6 @@ it('keep-prefixes has one spelling, and is empty at all nodes when it was remove
   await restartWith(node, {});
   client = await node.pipe();
   expect(await get()).toEqual(['[keep-prefixes ]']);
-});
-
-it('keep-prefixes is refused while a member ignores it', async () => {
-  node = (await startMixed(4)).leader;
-  client = await node.pipe();
-  const [refused] = await ask(client, 'CONFIG SET keep-prefixes bull:');
-  expect(refused).toMatch(/^-ERR 'keep-prefixes' is for clusters whose nodes all know it: /);
-  expect(node.machine.clusterSetting('keep-prefixes')).toBe(null);
 });
 
 it('the history of a key names the client that got an element, and its command', async () => {

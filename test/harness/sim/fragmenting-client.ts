@@ -13,12 +13,8 @@ const hashes = 3;
 const fields = 12;
 const lengths = [20, 20, 150, 300];
 
-/**
- * Deletes and creates keys until it is ended, and must leave nothing of that behind. It ends at
- * once below level 5, where `os` does not exist and its changes would remain.
- */
+/** Deletes and creates keys until it is ended, and must leave nothing of that behind. */
 const endless = `
-  local _ = os
   redis.call('DEL', 'hash:0', 'string:0', 'string:1')
   for i = 2, ${strings} do redis.call('SET', 'string:' .. i, 'undone') end
   while true do redis.call('HSET', 'hash:1', 'field:1', 'undone') end`;

@@ -5,9 +5,7 @@ import type { SimNode } from './sim-node.js';
 
 const refusals = [
   /^(TRYAGAIN|MOVED|CLUSTERDOWN|LOADING|OOM) /,
-  // Scripts cannot call a new command before the level of the cluster is raised.
-  /^ERR Unknown Redis command /,
-  // From level 10 on, an endless script undoes its whole transaction.
+  // An endless script undoes its whole transaction.
   /^ERR the script takes too many steps$/,
 ];
 

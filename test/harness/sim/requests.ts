@@ -178,9 +178,7 @@ export function audit(recorder: Recorder, accounts: readonly string[]): Request 
   };
 }
 
-/** It ends at once below level 5, where `os` does not exist and its changes would remain. */
-const endless =
-  "local _ = os while true do redis.call('INCRBY', KEYS[1], 5) redis.call('DEL', KEYS[2]) end";
+const endless = "while true do redis.call('INCRBY', KEYS[1], 5) redis.call('DEL', KEYS[2]) end";
 
 /** Does the same as audit() after a script that is ended, whose changes must have been undone. */
 export function auditAfterScript(recorder: Recorder, accounts: readonly string[]): Request {

@@ -41,8 +41,6 @@ export class SimDisk {
   logBegin = 0;
   readonly memory = new MemoryDisk();
   clusterId: string | null = null;
-  /** What a process of release 0.4.0 has promised to leaders, see PeerHello.leaseMs. */
-  leasePromiseMs = 0;
   /** When the node last knew a leader, in Unix ms. Null if it never has. */
   lastLeaderMs: number | null = null;
   trust: Trust = { copiedIndex: 0, copiedFrom: null, wrongIndex: 0 };

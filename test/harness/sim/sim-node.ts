@@ -438,10 +438,6 @@ export class SimNode {
         disk.submit('identity', life, async () => {
           disk.clusterId = clusterId;
         }),
-      leasePromiseMs: async () => disk.leasePromiseMs,
-      endLeasePromise: async () => {
-        disk.leasePromiseMs = 0;
-      },
       lastLeaderMs: async () => disk.lastLeaderMs,
       recordLeader: () => {
         disk.lastLeaderMs = clock.wallMs();

@@ -242,17 +242,15 @@ export class Simulation implements Recovered {
       case 'replacing':
         return evicting ? [] : [new ReplacingClient(options)];
       case 'queues':
-        if (evicting || profile.olderNodes > 0) return [];
-        return [new QueueWorkload(options, profile)];
+        return evicting ? [] : [new QueueWorkload(options, profile)];
       case 'caches':
         return [new CachingClients(options, profile)];
       case 'fragments':
         return evicting ? [] : [new FragmentingClient(options)];
       case 'modules':
-        if (evicting || profile.olderNodes > 0) return [];
-        return [new FilterClient(options), new DocumentClient(options)];
+        return evicting ? [] : [new FilterClient(options), new DocumentClient(options)];
       case 'searches':
-        return evicting || profile.olderNodes > 0 ? [] : [new SearchClient(options)];
+        return evicting ? [] : [new SearchClient(options)];
       case 'bulk':
         return [new BulkClients(options)];
       case 'users':

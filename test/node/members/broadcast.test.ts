@@ -1,10 +1,8 @@
 import { beforeEach, expect, it } from 'vitest';
-import { Level } from '../../../src/levels.js';
 import { nodeLimits } from '../../../src/node/limits.js';
 import { Broadcast } from '../../../src/node/members/broadcast.js';
 import { FakeClock } from '../fake-clock.js';
 
-const level = Level.messageBacklogReports;
 const news = { kind: 'channel', channel: 'news', payload: new Uint8Array(2 ** 20) } as const;
 const unwanted = { ...news, channel: 'nobody' };
 
@@ -30,14 +28,10 @@ beforeEach(() => {
       return peer.accepts;
     },
   });
-  connect(level);
-});
-
-function connect(peerLevel: number): void {
-  broadcast.peerUp({ nodeId: 'b', level: peerLevel });
+  broadcast.peerUp({ nodeId: 'b' });
   broadcast.exchange.listeners.begin('b');
   broadcast.exchange.listeners.heard('b', 'patterns', 'new*', 2);
-}
+});
 
 function publishBytes(bytes: number, message: typeof news | typeof unwanted = news): void {
   for (let left = bytes; left > 0; left -= message.payload.length) broadcast.publish(message);
@@ -77,13 +71,6 @@ it('nobody waits for a node that is silent, keeps pausing or has disconnected', 
   peer.isPausing = false;
   broadcast.peerDown('b');
   expect(broadcast.isCongested).toBe(false);
-});
-
-it('a node of an older release gets all messages, but no questions', () => {
-  broadcast.peerDown('b');
-  connect(level - 1);
-  publishBytes(2 * nodeLimits.messageBacklogBytesMax);
-  expect([peer.received, questions.length, broadcast.isCongested]).toEqual([8, 0, false]);
 });
 
 it("a refused message isn't reported as received, but counted and logged at intervals", () => {

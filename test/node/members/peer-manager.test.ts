@@ -135,7 +135,9 @@ describe('PeerManager', () => {
     const refusal = (changes: Partial<PeerHello>) =>
       made.refusal({ ...helloOf('n2'), ...memberOf('n2'), ...changes });
     expect(refusal({})).toBeNull();
-    expect(refusal({ level: 1 })).toContain('n1 requires nodes of release 0.2.0 or later');
+    expect(refusal({ level: 1 })).toMatch(
+      /^n1 requires nodes of release 0.2.0 or later: stop all nodes, upgrade them, including n2/,
+    );
     expect(refusal({ clusterId: 'another' })).toContain('this is cluster cluster-1');
     const elsewhere = { incarnation: 'x', peerAddress: 'h:2' };
     expect(refusal({ ...elsewhere, joining: true })).toContain('choose another id');

@@ -1,6 +1,6 @@
 /** The smallest voter decides how much data a cluster takes. */
 import { describe, expect, it } from 'vitest';
-import { newestLevel } from '../../../src/levels.js';
+import { newestLevel, oldestPeer } from '../../../src/levels.js';
 import { MiB } from '../../../src/limits.js';
 import { autoMaxmemory } from '../../../src/node/memory/plan.js';
 import {
@@ -37,6 +37,11 @@ async function restart(cluster: Cluster, change: (node: ScenarioNode) => void = 
   await Promise.all(cluster.nodes.map((node) => node.start()));
   await cluster.ready();
   await pass(1000);
+}
+
+/** Removes settings that the first leader of an old release didn't log yet. */
+async function forget(node: ScenarioNode, ...names: string[]): Promise<void> {
+  await node.server.sharedSettings.changeSettings(names.map((name) => [name, '']));
 }
 
 describe('without maxmemory', () => {
@@ -237,11 +242,11 @@ describe('maxmemory auto', () => {
 it('an upgraded cluster only warns of a detected limit, and obeys one that is set', async () => {
   const cluster = await startCluster({ nodes: 1, level: 7 });
   const node = cluster.leader;
+  await forget(node, 'memory-detected', 'memory-hard-limits');
   await fill(node, 30);
   await restart(cluster, ({ sim }) =>
     Object.assign(sim, { level: newestLevel(), memoryBytes: 256 * MiB }),
   );
-  expect(node.group.level).toBe(7);
   await node.command('TGCACHE', 'RAISE-LEVEL');
   await pass(500);
   expect(await node.command('SET', 'a', 1)).toBe('OK');
@@ -270,12 +275,15 @@ describe('the limits of one command', () => {
     await cluster.equalDigest();
   });
 
-  it('hold in an upgraded cluster only when they are set', async () => {
+  it('hold in an upgraded cluster that can still roll back only when they are set', async () => {
     const cluster = await startCluster({ nodes: 1, level: 8, set: () => small });
     const node = cluster.leader;
-    await restart(cluster, ({ sim }) => Object.assign(sim, { level: 9, heapBytes: 128 * MiB }));
+    await forget(node, 'command-memory-limit', 'command-work-limit');
+    await restart(cluster, ({ sim }) =>
+      Object.assign(sim, { level: newestLevel(), heapBytes: 128 * MiB }),
+    );
     await node.command('CONFIG', 'SET', 'command-work-limit', 1000);
-    expect(node.group.level).toBe(9);
+    expect(node.group.level).toBe(oldestPeer.level);
     await pass(500);
     expect(await node.command('CONFIG', 'GET', 'command-memory-limit')).toContain('0');
     expect(await node.command('EVAL', script, 0)).toBe(3e7);
@@ -295,6 +303,9 @@ it.each([
     Object.assign(node.sim, { memoryBytes: 1024 * MiB, parentMemoryBytes: 512 * MiB });
     await node.start();
     await cluster.ready();
+    await pass(500);
+    if (level < 9) await forget(node, 'memory-hard-limits');
+    await pass(500);
     const capacity = await info(node, 'memory_capacity');
     await restart(cluster, ({ sim }) => Object.assign(sim, { level: newestLevel() }));
     await node.command('TGCACHE', 'RAISE-LEVEL');

@@ -55,45 +55,29 @@ describe('the users that a new leader knows', () => {
 describe('the mark of the users', () => {
   type Pairs = readonly (readonly [string, string])[];
 
-  function markOf(pairs: Pairs, level: number): number {
+  function markOf(pairs: Pairs): number {
     const users = new CurrentUsers();
-    users.check(new StateMachine(undefined, 0, [...pairs, ['level', String(level)]]), null);
+    users.check(new StateMachine(undefined, 0, pairs), null);
     return users.mark;
   }
 
-  it.each([4, 5])('depends on nothing but the names and rules of users, at level %i', (level) => {
-    const both = markOf(
-      [
-        ['user:a', 'on'],
-        ['user:b', 'off'],
-      ],
-      level,
-    );
-    const turned = markOf(
-      [
-        ['user:b', 'off'],
-        ['maxkeys', '5'],
-        ['user:a', 'on'],
-      ],
-      level,
-    );
-    expect(turned).toBe(both);
-    expect(markOf([['user:a', 'on']], level)).not.toBe(both);
-    expect(markOf([['maxkeys', '5']], level)).toBe(0);
-  });
-
-  it('is that of release 0.3.0 below level 5', () => {
-    // sha256 of [["user:a","on"],["user:b","off"]]
-    const users: Pairs = [
-      ['user:b', 'off'],
+  it('depends on nothing but the names and rules of users', () => {
+    const both = markOf([
       ['user:a', 'on'],
-    ];
-    expect(markOf(users, 4)).toBe(0xf0f3574f);
-    expect(markOf(users, 5)).not.toBe(0xf0f3574f);
+      ['user:b', 'off'],
+    ]);
+    const turned = markOf([
+      ['user:b', 'off'],
+      ['maxkeys', '5'],
+      ['user:a', 'on'],
+    ]);
+    expect(turned).toBe(both);
+    expect(markOf([['user:a', 'on']])).not.toBe(both);
+    expect(markOf([['maxkeys', '5']])).toBe(0);
   });
 
   it('follows changes without reading the other users', () => {
-    const machine = new StateMachine(undefined, 0, [['level', '5']]);
+    const machine = new StateMachine();
     const users = new CurrentUsers();
     users.check(machine, null);
     const readsAll = vi.spyOn(machine, 'clusterSettings');
@@ -105,7 +89,7 @@ describe('the mark of the users', () => {
     };
     const first = change([['user:a', 'on']]);
     const both = change([['user:b', 'off']]);
-    expect(both).toBe(markOf([...machine.clusterSettings('user:')], 5));
+    expect(both).toBe(markOf([...machine.clusterSettings('user:')]));
     expect(change([['user:b', 'on']])).not.toBe(both);
     expect(change([['user:b', 'off']])).toBe(both);
     expect(change([['user:b', '']])).toBe(first);

@@ -1,6 +1,6 @@
 /** With `auto-raise-level no`, only the operator ends an upgrade. */
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { newestLevel } from '../../../src/levels.js';
+import { newestLevel, oldestPeer } from '../../../src/levels.js';
 import { Consensus } from '../../../src/node/consensus/consensus.js';
 import {
   type Given,
@@ -13,8 +13,10 @@ import {
 
 const held = { 'auto-raise-level': 'no' };
 
-async function upgraded(nodes: number, level: number, given: Given) {
-  const cluster = await startCluster({ nodes, level });
+const previous = oldestPeer.level;
+
+async function upgraded(nodes: number, given: Given) {
+  const cluster = await startCluster({ nodes, level: previous });
   for (const node of cluster.nodes) {
     await node.stop();
     node.sim.level = newestLevel();
@@ -29,28 +31,23 @@ const rises = ({ log }: ScenarioNode) =>
   log.filter(({ text }) => text.includes('level has risen')).map(({ fields }) => fields);
 
 it('newer features are refused until TGCACHE RAISE-LEVEL, which each node logs', async () => {
-  const cluster = await upgraded(2, 5, { ...held, 'memory-limit': '1gb' });
-  const newer = [
-    'JSON.SET j $ 1',
-    'FT.CREATE i SCHEMA t TEXT',
-    'CONFIG SET notify-keyspace-events Ko',
-    'TGCACHE SHARD ENABLE a SHARED',
-  ];
+  const cluster = await upgraded(2, held);
+  const newer = ['SET j 1 RELOADABLE', 'CONFIG SET evict-prefixes cache:'];
   for (const node of cluster.nodes) {
     const client = await node.connect();
     for (const line of newer) {
       const replies = await client.pipeline([['SET', 'k', 1], line.split(' ')]);
       expect(String(replies), line).toMatch(/^OK,.*send TGCACHE RAISE-LEVEL/);
     }
-    const script = "return redis.call('JSON.SET', 'j', '$', '1')";
+    const script = "return redis.call('SET', 'j', '1', 'RELOADABLE')";
     await expect(client.call('EVAL', script, 0)).rejects.toThrow();
   }
   await pass(2000);
-  expect(cluster.leader.group.level).toBe(5);
+  expect(cluster.leader.group.level).toBe(previous);
   expect(await cluster.followers[0]!.command('TGCACHE', 'RAISE-LEVEL')).toBe(newestLevel());
   for (const node of cluster.nodes) {
-    expect(await node.command('JSON.SET', 'j', '$', 1)).toBe('OK');
-    expect(rises(node)).toEqual([{ from: 5, to: newestLevel() }]);
+    expect(await node.command('SET', 'j', 1, 'RELOADABLE')).toBe('OK');
+    expect(rises(node)).toEqual([{ from: previous, to: newestLevel() }]);
   }
 });
 
@@ -61,7 +58,7 @@ it('a new cluster does not log a level rise', async () => {
 });
 
 it('a restart does not log a rise again', async () => {
-  const cluster = await upgraded(1, 8, held);
+  const cluster = await upgraded(1, held);
   const { leader } = cluster;
   await leader.command('TGCACHE', 'RAISE-LEVEL');
   const before = rises(leader);
@@ -74,12 +71,12 @@ it('a restart does not log a rise again', async () => {
 it('an hour does not raise the level until the setting allows it', {
   tags: 'release',
 }, async () => {
-  const { leader } = await upgraded(1, 8, held);
+  const { leader } = await upgraded(1, held);
   await pass(3_700_000);
-  expect(leader.group.level).toBe(8);
+  expect(leader.group.level).toBe(previous);
   await leader.command('CONFIG', 'SET', 'auto-raise-level', 'yes');
   await pass(5000);
-  expect(rises(leader).at(-1)).toEqual({ from: 8, to: newestLevel() });
+  expect(rises(leader).at(-1)).toEqual({ from: previous, to: newestLevel() });
 });
 
 it('a new cluster still starts at the level of its nodes', async () => {
@@ -112,7 +109,7 @@ it.each([{}, held])('the next leader logs the level that the first has lost: %j'
 it('an older member that the first leader missed can return after its upgrade', async () => {
   const cluster = await interrupted({});
   const older = cluster.node('n3');
-  older.sim.level = 8;
+  older.sim.level = previous;
   await Promise.all(cluster.nodes.map((node) => node.start()));
   const leader = await cluster.changeLeader(cluster.node('n1'));
   await pass(2000);
@@ -120,11 +117,13 @@ it('an older member that the first leader missed can return after its upgrade', 
   older.sim.level = newestLevel();
   await older.start();
   await pass(3000);
-  expect(leader.group.level).toBe(8);
+  expect(leader.group.level).toBe(previous);
 });
 
-it('a setting raises the level only as far as it needs', async () => {
-  const { leader } = await upgraded(1, 6, {});
+it('a setting only raises the level if it needs that', async () => {
+  const { leader } = await upgraded(1, {});
   await leader.command('CONFIG', 'SET', 'notify-keyspace-events', 'Ko');
-  expect(leader.group.level).toBe(7);
+  expect(leader.group.level).toBe(previous);
+  await leader.command('CONFIG', 'SET', 'evict-prefixes', 'cache:');
+  expect(leader.group.level).toBe(newestLevel());
 });

@@ -10,8 +10,8 @@ import { ask, logIn, plain } from '../../harness/scenario/users.js';
 let node: ScenarioNode;
 let admin: RespPipe;
 
-async function start(level: number): Promise<void> {
-  node = (await startCluster({ nodes: 1, level })).leader;
+async function start(level?: number): Promise<void> {
+  node = (await startCluster({ nodes: 1, ...(level && { level }) })).leader;
   admin = await node.pipe();
   for (const key of ['shop', 'billing']) {
     const groups = ['g', 'streams'].map((group) => `XGROUP CREATE ${key} ${group} 0`);
@@ -24,8 +24,8 @@ const entryOf = (key: string, id = '1-1') => `[[${key} [[${id} [f v]]]]]`;
 const foreign = 'XREADGROUP GROUP g streams streams billing >';
 const untilBlocked = () => until(() => blockedAt(node).length === 1);
 
-describe.each([5, 6])('at level %i', (level) => {
-  beforeEach(() => start(level));
+describe('with such a name', () => {
+  beforeEach(() => start());
 
   it('the permissions are checked for the real keys', async () => {
     const user = await logIn(node, 'user', '+@all', '~s*');
@@ -46,7 +46,7 @@ describe.each([5, 6])('at level %i', (level) => {
   });
 });
 
-/** Each node checks the commands of a script, so below level 6 all do it as release 0.4.0 does. */
+/** A script's permissions are checked again when it is replayed, by the rules of its level. */
 it.each([
   [5, ':1', entryOf('billing')],
   [6, '', expect.stringContaining("can't access at least one of the keys")],
@@ -59,7 +59,7 @@ it.each([
 });
 
 it('a worker gets NOTHOME when the home of its stream moves, and afterwards', async () => {
-  await start(6);
+  await start();
   const read = 'XREADGROUP GROUP g streams BLOCK 0 STREAMS shop >';
   const worker = await node.pipe();
   expect(await ask(worker, read)).toEqual([entryOf('shop')]);

@@ -1,6 +1,5 @@
 /** Broadcasts are delivered in turns, and publishers wait rather than lose messages. */
 import { expect, it } from 'vitest';
-import { Level } from '../../../src/levels.js';
 import { nodeLimits } from '../../../src/node/limits.js';
 import { serverLimits } from '../../../src/server/limits.js';
 import {
@@ -13,7 +12,6 @@ import {
   until,
 } from '../../harness/scenario/index.js';
 import { moveSlots, startShards } from '../../harness/scenario/shards.js';
-import { startMixed } from '../../harness/scenario/situations.js';
 
 /** Subscribes with RESP3. Each write to the client advances the node's clock by `writeMs`. */
 async function subscribe(node: ScenarioNode, channel: string, writeMs = 0): Promise<Client> {
@@ -156,20 +154,6 @@ it('messages that a dead node may have missed are counted and logged', async () 
   follower.crash();
   await until(() => JSON.stringify(leader.log).includes('published messages may have been lost'));
   expect(leader.server.broadcast.dropped).toBe(2);
-});
-
-it('nodes of different releases get all of each other’s messages', async () => {
-  const cluster = await startMixed(Level.messageBacklogReports - 1);
-  const subscribers = await Promise.all(cluster.nodes.map((node) => subscribe(node, 'news')));
-  await pass(50);
-  for (const node of cluster.nodes) {
-    expect(await (await node.connect()).pipeline(messages(3, 10))).toEqual([3, 3, 3]);
-    await pass(300);
-    for (const subscriber of subscribers) {
-      expect(numbersOf(subscriber)).toEqual(range(3));
-      subscriber.pushes.length = 0;
-    }
-  }
 });
 
 /** Publishes messages on the leader, which then wait in the queue of a subscriber's node. */

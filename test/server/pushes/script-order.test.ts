@@ -77,10 +77,10 @@ it("doesn't wait for the scripts that other clients run in the meantime", async 
   const reply = node.command('PUBLISH', 'news', 'second');
   await pass(100);
   // n3 gets the first script, but its confirmation only arrives after a second one that it misses.
-  const begunMs = now();
   cluster.links.clog('n3', 'n2', 400);
   cluster.links.heal('n1', 'n3');
   await until(() => cluster.node('n3').group.appliedIndex === node.group.appliedIndex);
+  const begunMs = now();
   lag();
   await publisher.call(...script);
   await reply;

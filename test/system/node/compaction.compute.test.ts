@@ -1,8 +1,6 @@
 /** A whole cluster gives memory back by itself, while no client writes. */
 import { expect, it } from 'vitest';
-import { Level, newestLevel } from '../../../src/levels.js';
 import { type Cluster, pass, startCluster, until } from '../../harness/scenario/index.js';
-import { startMixed } from '../../harness/scenario/situations.js';
 
 const MiB = 1024 * 1024;
 const fill = "for i = 1, 2400 do redis.call('SETRANGE', 'k' .. i, 10000, i) end";
@@ -45,27 +43,6 @@ it('a paused follower does not hold up compaction, and then reaches the same sta
   await until(() => allocated(cluster).filter((bytes) => bytes < 12 * MiB).length === 2);
   expect(paused!.machine.keyspace.stats.allocatedBytes).toBeGreaterThan(24 * MiB);
   paused!.resume();
-  await until(() => Math.max(...allocated(cluster)) < 12 * MiB);
-  await cluster.equalDigest();
-});
-
-it('compaction waits until the level rises, which an operator can ask for', async () => {
-  const cluster = await startMixed(Level.compaction - 1);
-  await fragment(cluster);
-  await pass(6000);
-  expect(Math.min(...allocated(cluster))).toBeGreaterThan(24 * MiB);
-  await expect(cluster.leader.command('TGCACHE', 'RAISE-LEVEL')).rejects.toThrow(
-    'n3 runs an older',
-  );
-  const older = cluster.node('n3');
-  await older.stop();
-  older.sim.level = newestLevel();
-  await older.start();
-  await cluster.ready();
-  // The hour in which nodes can go back to their previous version is not cut short by itself.
-  await pass(6000);
-  expect(cluster.leader.group.level).toBe(Level.compaction - 1);
-  expect(await cluster.followers[0]!.command('TGCACHE', 'RAISE-LEVEL')).toBe(newestLevel());
   await until(() => Math.max(...allocated(cluster)) < 12 * MiB);
   await cluster.equalDigest();
 });

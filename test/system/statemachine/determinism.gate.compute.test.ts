@@ -108,8 +108,8 @@ describe('determinism', () => {
     expect(new Set(digests).size).toBeGreaterThan(digests.length * 0.9);
   });
 
-  // The lower levels matter because a cluster stays there during an upgrade.
-  const levels = [newestLevel(), Level.fixedJsonSortCost - 1, 11, 10, Level.consistencyChecks];
+  // The lower levels matter because stored logs are replayed at them.
+  const levels = [newestLevel(), Level.fixedJsonSortCost - 1, 11, 10, 9];
   const seeds = Array.from({ length: byTier({ usual: 1, full: 4 }) }, (_, at) => at + 1);
   const runs = seeds.flatMap((seed) =>
     levels.slice(0, byTier({ usual: 2, full: 5 })).map((level) => [level, seed] as const),

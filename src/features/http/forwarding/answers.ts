@@ -30,7 +30,9 @@ function senderFor({ server, request, caller }: Exchange, isRouted: boolean): Se
   const { login } = caller.client.session;
   const { remoteAddress: address = '', remotePort: port = 0 } = request.socket;
   const proof = proofOf(server, request, login);
-  return { user: login.user.name, proof, isOfConsole: caller.isOfConsole, address, port, isRouted };
+  const { isOfConsole } = caller;
+  const user = login.user.name;
+  return { user, proof, isOfConsole, address, port, isRouted, sendsReceipt: true };
 }
 
 /** Throws NoAnswer if the shard doesn't respond. Reading the body can throw it too. */
@@ -46,7 +48,7 @@ export async function askShard(
   const fields = Object.entries({ ...headers, 'content-length': body.length });
   const lines = [`${method} ${url} HTTP/1.0`, ...fields.map((field) => field.join(': '))];
   const pieces = shards.send(shard, {
-    sender: { ...senderFor(exchange, isRouted), sendsReceipt: true },
+    sender: senderFor(exchange, isRouted),
     bytes: [Buffer.from(`${lines.join('\r\n')}\r\n\r\n`, 'latin1'), body],
     // If the request chose its shard with the query parameter `shard`, a 503 may also come from a
     // script that returned an error after writing.

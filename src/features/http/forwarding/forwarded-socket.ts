@@ -45,7 +45,7 @@ export class ForwardedSocket extends Duplex {
 
   /** Asks the forwarding node to confirm delivery. Must be called before the response ends. */
   askForReceipt(): void {
-    this.awaitsReceipt = this.sender.sendsReceipt === true;
+    this.awaitsReceipt = true;
   }
 
   /** Resolves to whether the replies so far have reached the client that made the request. */

@@ -23,7 +23,7 @@ export const senderShape = z.object({
       /**
        * Set for a login by cookie. The login ends at the Unix time `untilMs`, or as soon as one of
        * `ids` is on the list of logouts. They identify the cookie, and the key that signs all
-       * cookies. Release 0.7.0 leaves this field out.
+       * cookies.
        */
       cookie: z.object({ untilMs: z.number(), ids: z.array(z.string()) }).optional(),
     }),
@@ -32,8 +32,8 @@ export const senderShape = z.object({
   address: z.string(),
   port: z.number(),
   isRouted: z.boolean(),
-  /** True if the sender can confirm that its client has got an answer. Release 0.7.0 cannot. */
-  sendsReceipt: z.boolean().optional(),
+  /** Without this, a 0.14.0 shard doesn't wait to hear whether the client got the answer. */
+  sendsReceipt: z.literal(true),
 });
 
 export type Sender = z.infer<typeof senderShape>;

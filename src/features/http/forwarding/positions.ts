@@ -5,7 +5,6 @@
  * end with `@` and the first eight digits of the shard's ID.
  */
 
-import { Level } from '../../../levels.js';
 import { isAlone } from '../../../statemachine/api/shards.js';
 import type { Exchange } from '../exchange.js';
 import { HttpError } from '../http-error.js';
@@ -18,7 +17,7 @@ const labelOf = ({ id }: { readonly id: string }) => `@${id.slice(0, 8)}`;
 /** Returns what this node appends to a position. It is empty until there is a second shard. */
 export function ownLabel({ server: { group } }: Exchange): string {
   const { state } = group.state.shards;
-  return isAlone(state) || group.level < Level.labelledPositions ? '' : labelOf(state!);
+  return isAlone(state) ? '' : labelOf(state!);
 }
 
 export function withoutLabel(position: string): string {

@@ -4,7 +4,6 @@
  * client disconnects.
  */
 
-import { Level } from '../../../levels.js';
 import { commandOf, commandOfAll } from '../../../resp/words.js';
 import { collect } from '../../http/all-nodes.js';
 import { Caller } from '../../http/caller.js';
@@ -36,12 +35,10 @@ function literalPrefix(pattern: Buffer): Buffer {
 }
 
 /**
- * Rejects guarded fills in progress for matching keys. Returns null, or the reason why this cluster
- * or user can't. It throws after errors that would stop the rest of the request too.
+ * Rejects guarded fills in progress for matching keys. Returns null, or the reason why this user
+ * can't. It throws after errors that would stop the rest of the request too.
  */
-async function fence({ caller, server }: Exchange, pattern: Buffer): Promise<string | null> {
-  // TGCACHE FENCE would raise the cluster's level, which rules out a downgrade.
-  if (server.group.level < Level.guardedFills) return `that needs level ${Level.guardedFills}`;
+async function fence({ caller }: Exchange, pattern: Buffer): Promise<string | null> {
   const reply = await caller.ask(commandOf('TGCACHE', 'FENCE', literalPrefix(pattern)));
   if (!(reply instanceof Error)) return null;
   const error = errorOfReply(reply);

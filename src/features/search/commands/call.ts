@@ -6,7 +6,6 @@
 import type { Origin, Refusal, SessionReadSpec } from '../../../group/group.js';
 import { seenBy } from '../../../group/nodes.js';
 import { noAuth, refusalText } from '../../../group/refusals.js';
-import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
 import { ReplyBuffer } from '../../../resp/reply-buffer.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
@@ -95,9 +94,8 @@ export class Call {
     return named;
   }
 
-  refusalText(refusal: Refusal, level = Level.searchIndexes): string {
-    const spec = { ...this.spec, level };
-    return refusalText(refusal, seenBy(this.client, this.parts.group), spec, noArguments);
+  refusalText(refusal: Refusal): string {
+    return refusalText(refusal, seenBy(this.client, this.parts.group), this.spec, noArguments);
   }
 }
 

@@ -1,6 +1,5 @@
 /** FT.CREATE and FT.DROPINDEX, which change the stored definitions. */
 import { LogWriter } from '../../../group/log-writer.js';
-import { Level } from '../../../levels.js';
 import type { Word } from '../../../resp/words.js';
 import { keyspaceSpecs } from '../../../statemachine/api/commands.js';
 import { indexSetSpec } from '../../../statemachine/api/entries.js';
@@ -40,8 +39,7 @@ export const ftCreate: SearchCommand = {
     if (indexes.find(name) !== null) throw new SearchError(indexExists);
     const indexesMax = searchLimits.searchIndexesMax;
     if (indexes.count >= indexesMax) throw unsupported(`more than ${indexesMax} indexes`);
-    const level = Math.max(...[...definition.fields.values()].map((field) => field.level));
-    if (!(await replace(call, '', storedText(words), level))) throw new SearchError(indexExists);
+    if (!(await replace(call, '', storedText(words)))) throw new SearchError(indexExists);
     return (reply) => reply.ok();
   },
 };
@@ -69,25 +67,14 @@ export const ftDropIndex: SearchCommand = {
  * Does a compare-and-set of the stored definition from `known` to `text`, where '' means that there
  * is no index. Returns false if another client has created or deleted the index in the meantime.
  */
-async function replace(
-  call: Call,
-  known: string,
-  text: string,
-  level = Level.searchIndexes,
-): Promise<boolean> {
+async function replace(call: Call, known: string, text: string): Promise<boolean> {
   const words = [Buffer.from(call.name, 'latin1'), known, text];
-  if (level > Level.searchIndexes) words.push(String(level));
-  return (await write(call, indexSetSpec, words, level)) === '1';
+  return (await write(call, indexSetSpec, words)) === '1';
 }
 
-async function write(
-  call: Call,
-  spec: KeyspaceSpec,
-  words: readonly Word[],
-  level = Level.searchIndexes,
-): Promise<string> {
+async function write(call: Call, spec: KeyspaceSpec, words: readonly Word[]): Promise<string> {
   const outcome = await new LogWriter(call.parts.group, call.parts.clock).write(spec, words);
-  if ('refusal' in outcome) throw new SearchError(call.refusalText(outcome.refusal, level));
+  if ('refusal' in outcome) throw new SearchError(call.refusalText(outcome.refusal));
   if (outcome.reply instanceof Error) throw new SearchError(outcome.reply.message);
   return String(outcome.reply);
 }

@@ -6,7 +6,6 @@
  * term starts with a byte that identifies its field, called a mark.
  */
 
-import { Level } from '../../../levels.js';
 import type { Fields } from '../../../resp/reply-fields.js';
 import { type KeyReader, type KeyType, Locator } from '../documents.js';
 import { SearchError, unsupported } from '../search-error.js';
@@ -68,8 +67,6 @@ export abstract class Field<Values = unknown> {
   /** The prefix of this field's word stems. As a term by itself, it flags a missing value. */
   readonly secondMark: string;
   flags: readonly Flag[] = [];
-  /** The cluster level that is required before an index can use this field. */
-  level = Level.searchIndexes;
   /** Numbers are sorted by their indexed values, whereas texts have to be read from the keys. */
   readonly sortsAs: 'text' | 'number' | null = 'text';
 
@@ -141,7 +138,6 @@ export abstract class Field<Values = unknown> {
       this.sortsAs === 'number' || this.settings.keyType === 'JSON' || given.has('CASESENSITIVE');
     if (given.has('SORTABLE') && isUnchanged) given.add('UNF');
     this.flags = allowed.filter((flag) => given.has(flag));
-    if (this.has('INDEXEMPTY') || this.has('INDEXMISSING')) this.level = Level.extendedSearchFields;
   }
 }
 

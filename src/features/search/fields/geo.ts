@@ -3,7 +3,6 @@
  * `@location:[13 52 50 km]` by narrowing down the latitude and then checking the exact distance.
  */
 
-import { Level } from '../../../levels.js';
 import {
   angleOf,
   distanceBetween,
@@ -28,7 +27,6 @@ const TOLERANCE = 1e-6;
 
 export class GeoField extends Field<readonly Position[]> {
   readonly type = 'GEO';
-  override level = Level.extendedSearchFields;
   /** These two columns only hold each row's first position. */
   private readonly latitudes = new SortedNumbers(this.settings.meter);
   private readonly longitudes = new Doubles(this.settings.meter);

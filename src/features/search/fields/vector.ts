@@ -3,7 +3,6 @@
  * Condition, and is implemented in run/neighbours.ts.
  */
 
-import { Level } from '../../../levels.js';
 import { checkPath, type KeyReader } from '../documents.js';
 import { SearchError, unsupported } from '../search-error.js';
 import { type Vector, VectorBuffer, type VectorType, vectorTypes } from '../store/vector-buffer.js';
@@ -45,8 +44,6 @@ export class VectorField extends Field<Vector | 'none'> {
         const name = args.choice('the vector attribute', tunings);
         this.tuning.set(name, args.number(name));
       }
-      // Check every TYPE, because older nodes reject a new type even if a later TYPE overrides it.
-      if (type !== null && type !== 'FLOAT32') this.level = Level.extendedSearchFields;
     }
     if (type === null || metric === null || dimensions < 1 || dimensions > DIMENSIONS_MAX) {
       throw badArgument(

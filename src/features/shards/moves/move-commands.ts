@@ -129,7 +129,7 @@ async function migrate(parts: MoveCommandParts, requests: readonly Request[]): P
     wanted.map((each) => [`${each.to} ${each.mayEvict}`, each]),
   ).values()) {
     const space = await parts.peers.using(shardOf(state, order.to)!, async (target) => {
-      const facts = await checkTarget(parts, target, order.mayEvict === true);
+      const facts = await checkTarget(parts, target);
       if (facts.level < parts.group.level) lower.add(order.to);
       return order.mayEvict
         ? target.ask('spaceAfterEviction', null, shardLimits.shardScanMs)

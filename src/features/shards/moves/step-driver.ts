@@ -105,7 +105,7 @@ export class StepDriver {
     const { group, listeners, log } = this.parts;
     await this.announce();
     this.phase = 'copying';
-    const facts = await checkTarget(this.parts, this.target, this.mayEvict);
+    const facts = await checkTarget(this.parts, this.target);
     if (facts.level < group.level) await matchLevel(this.parts, this.target);
     const { wallAheadMs, behindMs, batchBytesMax } = facts;
     this.batchBytesMax = batchBytesMax;

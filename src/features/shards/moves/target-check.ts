@@ -3,7 +3,6 @@
  * shards' levels, clocks and settings. The target's side of these requests is here too.
  */
 
-import { Level } from '../../../levels.js';
 import type { Server } from '../../../server/server.js';
 import { comparable } from '../../../settings/shard-settings.js';
 import { policySetting } from '../../../statemachine/api/admission.js';
@@ -97,27 +96,20 @@ export type CheckedTarget = TargetFacts & { readonly behindMs: number };
 export async function checkTarget(
   parts: FactsParts,
   target: PeerConnection,
-  mayEvict: boolean,
 ): Promise<CheckedTarget> {
   const beforeMs = factsAsTarget(parts).unixMs;
   const facts = await target.ask('target', null);
   const own = factsAsTarget(parts);
   if (facts.level < own.level) {
-    if ((facts.supportedLevel ?? facts.level) < own.level) throw lowerLevel(upgradeFirst);
+    if (facts.supportedLevel < own.level) throw lowerLevel(upgradeFirst);
     if (facts.holdsLevel)
       throw lowerLevel('auto-raise-level is no, so send it TGCACHE RAISE-LEVEL');
-    if (facts.unreported?.length) {
+    if (facts.unreported.length > 0) {
       throw new ShardError(
         'TRYAGAIN the target works at a lower level, and not all its nodes have reported their ' +
           `version: start or remove ${facts.unreported.join(', ')}`,
       );
     }
-  }
-  if (mayEvict && Math.min(own.level, facts.level) < Level.evictingMoves) {
-    throw new MoveFailure(
-      `ERR a move that evicts needs level ${Level.evictingMoves} in both shards: ` +
-        'upgrade their nodes, and send TGCACHE RAISE-LEVEL to both',
-    );
   }
   // The target read its clock between our two readings, so the clocks differ by at least this much.
   const apartMs = Math.round(Math.max(beforeMs - facts.unixMs, facts.unixMs - own.unixMs));
@@ -128,7 +120,7 @@ export async function checkTarget(
     );
   }
   for (const [name, value] of own.settings) {
-    // An older release doesn't report the settings that it lacks.
+    // The previous release doesn't report the settings that it lacks.
     const other = new Map(facts.settings).get(name) ?? '';
     if (comparable(name, other) === comparable(name, value)) continue;
     throw new MoveFailure(

@@ -20,11 +20,11 @@ export interface TargetFacts extends Space {
   readonly level: number;
   /**
    * The highest level that all the target's nodes support, the nodes that haven't reported theirs,
-   * and whether `auto-raise-level` is off. Releases before 0.8.0 omit these fields.
+   * and whether `auto-raise-level` is off.
    */
-  readonly supportedLevel?: number;
-  readonly unreported?: readonly string[];
-  readonly holdsLevel?: boolean;
+  readonly supportedLevel: number;
+  readonly unreported: readonly string[];
+  readonly holdsLevel: boolean;
   /**
    * The target's log time as a Unix time, and how far the wall clock is ahead of the log's clock.
    */
@@ -51,7 +51,7 @@ export interface SharingMessage {
   readonly update: Update | null;
 }
 
-/** The requests for shared users. They require level 8. */
+/** The requests for shared users. */
 interface SharingMethods {
   readonly sharing: { params: SharingMessage | null; result: SharingMessage };
   /**
@@ -74,10 +74,11 @@ interface SharingMethods {
       standing: Standing;
       settings: SettingPairs;
       requirepass: string;
-      /** The IDs of this shard's nodes whose release is too old to share users. */
+      /** Always empty, but 0.14.0 reads it. */
       olderNodes: readonly string[];
     };
   };
+  /** Changes nothing, but 0.14.0 sends it before it turns on shared users. */
   readonly raiseLevel: { params: null; result: { level: number } };
 }
 
@@ -86,30 +87,27 @@ export interface ShardMethods extends SharingMethods {
    * Exchanges news. With null as the parameter, it only fetches the other shard's news.
    * `setupDigest` is a digest of that shard's functions and settings, for comparison with ours.
    */
-  readonly news: { params: ShardNews | null; result: ShardNews & { setupDigest?: string } };
-  /** `users` pairs each user's name with a digest of its rules. Older releases omit `setup`. */
+  readonly news: { params: ShardNews | null; result: ShardNews & { setupDigest: string } };
+  /** `users` pairs each user's name with a digest of its rules. */
   readonly report: {
     params: null;
-    result: { report: ShardReport; users: SettingPairs; setup?: Setup };
+    result: { report: ShardReport; users: SettingPairs; setup: Setup };
   };
-  /** Returns the source code of the loaded scripts. Requires level 8. */
+  /** Returns the source code of the loaded scripts. */
   readonly scripts: { params: null; result: readonly string[] };
-  /** Sends the IDs and expiry times of console logins that have logged out. Requires 0.8.0. */
+  /** Sends the IDs and expiry times of console logins that have logged out. */
   readonly logouts: { params: SettingPairs; result: true };
-  /** Returns false if another shard has the name or has reserved it. Requires 0.8.0. */
+  /** Returns false if another shard has the name or has reserved it. */
   readonly reserveName: { params: Pick<Shard, 'id' | 'name' | 'cluster'>; result: boolean };
   readonly target: { params: null; result: TargetFacts };
-  /** Asks a migration's target to raise its level to this one. Requires 0.8.0. */
+  /** Asks a migration's target to raise its level to this one. */
   readonly reachLevel: { params: number; result: true };
-  /** Returns the space that would be free if every evictable key were evicted. Requires level 8. */
+  /** Returns the space that would be free if every evictable key were evicted. */
   readonly spaceAfterEviction: { params: null; result: Space };
   /** Returns what a joining shard copies. `settings` includes the users. */
   readonly setup: {
-    /**
-     * `canShare` says that the caller's release supports shared users. Older releases send null,
-     * and are refused if the shards share their users.
-     */
-    params: { canShare: true } | null;
+    /** A 0.14.0 shard that shares its users refuses the request without `canShare`. */
+    params: { canShare: true };
     result: {
       settings: SettingPairs;
       libraries: readonly string[];

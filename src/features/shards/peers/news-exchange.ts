@@ -26,8 +26,8 @@ interface Contact {
   connection: PeerConnection | null;
   /** Monotonic time of the shard's last answer as a serving shard, or of our first attempt. */
   servedAtMs: number;
-  /** The digest from the shard's last news. Older releases don't send one. */
-  setupDigest?: string | undefined;
+  /** The digest from the shard's last news, once it has sent any. */
+  setupDigest?: string;
   /** The monotonic time at which the shared users are next due to be synced. */
   syncAtMs: number;
 }

@@ -3,6 +3,7 @@
  * the shards' secret key and the cluster secret, using the same handshake as a cluster's members.
  */
 
+import { oldestPeer } from '../../../levels.js';
 import { formatHostPort, type HostPort } from '../../../net/host-port.js';
 import { nonceBytes, PeerProof } from '../../../net/peer-proof.js';
 import { RespClient } from '../../../net/resp-client.js';
@@ -39,11 +40,6 @@ interface PeerParts {
 
 /** A node is running and may belong to the shard, but it is loading or can't reach a leader. */
 export class NotReady extends ShardError {}
-
-/** Returns whether a request has failed because the other node runs an older release. */
-export function isUnknownMethod(error: unknown): boolean {
-  return expected(error).message.endsWith('does not know the request');
-}
 
 /**
  * An authenticated connection. Every failure, including an error reply, rejects with a ShardError.
@@ -90,6 +86,13 @@ export class PeerConnection {
   close(): void {
     this.client.close();
   }
+}
+
+/** Returns the level that the node's release supports, which every release reports in INFO. */
+async function levelAt(client: RespClient): Promise<number> {
+  const [info] = await client.send(encodeCommand(['INFO', 'raft']), 1, shardLimits.shardAnswerMs);
+  if (info instanceof Error) throw new ShardError(info.message);
+  return Number(/^level:(\d+)/m.exec(String(info))?.[1] ?? 0);
 }
 
 export class PeerConnections {
@@ -170,9 +173,15 @@ export class PeerConnections {
         throw new ShardError('ERR it belongs to other shards, or has another cluster-secret');
       }
       // The node replies to our proof with its shard's ID.
-      const found = await send(ownProof).then(String, (cause) => {
+      const proven = send(ownProof).then(String, (cause) => {
         throw new NotReady(expected(cause).message, { cause });
       });
+      const [found, level] = await Promise.all([proven, levelAt(client)]);
+      if (level < oldestPeer.level) {
+        throw new ShardError(
+          `ERR it runs a release that is too old: upgrade it to ${oldestPeer.release} or later`,
+        );
+      }
       if (id !== null && found !== id) throw new ShardError('ERR another shard has this address');
       if (proof.isBySecondSecret) this.bySecondSecret.set(client, name);
       return connection;

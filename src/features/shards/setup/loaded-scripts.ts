@@ -2,16 +2,7 @@
 import { specByName } from '../../../statemachine/api/commands.js';
 import type { WriteSpec } from '../../../statemachine/api/specs.js';
 import { shardLimits } from '../limits.js';
-import type { PeerConnection } from '../peers/peer-connections.js';
-import { expected, type ShardLog } from '../shard-log.js';
-
-/** Fetches the other shard's scripts, oldest first. Returns none if it runs an older release. */
-export function scriptsAt(other: PeerConnection): Promise<readonly string[]> {
-  return other.ask('scripts', null, shardLimits.scriptsAnswerMs).catch((error: unknown) => {
-    if (expected(error).reason.endsWith('does not know the request')) return [];
-    throw error;
-  });
-}
+import type { ShardLog } from '../shard-log.js';
 
 export async function loadScripts(log: ShardLog, sources: readonly string[]): Promise<void> {
   const load = specByName('script|load') as WriteSpec;

@@ -11,8 +11,8 @@ export interface Setup {
   readonly settings: SettingPairs;
   /** The name of each function library (FUNCTION LOAD), with a digest of its code. */
   readonly libraries: SettingPairs;
-  /** The per-command limits. Releases before 0.9.0 omit them. */
-  readonly limits?: SettingPairs;
+  /** The per-command limits. */
+  readonly limits: SettingPairs;
 }
 
 export type SetupParts = Pick<Server, 'group' | 'sharedSettings' | 'settings'>;
@@ -39,7 +39,7 @@ export function ownSetup(parts: SetupParts): Setup {
   return { ...commonSetup(parts), limits: ownLimits(parts) };
 }
 
-function commonSetup({ group, sharedSettings, settings }: SetupParts): Setup {
+function commonSetup({ group, sharedSettings, settings }: SetupParts): Omit<Setup, 'limits'> {
   const inForce = (name: string) =>
     (settings.isClusterWide(name) ? sharedValue(sharedSettings, name) : null) ??
     settings.redisValue(name) ??
@@ -65,7 +65,7 @@ export function ownLimits({ sharedSettings }: Pick<Server, 'sharedSettings'>): S
   return commandLimits.map((name) => [name, sharedSettings.clusterSetting(name) ?? '0']);
 }
 
-/** Returns a digest of the setup. It omits the limits, as older releases' digests do. */
+/** Returns a digest of the setup. It omits the limits, as the digests of 0.14.0 do. */
 export function setupDigest(parts: SetupParts): string {
   return digestOf(JSON.stringify(commonSetup(parts)));
 }

@@ -4,7 +4,6 @@
  */
 
 import { type SettingPairs, userPrefix } from '../../../group/group.js';
-import { Level } from '../../../levels.js';
 import { passwordIsShared } from '../../../server/acl/acl.js';
 import { lastRulesPrefix } from '../../../server/acl/repeated-rules.js';
 import { tokenPrefix } from '../../../server/acl/tokens.js';
@@ -18,12 +17,11 @@ import { otherShards, type Shard } from '../../../statemachine/api/shards.js';
 import { shardLimits } from '../limits.js';
 import type { OwnFacts } from '../own-facts.js';
 import type { ShardMethods } from '../peers/methods.js';
-import { isUnknownMethod } from '../peers/peer-connections.js';
 import { expected, ShardError } from '../shard-log.js';
 import { changesBetween } from './shared-store.js';
 import { checkMember, type ExchangeParts, type SharingExchange } from './sharing-exchange.js';
 
-export interface FirstSharingParts extends ExchangeParts, Pick<Server, 'settings' | 'group'> {
+export interface FirstSharingParts extends ExchangeParts, Pick<Server, 'settings'> {
   readonly facts: OwnFacts;
   readonly exchange: SharingExchange;
 }
@@ -41,16 +39,13 @@ export interface SharingPlan {
 
 type Unshared = ShardMethods['unshared']['result'];
 
-export function unsharedOf({ store, facts, group }: FirstSharingParts): Unshared {
-  const olderNodes = group
-    .nodes()
-    .flatMap(({ id, level }) => (level !== null && level < Level.sharedUsers ? [id] : []));
+export function unsharedOf({ store, facts }: FirstSharingParts): Unshared {
   const { standing, settings } = store;
-  return { standing, settings, olderNodes, requirepass: facts.requirepass };
+  return { standing, settings, olderNodes: [], requirepass: facts.requirepass };
 }
 
 export async function share(parts: FirstSharingParts, isDryRun: boolean): Promise<SharingPlan> {
-  const { log, store, peers, exchange } = parts;
+  const { log, store, exchange } = parts;
   const shards = otherShards(await log.current());
   checkMember(store.standing);
   const others = await Promise.all(shards.map((shard) => askUnshared(parts, shard)));
@@ -58,13 +53,8 @@ export async function share(parts: FirstSharingParts, isDryRun: boolean): Promis
     ({ sharing }) => sharing.epoch > 0,
   );
   const plan = wasShared ? [] : others.map((other, at) => planFor(parts, shards[at]!, other));
-  checkLevel('this shard', unsharedOf(parts));
   if (isDryRun) return { wasShared, shards: plan };
   if (!wasShared) {
-    await store.raiseLevel();
-    for (const shard of shards) {
-      await peers.using(shard, (other) => other.ask('raiseLevel', null, shardLimits.shardWriteMs));
-    }
     await store.found(ownKeyEvents(parts, others)).catch((cause: unknown) => {
       throw new ShardError(
         `UNCERTAIN sharing may have begun, so repeat this: ${expected(cause).reason}`,
@@ -78,29 +68,10 @@ export async function share(parts: FirstSharingParts, isDryRun: boolean): Promis
 
 async function askUnshared({ peers }: FirstSharingParts, shard: Shard): Promise<Unshared> {
   const answer = await peers.using(shard, (other) =>
-    other.ask('unshared', null, shardLimits.shardWriteMs).catch(explainOlder(shard.name)),
+    other.ask('unshared', null, shardLimits.shardWriteMs),
   );
-  checkLevel(`the shard ${shard.name}`, answer);
   if (!answer.standing.news.isRestored) return answer;
   throw new ShardError(`ERR the shard ${shard.name} needs 'tgcache-node shard repair' first`);
-}
-
-const levelError = (where: string, what: string) =>
-  new ShardError(
-    `ERR shared users need level ${Level.sharedUsers}, but ${where} ${what}: upgrade it`,
-  );
-
-function checkLevel(where: string, { olderNodes }: Unshared): void {
-  if (olderNodes.length === 0) return;
-  throw levelError(where, `has an older version on ${olderNodes.join(', ')}`);
-}
-
-/** Returns an error handler that turns an unknown request into advice to upgrade that shard. */
-export function explainOlder(name: string): (error: unknown) => never {
-  return (error) => {
-    if (!isUnknownMethod(error)) throw error;
-    throw levelError(`the shard ${name}`, 'runs an older version');
-  };
 }
 
 function planFor({ store, facts }: FirstSharingParts, { name }: Shard, other: Unshared) {

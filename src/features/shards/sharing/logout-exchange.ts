@@ -8,11 +8,7 @@ import { Args } from '../../../resp/args.js';
 import type { Server } from '../../../server/server.js';
 import { answeringShards } from '../../../statemachine/api/shards.js';
 import { shardLimits } from '../limits.js';
-import {
-  isUnknownMethod,
-  type PeerConnection,
-  type PeerConnections,
-} from '../peers/peer-connections.js';
+import type { PeerConnection, PeerConnections } from '../peers/peer-connections.js';
 import { expected, ShardError, type ShardLog } from '../shard-log.js';
 
 interface LogoutParts extends Pick<Server, 'acl' | 'clock' | 'group'> {
@@ -30,9 +26,7 @@ export class LogoutExchange {
     const { own } = this.parts.acl.logouts;
     const unsent = own.filter(([id]) => !this.sent.get(other)?.has(id));
     if (unsent.length === 0) return;
-    await other.ask('logouts', unsent, shardLimits.shardWriteMs).catch((error: unknown) => {
-      if (!isUnknownMethod(error)) throw error;
-    });
+    await other.ask('logouts', unsent, shardLimits.shardWriteMs);
     this.sent.set(other, new Set(own.map(([id]) => id)));
   }
 

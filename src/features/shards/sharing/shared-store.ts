@@ -11,7 +11,6 @@ import {
   userPrefix,
 } from '../../../group/group.js';
 import { changeRefusal } from '../../../group/refusals.js';
-import { Level } from '../../../levels.js';
 import { Args } from '../../../resp/args.js';
 import { passwordIsShared } from '../../../server/acl/acl.js';
 import { lastRulesPrefix } from '../../../server/acl/repeated-rules.js';
@@ -22,7 +21,6 @@ import type { Server } from '../../../server/server.js';
 import { passwordSetting } from '../../../server/shared-change.js';
 import { commonSettings } from '../../../settings/shard-settings.js';
 import { policyFlags } from '../../../statemachine/api/admission.js';
-import { raiseLevelSpec } from '../../../statemachine/api/commands.js';
 import { jsonText } from '../../../statemachine/api/links.js';
 import {
   appointed,
@@ -40,7 +38,7 @@ import {
 import { shardLimits } from '../limits.js';
 import type { OwnFacts } from '../own-facts.js';
 import type { SharingMessage, Update } from '../peers/methods.js';
-import { expected, ShardError, type ShardLog } from '../shard-log.js';
+import { ShardError, type ShardLog } from '../shard-log.js';
 
 /** The settings that shards share besides users. A new shard copies them even if sharing is off. */
 export const copiedSettings = [
@@ -194,23 +192,6 @@ export class SharedStore {
     if (sharedSettings.clusterSetting(sharingSetting) === null) return;
     const outcome = await sharedSettings.changeSettings([[sharingSetting, '']], ifUnchanged);
     if (outcome !== null) throw new ShardError(changeRefusal(outcome, group, new Args()));
-  }
-
-  /**
-   * Raises the cluster to the level that shared users need, after which its members can't be
-   * downgraded. Throws if any member is too old.
-   */
-  async raiseLevel(): Promise<void> {
-    const { group, log } = this.parts;
-    if (group.level >= Level.sharedUsers) return;
-    await log.write(raiseLevelSpec, String(Level.sharedUsers)).catch((cause: unknown) => {
-      const { code, reason } = expected(cause);
-      if (code !== 'ERR') throw cause;
-      const older = reason.slice(reason.indexOf(':') + 2);
-      throw new ShardError(`ERR shared users need level ${Level.sharedUsers}, but ${older}`, {
-        cause,
-      });
-    });
   }
 }
 

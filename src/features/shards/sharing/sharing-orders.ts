@@ -23,7 +23,6 @@ import { shardLimits } from '../limits.js';
 import type { OwnFacts } from '../own-facts.js';
 import type { Destination } from '../peers/peer-connections.js';
 import { ShardError } from '../shard-log.js';
-import { explainOlder } from './first-sharing.js';
 import { notSharedError } from './shared-store.js';
 import {
   checkMember,
@@ -137,17 +136,12 @@ export class SharingOrders {
     throw new ShardError(`TRYAGAIN another shard must order the changes of users, but ${why}`);
   }
 
-  /**
-   * Throws if a shard in the repair is too old to share users. Returns true if no shard is current,
-   * so that the users will come from a backup.
-   */
+  /** Returns true if no shard is current, so that the users will come from a backup. */
   async checkRepair({ all }: Census, destinations: Destinations): Promise<boolean> {
     const { store, peers } = this.parts;
     if (!all.some(sharesUsers)) return false;
     const asked = [...destinations.values()].map((destination) =>
-      peers.using(destination, (other) =>
-        other.ask('sharing', null).catch(explainOlder(destination.name)),
-      ),
+      peers.using(destination, (other) => other.ask('sharing', null)),
     );
     const others = (await Promise.all(asked)).map(({ standing }) => standing);
     return ![store.standing, ...others].some(isCurrent);

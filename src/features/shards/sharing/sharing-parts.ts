@@ -1,9 +1,8 @@
 /** Creates the parts that implement shared users, and the handlers for other shards' requests. */
 
-import { Level } from '../../../levels.js';
 import type { Server } from '../../../server/server.js';
 import type { OwnFacts } from '../own-facts.js';
-import type { ShardHandlers, ShardMethods } from '../peers/methods.js';
+import type { ShardHandlers } from '../peers/methods.js';
 import type { PeerConnection, PeerConnections } from '../peers/peer-connections.js';
 import { ShardError, type ShardLog } from '../shard-log.js';
 import { unsharedOf } from './first-sharing.js';
@@ -35,7 +34,7 @@ export function createSharing(server: Server, given: Given) {
     order: (order) => changes.order(order),
     appoint: (to) => exchange.appoint(to),
     unshared: () => unsharedOf(parts),
-    raiseLevel: () => store.raiseLevel().then(() => ({ level: server.group.level })),
+    raiseLevel: () => ({ level: server.group.level }),
   } satisfies Partial<ShardHandlers>;
   return {
     store,
@@ -53,17 +52,6 @@ export function createSharing(server: Server, given: Given) {
     ifCurrent<Answer>(answer: () => Answer): Answer {
       if (!store.isShared || !store.sharing.isJoining) return answer();
       throw new ShardError('TRYAGAIN the target has not got the shared users yet');
-    },
-    /**
-     * Refuses a joining cluster that is too old to share users, since it would never receive
-     * changes.
-     */
-    ifShareable<Answer>(details: ShardMethods['setup']['params'], answer: () => Answer): Answer {
-      if (!store.isShared || details?.canShare) return answer();
-      throw new ShardError(
-        `ERR these shards share their users, which needs level ${Level.sharedUsers}: ` +
-          'upgrade this node',
-      );
     },
   };
 }

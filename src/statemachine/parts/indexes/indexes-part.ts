@@ -90,9 +90,8 @@ export class IndexDefinitions implements DatabaseWatcher {
 
 /**
  * INDEX-SET takes the arguments of `IndexDefinitions.replace`, and replies with its result. The
- * index name counts as a key, so a shard refuses the command unless it serves that slot. If the
- * definition needs a level above `Level.searchIndexes`, that level is passed as a fourth argument,
- * because the state machine doesn't parse definitions.
+ * index name counts as a key, so a shard refuses the command unless it serves that slot. Stored
+ * entries may have a fourth argument, which is ignored.
  */
 export const indexSetSpec: WriteSpec = {
   ...writeSpec(
@@ -105,7 +104,6 @@ export const indexSetSpec: WriteSpec = {
       flags: ['fast', 'noscript', 'no_multi'],
       since: '7.2.4',
       level: Level.searchIndexes,
-      levelOf: (args) => (args.count > 4 ? Number(args.text(4)) : Level.searchIndexes),
       summary: 'Creates or deletes the definition of an index.',
     },
     noCheck,

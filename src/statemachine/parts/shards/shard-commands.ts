@@ -172,19 +172,9 @@ function command(opcode: number, name: string, run: Run, ...flags: CommandFlag[]
   return { ...spec, container: 'tgcache', isSecret: () => true };
 }
 
-export const shardBeginSpec: WriteSpec = {
-  ...command(475, 'shard-begin', begin),
-  levelOf: (args) => (args.count > 2 ? Level.shardRepairs : Level.shards),
-};
+export const shardBeginSpec = command(475, 'shard-begin', begin);
 export const shardEndSpec = command(476, 'shard-end', ofShard(end));
-/** The three rules listed here were introduced after the others, so they need a newer level. */
-export const shardRuleSpec: WriteSpec = {
-  ...command(477, 'shard-rule', ofShard(applyRule)),
-  levelOf: (args) =>
-    args.count > 1 && ['meet', 'reclaim', 'share'].includes(args.text(1))
-      ? Level.shardRepairs
-      : Level.shards,
-};
+export const shardRuleSpec = command(477, 'shard-rule', ofShard(applyRule));
 export const shardStoreSpec = command(478, 'shard-store', ofShard(storeBatch), 'denyoom');
 export const shardSweepSpec = command(479, 'shard-sweep', ofShard(sweep));
 

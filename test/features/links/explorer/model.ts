@@ -52,8 +52,9 @@ const events = [
 
 export function exploreHomes({ start, orders, only, isUpgraded, mistake }: Bounds): Explored {
   const rules = { ...lines, ...mistake };
+  // The homes of `a` have no lineage, like those that were stored below level 7.
   const called: Rules['withReader'] = (prefixState, caller, line) =>
-    lines.withReader(prefixState, caller, prefixState.own === 'a' ? undefined : line);
+    lines.withReader(prefixState, caller, prefixState.own === 'a' ? (undefined as never) : line);
   const first = new World(isUpgraded ? { ...rules, withReader: called } : rules, emptyState());
   for (const label of start) if (!first.run(label)) throw new Error(`'${label}' is refused`);
   const allowed = commands.filter((label) => only?.test(label) ?? true);

@@ -1,6 +1,6 @@
 /** Slots move from a new shard to one that was upgraded, and still works at a lower level. */
 import { expect, it } from 'vitest';
-import { newestLevel } from '../../../../src/levels.js';
+import { newestLevel, oldestPeer } from '../../../../src/levels.js';
 import { type Cluster, type Given, startCluster, until } from '../../../harness/scenario/index.js';
 import {
   addShard,
@@ -12,7 +12,7 @@ import {
 } from '../../../harness/scenario/shards.js';
 import { byTier } from '../../../harness/tiers/by-tier.js';
 
-const oldLevel = 8;
+const oldLevel = oldestPeer.level;
 const oldDefaults = { 'maxmemory-policy': 'allkeys-tlru' };
 const slot = rangeOfKey('k');
 
@@ -41,6 +41,20 @@ async function grown(upgraded: number, given: Given = {}) {
   await moveSlots(old, added, slot);
   return { old, added };
 }
+
+it('a shard of a release before the previous one is refused, with advice', async () => {
+  const [a, b] = await startShards(2, { nodes: 1, level: oldLevel, set: oldDefaults });
+  await upgrade(a.leader);
+  const old = b.leader;
+  await old.stop();
+  // Only what it reports matters here, since a real one couldn't even read this log.
+  old.sim.level = oldLevel - 1;
+  await old.start();
+  await Promise.all([a.ready(), b.ready()]);
+  const advice = 'it runs a release that is too old: upgrade it to 0.14.0 or later';
+  expect(await a.leader.command('TGCACHE', 'SHARD', 'STATUS')).toContain(advice);
+  await expect(beginMove(a, b, slot)).rejects.toThrow(advice);
+});
 
 it('a move raises the level of its target, unless it is refused for another reason', async () => {
   const { old, added } = await grown(2);

@@ -7,7 +7,7 @@ import {
 } from '../../../../src/admin/shards/equalize.js';
 import { missingLimit, shardStatus } from '../../../../src/admin/shards/shards.js';
 import { ownSetup } from '../../../../src/features/shards/setup/own-setup.js';
-import { Level } from '../../../../src/levels.js';
+import { oldestPeer } from '../../../../src/levels.js';
 import { hostApplications } from '../../../harness/scenario/applications.js';
 import { type Cluster, pass, startCluster } from '../../../harness/scenario/index.js';
 import { addShard, agreed, moveSlots, startShards } from '../../../harness/scenario/shards.js';
@@ -100,14 +100,14 @@ it('the order of keep-prefixes is no difference, also for a move', {
 it('a setting that an older shard lacks is no difference while it is empty', async () => {
   const [a] = await startShards(1, {
     ...one,
-    level: Level.evictableQueues - 1,
+    level: oldestPeer.level,
     set: { 'maxmemory-policy': 'allkeys-tlru' },
   });
   const b = await startCluster({ ...one, seed: 2 });
   await addShard(a, b, 'b');
   await agreed([a, b]);
   const reported = ownSetup(a.leader.server).settings.map(([name]) => name);
-  expect(reported).not.toContain('evictable-queues');
+  expect(reported).not.toContain('evict-prefixes');
   expect(await remarks(b)).toEqual([]);
 });
 
