@@ -256,7 +256,9 @@ export class ChangeFeed implements KeyListener {
     if (this.readerCount >= changeLimits.changeReadersMax) return 'full';
     this.hold(wanted.hasValues);
     await this.askOthersBeforeRead(wanted.hasValues);
-    if (group.status.feeds !== null || !(await group.catchUp())) return 'not-now';
+    // A restarted node may only reach the entry with the cluster's level while it catches up.
+    const mayStart = group.status.feeds === null || group.status.feeds === 'loading';
+    if (!mayStart || !(await group.catchUp()) || group.status.feeds !== null) return 'not-now';
     if (from !== null && from.index > group.appliedIndex) return 'too-old';
     const read = new FeedRead(wanted, {
       group,

@@ -274,10 +274,10 @@ export function afterNews(state: PrefixState, link: string, theirs: Home): Prefi
 }
 
 /**
- * Applies a source's answer to a new connection, before any key is written. `theirs` is
- * missing if the source has refused the prefix. A link that resumes from its
- * position ignores the answer, and learns of a new home later, along with the changes that preceded
- * it. `isServed` is true if the source sends the prefix's keys over this connection.
+ * Applies a source's answer to a new connection, before any key is written. `theirs` is missing if
+ * the source has refused the prefix. A link that resumes from its position ignores the answer, and
+ * learns of a new home later, along with the changes that preceded it. `isServed` is true if the
+ * source sends the prefix's keys over this connection.
  */
 export function afterAnswer(
   state: PrefixState,

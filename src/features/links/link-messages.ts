@@ -68,8 +68,8 @@ export interface BatchHead {
 export interface SentHome extends Home {
   /**
    * The key names and prefixes that the old home never evicts, so that the new home can protect
-   * them too. It is only sent to the new home. It isn't validated in this file, but
-   * by the state machine when it applies the batch.
+   * them too. It is only sent to the new home. It isn't validated in this file, but by the
+   * state machine when it applies the batch.
    */
   readonly kept?: ProtectedAtHome;
 }

@@ -6,6 +6,7 @@
 import { z } from 'zod';
 import { type SettingPairs, userPrefix } from '../../group/group.js';
 import { changeRefusal } from '../../group/refusals.js';
+import { commandLimits } from '../../group/shared-values.js';
 import { Args } from '../../resp/args.js';
 import { tokenPrefix } from '../../server/acl/tokens.js';
 import { userNameOf } from '../../server/acl/user-settings.js';
@@ -31,7 +32,6 @@ import type { OwnFacts } from './own-facts.js';
 import type { ShardMethods } from './peers/methods.js';
 import type { PeerConnections } from './peers/peer-connections.js';
 import { loadScripts } from './setup/loaded-scripts.js';
-import { ownLimits } from './setup/own-setup.js';
 import { expected, ShardError, type ShardLog } from './shard-log.js';
 import type { ShardName } from './shard-name.js';
 import { copiedSettings, type SharedStore } from './sharing/shared-store.js';
@@ -168,8 +168,10 @@ export function setupOf({
   facts,
 }: JoiningParts): ShardMethods['setup']['result'] {
   const settings: SettingPairs = [
-    ...copiedSettings.map((name) => [name, sharedSettings.clusterSetting(name) ?? ''] as const),
-    ...ownLimits({ sharedSettings }),
+    // A limit that we never had stays unset, so that the new shard later gets the default as we do.
+    ...[...copiedSettings, ...commandLimits].map(
+      (name) => [name, sharedSettings.clusterSetting(name) ?? ''] as const,
+    ),
     ...sharedSettings.clusterSettings(userPrefix),
   ];
   const requirepass = facts.usesRequirepass ? facts.requirepass : null;

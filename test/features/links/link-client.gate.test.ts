@@ -73,7 +73,13 @@ describe('a link', () => {
     // The requests that were sent ahead are answered first.
     for (let left = linkLimits.linkBatchesInFlight - 1; left > 0; left--) home.send({});
     await requests(linkLimits.linkBatchesInFlight + 1);
-    expect(home.nexts[linkLimits.linkBatchesInFlight + 1]).toEqual(['0', '0', 'k:large']);
+    expect(home.nexts[linkLimits.linkBatchesInFlight + 1]).toEqual([
+      '0',
+      'EVICTED',
+      '0',
+      '0',
+      'k:large',
+    ]);
     expect(homeNow()).toBe('eu');
     home.send({}, 's 0 0', 'k:large', 'whole');
     await eventually(homeNow, 'us');
@@ -175,7 +181,7 @@ describe('a link', () => {
     home.send({ at: '11' }, 'm 0 0', 'k:hash', [['hset', 'f', 'v']]);
     home.send({ at: '12' }, 's 0 0', 'k:1', 'b');
     await requests(4);
-    expect(home.nexts.at(-2)).toEqual(['0', '0', 'k:hash']);
+    expect(home.nexts.at(-2)).toEqual(['0', 'EVICTED', '0', '0', 'k:hash']);
     expect(position()!.at).toBe('c 10');
     await reconnect();
     expect(home.opens.at(-1)!.from!.at).toBe('10');

@@ -225,7 +225,13 @@ describe('the clients of a lost node', () => {
     // This is the report of a client that its node does not name to later leaders.
     const words = ['brpoplpush', 'k', 'active', '0'];
     const wait = { wait: 0, database: 0, words, attempt: noAttempt, waitedMs: 0, usersMark: 0 };
-    const changes = { owner: 'n2/a', begun: [{ ...wait, isNew: true }], ended: [] };
+    const changes = {
+      owner: 'n2/a',
+      begun: [{ ...wait, isNew: true }],
+      ended: [],
+      withdrawn: [],
+      appliedIndex: leader.group.appliedIndex,
+    };
     expect(await leader.server.clusterRpc.handle('waiting-clients', changes)).toEqual({
       ended: [],
       refused: [],

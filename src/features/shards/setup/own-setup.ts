@@ -61,7 +61,7 @@ function commonSetup({ group, sharedSettings, settings }: SetupParts): Omit<Setu
  * Returns the settings `command-memory-limit` and `command-work-limit`. A new shard copies them and
  * the command-line tools compare them, but changing one only affects its own shard.
  */
-export function ownLimits({ sharedSettings }: Pick<Server, 'sharedSettings'>): SettingPairs {
+function ownLimits({ sharedSettings }: Pick<Server, 'sharedSettings'>): SettingPairs {
   return commandLimits.map((name) => [name, sharedSettings.clusterSetting(name) ?? '0']);
 }
 

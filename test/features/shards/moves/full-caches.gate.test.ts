@@ -49,19 +49,20 @@ it('hot and protected keys survive a move that evicts, which must be asked for',
   expect(b.leader.machine.keyspace.usedBytes).toBeLessThanOrEqual(2 * 2 ** 20);
 });
 
-it.each([
-  [8, 2],
-  [7, 0],
-])('at level %i a key with two uses arrives with %i', async (level, uses) => {
+it('a key with two uses arrives with both', async () => {
   const [a, b] = await startShards(2, {
     nodes: 1,
-    level,
     set: { 'maxmemory-policy': 'allkeys-tlru' },
   });
-  for (let writes = 0; writes < 3; writes++) await a.leader.command('INCR', 'b');
-  if (level === 7) await expect(beginEvicting(a, b)).rejects.toThrow('needs level 8 in both');
+  await a.leader.command('SET', 'b', 0);
+  // Writes in quick succession only count as one use.
+  for (let writes = 0; writes < 2; writes++) {
+    await pass(5000);
+    await a.leader.command('INCR', 'b');
+  }
+  expect(await a.leader.command('OBJECT', 'FREQ', 'b')).toBe(2);
   await moveSlots(a, b, slot);
-  expect(await b.leader.command('OBJECT', 'FREQ', 'b')).toBe(uses);
+  expect(await b.leader.command('OBJECT', 'FREQ', 'b')).toBe(2);
 });
 
 it('an empty slot moves into a shard that is evicting', { tags: 'release' }, async () => {

@@ -111,7 +111,17 @@ it('a setting that an older shard lacks is no difference while it is empty', asy
   expect(await remarks(b)).toEqual([]);
 });
 
-it('a shard only reports a setting that 0.12.0 lacks once it is set', async () => {
+it("a new shard doesn't take a missing command limit for one that was turned off", async () => {
+  const set = { 'maxmemory-policy': 'allkeys-tlru' };
+  const [a] = await startShards(1, { ...one, level: oldestPeer.level, set });
+  await a.leader.server.sharedSettings.changeSettings([['command-work-limit', '']]);
+  const b = await startCluster({ ...one, seed: 2 });
+  await addShard(a, b, 'b');
+  await pass(1000);
+  expect(b.leader.machine.clusterSetting('command-work-limit')).toBe('150000000');
+});
+
+it('a shard only reports a newer setting once it is set', async () => {
   const [a, b] = await startShards(2, one);
   expect(ownSetup(a.leader.server).settings.map(([name]) => name)).toEqual([
     'databases',
