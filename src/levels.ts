@@ -44,8 +44,6 @@ const table = {
   links: 4,
   /** Snapshots list which regions (sections of the state) they contain. */
   snapshotRegions: 4,
-  /** Snapshots are stored in files of their own. */
-  snapshotFiles: 4,
   /** Lua functions with `...` have the variable `arg`. */
   luaArgTable: 4,
   /** Scripts can call DEBUG PROTOCOL, which returns a sample of each type of reply. */
@@ -177,11 +175,6 @@ const table = {
   evictingMoves: 8,
   /** The data must fit into the memory of the voting member that has the least. */
   memoryCapacity: 8,
-  /**
-   * Log entries move to LevelDB without a sync per batch, and the journal file fills any gaps after
-   * a power failure. Older releases would mistake those gaps for damage.
-   */
-  unsyncedLogDatabase: 8,
 
   /**
    * The work and memory of one command or script are limited, and so is the size of the stored

@@ -32,11 +32,6 @@ export interface LogStore {
   inspect?: LogStore['load'];
   accept?(): Promise<void>;
   /**
-   * Reports the cluster's feature level (levels.ts). Releases below that level no longer need to be
-   * able to open this log.
-   */
-  useLevel?(level: number): void;
-  /**
    * Tells the store how much free disk space to leave for the UndoStore, which keeps the data from
    * before a FLUSHALL or FLUSHDB.
    */
@@ -106,11 +101,8 @@ export type OnShorterLog = (last: LogIndex, promised: LogIndex) => void;
  * Stores snapshots. A staged snapshot is invisible until commit(), and abort() removes all of it.
  */
 export interface SnapshotStore {
-  /**
-   * Rejects when the disk has no space for `aboutBytes`, the expected size if it is known. `level`
-   * is the cluster's feature level, and every release that supports it can read the snapshot.
-   */
-  stage(meta: SnapshotMeta, aboutBytes?: number, level?: number): Promise<SnapshotWriter>;
+  /** Rejects when the disk has no space for `aboutBytes`, the expected size if it is known. */
+  stage(meta: SnapshotMeta, aboutBytes?: number): Promise<SnapshotWriter>;
   /** Returns the newest snapshot by index and term, or null if there is none. */
   latest(): Promise<SnapshotMeta | null>;
   /** Returns the total size of all chunks. */
@@ -124,11 +116,11 @@ export interface SnapshotStore {
     options?: { readonly reusesMemory?: boolean },
   ): AsyncIterable<Uint8Array>;
   /**
-   * Moves the newest snapshot to where stage() would write it at this feature level, such as from
-   * LevelDB to a plain file. Stores with only one location omit this method. It rejects as stage()
-   * does, and the snapshot then stays where it is.
+   * Moves the newest snapshot to where stage() would write it, such as from LevelDB to a plain
+   * file. Stores with only one location omit this method. It rejects as stage() does, and the
+   * snapshot then stays where it is.
    */
-  followLayout?(level: number): Promise<void>;
+  followLayout?(): Promise<void>;
   checkFiles?: LogStore['checkFiles'];
   /** Deletes the snapshots that a commit with `keepsOlder` has left. */
   removeOld?(): Promise<void>;
@@ -283,12 +275,9 @@ export interface PeerHello {
   readonly clusterLevel: number;
   /** Newest kind of application message (codec/application.ts) that the node's build knows. */
   readonly messageKinds: number;
-  /**
-   * For how long the node promises its leader not to vote for another node. Only the read leases of
-   * release 0.4.0 depend on this, and later releases send 0.
-   */
+  /** Always 0. The field only remains because it is part of the hello's fixed layout. */
   readonly leaseMs: number;
-  /** The node's memory limit. Releases up to 0.6 don't send it. */
+  /** The node's memory limit. A tool's hello has none. */
   readonly memory?: MemoryLimit;
   /** The `DiskShare.id` of the node's data directory, if it has one. */
   readonly diskId?: string;
@@ -311,12 +300,12 @@ export interface MemoryLimit {
   readonly ioProcesses: number;
   /**
    * The lowest limit among the node's cgroup and its parents, unless `memory-limit` is set. Newer
-   * clusters use it instead of `limitBytes`. Nodes below level 9 lack it.
+   * clusters use it instead of `limitBytes`.
    */
   readonly hardBytes?: number;
-  /** The limit of V8's heap. Nodes below level 9 lack it. */
+  /** The limit of V8's heap. */
   readonly heapBytes?: number;
-  /** True with `memory-reserve small`. Nodes below level 14 lack it, and ignore it in others. */
+  /** True with `memory-reserve small`. */
   readonly hasSmallReserve?: boolean;
 }
 

@@ -1,6 +1,5 @@
 /** The errors that clients receive when the node or the cluster cannot accept a command. */
 
-import { Level } from '../levels.js';
 import type { Args } from '../resp/args.js';
 import {
   fullText,
@@ -107,7 +106,7 @@ export function refusalText(
     case 'unknown-member':
       return unknownMembers(group);
     case 'out-of-memory':
-      return outOfMemoryText(spec, outOfMemory(group.keyspace()));
+      return outOfMemoryText(spec, fullText(group.keyspace()));
     case 'too-large':
       return outOfMemoryText(spec, tooLarge(group.keyspace(), args));
     case 'full-disk':
@@ -122,11 +121,6 @@ export function refusalText(
 function tooLarge({ capacity, maxmemory }: StreamedView, { byteLength }: Args): string {
   const isOfLimit = maxmemory === 0 || (byteLength < maxmemory && capacity.isTooLarge(byteLength));
   return isOfLimit ? valueTooLargeText(capacity.valueBytesMax) : largerThanMemory;
-}
-
-function outOfMemory(keyspace: StreamedView): string {
-  const early = keyspace.level < Level.nodeCapacities ? keyspace.capacity.earlyRefusal : null;
-  return early ?? fullText(keyspace);
 }
 
 /**
@@ -164,7 +158,7 @@ function moved(group: GroupView, slot: number): string {
 const onceName = { container: 'tgcache', name: 'once' };
 
 /** Returns the ids of the nodes whose version does not know the command. */
-export function olderNodes(group: GroupView, spec: Partial<SpecBase>, args: Args): string[] {
+function olderNodes(group: GroupView, spec: Partial<SpecBase>, args: Args): string[] {
   const needed = neededLevel(spec, args);
   const isOlder = (level: number | null) => level !== null && level < needed;
   return group.nodes().flatMap(({ id, level }) => (isOlder(level) ? [id] : []));

@@ -87,7 +87,7 @@ export class LogOpener {
       await directory.setClusterId(restoredIdOf(snapshot));
       recovered = { ...recovered, log: await logStore.load(nodeLimits.logWindowBytesMax) };
     }
-    await this.moveSnapshot(recovered.machine.level);
+    await this.moveSnapshot();
     return recovered;
   }
 
@@ -105,10 +105,10 @@ export class LogOpener {
    * Moves the snapshot to the current storage layout, in case that has changed. If there isn't
    * enough disk space, the next snapshot completes the change.
    */
-  private async moveSnapshot(level: number): Promise<void> {
+  private async moveSnapshot(): Promise<void> {
     const { snapshotStore, logger } = this.options;
     try {
-      await snapshotStore.followLayout?.(level);
+      await snapshotStore.followLayout?.();
     } catch (error) {
       if (error instanceof TgError) throw error;
       logger.warn(

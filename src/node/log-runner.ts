@@ -190,7 +190,6 @@ export class LogRunner {
       stateBytes: () => state.machine.keyspace.usedBytes,
       keyspace: () => state.machine.keyspace,
       cowBytesMax: () => memory.cowBytesMax,
-      level: () => state.machine.level,
       changes: () => state.changingWrites,
       thresholdBytes: options.snapshotThresholdBytes,
       loadedBytes: recovered.snapshotBytes,
@@ -295,7 +294,6 @@ export class LogRunner {
       parts.lastLeader.check(this.driver.core, this.options.clock.wallMs());
       this.recorder.check(this.driver.core);
       this.raiseLevel();
-      this.options.logStore.useLevel?.(parts.state.machine.level);
       this.options.logStore.reserveSpace?.(this.undo.neededBytes);
       this.capacity.check();
       this.correction.check();

@@ -15,12 +15,11 @@
  *   trust                      exists once the node has received a snapshot from a peer, or its
  *                              state has differed from its peers' state
  *   start-values               digests of the shared settings that the node was last started with
- *   lease                      exists if release 0.4.0 used leases
  *   unfinished                 exists while the contents are being replaced (rebuild.ts)
  */
 
 import { utimes } from 'node:fs';
-import { mkdir, rm, stat } from 'node:fs/promises';
+import { mkdir, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { assert, TgError, writeFailed } from '../errors.js';
 import type {
@@ -295,24 +294,6 @@ export class DataDirectory {
     // Errors are ignored: this time is only used for the history of leaders that operators see, and
     // writes to the log will detect a failing disk.
     utimes(path.join(this.dir, `durable-${group}`), now, now, () => {});
-  }
-
-  /** Returns for how many ms a 0.4.0 process had promised to honor a leader's lease, or 0. */
-  async leasePromiseMs(): Promise<number> {
-    const file = path.join(this.dir, 'lease');
-    const [promisedMs] = (await readSealedFile(file)) ?? [0];
-    if (typeof promisedMs !== 'number' || !(promisedMs >= 0)) {
-      throw new TgError('CORRUPT', `${file} is damaged`);
-    }
-    return promisedMs;
-  }
-
-  /**
-   * Call this after leasePromiseMs() has elapsed. If the file survives, the next start just waits
-   * again.
-   */
-  async endLeasePromise(): Promise<void> {
-    await rm(path.join(this.dir, 'lease'), { force: true });
   }
 
   async close(): Promise<void> {

@@ -9,7 +9,6 @@
 import { randomBytes } from 'node:crypto';
 import { seal, unseal } from '../codec/sealed.js';
 import { assert, assertFollows } from '../errors.js';
-import { Level } from '../levels.js';
 import type { DiskShare, LogBacklog, LogStore } from '../ports.js';
 import type { LogWrite } from '../raft/effects.js';
 import type { Entry, LogIndex, RestoredLog, SnapshotMeta } from '../raft/types.js';
@@ -57,8 +56,6 @@ export class JournaledLogStore implements LogStore {
   private readonly isBuffer: boolean;
   /** False until accept() has finished. A log that is only inspected isn't modified. */
   private isAccepted = false;
-  /** True if entries may move to LevelDB in unsynced batches, followed by one flush. */
-  private mayFlush = false;
   private reservedBytes = 0;
   private spaceBlocked: (through: LogIndex) => void = () => {};
   /** The most recent background deletion of compacted entries. */
@@ -117,10 +114,6 @@ export class JournaledLogStore implements LogStore {
     await this.log.removeLeftovers();
     await this.mover!.start();
     this.isAccepted = true;
-  }
-
-  useLevel(level: number): void {
-    this.mayFlush = this.isBuffer && this.options.fsync && level >= Level.unsyncedLogDatabase;
   }
 
   reserveSpace(bytes: number): void {
@@ -342,7 +335,7 @@ export class JournaledLogStore implements LogStore {
       journalFile: options.file,
       log: this.log,
       isBuffer: this.isBuffer,
-      mayFlush: () => this.mayFlush,
+      mayFlush: this.isBuffer && this.options.fsync,
       reservedBytes: () => this.reservedBytes,
       nodesOnDisk: () => this.options.diskShare?.nodeCount ?? 1,
       onDrainBlocked: (through) => this.spaceBlocked(through),

@@ -221,17 +221,6 @@ describe('a hand-made log', () => {
     });
   });
 
-  it.each([-1, 'long'])('is refused if its lease file has the duration %s', async (ms) => {
-    const file = path.join(dir, 'lease');
-    await writeSealedFile(file, [ms], { sync: false });
-    const directory = await DataDirectory.open(dir, options);
-    const promised = directory.leasePromiseMs().finally(() => directory.close());
-    await expect(promised).rejects.toMatchObject({
-      code: 'CORRUPT',
-      message: `${file} is damaged`,
-    });
-  });
-
   it("isn't given a new identity if all other files are lost", async () => {
     await build(false);
     for (const name of readdirSync(dir)) {

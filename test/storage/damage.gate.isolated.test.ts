@@ -15,7 +15,6 @@ import {
 } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { newestLevel } from '../../src/levels.js';
 import { Loading } from '../../src/node/consensus/loading.js';
 import { recover } from '../../src/node/snapshots/recovery.js';
 import type { Entry } from '../../src/raft/types.js';
@@ -101,7 +100,7 @@ const metaOf = (index: number) => metaAt(index, 1 + Math.floor(index / 30));
 
 async function saveSnapshot(directory: DataDirectory, machine: StateMachine): Promise<void> {
   const snapshots = await directory.snapshotStore(1);
-  const writer = await snapshots.stage(metaOf(machine.appliedIndex), 0, newestLevel());
+  const writer = await snapshots.stage(metaOf(machine.appliedIndex), 0);
   const view = machine.openSnapshot();
   for (let chunk = view.next(); chunk !== null; chunk = view.next()) await writer.write(chunk);
   view.close();
@@ -226,7 +225,7 @@ describe.each(byTier({ quick: 1 }, layouts))(
         copyStill(copy, crash);
         expect(await outcome(crash), step).toBe(intact);
       };
-      const writer = await snapshots.stage(metaOf(machine.appliedIndex), 0, newestLevel());
+      const writer = await snapshots.stage(metaOf(machine.appliedIndex), 0);
       await afterKill('staged');
       const view = machine.openSnapshot();
       let chunks = 0;

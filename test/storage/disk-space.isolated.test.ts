@@ -3,7 +3,6 @@ import { mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { firstLevel, newestLevel } from '../../src/levels.js';
 import type { LogStore, SnapshotStore } from '../../src/ports.js';
 import { DataDirectory } from '../../src/storage/data-directory.js';
 import { blockBytes } from '../../src/storage/journal/journal-record.js';
@@ -46,13 +45,8 @@ function megabytesIn(folder: string): number {
 const open = (layout?: Layout) =>
   DataDirectory.open(dir, { nodeId: 'n1', durability: 'os', layout });
 
-async function take(
-  store: SnapshotStore,
-  index: number,
-  chunks: number,
-  level = firstLevel,
-): Promise<void> {
-  const writer = await store.stage(metaAt(index, 1), chunks * MiB, level);
+async function take(store: SnapshotStore, index: number, chunks: number): Promise<void> {
+  const writer = await store.stage(metaAt(index, 1), chunks * MiB);
   for (let at = 0; at < chunks; at++) await writer.write(Buffer.alloc(MiB, index));
   await writer.commit();
 }
@@ -73,8 +67,7 @@ describe('snapshots', () => {
     const files = () => readdirSync(dir).filter((name) => name.startsWith('snapshot-'));
     const directory = await open('files');
     const store = await directory.snapshotStore(1);
-    await take(store, 1, 2);
-    for (const index of [2, 3]) await take(store, index, 2, newestLevel());
+    for (const index of [1, 2, 3]) await take(store, index, 2);
     expect(files()).toHaveLength(1);
     await directory.close();
     writeFileSync(path.join(dir, 'snapshot-1-99'), 'the beginning of another one');
@@ -83,8 +76,10 @@ describe('snapshots', () => {
     await found.accept!();
     expect(files()).toHaveLength(1);
     expect(await found.latest()).toEqual(metaAt(3, 1));
+    const [replaced] = files();
     await take(found, 5, 2);
-    expect(files()).toEqual([]);
+    expect(files()).toHaveLength(1);
+    expect(files()).not.toContain(replaced);
     await again.close();
   });
 
@@ -169,7 +164,7 @@ it.each(layouts)(
   async (layout) => {
     const directory = await open(layout);
     const store = await directory.snapshotStore(1);
-    const writer = await store.stage(metaAt(1, 1), 0, newestLevel());
+    const writer = await store.stage(metaAt(1, 1), 0);
     disk.freeBytes = 30 * MiB;
     let written = 0;
     const fill = async () => {
@@ -208,12 +203,12 @@ describe('a change of the layout without space', () => {
 
   it('leaves the snapshot where it is, if the disk fills up meanwhile', async () => {
     const before = await open('files');
-    await take(await before.snapshotStore(1), 1, 2, newestLevel());
+    await take(await before.snapshotStore(1), 1, 2);
     await before.close();
     const directory = await open('leveldb');
     const store = await directory.snapshotStore(1);
     disk.freeBytes = MiB;
-    await expect(store.followLayout!(newestLevel())).rejects.toThrow(/^no space left/);
+    await expect(store.followLayout!()).rejects.toThrow(/^no space left/);
     let bytes = 0;
     for await (const chunk of store.read(metaAt(1, 1))) bytes += chunk.length;
     expect(bytes).toBe(2 * MiB);

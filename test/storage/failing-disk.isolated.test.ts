@@ -16,7 +16,6 @@ import { access } from 'node:fs/promises';
 import path from 'node:path';
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { newestLevel } from '../../src/levels.js';
 import type { SnapshotStore } from '../../src/ports.js';
 import { writeBackupFile } from '../../src/storage/backup-file.js';
 import { ChangeDirectory } from '../../src/storage/change-files.js';
@@ -319,7 +318,7 @@ describe('a snapshot in a file', () => {
   const files = () => readdirSync(dir).filter((name) => name.startsWith('snapshot-'));
 
   async function save(store: SnapshotStore, index: number): Promise<void> {
-    const writer = await store.stage(metaAt(index, 1), 0, newestLevel());
+    const writer = await store.stage(metaAt(index, 1), 0);
     try {
       for (const chunk of chunks) await writer.write(Buffer.from(chunk));
       await writer.commit();
@@ -376,7 +375,7 @@ describe('a snapshot in a file', () => {
     await stop();
     const { snapshots } = await start('files');
     fail('fdatasync', /snapshot-1-2$/);
-    const moved = snapshots.followLayout!(newestLevel());
+    const moved = snapshots.followLayout!();
     await expect(moved).rejects.toMatchObject(failure('snapshot-1-2', 'written'));
     expect(files()).toEqual([]);
     expect(await newest(snapshots)).toEqual([1, chunks]);

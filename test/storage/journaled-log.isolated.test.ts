@@ -156,7 +156,6 @@ class Killed {
     this.directory = await DataDirectory.open(this.dir, { ...options, layout: this.layout });
     this.store = this.directory.logStore(1);
     this.model.check(await this.store.load(1e9));
-    this.store.useLevel!(7 + this.random(2));
     await this.vote();
   }
 

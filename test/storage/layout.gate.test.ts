@@ -3,7 +3,6 @@ import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import { directoryToRestore } from '../../src/admin/restore/data-directories.js';
-import { newestLevel } from '../../src/levels.js';
 import type { NodeConfig } from '../../src/settings/node-config.js';
 import { Settings } from '../../src/settings/settings.js';
 import { DataDirectory } from '../../src/storage/data-directory.js';
@@ -52,7 +51,7 @@ async function written(layout?: Layout): Promise<string> {
   await log.load(1e6);
   await log.write(append([]));
   for (const entry of entries) await log.write(appendOnly([entry]));
-  const writer = await (await directory.snapshotStore(1)).stage(snapshot, 0, newestLevel());
+  const writer = await (await directory.snapshotStore(1)).stage(snapshot, 0);
   for (const chunk of chunks) await writer.write(Buffer.from(chunk));
   await writer.commit();
   await log.compact(compactedThrough, snapshot);
@@ -61,13 +60,13 @@ async function written(layout?: Layout): Promise<string> {
 }
 
 /** Starts and stops as a node does, checks all data, and returns the layout. */
-async function start(dir: string, layout?: Layout, level = newestLevel()): Promise<Layout> {
+async function start(dir: string, layout?: Layout): Promise<Layout> {
   const directory = await open(dir, layout);
   try {
     const snapshots = await directory.snapshotStore(1);
     const log = await directory.logStore(1).load(1e9);
     await snapshots.accept!();
-    await snapshots.followLayout!(level);
+    await snapshots.followLayout!();
     const found: string[] = [];
     for await (const chunk of snapshots.read(snapshot)) found.push(Buffer.from(chunk).toString());
     expect(found).toEqual(chunks);
@@ -143,12 +142,6 @@ describe('the layout of a data directory', () => {
       sync: false,
     });
     await expect(open(dir)).rejects.toMatchObject({ code: 'UNKNOWN_FORMAT' });
-  });
-
-  it('leaves a snapshot in LevelDB while older members could not read a file', async () => {
-    const dir = await written();
-    expect(await start(dir, 'files', 3)).toBe('files');
-    expect(await keysIn(path.join(dir, 'snapshots'), KeyKind.chunk)).toBe(chunks.length);
   });
 });
 

@@ -1,7 +1,6 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
-import { firstLevel, newestLevel } from '../../src/levels.js';
 import type { SnapshotStore } from '../../src/ports.js';
 import { DataDirectory } from '../../src/storage/data-directory.js';
 import type { Layout } from '../../src/storage/layout.js';
@@ -25,9 +24,8 @@ snapshotStoreSuite('memory', async () => {
   return { open: async () => new MemorySnapshotStore(disk), close: async () => {} };
 });
 
-snapshotStoreSuite('storage leveldb', () => onDisk('leveldb', newestLevel()));
-snapshotStoreSuite('storage files', () => onDisk('files', newestLevel()));
-snapshotStoreSuite('storage files in an old cluster', () => onDisk('files', firstLevel));
+snapshotStoreSuite('storage leveldb', () => onDisk('leveldb'));
+snapshotStoreSuite('storage files', () => onDisk('files'));
 
 async function openStore(): Promise<SnapshotStore> {
   const dir = mkdtempSync(path.join(memoryDir, 'tgcache-snapshots-'));
@@ -59,8 +57,7 @@ it('a commit can leave the older snapshot until removeOld()', async () => {
   await expect(store.byteLength(metaAt(1, 1))).rejects.toThrow('no snapshot at 1');
 });
 
-/** A directory of a cluster that works at this level. */
-async function onDisk(layout: Layout, level: number): Promise<SnapshotStoreWorld> {
+async function onDisk(layout: Layout): Promise<SnapshotStoreWorld> {
   const dir = mkdtempSync(path.join(memoryDir, 'tgcache-snapshots-'));
   made.push(dir);
   let current: DataDirectory | null = null;
@@ -71,15 +68,7 @@ async function onDisk(layout: Layout, level: number): Promise<SnapshotStoreWorld
   const open = async (): Promise<SnapshotStore> => {
     await close();
     current = await DataDirectory.open(dir, { nodeId: 'n1', durability: 'os', layout });
-    const store = await current.snapshotStore(1);
-    return {
-      stage: (meta, bytes) => store.stage(meta, bytes, level),
-      openSpool: (bytes) => store.openSpool(bytes),
-      latest: () => store.latest(),
-      byteLength: (meta) => store.byteLength(meta),
-      read: (meta) => store.read(meta),
-      close: () => store.close(),
-    };
+    return current.snapshotStore(1);
   };
   return { open, close };
 }

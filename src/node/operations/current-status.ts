@@ -8,7 +8,7 @@ import { nodeLimits } from '../limits.js';
 import type { Freshness } from './freshness.js';
 
 export interface CurrentStatusOptions {
-  readonly state: Pick<AppliedState, 'loading' | 'isWrong' | 'machine'>;
+  readonly state: Pick<AppliedState, 'loading' | 'isWrong' | 'hasOldLevel' | 'machine'>;
   readonly consensus: Pick<Consensus, 'core'>;
   readonly health: Pick<Health, 'conditions'>;
   readonly freshness: Pick<Freshness, 'freshAtMs'>;
@@ -48,6 +48,7 @@ export class CurrentStatus {
     let bits = health.conditions | this.roleConditions(pause);
     if (state.isWrong) bits |= bit.wrongData;
     if (state.loading) bits |= bit.loading | bit.starting;
+    if (state.hasOldLevel) bits |= bit.oldLevel;
     if (freshness.freshAtMs === Number.NEGATIVE_INFINITY) bits |= bit.starting;
     if (state.machine.keyspace.isReleased) bits |= bit.installing;
     if (bits !== this.bits) {

@@ -275,10 +275,12 @@ export class ReplicatedGroup implements Group {
 
   /**
    * True if this leader has applied the cluster's first settings, such as `maxmemory`, and all
-   * changes of users that earlier leaders acknowledged, and knows the time of the log.
+   * changes of users that earlier leaders acknowledged, has reached a level that it serves, and
+   * knows the time of the log.
    */
   get hasAppliedSettings(): boolean {
     const { users, state, consensus } = this.options;
+    if (state.hasOldLevel) return false;
     return users.known && state.machine.settingsInitialised && consensus.hasTime;
   }
 

@@ -49,7 +49,7 @@ export async function writeState(
 ): Promise<boolean> {
   const view = machine.openSnapshot();
   try {
-    const writer = await snapshots.stage(meta, machine.keyspace.usedBytes, machine.level);
+    const writer = await snapshots.stage(meta, machine.keyspace.usedBytes);
     while (isWanted()) {
       const chunk = view.next();
       if (chunk === null) {

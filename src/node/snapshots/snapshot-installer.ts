@@ -68,7 +68,7 @@ export class SnapshotInstaller {
   private async store(meta: SnapshotMeta, chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const { state, driver, undo, disk } = this.options;
     // The snapshot's size isn't known in advance.
-    const writer = await disk.during(undo.stage(meta, 0, state.machine.level));
+    const writer = await disk.during(undo.stage(meta, 0));
     const checker = new StateMachineRestorer('check');
     let bytes = 0;
     try {

@@ -42,8 +42,6 @@ export interface SnapshotterOptions {
   };
   /** Returns the memory that a view which is opened now may take. */
   readonly cowBytesMax: () => number;
-  /** Returns the level at which the cluster works. */
-  readonly level: () => number;
   /** Returns the number of writes that have changed a key, which never decreases. */
   readonly changes: () => number;
   /** Returns the size of the log after which a snapshot is due. */
@@ -490,8 +488,8 @@ export class Snapshotter {
     const keyspaceBytes = this.options.keyspace().stats.snapshotBytes;
     let compacted: Promise<void> | null = null;
     try {
-      const { stateBytes, level } = this.options;
-      const writer = await undo.stage(meta, stateBytes(), level());
+      const { stateBytes } = this.options;
+      const writer = await undo.stage(meta, stateBytes());
       try {
         for await (const chunk of view.chunks()) {
           if (this.stopped) return await writer.abort();

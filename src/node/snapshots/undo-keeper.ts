@@ -99,7 +99,7 @@ export class UndoKeeper {
   /**
    * Like SnapshotStore.stage(), but commit() first waits for any undo copy of the data it replaces.
    */
-  async stage(meta: SnapshotMeta, aboutBytes: number, level: number): Promise<SnapshotWriter> {
+  async stage(meta: SnapshotMeta, aboutBytes: number): Promise<SnapshotWriter> {
     const { present } = this;
     const index = meta.lastIncludedIndex;
     const pruned = this.enqueue(() => this.prune());
@@ -107,7 +107,7 @@ export class UndoKeeper {
     this.uncopied = null;
     this.takeLoss(index);
     await pruned;
-    const writer = await this.options.snapshotStore.stage(meta, aboutBytes, level);
+    const writer = await this.options.snapshotStore.stage(meta, aboutBytes);
     const commit: SnapshotWriter['commit'] = async (options) => {
       // Entries are still applied while a snapshot of the leader arrives.
       this.takeLoss(index);

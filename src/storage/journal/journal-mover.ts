@@ -29,7 +29,7 @@ export interface JournalMoverOptions {
   /** True with the `leveldb` layout, where the journal is normally just a buffer. */
   readonly isBuffer: boolean;
   /** Whether batches may skip their sync, and be flushed to tables together. */
-  readonly mayFlush: () => boolean;
+  readonly mayFlush: boolean;
   /** The disk space that the rest of the node may need. */
   readonly reservedBytes: () => number;
   /** The number of nodes that divide the disk among them. */
@@ -237,7 +237,7 @@ export class JournalMover {
   }
 
   private get moveBytes(): number {
-    return storageLimits.journalMoveBytes * (this.options.mayFlush() ? flushedBatches : 1);
+    return storageLimits.journalMoveBytes * (this.options.mayFlush ? flushedBatches : 1);
   }
 
   /** Whether copying the oldest record to LevelDB would block the node. */
@@ -293,7 +293,7 @@ export class JournalMover {
       assert(this.journal.isDurableThrough(entries.at(-1)!.index), 'an entry moves too early');
       // Less than a batch isn't worth its own table.
       const bytes = entries.reduce((sum, { data }) => sum + data.length, 0);
-      if (mayFlush() && bytes > storageLimits.journalMoveBytes) await log.addFlushed(entries);
+      if (mayFlush && bytes > storageLimits.journalMoveBytes) await log.addFlushed(entries);
       else await log.add(entries);
       assertFollows(from + entries.length, log.last);
       this.borrowedFrom = Number.POSITIVE_INFINITY;

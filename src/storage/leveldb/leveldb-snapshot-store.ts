@@ -12,7 +12,6 @@ import path from 'node:path';
 import { decodeConfiguration, encodeConfiguration } from '../../codec/configuration.js';
 import { seal, unseal } from '../../codec/sealed.js';
 import { readFailed, TgError } from '../../errors.js';
-import { firstLevel, Level } from '../../levels.js';
 import { snapshotSpareBytes } from '../../limits.js';
 import type { DiskShare, SnapshotSpool, SnapshotStore, SnapshotWriter } from '../../ports.js';
 import type { GroupId, SnapshotMeta } from '../../raft/types.js';
@@ -94,17 +93,13 @@ export class LevelDbSnapshotStore implements SnapshotStore {
     return this.accepted;
   }
 
-  async stage(
-    meta: SnapshotMeta,
-    aboutBytes?: number,
-    level = firstLevel,
-  ): Promise<SnapshotWriter> {
+  async stage(meta: SnapshotMeta, aboutBytes?: number): Promise<SnapshotWriter> {
     await this.accept();
     const expectedBytes = aboutBytes ?? Number.POSITIVE_INFINITY;
     await this.checkSpace(aboutBytes ?? 0, expectedBytes);
     const { database, group, fsync } = this;
     const id = this.nextId++;
-    const chunks = this.usesFiles(level)
+    const chunks = this.usesFiles
       ? await SnapshotFileWriter.create(this.fileOf(id), fsync)
       : new LevelDbChunkWriter(database, group, id);
     let bytes = 0;
@@ -164,10 +159,10 @@ export class LevelDbSnapshotStore implements SnapshotStore {
   }
 
   /** A single write of the manifest switches to the copy, so a crash leaves one or the other. */
-  async followLayout(level: number): Promise<void> {
+  async followLayout(): Promise<void> {
     const stored = this.newest();
-    if (stored === null || (stored.table !== null) === this.usesFiles(level)) return;
-    const writer = await this.stage(stored.meta, stored.bytes, level);
+    if (stored === null || (stored.table !== null) === this.usesFiles) return;
+    const writer = await this.stage(stored.meta, stored.bytes);
     try {
       for await (const chunk of this.read(stored.meta, { reusesMemory: true }))
         await writer.write(chunk);
@@ -184,8 +179,8 @@ export class LevelDbSnapshotStore implements SnapshotStore {
 
   async close(): Promise<void> {}
 
-  private usesFiles(level: number): boolean {
-    return this.layout === 'files' && level >= Level.snapshotFiles;
+  private get usesFiles(): boolean {
+    return this.layout === 'files';
   }
 
   private find(meta: SnapshotMeta): Stored {

@@ -74,7 +74,6 @@ class World extends DriverWorld {
         stats: { snapshotBytes: this.snapshotBytes, allocatedBytes: 0, cowBytesTotal: 0 },
       }),
       cowBytesMax: () => this.cowBytesMax,
-      level: () => 1,
       changes: () => this.changes,
       thresholdBytes: () => 64 * mib,
       loadedBytes: this.loadedBytes,

@@ -79,7 +79,6 @@ async function start(layout?: Layout): Promise<void> {
   directory = await DataDirectory.open(dir, { nodeId: 'n1', durability: 'fsync', layout });
   log = directory.logStore(1);
   await log.load(1e9);
-  log.useLevel!(8);
   await log.write(append([]));
 }
 

@@ -78,7 +78,6 @@ async function runAndKill(layout: Layout, plant: Plant): Promise<unknown> {
   const directory = await DataDirectory.open(dir, options);
   const log = directory.logStore(1);
   await log.load(1e9);
-  log.useLevel!(8);
   const writer = new Writer(log);
   const removeBug = plant();
   const error = await writer.run().catch((cause: unknown) => cause);

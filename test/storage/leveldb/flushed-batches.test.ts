@@ -33,19 +33,18 @@ afterEach(() => {
 });
 
 /** Writes four entries, each of which is a batch. */
-async function fill(level: number): Promise<void> {
+async function fill(): Promise<void> {
   const directory = await DataDirectory.open(dir, options);
   const log = directory.logStore(1);
   await log.load(1e9);
   await log.write(append([]));
-  log.useLevel!(level);
   for (const index of all) await log.write(appendOnly([entryAt(index, 1, 3000)]));
   await directory.close();
 }
 
 async function loseBeforeFlush(lost: readonly number[]): Promise<void> {
   const flush = vi.spyOn(LevelDb.prototype, 'flush').mockRejectedValue(new Error('no power'));
-  await fill(8);
+  await fill();
   expect(flush).toHaveBeenCalledOnce();
   const database = await LevelDb.open(path.join(dir, 'log'));
   await database.batch(
@@ -86,13 +85,11 @@ it('a gap that the journal cannot fill is refused, and no data changes', async (
   expect(contentsOf(dir)).toEqual(before);
 });
 
-it.each([
-  [7, 'sync sync sync sync'],
-  [8, 'write write write write flush sync'],
-])('at level %i the batches end with: %s', async (level, expected) => {
+it('the batches are written without a sync, and then flushed together', async () => {
+  const expected = 'write write write write flush sync';
   const batch = vi.spyOn(ClassicLevel.prototype, 'batch').mock;
   const flush = vi.spyOn(ClassicLevel.prototype, 'compactRange').mock;
-  await fill(level);
+  await fill();
   const steps: string[] = [];
   for (const order of flush.invocationCallOrder) steps[order] = 'flush';
   for (const [nth, order] of batch.invocationCallOrder.entries()) {
@@ -107,7 +104,6 @@ it('reads no entry from memory after it has said that it has a copy', async () =
   const log = directory.logStore(1);
   await log.load(1e9);
   await log.write(append([]));
-  log.useLevel!(8);
   const entries = range(1, 30, 1, 3000);
   for (const entry of entries) {
     await log.write(appendOnly([entry]));

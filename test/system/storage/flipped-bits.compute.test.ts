@@ -16,13 +16,11 @@ import {
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { TgError } from '../../../src/errors.js';
-import { firstLevel, newestLevel } from '../../../src/levels.js';
 import type { LogStore, SnapshotStore } from '../../../src/ports.js';
 import type { Entry, LogIndex, SnapshotMeta, Term } from '../../../src/raft/types.js';
 import { DataDirectory } from '../../../src/storage/data-directory.js';
 import { blockBytes } from '../../../src/storage/journal/journal-record.js';
 import type { Layout } from '../../../src/storage/layout.js';
-import { writeSealedFile } from '../../../src/storage/sealed-file.js';
 import { append, appendOnly, entryAt, metaAt } from '../../harness/conformance/log-store.js';
 import { currentLimits, setLimits } from '../../harness/set-limits.js';
 import { byTier } from '../../harness/tiers/by-tier.js';
@@ -35,7 +33,6 @@ const options = { nodeId: 'n1', durability: 'fsync' } as const;
 const seeds = byTier({ usual: 1, full: 8 });
 const flipsPerFile = byTier({ usual: 3, full: 50 });
 const stepsPerSeed = 40;
-const leaseMs = 1500;
 /** A damaged version byte looks like a newer format. */
 const refusals = ['CORRUPT', 'UNKNOWN_FORMAT'];
 const real = currentLimits();
@@ -84,7 +81,6 @@ class History {
     for (let more = 0; more < 12; more++) await this.append();
     this.commit = commit;
     await this.replace();
-    await writeSealedFile(path.join(this.dir, 'lease'), [leaseMs], { sync: false });
     await this.directory.close();
   }
 
@@ -157,8 +153,7 @@ class History {
   }
 
   private async saveSnapshot(meta: SnapshotMeta): Promise<void> {
-    const level = this.random(2) === 0 ? firstLevel : newestLevel();
-    const writer = await this.snapshots.stage(meta, 0, level);
+    const writer = await this.snapshots.stage(meta, 0);
     await writer.write(stateAt(meta));
     await writer.commit();
   }
@@ -182,7 +177,6 @@ class History {
       const { term, votedFor } = log.hardState;
       const vote = this.directory.identity;
       if (term !== vote.term || votedFor !== vote.votedFor) return `vote ${term} for ${votedFor}`;
-      if ((await directory.leasePromiseMs()) !== leaseMs) return 'another promise to leaders';
       await snapshots.accept!();
       await store.accept!();
       const last = log.beforeIndex + log.entries.length;

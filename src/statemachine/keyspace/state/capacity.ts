@@ -6,7 +6,7 @@
  * logs (node/memory).
  */
 import { agreedLimits } from '../../../agreed-limits.js';
-import { capacityText, noFreePage } from '../../bytes/capacity-error.js';
+import { capacityText } from '../../bytes/capacity-error.js';
 import { countedKeys, type Header, Int, Num } from '../memory/header.js';
 import { type BlockStore, SLAB_PAGE_BYTES } from '../memory/slab.js';
 import { chargeOf } from '../trees/item-tree.js';
@@ -220,13 +220,5 @@ export class Capacity {
     }
     if (nums[Num.usedBytes]! < this.limits.chargedBytesMax) return null;
     return capacityText(`used_memory is at most ${agreedLimits.chargedBytesMax}, also with copies`);
-  }
-
-  /**
-   * The error with which the leader refuses writes before logging them, or null. It is needed below
-   * `Level.nodeCapacities`, where members don't check the capacities when they apply a write.
-   */
-  get earlyRefusal(): string | null {
-    return this.pagesToGrow > 0 ? this.lastRefusal : noFreePage;
   }
 }
