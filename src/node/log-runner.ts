@@ -8,7 +8,6 @@ import { agreedLimits } from '../agreed-limits.js';
 import { ApplicationKind } from '../codec/application.js';
 import type { ByteReader } from '../codec/byte-cursor.js';
 import { TgError } from '../errors.js';
-import { Level } from '../levels.js';
 import { limits } from '../limits.js';
 import type { LogStore, SnapshotStore, Transport } from '../ports.js';
 import type { RoleChange } from '../raft/effects.js';
@@ -71,8 +70,6 @@ export interface LogRunnerOptions
   readonly random: (bound: number) => number;
   /** Returns the settings that the first leader of a new cluster writes into the log. */
   readonly firstSettings: () => readonly (readonly [string, string])[];
-  /** Returns the feature level (levels.ts) that a peer last reported, or null. */
-  readonly levelOf: (peer: NodeId) => number | null;
   readonly snapshotThresholdBytes: () => number;
   readonly servesLocalReads: () => boolean;
   readonly readsLocallyAsLeader: () => boolean;
@@ -120,7 +117,7 @@ export class LogRunner {
     this.driver = new RaftDriver({
       core: new RaftCore(raftConfig(options, this.firstSnapshot), log),
       logStore,
-      transport: { send: (to, messages) => transport.send(to, this.knownTo(to, messages)) },
+      transport,
       clock,
       disk: parts.health.disk,
       applier: this.makeApplier(replayThrough, loadedThrough),
@@ -139,7 +136,11 @@ export class LogRunner {
     this.verifier = new Verifier({ ...parts, ...options, snapshotter, undo });
     this.scrubber = new Scrubber({ ...options, driver, snapshotter });
     parts.scrubber = this.scrubber;
-    this.capacity = new CapacityRecorder({ ...parts, level: options.level });
+    this.capacity = new CapacityRecorder({
+      ...parts,
+      level: options.level,
+      ownSettings: options.firstSettings,
+    });
     this.installer = this.makeInstaller();
     this.busyFollowers = new BusyFollowers({ ...options, health: parts.health });
     const { space } = parts.health;
@@ -171,21 +172,6 @@ export class LogRunner {
     this.driver.schedule();
   }
 
-  /** Removes the fields that the peer's release couldn't decode. */
-  private knownTo(peer: NodeId, messages: readonly Message[]): readonly Message[] {
-    const level = this.options.levelOf(peer) ?? Level.readLeases;
-    if (level >= Level.majorityInHeartbeats) return messages;
-    const withoutMajority = messages.map((each) => {
-      if (each.kind !== 'heartbeat-request') return each;
-      const { majorityAnswered: _, ...older } = each;
-      return older;
-    });
-    if (level >= Level.readLeases) return withoutMajority;
-    // A node that has just started sets `leaseMs`, in case it promised leases before its restart.
-    // We can drop it, because a cluster with such an old member has never used leases.
-    return withoutMajority.map((each) => ('leaseMs' in each ? { ...each, leaseMs: 0 } : each));
-  }
-
   private makeSnapshotter(): Snapshotter {
     const { options } = this;
     const { recovered, clock, logStore, transport, groupId } = options;
@@ -204,7 +190,6 @@ export class LogRunner {
       stateBytes: () => state.machine.keyspace.usedBytes,
       keyspace: () => state.machine.keyspace,
       cowBytesMax: () => memory.cowBytesMax,
-      level: () => state.machine.level,
       changes: () => state.changingWrites,
       thresholdBytes: options.snapshotThresholdBytes,
       loadedBytes: recovered.snapshotBytes,
@@ -247,7 +232,7 @@ export class LogRunner {
   }
 
   private makeApplier(replayThrough: LogIndex, loadedThrough: LogIndex): Applier {
-    const { parts, logClock, clockStarter } = this.options;
+    const { parts, logClock } = this.options;
     const { state, consensus, hooks, queue, reads, sent, proposer, sharedSettings, entryRecorder } =
       parts;
     return new Applier({
@@ -261,7 +246,6 @@ export class LogRunner {
       sharedSettings,
       entryRecorder,
       logClock,
-      clockStarter,
       clock: this.options.clock,
       arrivals: this.arrivals,
       slowEntries: this.slowEntries,
@@ -310,7 +294,6 @@ export class LogRunner {
       parts.lastLeader.check(this.driver.core, this.options.clock.wallMs());
       this.recorder.check(this.driver.core);
       this.raiseLevel();
-      this.options.logStore.useLevel?.(parts.state.machine.level);
       this.options.logStore.reserveSpace?.(this.undo.neededBytes);
       this.capacity.check();
       this.correction.check();
@@ -444,18 +427,19 @@ export class LogRunner {
       // time ahead of it, so that they don't see expired keys.
       parts.readTime.floor();
     }
+    if (state.hasOldLevel) this.raiseLevel();
     // Wake waiting commands if the users have just become current, or the clock has just started.
     if (users.appliedThrough(state.machine.appliedIndex) || startsClock) signal.changed();
   }
 
   private writeFirstSettings(): void {
-    const { parts, level, firstSettings } = this.options;
+    const { parts, level } = this.options;
     const { core } = this.driver;
     if (this.settingsProposed || core.role !== 'leader' || !core.readyToServe) return;
     if (parts.state.machine.settingsInitialised || !parts.consensus.hasTime) return;
     this.settingsProposed = true;
     void parts.sharedSettings
-      .propose([...this.capacity.firstSettings(firstSettings()), ...level.formedSettings])
+      .propose([...this.capacity.firstSettings(), ...level.formedSettings])
       .then((refusal) => {
         if (refusal !== null) this.settingsProposed = false;
       });
@@ -487,7 +471,8 @@ export class LogRunner {
     const { parts, level } = this.options;
     const due = level.due();
     const { consensus, sharedSettings, group } = parts;
-    if (!consensus.isLeader) return;
+    // A new cluster's level has to follow its first settings, which writeFirstSettings() ensures.
+    if (!consensus.isLeader || !parts.state.machine.settingsInitialised) return;
     if (due !== null) consensus.raiseLevel(due);
     // If the proposal below is lost, the next call repeats it.
     if (level.isFormedTooHigh && group.hasAppliedSettings && !group.isHeld && sharedSettings.isIdle)

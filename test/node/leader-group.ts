@@ -56,6 +56,7 @@ export function leaderGroup(
     level: new ClusterLevel({
       risesByItself: () => true,
       self: 'n1',
+      oldest: 1,
       own: newestLevel(),
       levelOf: () => null,
       leads: () => true,
@@ -78,7 +79,6 @@ export function leaderGroup(
     isHeld: () => false,
     ...parts,
     logClock,
-    clockStarter: { isLeaderOlder: false },
     clock,
     slowEntries: new SlowEntries({ clock, logStore: {}, logger }),
     keyLosses: new KeyLosses({ ...parts, logger, replayThrough: 0, onMostLost: () => {} }),
