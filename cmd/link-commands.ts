@@ -144,7 +144,7 @@ const percent = (share: number) => `${Math.floor(share * 100)} %`;
 async function list(options: JsonOptions): Promise<void> {
   const report = await listLinks(nodesOf(options));
   if (options.json) return print(JSON.stringify(report, null, 2));
-  const { name, links, homes, readers, lines = {}, pending = [] } = report;
+  const { name, links, homes, readers, lines, pending } = report;
   if (name === null) return print('this cluster has no links');
   print(`this cluster is '${name}'`);
   if (links.length > 0) {

@@ -74,12 +74,11 @@ export interface LinksReport {
   readonly homes: Readonly<Record<string, string>>;
   /**
    * Maps each prefix to its lineage: a random ID that clusters share if their keys under that
-   * prefix stem from the same original home. Nodes that run 0.5.0 or earlier don't report `lines`
-   * or `pending`.
+   * prefix stem from the same original home.
    */
-  readonly lines?: Readonly<Record<string, string | null>>;
+  readonly lines: Readonly<Record<string, string | null>>;
   /** The prefixes whose home cluster isn't known yet. */
-  readonly pending?: readonly string[];
+  readonly pending: readonly string[];
   /** The clusters that copy from this one. */
   readonly readers: readonly string[];
 }
@@ -130,7 +129,7 @@ export async function addLink(
 async function firstContact(nodes: NodeFinder, name: string): Promise<AddedLink> {
   const untilMs = performance.now() + contactMs;
   for (;;) {
-    const { links, pending = [] } = await listLinks(nodes);
+    const { links, pending } = await listLinks(nodes);
     const row = links.find((link) => link.name === name);
     if (row === undefined) throw new CommandError(`the link '${name}' was removed in the meantime`);
     if (row.state !== 'waits' || performance.now() > untilMs) {
