@@ -88,6 +88,7 @@ tests:
       - { series: 'tgcache_raft_applied_index{instance="c"}', values: "0+9x30 270x90" }
       - { series: 'tgcache_raft_leader_changes_total{instance="b"}', values: "0x60 0+1x60" }
       - { series: 'tgcache_backup_age_seconds{instance="b"}', values: "999999x720" }
+      - { series: 'tgcache_backup_interval_seconds{instance="b"}', values: "86400x720" }
       - { series: 'tgcache_findings{instance="b", check="clock"}', values: "1x720" }
       - { series: 'tgcache_findings{instance="b", check="backup"}', values: "1x720" }
       - { series: 'tgcache_findings{instance="b", check="full-disk"}', values: "1x720" }

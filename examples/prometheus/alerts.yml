@@ -54,12 +54,11 @@ groups:
           action: Check the disks and the network. The console's Nodes page and /v1/cluster/leaders show the reason for each change.
           manual: docs/reference/findings-and-alerts.md
       - alert: TgcacheBackupOld
-        # Nodes with backup-dir decide the interval. Releases before 0.9.0 do not report it.
+        # Nodes with backup-dir decide the interval.
         expr: >-
           min by (cluster) (tgcache_backup_age_seconds) > 2 * clamp_min(
           min by (cluster) (tgcache_backup_interval_seconds and tgcache_node_backup_age_seconds)
-          or min by (cluster) (tgcache_backup_interval_seconds)
-          or 86400 * group by (cluster) (tgcache_backup_age_seconds), 600)
+          or min by (cluster) (tgcache_backup_interval_seconds), 600)
         for: 1h
         labels: { severity: warning }
         annotations:
