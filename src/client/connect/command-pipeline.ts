@@ -105,8 +105,8 @@ export class CommandPipeline implements Traffic {
   private alone: Operation | null = null;
   private readonly inFlight = new InFlight();
   private readonly refused = new RefusedWrites();
-  /** The connections whose node has announced that it won't execute any further commands. */
-  private readonly ended = new WeakSet<Connection>();
+  /** The connection whose node is about to close it, until nothing is left in flight. */
+  private ended: Connection | null = null;
   /**
    * Operations to be sent again. They return to their original positions among the waiting ones.
    */
@@ -337,7 +337,7 @@ export class CommandPipeline implements Traffic {
       },
       (error) => {
         this.onReply(operation, connection);
-        if (this.parts.isErrorReply(error) && endsConnection(error)) this.ended.add(connection);
+        if (this.parts.isErrorReply(error) && endsConnection(error)) this.ended = connection;
         if (!this.isRefusal(connection, error)) this.refused.noteExecuted(operation);
         if (!operation.isSettled) this.failed(operation, connection, error);
         this.failOvertaken();
@@ -348,14 +348,16 @@ export class CommandPipeline implements Traffic {
 
   /** Returns true if the attempt that ended with this error certainly had no effect. */
   private isRefusal(connection: Connection, error: unknown): boolean {
-    if (!this.parts.isErrorReply(error)) return this.ended.has(connection);
+    if (!this.parts.isErrorReply(error)) return this.ended === connection;
     const outcome = outcomeOf(error);
     return outcome === 'answered' ? isRejectedBeforeLookup(error) : outcome !== 'open';
   }
 
   /** Once nothing is in flight, fails the refused writes that can't be resent in order. */
   private failOvertaken(): void {
-    if (this.inFlight.size === 0) this.refused.judge(this.onOvertaken);
+    if (this.inFlight.size > 0) return;
+    this.ended = null;
+    this.refused.judge(this.onOvertaken);
   }
 
   private readonly onOvertaken = (operation: Operation): void => {

@@ -48,9 +48,19 @@ export function outcomeOf({ message }: Error): Outcome {
   return outcomes.get(cause.split(' ', 1)[0]!) ?? 'answered';
 }
 
-/** Returns true if the node closes the connection after this error, and executes nothing more. */
+/** The errors of a node that is degraded, or that has lost its leader or its leadership. */
+const lastErrors = [
+  /\bCLUSTERDOWN the (disk|data) of this node /,
+  /^UNCERTAIN (leadership|the leader) was lost after the command /,
+  /^TRYAGAIN (leadership changed before|no leader took) the command /,
+];
+
+/**
+ * Returns true if the node accepts no more commands after this error. It answers those that it has
+ * accepted and then closes the connection, so the others were never executed.
+ */
 export function endsConnection({ message }: Error): boolean {
-  return /\bCLUSTERDOWN the (disk|data) of this node /.test(message);
+  return lastErrors.some((text) => text.test(message));
 }
 
 /** Parses a MOVED error, or returns null for other errors. IPv6 addresses may lack brackets. */

@@ -11,6 +11,7 @@ import type { LostReplies } from './operation-queue.js';
 
 export const readText = 'TRYAGAIN no leader confirmed in time that the read would not be old';
 
+/** The client library matches the errors for writes, to learn that its connection is ending. */
 export const lostReplies: LostReplies = {
   unknown: asError(
     'UNCERTAIN leadership was lost after the command was logged; it may or may not take effect',

@@ -107,6 +107,7 @@ interface SentBatch {
   readonly raisesLevel: boolean;
 }
 
+// The client library matches the next two errors, to learn that its connection is ending.
 const unsentText = 'TRYAGAIN no leader took the command in time; it was not executed';
 const unsent = failure(unsentText);
 const uncertain = failure(

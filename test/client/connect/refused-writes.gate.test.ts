@@ -1,7 +1,18 @@
 /** A refused write is resent only if that keeps a client's writes in order. */
-import { beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { connect } from '../../../src/client/index.js';
 import { hostApplications } from '../../harness/scenario/applications.js';
-import { now, pass, startCluster, startNode, until } from '../../harness/scenario/index.js';
+import {
+  type Cluster,
+  now,
+  pass,
+  type ScenarioNode,
+  scenario,
+  startCluster,
+  startNode,
+  until,
+} from '../../harness/scenario/index.js';
+import { testRegion } from '../../harness/scenario/scenario.js';
 import { startShards } from '../../harness/scenario/shards.js';
 import { fillUp, freeUp } from '../../node/health/full-disks.js';
 import { cacheAt, connectTo, outcomeOf } from '../application.js';
@@ -82,6 +93,42 @@ it('a pipeline moves on from a node that closes the connection after its refusal
   Object.defineProperty(leader.parts.state, 'isWrong', { value: true });
   const pushes = [...'abcd'].map((each) => outcomeOf(client.rPush('list', each)));
   expect(await Promise.all(pushes)).toEqual([1, 2, 3, 4]);
+});
+
+const outages: Record<string, (cluster: Cluster, node: ScenarioNode) => Promise<void>> = {
+  async 'is cut off'(cluster, node) {
+    const ms = node === cluster.leader ? 1000 : 4000;
+    cluster.isolate(node);
+    await pass(ms);
+    cluster.heal();
+  },
+  async 'has a hung disk'(_cluster, node) {
+    node.disk.hold();
+    await pass(2500);
+    node.disk.release();
+  },
+};
+
+it.each([
+  ['leader', 'is cut off'],
+  ['leader', 'has a hung disk'],
+  ['follower', 'is cut off'],
+])('a busy client only notices a pause if its %s %s', async (role, outage) => {
+  const cluster = await startCluster();
+  const node = role === 'leader' ? cluster.leader : cluster.followers[0]!;
+  // Some writes are always on their way when the node stops reading the connection.
+  scenario().setDistance(testRegion, node.region, 15);
+  const client = await connect({ servers: [node.url], preferred: [node.url] });
+  onTestFinished(() => client.destroy());
+  await client.set('k', 'old');
+  let isOver = false;
+  const fault = outages[outage]!(cluster, node).then(() => pass(500));
+  void fault.finally(() => {
+    isOver = true;
+  });
+  const writes: Promise<unknown>[] = [];
+  for (; !isOver; await pass(20)) writes.push(outcomeOf(client.set('k', `${writes.length}`)));
+  expect(new Set(await Promise.all(writes))).toEqual(new Set(['OK']));
 });
 
 describe('while the disks are full', () => {
