@@ -38,6 +38,7 @@ import { alreadyOnce, attemptFault, noWrite, onlyExec, splitOnce } from './once.
 import type { HeldPublishers } from './pushes/held-publishers.js';
 import type { HeldSubscribers } from './pushes/held-subscribers.js';
 import type { Monitors } from './pushes/monitors.js';
+import { RefusedPipelines } from './refused-pipelines.js';
 
 export interface DispatcherParts {
   readonly nodeId: string;
@@ -126,6 +127,9 @@ export class Dispatcher {
   private once: AnySpec | null = null;
   /** The two parts of the current TGCACHE ONCE command. They are reused for each one. */
   private readonly attempt = new Args();
+  private readonly refusedPipelines = new RefusedPipelines({
+    monotonicMs: () => this.parts.clock.monotonicMs(),
+  });
   private readonly command = new Args();
 
   constructor(private readonly parts: DispatcherParts) {}
@@ -299,7 +303,10 @@ export class Dispatcher {
       return null;
     }
     if (redirectsClient(refusal)) return this.sendAway(client, spec, args, refusal);
-    if (this.mayWait(client, refusal)) return 'wait';
+    if (isTransient(refusal) && !this.refusedPipelines.includes(client, args)) {
+      if (this.mayWait(client, refusal)) return 'wait';
+      this.refusedPipelines.add(client, args);
+    }
     client.undoExecution();
     this.parts.usage.rejected(spec);
     return this.replyError(client, this.textOf(refusal, client, spec, args));

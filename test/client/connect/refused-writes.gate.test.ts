@@ -95,12 +95,25 @@ it('a pipeline moves on from a node that closes the connection after its refusal
   expect(await Promise.all(pushes)).toEqual([1, 2, 3, 4]);
 });
 
+async function stopOthers({ nodes }: Cluster, node: ScenarioNode, ms: number): Promise<void> {
+  const others = nodes.filter((each) => each !== node);
+  for (const other of others) other.crash();
+  await pass(ms);
+  await Promise.all(others.map((other) => other.start()));
+}
+
 const outages: Record<string, (cluster: Cluster, node: ScenarioNode) => Promise<void>> = {
   async 'is cut off'(cluster, node) {
     const ms = node === cluster.leader ? 1000 : 4000;
     cluster.isolate(node);
     await pass(ms);
     cluster.heal();
+  },
+  async 'is alone for a moment'(cluster, node) {
+    await stopOthers(cluster, node, 2000);
+  },
+  async 'is alone for long'(cluster, node) {
+    await stopOthers(cluster, node, 5000);
   },
   async 'has a hung disk'(_cluster, node) {
     node.disk.hold();
@@ -113,6 +126,8 @@ it.each([
   ['leader', 'is cut off'],
   ['leader', 'has a hung disk'],
   ['follower', 'is cut off'],
+  ['follower', 'is alone for a moment'],
+  ['follower', 'is alone for long'],
 ])('a busy client only notices a pause if its %s %s', async (role, outage) => {
   const cluster = await startCluster();
   const node = role === 'leader' ? cluster.leader : cluster.followers[0]!;
@@ -126,8 +141,10 @@ it.each([
   void fault.finally(() => {
     isOver = true;
   });
+  // Until the node has noticed a crash, it still accepts writes.
+  await pass(100);
   const writes: Promise<unknown>[] = [];
-  for (; !isOver; await pass(20)) writes.push(outcomeOf(client.set('k', `${writes.length}`)));
+  for (; !isOver; await pass(20)) writes.push(outcomeOf(client.set('k', 'new')));
   expect(new Set(await Promise.all(writes))).toEqual(new Set(['OK']));
 });
 

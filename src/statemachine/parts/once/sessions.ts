@@ -429,12 +429,12 @@ export function numberEndIn(attempt: Args): number {
   return at;
 }
 
-function numberOf(attempt: Args): number {
+export function numberOf(attempt: Args): number {
   return numberAt(attempt, attempt.start(1), numberEndIn(attempt));
 }
 
 /** Returns the lowest number whose answer the client does not have yet. */
-function oldestOf(attempt: Args): number {
+export function oldestOf(attempt: Args): number {
   const start = numberEndIn(attempt) + 1;
   return start > attempt.end(1) ? numberOf(attempt) : numberAt(attempt, start, attempt.end(1));
 }
