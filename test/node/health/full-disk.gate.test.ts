@@ -241,7 +241,14 @@ describe('while a majority of the disks is full', () => {
     const { cluster, n2 } = await withKeysThatDontFitTwice();
     const key = 'k'.repeat(500 * KiB);
     let deletions = 0;
-    while ((await ask(n2, 'DEL', key)) === 0) expect(++deletions).toBeLessThan(100);
+    for (;;) {
+      const reply = await ask(n2, 'DEL', key);
+      if (reply === outOfSpace) break;
+      expect(reply).toBe(0);
+      expect(++deletions).toBeLessThan(100);
+      // Let the nodes measure their disks, or they refuse writes that are merely unaccounted for.
+      await pass(500);
+    }
     expect(deletions * key.length).toBeGreaterThan(12 * MiB);
     expect(await ask(n2, 'STRLEN', 'kept:0')).toBe(page.length);
     expect(await ask(n2, 'FLUSHALL')).toBe('OK');
