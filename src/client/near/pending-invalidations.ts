@@ -29,6 +29,10 @@ export interface PendingParts {
 /** The most invalidations of each kind that can be pending. */
 export const pendingMax = { keys: 10_000, tags: 10_000, starts: 16 } as const;
 const namesPerCall = { keys: 1000, tags: 1000, starts: 1 } as const;
+/** Matches the errors with which the cluster refuses a whole command because of one key. */
+const refusedKey = /^(NOPERM|NOTHOME) /;
+/** The most names of a refused batch that each retry sends one by one. */
+const singlesPerBatch = 50;
 const kinds = ['keys', 'tags', 'starts'] as const;
 const retryMs = 250;
 /** How often a write checks whether the retry of its tag has succeeded. */
@@ -157,21 +161,43 @@ export class PendingInvalidations implements TagRetries {
   private async sendAll(): Promise<void> {
     const calls: Promise<void>[] = [];
     for (const kind of kinds) {
-      const isDue = (name: string) => kind !== 'keys' || !this.writing.has(name);
-      const names = [...this.names[kind].keys()].filter(isDue);
-      while (names.length > 0) calls.push(this.sendSome(kind, names.splice(-namesPerCall[kind])));
+      const names = [...this.names[kind].keys()].filter((name) => this.isDue(kind, name));
+      while (names.length > 0) calls.push(this.sendBatch(kind, names.splice(-namesPerCall[kind])));
     }
     await Promise.all(calls);
   }
 
-  private async sendSome(kind: InvalidationKind, names: readonly string[]): Promise<void> {
-    const call = this.nextCall();
+  private isDue(kind: InvalidationKind, name: string): boolean {
+    return this.names[kind].has(name) && (kind !== 'keys' || !this.writing.has(name));
+  }
+
+  private async sendBatch(kind: InvalidationKind, names: readonly string[]): Promise<void> {
     try {
-      await this.parts.send(kind, names);
-      this.done(kind, names, call);
+      await this.send(kind, names);
     } catch (error) {
       this.parts.onError(error as Error);
+      if (names.length > 1 && refusedKey.test((error as Error).message))
+        await this.sendSomeAlone(kind, names);
     }
+  }
+
+  /** Keeps one refused name from holding up its batch. The names take turns, oldest first. */
+  private async sendSomeAlone(kind: InvalidationKind, names: readonly string[]): Promise<void> {
+    const queue = this.names[kind];
+    const some = names.filter((name) => this.isDue(kind, name)).slice(0, singlesPerBatch);
+    for (const name of some) {
+      const call = queue.get(name)!;
+      queue.delete(name);
+      queue.set(name, call);
+    }
+    // Those that fail stay in the queue, and the batch's error has been reported.
+    await Promise.allSettled(some.map((name) => this.send(kind, [name])));
+  }
+
+  private async send(kind: InvalidationKind, names: readonly string[]): Promise<void> {
+    const call = this.nextCall();
+    await this.parts.send(kind, names);
+    this.done(kind, names, call);
   }
 
   /** Removes the invalidations that a successful call has made unnecessary. */

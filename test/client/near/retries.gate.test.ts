@@ -162,6 +162,23 @@ it("a write that was called first doesn't replace a failed deletion", async () =
   expect(await node.command('EXISTS', 'p:k')).toBe(0);
 });
 
+it("a key that turns out to be forbidden doesn't hold up the others", async () => {
+  const { node, cache } = await inOutage(false);
+  const errors: string[] = [];
+  cache.on('error', ({ message }) => errors.push(message));
+  await node.start();
+  await node.command('ACL', 'SETUSER', 'default', 'resetkeys', '~p:*k', '~p:*other');
+  node.crash();
+  await pass(50);
+  const forbidden = Array.from({ length: 120 }, (_, at) => `secret:${at}`);
+  const calls = ['k', ...forbidden, 'other'].map((key) => outcomeOf(cache.delete(key)));
+  expect(new Set(await Promise.all(calls))).toEqual(new Set(['UNCERTAIN']));
+  await node.start();
+  await until(() => cache.stats.pendingInvalidations === forbidden.length);
+  expect(await node.command('EXISTS', 'p:k', 'p:other')).toBe(0);
+  expect(errors).toContainEqual(expect.stringMatching(/^NOPERM/));
+});
+
 it('needs a prefix, and keeps no call that cannot succeed', async () => {
   const node = await startNode();
   const client = await connectTo(node);
