@@ -112,9 +112,14 @@ export class LeaderTransfers {
   private ownRank({ core }: RaftDriver): Rank {
     const { health, group, isInLeaderZone } = this.options;
     const { conditions } = group.status;
+    // A hung disk only counts once the others have left it behind, since theirs may hang too.
+    // Slowness only counts if the next leader's majority wouldn't depend on this node.
+    const isAilmentRelevant =
+      health.ailment !== null &&
+      health.ailment !== 'hung-disk' &&
+      this.hasMajority(core, (id) => health.of(id).ailment === null);
     const own = {
-      // A hung disk only counts once the others have left it behind, since theirs may hang too.
-      ailment: health.ailment === 'hung-disk' ? null : health.ailment,
+      ailment: isAilmentRelevant ? health.ailment : null,
       isStuck: conditions.includes('leftBehind') || conditions.includes('wrongData'),
       isResting: false,
       readiness: this.hasInheritedBacklog ? 'behind' : 'ready',
@@ -137,17 +142,19 @@ export class LeaderTransfers {
       .sort((a, b) => a.rank - b.rank || b.matchIndex - a.matchIndex);
   }
 
+  /** Returns true if the candidates that pass the test are a majority without this node. */
+  private hasMajority(core: RaftCore, passes: (id: NodeId) => boolean): boolean {
+    const ids = this.candidates(core).map(({ id }) => id);
+    return isMajority(core, (id) => ids.includes(id) && passes(id));
+  }
+
   private betterPeers(core: RaftCore, own: Rank): Candidate[] {
     if (own === Rank.preferred) return [];
-    const { health, group } = this.options;
-    const candidates = this.candidates(core);
-    // A new leader wouldn't help if its majority depended on this node's disk or process.
-    const isStoringBadly = own === Rank.slow || group.status.conditions.includes('leftBehind');
-    const storesWell = (id: NodeId) =>
-      candidates.some((each) => each.id === id) &&
-      (own === Rank.unfit || health.of(id).ailment === null);
-    if (isStoringBadly && !isMajority(core, storesWell)) return [];
-    return candidates.filter(({ rank }) => periodsBeforeTransfer(own, rank, false) !== never);
+    // A new leader wouldn't help if its majority depended on this node's disk.
+    const isLeftBehind = this.options.group.status.conditions.includes('leftBehind');
+    if (isLeftBehind && !this.hasMajority(core, () => true)) return [];
+    const isBetter = ({ rank }: Candidate) => periodsBeforeTransfer(own, rank, false) !== never;
+    return this.candidates(core).filter(isBetter);
   }
 
   private dueTarget(core: RaftCore, own: Rank, better: readonly Candidate[]): NodeId | null {

@@ -134,3 +134,37 @@ describe('handOver', () => {
     expect(waited).toBeLessThan(100);
   });
 });
+
+describe('a slow leader whose majority depends on it', () => {
+  /** Returns the target of the transfer that has started after `ms`, while n3 is down. */
+  function targetAfter(ms: number, inLeaderZone: string | null): string | null {
+    const { core } = leader();
+    const clock = new FakeClock();
+    const act = (action: () => void) => action();
+    const driver = { core, stopped: false, act, hasAppliedCurrentTerm: true };
+    const transfers = new LeaderTransfers({
+      health: { of: () => healthy, ailment: 'slow-disk', hasBacklog: false, rest: () => {} },
+      // A stalled node doesn't wait for its operations, so the transfer starts immediately.
+      group: { status: { isStalled: true, conditions: [] } },
+      driver: () => driver as unknown as RaftDriver,
+      operations: idle,
+      clock,
+      isConnected: (_, id) => id === 'n2',
+      isInLeaderZone: (id) => id === inLeaderZone,
+      logger: { info: () => {}, warn: () => {} },
+    });
+    transfers.check();
+    clock.pass(ms);
+    transfers.check();
+    return core.transferTarget;
+  }
+
+  it('stays if no node is in leader-zone', () => {
+    expect(targetAfter(60_000, null)).toBe(null);
+  });
+
+  it('hands over to leader-zone after the usual wait', () => {
+    expect(targetAfter(5000, 'n2')).toBe(null);
+    expect(targetAfter(10_000, 'n2')).toBe('n2');
+  });
+});
