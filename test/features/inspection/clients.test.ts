@@ -123,7 +123,7 @@ it('adds the clients of other nodes, unless their report is invalid', async () =
     subscriptions: 0,
   };
   const answers = new Map<string, unknown>([
-    ['n2', { total: 20_000, found: 20_000, clients: [row, { id: 8 }] }],
+    ['n2', { total: 20_000, found: 20_000, clients: [row, { id: 8 }], groups: [] }],
     ['n3', { total: 'many' }],
   ]);
   vi.spyOn(node.server.peerRpc, 'callAll').mockResolvedValue(answers as RpcResults<RpcMethod>);

@@ -21,6 +21,13 @@
 {{/* Returns a security context without the fields that are null. Takes the root and its name. */}}
 {{- define "tgcache.security" -}}
 {{- $values := (first .).Values }}
+{{- /* Values that Helm stored for the chart 0.8.0, and has reused since, lack these defaults. */}}
+{{- if not (hasKey $values "jobResources") }}
+  {{- $values = mergeOverwrite (dict
+    "podSecurityContext" (dict "runAsNonRoot" true "runAsUser" 1000 "runAsGroup" 1000 "fsGroup" 1000 "seccompProfile" (dict "type" "RuntimeDefault"))
+    "securityContext" (dict "allowPrivilegeEscalation" false "readOnlyRootFilesystem" true "capabilities" (dict "drop" (list "ALL"))))
+    (pick $values (last .)) }}
+{{- end }}
 {{- $context := dict }}
 {{- range $key, $value := get $values (last .) | default dict }}
   {{- if not (kindIs "invalid" $value) }}{{ $_ := set $context $key $value }}{{ end }}

@@ -25,8 +25,8 @@ function isClient(value: unknown): value is BusiestClients['clients'][number] {
 /** Parses a node's answer, or returns null if it isn't a list of clients. */
 function clientsIn(answer: unknown): BusiestClients | null {
   const { total, found, clients, groups, memory } = Object(answer) as BusiestClients;
-  if (typeof total !== 'number' || typeof found !== 'number' || !Array.isArray(clients))
-    return null;
+  if (typeof total !== 'number' || typeof found !== 'number') return null;
+  if (!Array.isArray(clients) || !Array.isArray(groups)) return null;
   return { total, found, clients: clients.filter(isClient), groups, memory };
 }
 
