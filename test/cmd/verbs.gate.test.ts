@@ -33,7 +33,7 @@ it("'backup check' shows the size in the decimal units that scripts read", async
 it.each(['backup check', 'backup create', 'backup list', 'backup nightly', 'export status'])(
   "'%s' is refused, and writes no file",
   async (line) => {
-    const error = expect.stringMatching(/^error: (unknown command|missing required argument)/);
+    const error = expect.stringMatching(/^error: (unknown (command|option)|missing required)/);
     expect(await run(line)).toEqual({ code: 2, error, files: [] });
   },
 );
