@@ -421,6 +421,7 @@ describe('import of a running Redis', () => {
     ]);
     const itself = await call(
       'import',
+      'follow',
       `redis://${connect().split(',')[0]}`,
       '--connect',
       connect(),

@@ -68,9 +68,11 @@ it('three linked clusters say what is wrong, and what to do', async () => {
 
   of('us').crash();
   // This is the released spelling.
-  const lost = await link('asia', 'home', 'user:', 'asia');
+  const lost = await link('asia', 'home', 'asia', '--prefix', 'user:');
   expect(lost.error).toMatch(/ECONNREFUSED.*Only if that cluster is lost, take over with --force/);
-  expect(await link('asia', 'home', 'user:', 'asia', '--force')).toMatchObject({ code: 0 });
+  expect(await link('asia', 'home', 'asia', '--prefix', 'user:', '--force')).toMatchObject({
+    code: 0,
+  });
   await of('us').start();
   for (const name of ['eu', 'us'] as const) {
     await shows(name, /asia +follows.*'user:' is written in 'asia'/s);

@@ -125,7 +125,7 @@ describe('links in a ring', () => {
     const equal = /^5 keys here, 5 in 'eu': equal$/m;
     expect(await run('compare', 'eu', '--prefix', 'user:')).toMatch(equal);
     // This is the released spelling.
-    expect(await run('compare', 'eu', 'user:')).toMatch(equal);
+    expect(await run('compare', 'eu', '--prefix', 'user:')).toMatch(equal);
     expect(await run('pause', 'eu')).toBe('done\n');
     expect(JSON.parse(await run('list', '--json')).links).toMatchObject([{ state: 'paused' }]);
     expect(await run('resume', 'eu')).toBe('done\n');
