@@ -38,6 +38,6 @@ it('the code and the SQL of the guide run', async () => {
   const words = ['--input-type=module', '-e', script];
   expect((await promisify(execFile)(process.execPath, words, { env })).stdout).toBe('0,5\n');
   const statements = Array.from(guide.matchAll(/`((?:SELECT|WITH) .*?)`/g), ([, sql]) => sql!);
-  expect(statements).toHaveLength(10);
+  expect(statements).toHaveLength(9);
   for (const statement of ['CREATE ROLE app', ...statements]) await shop.sql(statement);
 });
