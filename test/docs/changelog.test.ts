@@ -5,10 +5,10 @@ import { version } from '../../src/version.js';
 
 const changelog = readFileSync(new URL('../../docs/changelog.md', import.meta.url), 'utf8');
 
-it('begins with the version of package.json, and goes down to the first release', () => {
+it('begins with the version of package.json, and covers the last release too', () => {
   const versions = [...changelog.matchAll(/^## (\S+)/gm)].map(([, name]) => name!);
   expect(versions[0]).toBe(version);
-  expect(versions.at(-1)).toBe('0.1.0');
+  expect(versions).toHaveLength(2);
   for (const entry of changelog.split(/^## /m).slice(1)) {
     expect(entry).toMatch(/\n\*\*(Added|Changed|Fixed)\*\*\n\n- /);
   }
@@ -21,8 +21,8 @@ it('has the date of each release', () => {
   expect(dates).toEqual([...dates].sort().reverse());
 });
 
-it('begins each release after the first with what users must do', () => {
-  for (const entry of changelog.split(/^## /m).slice(1, -1)) {
+it('begins each release with what users must do', () => {
+  for (const entry of changelog.split(/^## /m).slice(1)) {
     expect(/^\*\*(.+)\*\*$/m.exec(entry)?.[1]).toBe('What you must do');
   }
 });

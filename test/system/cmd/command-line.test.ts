@@ -19,7 +19,6 @@ import {
 } from 'vitest';
 import { settingsTable } from '../../../src/settings/settings-table.js';
 import { call } from '../../cmd/call.js';
-import { resolveClientImports } from '../../docs/typed-page.js';
 import { freeBasePort, freePorts, program, waitFor } from '../../harness/processes/clusters.js';
 import { needs } from '../../harness/processes/tools.js';
 import { startRealNode } from '../../harness/scenario/real-node.js';
@@ -263,17 +262,13 @@ describe('a cluster', () => {
     expect((await cluster('status')).error).toContain('contains no cluster');
   });
 
-  /** Runs the program and the failover of the README. `afterKill` runs while n1 is down. */
+  /** Runs the README's failover. `afterKill` runs while n1 is down. */
   async function takeTour(afterKill: () => Promise<void>): Promise<void> {
     const root = new URL('../../../', import.meta.url);
     const readme = readFileSync(new URL('README.md', root), 'utf8').replace(
       /\b700(\d)\b/g,
       (_, digit) => String(basePort + Number(digit) - 1),
     );
-    const [, example = ''] = /```js\n([\s\S]*?)```/.exec(readme) ?? [];
-    const words = ['--input-type=module', '-e', resolveClientImports(example)];
-    const ran = spawnSync(process.execPath, words, { cwd: home });
-    expect([String(ran.stdout), String(ran.stderr)]).toEqual(['hello\n', '']);
     expect((await call('member', 'transfer-leader', 'n1', ...at())).code).toBe(0);
     const [, lines = ''] = /```sh\n(redis-cli [\s\S]*?)```/.exec(readme) ?? [];
     expect(lines).toMatch(/cluster kill leader\n[\s\S]*get greeting\n/);

@@ -1,7 +1,7 @@
 /**
  * A numeric column that supports range queries. It holds one number per row, or NaN if there is
- * none. Each page keeps its own sorted list of rows, so a range query takes two binary searches per
- * page, and a write moves at most 4 KiB.
+ * none. Each page keeps its own sorted list of rows, so a range query takes at most two binary
+ * searches per page, and a write only shifts the 4 KiB lists of the pages that it changes.
  */
 import { assert } from '../../../errors.js';
 import { BATCH, type Steps } from '../steps.js';

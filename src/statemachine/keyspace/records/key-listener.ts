@@ -1,7 +1,8 @@
 /**
- * The interface through which other code observes changes to keys while an entry is applied. The
- * calls are the same on every node. A listener may read the keyspace, but must not change it. Byte
- * ranges are only valid during the call.
+ * The interface through which other code observes changes to keys. The calls that an entry causes
+ * are the same on every node, whereas a snapshot or a consistency check only affects its own node.
+ * A listener may read the keyspace, but must not change it. Byte ranges are only valid during the
+ * call.
  */
 import type { Args } from '../../../resp/args.js';
 
