@@ -184,7 +184,8 @@ export class LeaderTransfers {
     await this.transfer(driver, onlyOnce(to), limits);
     this.isAttempting = false;
     this.lastAttempt = { term, endedAtMs: clock.monotonicMs() };
-    if (ailment !== null && driver.core.role !== 'leader') health.rest();
+    const wasDegraded = own === Rank.slow || own === Rank.unfit;
+    if (wasDegraded && driver.core.role !== 'leader') health.rest();
   }
 
   private limits(withinMs: number): Limits {
