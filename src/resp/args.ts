@@ -13,6 +13,7 @@ const textPieceBytes = 4096;
 const listedBytes = 256;
 /** Initial capacity of objects that are reused for many commands. */
 const usualCount = 16;
+const noBytes = new Uint8Array(0);
 
 /** Reusable arrays of character codes, indexed by their length and created on demand. */
 const codesByLength: (number[] | null)[] = Array.from({ length: listedBytes + 1 }, () => null);
@@ -47,7 +48,7 @@ function textOfManyBytes(bytes: Uint8Array, start: number, end: number): string 
 }
 
 export class Args {
-  bytes: Uint8Array = new Uint8Array(0);
+  bytes: Uint8Array = noBytes;
   count = 0;
   /** Null if `bytes` are only borrowed. */
   owner: ArgsOwner | null = null;
@@ -72,6 +73,12 @@ export class Args {
     this.count = 0;
     this.owner = null;
     this.attempt = null;
+  }
+
+  /** Lets go of the bytes. An object that is reused would otherwise keep a large command alive. */
+  release(): void {
+    this.reset(noBytes);
+    this.ownAttempt?.reset(noBytes);
   }
 
   push(start: number, end: number): void {

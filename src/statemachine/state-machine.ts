@@ -357,6 +357,10 @@ export class StateMachine {
   endEntry(): void {
     assert(this.remaining === 0, 'commands are left in the entry');
     this.preparation.end();
+    this.reader.close();
+    this.args.release();
+    this.ahead.release();
+    this.scripts.endEntry();
     this.applied(this.applyContext.entryIndex);
   }
 

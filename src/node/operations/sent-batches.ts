@@ -296,8 +296,9 @@ export class SentBatches {
     if (entry.kind !== 'command') return;
     const { reader } = this;
     reader.open(entry.data);
-    if (reader.kind !== PayloadKind.batch) return;
-    for (const mark of reader.marksOf(this.sender)) this.found(mark, entry);
+    const marks = reader.kind === PayloadKind.batch ? reader.marksOf(this.sender) : [];
+    reader.close();
+    for (const mark of marks) this.found(mark, entry);
   }
 
   private found({ message, first }: BatchMark, entry: Entry): void {

@@ -393,6 +393,11 @@ export class PayloadReader {
     this.at = payloadHeaderBytes;
   }
 
+  /** Lets go of the payload, which may be large. */
+  close(): void {
+    this.bytes = noBytes;
+  }
+
   /** Points `args` at the next command's arguments, and returns its code. */
   next(args: Args): number {
     const code = this.varint();
@@ -529,8 +534,8 @@ export class PayloadReader {
     }
     if (this.at > commands.length) throw damagedPayload();
     // Drop the references, so that a large message isn't retained until the next call.
-    this.bytes = noBytes;
-    counted.reset(noBytes);
+    this.close();
+    counted.release();
     return count;
   }
 

@@ -35,8 +35,6 @@ function makesLong(opcode: number): boolean {
 }
 
 export class Preparation {
-  private readonly reader = new PayloadReader();
-  private readonly args = new Args();
   private entry: Uint8Array | null = null;
   /** Number of pages needed for short values that are written together. */
   private pagesWanted = 0;
@@ -81,7 +79,7 @@ export class Preparation {
   }
 
   private inspect(data: Uint8Array): void {
-    const { reader, args } = this;
+    const [reader, args] = [new PayloadReader(), new Args()];
     reader.open(data);
     if (reader.kind !== PayloadKind.batch) return;
     const wants = data.length < machineLimits.preparedBytesMin ? makesLong : always;

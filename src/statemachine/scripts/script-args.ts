@@ -32,6 +32,11 @@ export class ScriptArgs {
     this.used = 0;
   }
 
+  /** Lets go of the last command's arguments, which may be large. */
+  release(): void {
+    this.args.release();
+  }
+
   /**
    * Converts a command's words. The next call reuses the returned object, but its bytes stay intact
    * until reuse(), because key notifications may refer to them until the script ends.

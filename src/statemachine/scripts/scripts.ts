@@ -143,6 +143,10 @@ export class Scripts implements KnownScripts {
     this.args.reuse();
   }
 
+  endEntry(): void {
+    this.args.release();
+  }
+
   beginUndoable(): void {
     this.store.beginUndoable();
     this.outbox = [];
