@@ -31,6 +31,6 @@ it('the state machine keeps no entry that it has applied', async () => {
   // A weak reference holds its target until the end of the current job.
   await new Promise((resolve) => setImmediate(resolve));
   collect();
-  expect(applied.map((each) => each.deref())).toEqual(applied.map(() => undefined));
+  expect(applied.map((each) => each.deref() !== undefined)).not.toContain(true);
   expect(machine.keyspace.usedBytes).toBeGreaterThan(3 * large.length);
 });
