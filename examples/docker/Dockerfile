@@ -23,14 +23,16 @@ ENV TGCACHE_DATA_DIR=/data \
   TGCACHE_PEER_LISTEN=[::]:17001 \
   TGCACHE_HTTP_LISTEN=[::]:8001
 EXPOSE 7001 8001 17001
-# Starting Node.js takes more CPU time than an idle node, so only TLS uses it.
+# Starting Node.js takes more CPU time than an idle node, so only TLS uses it. If TLS wasn't enabled
+# with the variable, the node answers plain text with status 400.
 HEALTHCHECK --interval=5s --timeout=15s --start-period=60s \
   CMD ["bash", "-c", "\
-  if [ \"$TGCACHE_HTTP_TLS\" = yes ]; then \
-    exec node -e \"require('https').get('https://127.0.0.1:8001/livez', { rejectUnauthorized: false }, (reply) => process.exit(reply.statusCode === 200 ? 0 : 1))\"; \
+  if [[ ! ${TGCACHE_HTTP_TLS,,} =~ yes|true|on ]]; then \
+    exec 3<>/dev/tcp/127.0.0.1/8001 || exit 1; \
+    printf 'GET /livez HTTP/1.0\\r\\nHost: 127.0.0.1:8001\\r\\n\\r\\n' >&3; \
+    read -r -t 3 -d '' _ status _ <&3; \
+    [ \"$status\" = 200 ] && exit 0; \
+    [ \"$status\" = 400 ] || exit 1; \
   fi; \
-  exec 3<>/dev/tcp/127.0.0.1/8001 || exit 1; \
-  printf 'GET /livez HTTP/1.0\\r\\nHost: 127.0.0.1:8001\\r\\n\\r\\n' >&3; \
-  read -r -t 3 -d '' _ status _ <&3; \
-  [ \"$status\" = 200 ]"]
+  exec node -e \"require('https').get('https://127.0.0.1:8001/livez', { rejectUnauthorized: false }, (reply) => process.exit(reply.statusCode === 200 ? 0 : 1))\""]
 ENTRYPOINT ["tgcache-node", "start"]

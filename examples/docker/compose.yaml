@@ -19,15 +19,16 @@ x-node: &node
       - CMD
       - bash
       - -c
-      # Starting Node.js is expensive, so only TLS uses it.
+      # Starting Node.js is expensive, so only TLS uses it. A TLS port answers plain text with 400.
       - |
-        if [ "$$TGCACHE_HTTP_TLS" = yes ]; then
-          exec node -e "require('https').get('https://127.0.0.1:8001/readyz', { rejectUnauthorized: false }, (reply) => process.exit(reply.statusCode === 200 ? 0 : 1))"
+        if [[ ! $${TGCACHE_HTTP_TLS,,} =~ yes|true|on ]]; then
+          exec 3<>/dev/tcp/127.0.0.1/8001 || exit 1
+          printf 'GET /readyz HTTP/1.0\r\nHost: 127.0.0.1:8001\r\n\r\n' >&3
+          read -r -d '' _ status _ <&3
+          [ "$$status" = 200 ] && exit 0
+          [ "$$status" = 400 ] || exit 1
         fi
-        exec 3<>/dev/tcp/127.0.0.1/8001 || exit 1
-        printf 'GET /readyz HTTP/1.0\r\nHost: 127.0.0.1:8001\r\n\r\n' >&3
-        read -r -d '' _ status _ <&3
-        [ "$$status" = 200 ]
+        exec node -e "require('https').get('https://127.0.0.1:8001/readyz', { rejectUnauthorized: false }, (reply) => process.exit(reply.statusCode === 200 ? 0 : 1))"
     interval: 5s
     timeout: 3s
     # Loading a large cache takes minutes. The first successful check ends this period.

@@ -38,6 +38,10 @@ async function startNode(env: Variables): Promise<void> {
 it.each<[string, Variables]>([
   ['the defaults', {}],
   ['TLS', tls],
+  [
+    'TLS that is enabled by a flag',
+    { ...tls, TGCACHE_HTTP_TLS: 'auto', FLAGS: '--set http-tls=yes' },
+  ],
   ['a settings file with a password', { FLAGS: '--config settings.yaml' }],
   [
     'another client port, and HTTP on IPv4 only',
@@ -50,6 +54,13 @@ it.each<[string, Variables]>([
   await box.until(check, env);
   await box.run('kill -KILL $(cat node.pid)');
   await box.until(`! ${check}`, env);
+});
+
+it.each(['true', ' ON '])('only connects with TLS if its variable is %j', async (spelling) => {
+  const env = { ...image, ...tls, TGCACHE_HTTP_TLS: spelling };
+  await startNode(env);
+  await box.until(check, env);
+  expect(await box.run('cat node.log')).not.toContain('plain text');
 });
 
 it("doesn't start Node.js without TLS, and fails by itself if the node hangs", async () => {

@@ -131,15 +131,20 @@ it('keeps passwords and backups out of Git and the package', async () => {
   }
 });
 
-it.each(['no', 'yes'])(
-  'reports a node as healthy only while it can serve (TLS: %s)',
-  async (tls) => {
+it.each([
+  ['no', 'no'],
+  ['yes', 'yes'],
+  ['yes', 'True'],
+  ['yes', 'auto'],
+])(
+  'reports a node as healthy only while it can serve (http-tls: %s, its variable: %s)',
+  async (tls, variable) => {
     const { services } = JSON.parse(
       await succeed('docker compose config --format json', passwords),
     );
     const [form, shell, flag, script] = services.n1.healthcheck.test;
     expect(form).toBe('CMD');
-    const env = { SCRIPT: script.replaceAll('$$', '$'), TGCACHE_HTTP_TLS: tls };
+    const env = { SCRIPT: script.replaceAll('$$', '$'), TGCACHE_HTTP_TLS: variable };
     const check = `${shell} ${flag} "$SCRIPT"`;
     expect((await box.attempt(check, env)).code).toBe(1);
 
