@@ -3,7 +3,7 @@
  */
 import type { Fields } from './file-records.js';
 
-const names = ['key', 'keyEncoding', 'value', 'base64', 'type', 'ttl', 'ttlMs'] as const;
+const names = ['key', 'keyEncoding', 'value', 'base64', 'type', 'ttl', 'ttlMs', 'noEvict'] as const;
 
 const spellings: ReadonlyMap<string, string> = new Map([
   ...names.flatMap((name) => [[name, name] as const, [name.toLowerCase(), name] as const]),

@@ -65,6 +65,14 @@ function payloadIn(type: string, { value, base64 }: Fields): Uint8Array {
   }
 }
 
+function isProtectedIn({ noEvict }: Fields): boolean {
+  const text = String(noEvict ?? '')
+    .trim()
+    .toLowerCase();
+  if (text === 'true' || text === 'false' || text === '') return text === 'true';
+  throw new Error('noEvict must be true or false');
+}
+
 /**
  * Returns the command that sets the key of a record. Throws an Error that explains what is wrong
  * with the record.
@@ -72,10 +80,14 @@ function payloadIn(type: string, { value, base64 }: Fields): Uint8Array {
 export function commandIn(given: Fields, keepsKnown: boolean): readonly Word[] {
   const fields = withKnownNames(given);
   const [key, type, ttlMs] = [keyIn(fields), typeIn(fields), ttlMsIn(fields)];
+  const isProtected = isProtectedIn(fields);
+  if (isProtected && (type !== 'string' || ttlMs === null)) {
+    throw new Error('noEvict only applies to a string with a TTL');
+  }
   if (type !== 'string') {
     const payload = payloadIn(type, fields);
     return ['RESTORE', key, String(ttlMs ?? 0), payload, ...(keepsKnown ? [] : ['REPLACE'])];
   }
-  const expiry = ttlMs === null ? [] : ['PX', String(ttlMs)];
+  const expiry = ttlMs === null ? [] : ['PX', String(ttlMs), ...(isProtected ? ['NOEVICT'] : [])];
   return ['SET', key, valueIn(fields), ...expiry, ...(keepsKnown ? ['NX'] : [])];
 }

@@ -30,6 +30,17 @@ describe.each(waysToNode)('$way', ({ start }) => {
     };
   }
 
+  it('protects keys that have noEvict, and refuses it where it has no effect', async () => {
+    const csv = 'key,value,ttl,noEvict\nlock,a,60,TRUE\nplain,b,60,\nforever,c,,true\nodd,d,60,2\n';
+    expect((await importFile(csv)).refusals).toMatchObject([
+      { line: 4, why: 'noEvict only applies to a string with a TTL' },
+      { line: 5, why: 'noEvict must be true or false' },
+    ]);
+    const keptOf = async (key: string) =>
+      JSON.parse((await node.http('GET', `/v1/key-facts/${key}`)).body.toString()).kept;
+    expect([await keptOf('lock'), await keptOf('plain')]).toEqual(['noevict', null]);
+  });
+
   const rows = [
     { key: 'user:1', ttlMs: null, value: 'Zoë, "the\n 1st" ;\t|' },
     { key: 'müsli', ttlMs: 600_000, value: '0042' },

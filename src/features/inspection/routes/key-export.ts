@@ -13,7 +13,7 @@ import { ReadableKeys } from '../../../server/acl/readable-keys.js';
 import { remainingTtlMs } from '../../../server/remaining-ttl.js';
 import type { Server } from '../../../server/server.js';
 import { streamingBuffer } from '../../../server/streaming-buffer.js';
-import type { StreamedView } from '../../../statemachine/api/keys.js';
+import { Protection, type StreamedView } from '../../../statemachine/api/keys.js';
 import { type HeldValue, isTree, typeOfValue } from '../../../statemachine/api/values.js';
 import { type Exchange, sendNoContent } from '../../http/exchange.js';
 import { HttpError } from '../../http/http-error.js';
@@ -108,7 +108,8 @@ class Lines {
     const key = keyspace.keyBuffer(record).subarray(start, start + keyspace.keyLength(record));
     const ttlMs = remainingTtlMs(this.server.group, record);
     const { name: type } = typeOfValue(keyspace, record);
-    const row = { key, fields: { keyEncoding: 'percent', type, ttlMs } };
+    const protection = keyspace.protection(record) === Protection.untilDue ? { noEvict: true } : {};
+    const row = { key, fields: { keyEncoding: 'percent', type, ttlMs, ...protection } };
     if (isTree(keyspace.typeOf(record))) return this.addCollection(row, keyspace, record);
     if (keyspace.valueLength(record) > pieceBytes) {
       return this.addLong(row, piecesOf(keyspace.holdValue(record)));
@@ -239,7 +240,8 @@ export const exportRoutes: readonly Route<ScanParts>[] = [
     operation: 'exportKeys',
     about:
       'All keys that match, as lines of JSON: `key`, percent-encoded as in a path, which ' +
-      '`keyEncoding` says, `type`, `ttlMs`, and the value as `value`, or as `base64` if it is ' +
+      '`keyEncoding` says, `type`, `ttlMs`, `noEvict` if NOEVICT protects the key, and the ' +
+      'value as `value`, or as `base64` if it is ' +
       'long or not UTF-8. For types other than strings, `base64` is what DUMP returns, and the ' +
       'user needs permission for it. Keys are read one after the other, not all at the same ' +
       'moment. The answer is cut off if the permissions of the user change.',
