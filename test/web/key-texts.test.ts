@@ -3,6 +3,7 @@ import fc from 'fast-check';
 import { pack, unpack } from 'msgpackr';
 import { describe, expect, it } from 'vitest';
 import { cutAt, keyOfText, keyText } from '../../web/data/bytes.js';
+import { exactSpan, msOfText } from '../../web/data/format.js';
 import { formatted, isJson } from '../../web/pages/keys/json.js';
 import { textOfMsgpack } from '../../web/pages/keys/msgpack.js';
 import { msgpackOf } from '../../web/pages/keys/msgpack-writer.js';
@@ -81,7 +82,28 @@ describe('an edited text', () => {
   it('is JSON in one line again, with all digits of its numbers', () => {
     const text = '{"id": 12345678901234567890, "price": 22.00, "tags": ["x, y"]}';
     expect(edited(text, '[\n    "x', '[\n    "new",\n    "x')).toBe(
-      '{"id":12345678901234567890,"price":22.00,"tags":["new","x, y"]}',
+      '{"id": 12345678901234567890, "price": 22.00, "tags": ["new", "x, y"]}',
+    );
+  });
+
+  it.each([
+    [' {"a" :1,  "b":[ 2,3 ]} ', '3', '30', ' {"a" :1,  "b":[ 2,30 ]} '],
+    ['{ "a": 1, "b": 2 }', '"a": 1,', '', '{ "b": 2 }'],
+    ['{ "a": 1, "b": 2 }', '2', '{"c":[]}', '{ "a": 1, "b": { "c": [] } }'],
+    ['[1, 2]', '2', '2, 3', '[1, 2, 3]'],
+    ['[1,2]', '2', '2, "a b"', '[1,2,"a b"]'],
+  ])('keeps the spacing of %j when %j becomes %j', (text, from, to, expected) => {
+    expect(edited(text, from, to)).toBe(expected);
+  });
+
+  it('has the typed content, whatever the original JSON was', () => {
+    const list = fc.array(fc.jsonValue(), { maxLength: 3 }).map((each) => JSON.stringify(each));
+    fc.assert(
+      fc.property(list, list, (original, text) => {
+        const saved = bytesOf({ ...typedTextOf(utf8(original)), text: ` ${text}` })!;
+        expect(new TextDecoder().decode(saved)).toBe(text);
+      }),
+      { seed: 1 },
     );
   });
 
@@ -106,6 +128,37 @@ describe('an edited text', () => {
       'text',
     ]);
   });
+});
+
+describe('a typed TTL', () => {
+  it.each([
+    ['90', '1 minute 30 seconds'],
+    ['86 400', '1 day'],
+    ['86,400 s', '1 day'],
+    ['1\u202f000 ms', '1 second'],
+    ['1h30', '1 hour 30 minutes'],
+    ['2 d 12', '2 days 12 hours'],
+    [' 10 Min ', '10 minutes'],
+    ['1.5 hours', '1 hour 30 minutes'],
+    ['1h 30m 5s 20ms', '1 hour 30 minutes 5 seconds 20 milliseconds'],
+  ])('%j means %s', (text, span) => expect(exactSpan(msOfText(text)!)).toBe(span));
+
+  it.each([
+    '',
+    '0',
+    '-5',
+    'h',
+    '10 20',
+    '1 2000',
+    '1,5 h',
+    '1h90',
+    '1s5',
+    '5 m 1 h',
+    '1h 1h',
+    '1 month',
+    '1e3',
+    '10 1h',
+  ])('%j is refused', (text) => expect(msOfText(text)).toBeNull());
 });
 
 describe('long names', () => {

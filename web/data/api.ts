@@ -54,6 +54,11 @@ export function currentSite(): string {
   return site;
 }
 
+/** Returns whether requests go to another node than the one that served the page. */
+export function hasFailedOver(): boolean {
+  return site !== ownSite;
+}
+
 /** While no password is set, commands still need a token, but any token is accepted. */
 let tokenNeeded = false;
 
@@ -220,6 +225,8 @@ export async function readJson<T>(path: string, options: RequestOptions = {}): P
   return (await read(path, options)).json() as Promise<T>;
 }
 
+export const readOnlyHint = 'Read-only mode is on. Turn it off in the user menu.';
+
 let isReadOnly = false;
 
 /** In read-only mode no page can send a change, even if it still offers one. */
@@ -229,9 +236,7 @@ export function setReadOnly(on: boolean): void {
 
 /** Returns the outcome of every change in read-only mode. Null if the mode is off. */
 export function readOnlyRefusal(): Outcome | null {
-  if (!isReadOnly) return null;
-  const why = 'Read-only mode is on. Turn it off in the user menu.';
-  return { kind: 'not-done', status: 403, why };
+  return isReadOnly ? { kind: 'not-done', status: 403, why: readOnlyHint } : null;
 }
 
 /** Commands may only read. Those that write are refused before they are sent. */

@@ -6,7 +6,7 @@ import type { ClusterShape } from '../../src/features/http/shapes/cluster.js';
 import type { Candidacy, ClusterNodes } from '../../src/features/inspection/shapes/nodes.js';
 import { ResponseError, readJson, readSoon, setOtherSites, soonMsMax } from './api.js';
 import { announceNewLeader } from './leaders.js';
-import { endSession } from './session.js';
+import { endSession, session } from './session.js';
 import { Store } from './store.js';
 
 export interface ClusterNow {
@@ -62,6 +62,7 @@ let knownTerm: number | null = null;
 async function refresh(): Promise<void> {
   const { value } = cluster;
   const now = Date.now();
+  const sentIn = session.value;
   try {
     const view = await readSoon<ClusterShape>('v1/cluster');
     setOtherSites(view.members.flatMap(({ httpAddress }) => httpAddress ?? []));
@@ -80,7 +81,8 @@ async function refresh(): Promise<void> {
     // An error response also shows that the node is alive.
     const view = error.status === 403 ? null : value.view;
     cluster.set({ ...value, view, asOf: Date.now(), silentSince: null });
-    if (error.status === 401) endSession();
+    // The user may have logged in since the request was sent.
+    if (error.status === 401 && session.value === sentIn) endSession();
   }
 }
 
@@ -106,14 +108,15 @@ export async function followCluster(): Promise<never> {
 /** A node that lacks at most this many entries is up to date: some are always in flight. */
 const inFlightMax = 100;
 
-export type NodeState = 'leads' | 'ok' | 'behind' | 'silent';
+export type NodeState = 'leads' | 'ok' | 'loading' | 'behind' | 'silent';
 
 export function stateOf(view: ClusterShape, id: string): NodeState {
   const member = view.members.find((each) => each.id === id);
   if (member === undefined || !member.connected) return 'silent';
   if (view.silentLeader?.node === id) return 'silent';
   if (view.leader === id) return 'leads';
-  const isBehind = view.commitIndex - member.offset > inFlightMax;
+  if (member.readiness === 'loading') return 'loading';
+  const isBehind = member.readiness === 'behind' || view.commitIndex - member.offset > inFlightMax;
   return isBehind ? 'behind' : 'ok';
 }
 

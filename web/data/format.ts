@@ -93,29 +93,53 @@ export function took(ms: number): string {
   return `${ms < 10 ? ms.toFixed(1) : count(ms)} ms`;
 }
 
-const unitMs: Readonly<Record<string, number>> = {
-  ms: 1,
-  s: 1000,
-  m: 60_000,
-  h: 3_600_000,
-  d: 86_400_000,
-};
+/** The units of a typed duration, from the largest to the smallest. */
+const timeUnits = [
+  { name: 'day', ms: 86_400_000, spelling: /^(d|days?)$/ },
+  { name: 'hour', ms: 3_600_000, spelling: /^(h|hrs?|hours?)$/ },
+  { name: 'minute', ms: 60_000, spelling: /^(m|mins?|minutes?)$/ },
+  { name: 'second', ms: 1000, spelling: /^(s|secs?|seconds?)$/ },
+  { name: 'millisecond', ms: 1, spelling: /^(ms|milliseconds?)$/ },
+] as const;
+const secondsAt = 3;
+
+/** A duration without rounding: 1 hour 30 minutes */
+export function exactSpan(ms: number): string {
+  return timeUnits
+    .flatMap(({ name, ms: unitMs }, at) => {
+      const value = Math.floor((ms % (timeUnits[at - 1]?.ms ?? Infinity)) / unitMs);
+      return value === 0 ? [] : plural(value, name);
+    })
+    .join(' ');
+}
 
 /** The end of a TTL must be a valid date in JavaScript. */
 const ttlMsMax = 8e15 - 2 ** 42;
 
-/** Parses a TTL such as 90, 30 m or 1h 30m. Returns null for any other text. */
-export function msOfText(text: string): number | null {
-  const parts = [...text.matchAll(/(\d+(?:\.\d+)?)\s*(ms|s|m|h|d)?/gi)];
-  const isWhole =
-    parts
-      .map(([part]) => part)
-      .join('')
-      .replace(/\s/g, '') === text.replace(/\s/g, '');
-  if (parts.length === 0 || !isWhole) return null;
-  const ms = parts.reduce(
-    (sum, [, figure, unit]) => sum + Number(figure) * unitMs[(unit ?? 's').toLowerCase()]!,
-    0,
-  );
+/** Captures a number, which may have groups of three digits, and its unit. */
+const durationPart = /((?:[1-9]\d{0,2}(?:[\s,]\d{3})+(?!\d)|\d+)(?:\.\d+)?)\s*([a-z]*)\s*/gy;
+
+/**
+ * Parses a TTL such as 90, 86 400, 10 min, 1h 30m or 1h30. Units must go from larger to smaller.
+ * Returns null for any other text.
+ */
+export function msOfText(typed: string): number | null {
+  const text = typed.trim().toLowerCase();
+  const parts = [...text.matchAll(durationPart)];
+  if (parts.map(([part]) => part).join('') !== text) return null;
+  let [ms, previousAt] = [0, -1];
+  for (const [nth, [, figure, unit]] of parts.entries()) {
+    const value = Number(figure!.replace(/[\s,]/g, ''));
+    let at = timeUnits.findIndex(({ spelling }) => spelling.test(unit!));
+    if (unit === '' && parts.length === 1) at = secondsAt;
+    else if (unit === '' && nth === parts.length - 1) {
+      // As on a clock, 1h30 means 30 minutes. But 1h90 and 1s5 have no obvious meaning.
+      at = previousAt + 1;
+      if (at > secondsAt || value * timeUnits[at]!.ms >= timeUnits[previousAt]!.ms) return null;
+    }
+    if (at <= previousAt) return null;
+    ms += value * timeUnits[at]!.ms;
+    previousAt = at;
+  }
   return ms >= 1 && ms <= ttlMsMax ? Math.round(ms) : null;
 }

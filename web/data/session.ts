@@ -6,6 +6,7 @@ import {
   type Outcome,
   ResponseError,
   readJson,
+  readOnlyHint,
   setReadOnly,
   setTokenNeeded,
 } from './api.js';
@@ -18,9 +19,14 @@ export type Session =
   | { readonly kind: 'unreachable' }
   /**
    * `before` is the user whose login has ended. Null if there was none. With `isOptional`, the
-   * console also works without a login.
+   * console also works without a login. With `wasOpen`, it did until a password was set.
    */
-  | { readonly kind: 'out'; readonly before: string | null; readonly isOptional?: boolean }
+  | {
+      readonly kind: 'out';
+      readonly before: string | null;
+      readonly isOptional?: boolean;
+      readonly wasOpen?: boolean;
+    }
   | { readonly kind: 'in'; readonly me: Me };
 
 const readOnlyKey = 'only-look';
@@ -55,7 +61,10 @@ export async function loadSession(): Promise<void> {
 /** Called when the login has expired or the password was changed. */
 export function endSession(): void {
   const now = session.value;
-  if (now.kind === 'in') session.set({ kind: 'out', before: now.me.user });
+  if (now.kind !== 'in') return;
+  // Nodes would refuse the placeholder token now, even with a valid login cookie.
+  setTokenNeeded(false);
+  session.set({ kind: 'out', before: now.me.user, wasOpen: !now.me.hasPassword });
 }
 
 /** Shows the login form, while the default user needs no password. */
@@ -77,13 +86,25 @@ export interface Rights {
   may(command: string): boolean;
   /** Like may(), for commands that change something. Always false in read-only mode. */
   mayChange(command: string): boolean;
+  /** Returns why an action, such as "Editing", can't run these commands. Null if it can. */
+  whyNot(action: string, commands: readonly string[]): string | null;
+}
+
+export function currentRights(): Rights {
+  const [now, isReadOnly] = [session.value, readOnlyMode.value];
+  const may = (command: string) => now.kind === 'in' && now.me.commands.includes(command);
+  const whyNot: Rights['whyNot'] = (action, commands) => {
+    const missing = commands.find((command) => !may(command))?.toUpperCase();
+    if (missing !== undefined) return `${action} requires permission to run ${missing}.`;
+    return isReadOnly ? readOnlyHint : null;
+  };
+  return { may, mayChange: (command) => !isReadOnly && may(command), whyNot };
 }
 
 export function useRights(): Rights {
-  const now = useStore(session);
-  const isReadOnly = useStore(readOnlyMode);
-  const may = (command: string) => now.kind === 'in' && now.me.commands.includes(command);
-  return { may, mayChange: (command) => !isReadOnly && may(command) };
+  useStore(session);
+  useStore(readOnlyMode);
+  return currentRights();
 }
 
 /** Returns the names of all types of values that the node knows. */

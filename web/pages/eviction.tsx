@@ -49,6 +49,8 @@ export function Eviction() {
       </div>
     );
   const limit = limitOf(view);
+  // Counting the prefixes takes a scan, so it's only repeated when the total has changed a lot.
+  const magnitude = Math.floor(Math.log2(view.unevictable?.keys ?? 0));
   return (
     <div class="page">
       <PageHeader title="Eviction" description="All nodes evict the same keys." source={polled}>
@@ -69,7 +71,9 @@ export function Eviction() {
       </Stats>
       <Findings rows={evictionFindings(view, limit)} />
       {limit !== null && (view.unevictable?.keys ?? 0) > 0 && may('scan') && may('type') && (
-        <LargestPrefixes key={`${view.policy} ${view.evictPrefixes} ${view.kept.prefixes}`} />
+        <LargestPrefixes
+          key={`${view.policy} ${view.evictPrefixes} ${view.kept.prefixes} ${magnitude}`}
+        />
       )}
       {limit !== null && view.policy !== 'noeviction' && (
         <>
@@ -80,7 +84,11 @@ export function Eviction() {
             </p>
           )}
           <Queues view={view} limit={limit} />
-          <NextKeys key={`${view.policy} ${limit.text}`} isFull={isFull(limit)} />
+          <NextKeys
+            key={`${view.policy} ${limit.text}`}
+            isFull={isFull(limit)}
+            polledAt={polled.asOf}
+          />
         </>
       )}
       {isDialogOpen && (

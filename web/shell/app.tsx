@@ -85,7 +85,7 @@ export function App() {
     document.body.className = now.kind === 'out' ? 'login' : 'app';
   }, [now.kind]);
   if (now.kind === 'in') return <Frame />;
-  if (now.kind === 'out') return <Login before={now.before} isOptional={now.isOptional === true} />;
+  if (now.kind === 'out') return <Login {...now} />;
   if (now.kind === 'unreachable') {
     return (
       <main>

@@ -1,15 +1,16 @@
 /** The login form. */
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { loadSession, logIn, readOnlyMode, setReadOnlyMode } from '../data/session.js';
+import {
+  loadSession,
+  logIn,
+  readOnlyMode,
+  type Session,
+  setReadOnlyMode,
+} from '../data/session.js';
 import { useStore } from '../data/store.js';
 import { Field } from '../parts/field.js';
 
-interface LoginProps {
-  readonly before: string | null;
-  readonly isOptional: boolean;
-}
-
-export function Login({ before, isOptional }: LoginProps) {
+export function Login({ before, isOptional, wasOpen }: Extract<Session, { kind: 'out' }>) {
   const [wrong, setWrong] = useState<string | null>(null);
   const isReadOnly = useStore(readOnlyMode);
   const form = useRef<HTMLFormElement>(null);
@@ -46,7 +47,8 @@ export function Login({ before, isOptional }: LoginProps) {
         <h1 class="sr">Log in</h1>
         {before !== null && (
           <p role="status">
-            The session for {before} has expired. Your unsaved edits are still in this window.
+            {wasOpen ? 'A password is now required.' : `The session for ${before} has expired.`}{' '}
+            Your unsaved edits are still in this window.
           </p>
         )}
         <Field label="User">

@@ -22,6 +22,7 @@ const nodeStates: Readonly<
 > = {
   leads: ['leads', 'leader', 'is the leader'],
   ok: ['', 'ok', 'is up to date'],
+  loading: ['behind', 'behind', 'is loading its data'],
   behind: ['behind', 'behind', 'is catching up'],
   silent: ['silent', 'silent', 'is unreachable'],
 };
@@ -61,6 +62,7 @@ function describeOthers(view: ClusterShape): string {
       .map(({ id }) => id)
       .join(', ');
   if (of('silent') !== '') return `Unreachable: ${of('silent')}`;
+  if (of('loading') !== '') return `Loading data: ${of('loading')}`;
   if (of('behind') !== '') return `Catching up: ${of('behind')}`;
   return view.members.length === 1 ? 'Single node' : 'All nodes up to date';
 }
@@ -75,6 +77,13 @@ function Status({ view, leaderlessSince, silentSince, asOf }: ClusterNow) {
     );
   }
   if (view === null) return null;
+  if (leaderlessSince !== null && stateOf(view, view.node) === 'loading') {
+    return (
+      <span class="strip-text">
+        <b>Loading data: {view.node}</b>
+      </span>
+    );
+  }
   if (leaderlessSince !== null) {
     return (
       <span class="strip-text">

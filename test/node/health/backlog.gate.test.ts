@@ -112,6 +112,26 @@ describe('a follower with a backlog', () => {
     expect(cluster.leader).toBe(n2);
   });
 
+  it("is reported by every node's /v1/cluster, for the console's top line", async () => {
+    const { n1, n2, n3 } = await withSlowFollower();
+    const reported = () =>
+      Promise.all(
+        [n1, n3].map(async (node) => {
+          const { members } = JSON.parse((await node.http('GET', '/v1/cluster')).body.toString());
+          return members[1].readiness;
+        }),
+      );
+    await pass(300);
+    expect(await reported()).toEqual(['behind', 'behind']);
+    n2.crash();
+    await pass(100);
+    expect(await reported()).toEqual([undefined, undefined]);
+    await n2.start();
+    await until(() => n2.group.nodes().every(({ connected }) => connected));
+    await pass(150);
+    expect(await reported()).toEqual(['loading', 'loading']);
+  });
+
   it('is listed as behind and then as loading, although it has no lag', async () => {
     const { n1, n2 } = await withSlowFollower();
     await pass(300);

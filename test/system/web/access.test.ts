@@ -6,7 +6,8 @@ import type { AddressInfo } from 'node:net';
 import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
 import type { Browser } from 'playwright-core';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { cookieLoginMs } from '../../../src/server/acl/logouts.js';
 import { closePages, startBrowser } from '../../harness/processes/browser.js';
 import { type RealNode, startRealNode } from '../../harness/scenario/real-node.js';
 import { type ConsolePage, openConsole, pictures } from './console.js';
@@ -136,6 +137,35 @@ it('shows a key truly to the user for on-call', async () => {
   expect(errors).toEqual([]);
   await close();
   await Promise.all([closePages(), node.stop()]);
+});
+
+it('accepts the first password on the first try, and keeps an edit when the login expires', async () => {
+  const [node, browser] = await Promise.all([startRealNode(), startBrowser()]);
+  const admin = await node.connect();
+  await admin.call('SET', 'cart', 'apples');
+  const url = `http://127.0.0.1:${node.httpPort}`;
+  const { page, errors, close } = await openConsole(browser, url, 'keys?key=cart');
+  const editor = page.locator('textarea.editor');
+  const logInAgain = async (message: string) => {
+    await page.getByText(message).waitFor();
+    await page.getByLabel('Password').fill('first');
+    await page.getByRole('button', { name: 'Log in' }).click();
+    expect(await editor.inputValue()).toBe('pears');
+  };
+  await page.getByRole('button', { name: 'Edit' }).click();
+  await editor.fill('pears');
+  await admin.call('CONFIG', 'SET', 'requirepass', 'first');
+  await logInAgain('A password is now required.');
+
+  const later = vi.spyOn(node.server.clock, 'wallMs');
+  later.mockImplementation(() => Date.now() + cookieLoginMs + 1000);
+  await logInAgain('The session for default has expired.');
+  await page.getByRole('button', { name: 'Save' }).click();
+  await expect.poll(async () => String(await admin.call('GET', 'cart'))).toBe('pears');
+  expect(errors).toEqual([]);
+  await close();
+  await Promise.all([closePages(), node.stop()]);
+  later.mockRestore();
 });
 
 describe('with a password', () => {

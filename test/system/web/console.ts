@@ -42,7 +42,8 @@ export async function openConsole(
   const [pixels, height] = widths[width];
   let page = unused.pop();
   while (page?.isClosed()) page = unused.pop();
-  page ??= await (await browser.newContext()).newPage();
+  // The nodes' certificates come from a test authority, which the browser doesn't know.
+  page ??= await (await browser.newContext({ ignoreHTTPSErrors: true })).newPage();
   await page.setViewportSize({ width: pixels, height });
   await page.emulateMedia({ colorScheme: theme, reducedMotion: 'reduce' });
   page.setDefaultTimeout(60_000);

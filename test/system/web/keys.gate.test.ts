@@ -346,7 +346,7 @@ describe('the page Keys', () => {
     await go({ match: 'some:*', key: 'some%3A1' });
     await page.getByRole('button', { name: 'Set TTL' }).click();
     await page.getByRole('button', { name: '1 day' }).click();
-    await page.getByText(/Expires at \d+ [A-Z][a-z]+ \d{4}, /).waitFor();
+    await page.getByText(/Expires in 1 day, at \d+ [A-Z][a-z]+ \d{4}, /).waitFor();
     await page.getByRole('dialog').getByRole('button', { name: 'Set TTL' }).click();
     await row(page, 'some:1').getByText('23h 59m').waitFor();
     await page.getByLabel('Select some:2').check();

@@ -8,6 +8,9 @@ import { Dialog } from '../../parts/dialog.js';
 import { Field } from '../../parts/field.js';
 import { unevictableOf } from './texts.js';
 
+/** A smaller number without a unit was probably not meant as bytes. */
+const bareBytesMin = 1024 * 1024;
+
 /** Describes what this limit means for the keys. */
 function effect(view: Eviction, bytes: number | null): string {
   const { usedBytes, keys } = view;
@@ -62,13 +65,19 @@ export function LimitDialog({ view, onClose, onDone }: LimitDialogProps) {
   const [prefixes, setPrefixes] = useState(kept.prefixes);
   const [evictable, setEvictable] = useState(evictPrefixes);
   const [isTried, setTried] = useState(false);
+  const [isAsking, setAsking] = useState(false);
   // An unchanged text keeps the exact limit, so that no key is evicted by the rounding.
   const bytes = text === rounded && maxmemory > 0 ? maxmemory : bytesOfText(text);
   const isAuto = text.trim().toLowerCase() === 'auto';
   const isValid = isAuto || bytes !== null;
-  const save = async () => {
+  const isNewSize = bytes !== null && bytes !== 0 && bytes !== maxmemory;
+  const mayLackUnit = isNewSize && bytes < bareBytesMin && !/[a-z]/i.test(text);
+  const submit = () => {
     setTried(true);
-    if (!isValid) return;
+    if (mayLackUnit || (isNewSize && bytes < view.usedBytes)) setAsking(true);
+    else if (isValid) void save();
+  };
+  const save = async () => {
     onClose();
     const outcome = await changeJson('POST', 'v1/command', [
       'CONFIG',
@@ -88,8 +97,30 @@ export function LimitDialog({ view, onClose, onDone }: LimitDialogProps) {
     });
     onDone();
   };
+  if (isAsking) {
+    const back = () => setAsking(false);
+    return (
+      <Dialog
+        key="ask"
+        title={`Set the limit to ${size(bytes!)}?`}
+        onClose={back}
+        onDo={() => void save()}
+      >
+        {mayLackUnit && <p>A number without a unit is in bytes. Did you mean {text.trim()} MiB?</p>}
+        <p>{effect(view, bytes)}</p>
+        <footer>
+          <button class="btn" type="button" data-focus onClick={back}>
+            Back
+          </button>
+          <button class="btn first removes" type="submit">
+            Set limit to {size(bytes!)}
+          </button>
+        </footer>
+      </Dialog>
+    );
+  }
   return (
-    <Dialog title="Memory limit" onClose={onClose} onDo={() => void save()}>
+    <Dialog key="edit" title="Memory limit" onClose={onClose} onDo={submit}>
       <Field
         label="Maximum memory per node"
         hint={effect(view, bytes)}

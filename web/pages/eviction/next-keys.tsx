@@ -1,5 +1,6 @@
 /**
- * The keys that are evicted next. The list is only updated by its button, so that it can be read.
+ * The keys that are evicted next. So that the list can be read, it only updates by itself while it
+ * is empty, or when the cache becomes full or stops being full.
  */
 import { useEffect, useState } from 'preact/hooks';
 import type { Eviction, EvictionRow } from '../../../src/features/inspection/shapes/eviction.js';
@@ -86,7 +87,13 @@ function Table({ view, at }: Seen) {
   );
 }
 
-export function NextKeys({ isFull }: { isFull: boolean }) {
+interface NextKeysProps {
+  readonly isFull: boolean;
+  /** When the rest of the page was last updated. */
+  readonly polledAt: number;
+}
+
+export function NextKeys({ isFull, polledAt }: NextKeysProps) {
   const [seen, setSeen] = useState<Seen | null>(null);
   const [errorText, setErrorText] = useState<string | null>(null);
   const refresh = async () => {
@@ -98,7 +105,10 @@ export function NextKeys({ isFull }: { isFull: boolean }) {
       setErrorText(error instanceof ResponseError ? error.message : noResponse);
     }
   };
-  useEffect(() => void refresh(), []);
+  useEffect(() => void refresh(), [isFull]);
+  useEffect(() => {
+    if (errorText !== null || seen?.view.next.length === 0) void refresh();
+  }, [polledAt]);
   const hidden = seen?.view.hidden ?? 0;
   return (
     <section class="panel" aria-labelledby="next">

@@ -5,7 +5,7 @@ import { span } from '../../data/format.js';
 import { removeUnknownNote, reportOutcome, showNote } from '../../data/notes.js';
 import { changeAll } from './change-all.js';
 import { reportOwnChange } from './key-changes.js';
-import { type KeyChange, undoOf } from './restore.js';
+import { type KeyChange, mayUndo, recordWrite, undoOf } from './restore.js';
 import {
   isSameVersion,
   type KeyAt,
@@ -15,6 +15,7 @@ import {
   readForSure,
   readValue,
   type Value,
+  withProtection,
   withTag,
 } from './value.js';
 
@@ -29,7 +30,8 @@ async function keptValue(at: KeyAt, bytesMax: number): Promise<Value | null | un
   const answer = await readValue(at, { bytesMax }).catch(() => null);
   if (answer?.kind === 'none') return undefined;
   const value = answer?.kind === 'value' ? answer.value : null;
-  return value === null || value.length > value.bytes.length ? null : value;
+  if (value === null || value.length > value.bytes.length) return null;
+  return withProtection(at, value).catch(() => null);
 }
 
 interface Changed {
@@ -65,6 +67,7 @@ function reportDeleted(at: KeyAt, value: Value | null): void {
 
 /** Returns whether the value can be kept, so that deleting it can be undone. */
 export async function canUndoDelete(at: KeyAt): Promise<boolean> {
+  if (!mayUndo()) return false;
   const answer = await readValue(at, { bytesMax: 1 }).catch(() => null);
   if (answer?.kind === 'value') return answer.value.length <= keptBytesMax;
   // Nothing is deleted if the key does not exist or cannot be requested.
@@ -128,7 +131,7 @@ export function expireKeys(keys: readonly KeyAt[], ms: number | null): Promise<v
       change('POST', pathOf(at, `px=${ms ?? 0}`, '/expire'), { headers }),
     );
     if (outcome?.kind === 'done' && value !== null) {
-      changed.push({ ...at, before: value, after: value.bytes });
+      changed.push(...(await recordWrite(at, value, value.bytes)));
     }
     return outcome ?? nothingToDo;
   });

@@ -4,7 +4,7 @@
  */
 import { keyTitle } from '../../data/bytes.js';
 import { cluster } from '../../data/cluster.js';
-import { size, span } from '../../data/format.js';
+import { msOfText, size, span } from '../../data/format.js';
 import { useStore } from '../../data/store.js';
 import { PageHeader } from '../../parts/page-header.js';
 import { Content, waysToShow } from './content.js';
@@ -67,6 +67,7 @@ export function Conflict(props: ConflictProps) {
   const { value } = conflict;
   const { leaderlessSince } = useStore(cluster);
   const isLost = leaderlessSince !== null;
+  const isTtlWrong = draft.ttl === 'new' && msOfText(draft.ttlText) === null;
   const [title, more] = textsOf(props);
   /** The draft as a change of the version that is in the cluster now. */
   const onTop = { ...draft, base: value, conflict: null };
@@ -83,7 +84,12 @@ export function Conflict(props: ConflictProps) {
         </div>
       )}
       <div class="acts-line">
-        <button class="btn first" type="button" disabled={isLost} onClick={() => void save(onTop)}>
+        <button
+          class="btn first"
+          type="button"
+          disabled={isLost || isTtlWrong}
+          onClick={() => void save(onTop)}
+        >
           Save mine
         </button>
         <button class="btn" type="button" onClick={() => changeDraft(draft, onTop)}>

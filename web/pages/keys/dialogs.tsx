@@ -1,14 +1,13 @@
 /** Dialogs that set the TTL of keys, and delete several keys. */
 import { useState } from 'preact/hooks';
 import { useNow } from '../../data/clock.js';
-import { moment, msOfText, plural, size, span } from '../../data/format.js';
+import { count, msOfText, plural, size, span } from '../../data/format.js';
 import { Dialog } from '../../parts/dialog.js';
-import { Field } from '../../parts/field.js';
 import { KeyNames } from '../../parts/key-names.js';
+import { TtlInput } from '../../parts/ttl-input.js';
 import { deleteKeys, expireKeys } from './actions.js';
+import { mayUndo } from './restore.js';
 import { type KeyAt, keptBytesOf } from './value.js';
-
-export const ttlError = 'Enter a TTL, such as 30 m.';
 
 export function Cancel({ onClose, hasFocus = false }: { onClose: () => void; hasFocus?: boolean }) {
   return (
@@ -43,11 +42,9 @@ export interface SetTtlProps extends KeysDialogProps {
 
 export function SetTtl({ keys, until = null, onClose }: SetTtlProps) {
   const [ttlText, setTtlText] = useState('1 h');
-  const now = useNow();
+  useNow();
   const ms = ttlText.trim() === '' ? null : msOfText(ttlText);
   const isWrong = ttlText.trim() !== '' && ms === null;
-  const ends = ms === null ? 'The key will not expire.' : `Expires at ${moment(now + ms)}.`;
-  const left = until === null ? '' : ` The current TTL is ${span(until - performance.now())}.`;
   return (
     <Dialog
       title={`Set TTL for ${subjectOf(keys)}`}
@@ -66,18 +63,8 @@ export function SetTtl({ keys, until = null, onClose }: SetTtlProps) {
           </button>
         ))}
       </div>
-      <Field label="TTL" hint={ends + left} wrong={isWrong ? ttlError : null}>
-        {(tied) => (
-          <input
-            class="input"
-            data-focus
-            placeholder="no TTL"
-            value={ttlText}
-            onInput={({ currentTarget }) => setTtlText(currentTarget.value)}
-            {...tied}
-          />
-        )}
-      </Field>
+      <TtlInput isOptional hasFocus value={ttlText} onChange={setTtlText} />
+      {until !== null && <p class="hint">The current TTL is {span(until - performance.now())}.</p>}
       <footer>
         <Cancel onClose={() => onClose(false)} />
         <button class="btn first" type="submit">
@@ -89,11 +76,18 @@ export function SetTtl({ keys, until = null, onClose }: SetTtlProps) {
 }
 
 export interface DeleteKeysProps extends KeysDialogProps {
-  readonly canUndo?: boolean;
+  /** The number of keys that are known not to be restorable. */
+  readonly lost: number;
 }
 
-export function DeleteKeys({ keys, canUndo = true, onClose }: DeleteKeysProps) {
-  const exception = `Only strings up to ${size(keptBytesOf(keys.length))} can be restored.`;
+function undoText(keys: number, lost: number): string {
+  if (!mayUndo()) return "This can't be undone without permission to run GET, PTTL and SET.";
+  const limit = `Only strings up to ${size(keptBytesOf(keys))} that you may read can be restored.`;
+  if (lost === 0) return `You can undo this for 30 seconds. ${limit}`;
+  return `This can't be undone${lost < keys ? ` for ${count(lost)} of them` : ''}. ${limit}`;
+}
+
+export function DeleteKeys({ keys, lost, onClose }: DeleteKeysProps) {
   return (
     <Dialog
       title={`Delete ${subjectOf(keys)}?`}
@@ -104,12 +98,7 @@ export function DeleteKeys({ keys, canUndo = true, onClose }: DeleteKeysProps) {
       }}
     >
       <KeyNames keys={idsOf(keys)} />
-      <p>
-        {canUndo
-          ? `You can undo this for 30 seconds. ${exception}`
-          : "This can't be undone, because the value isn't a string, is too large or can't be " +
-            'read.'}
-      </p>
+      <p>{undoText(keys.length, lost)}</p>
       <footer>
         <Cancel onClose={() => onClose(false)} hasFocus />
         <button class="btn first removes" type="submit">

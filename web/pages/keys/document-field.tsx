@@ -1,28 +1,16 @@
 /** The dialog that changes one value of a JSON document. */
 import { useState } from 'preact/hooks';
 import { keyTitle } from '../../data/bytes.js';
-import { cluster, noLeaderHint } from '../../data/cluster.js';
 import { wordTitle } from '../../data/command.js';
 import { reportOutcome, showNote } from '../../data/notes.js';
-import { useRights } from '../../data/session.js';
-import { useStore } from '../../data/store.js';
 import { Dialog } from '../../parts/dialog.js';
 import { Field } from '../../parts/field.js';
 import { type FieldChange, type FieldOutcome, sendFieldChange } from './document-values.js';
+import { useEditObstacle } from './edit-obstacle.js';
 import { reportOwnChange } from './key-changes.js';
 import { refusalText } from './member-changes.js';
 import { unknownSave, Wrong } from './member-dialogs.js';
 import type { KeyAt } from './value.js';
-
-/** Returns why values cannot be changed now, or null. */
-function useObstacle(): string | null {
-  const { may, mayChange } = useRights();
-  const { leaderlessSince } = useStore(cluster);
-  const missing = ['eval', 'json.set'].find((command) => !may(command));
-  if (missing !== undefined) return `Editing requires permission to run ${missing.toUpperCase()}.`;
-  if (!mayChange('eval')) return 'Read-only mode is on. Turn it off in the user menu.';
-  return leaderlessSince === null ? null : noLeaderHint;
-}
 
 /** Sends a change and shows that it was done. The user can undo it. */
 async function save(change: FieldChange, title: string): Promise<FieldOutcome> {
@@ -68,7 +56,7 @@ interface EditFieldProps {
 }
 
 export function EditField({ at, field: { path, text: seen }, onClose }: EditFieldProps) {
-  const obstacle = useObstacle();
+  const obstacle = useEditObstacle(['eval', 'json.set']);
   const [before, setBefore] = useState(seen);
   const [after, setAfter] = useState(seen);
   const [wrong, setWrong] = useState<string | null>(null);

@@ -10,7 +10,7 @@ import { goTo, linkTo } from '../../data/route.js';
 import { Store } from '../../data/store.js';
 import { reportOwnChange } from './key-changes.js';
 import { replaceValue } from './replace-value.js';
-import { undoOf } from './restore.js';
+import { recordWrite, undoOf } from './restore.js';
 import { bytesInForm, type Form, type OpenedValue, openValue } from './stored-form.js';
 import { bytesOf, type TypedText, typedTextOf } from './typed-text.js';
 import { isSameVersion, type KeyAt, readForSure, sameKey } from './value.js';
@@ -22,6 +22,8 @@ export interface Draft extends KeyAt, TypedText {
   readonly form: Form;
   /** The TTL when the edit began, in ms. Null if there was none. */
   readonly leftMs: number | null;
+  /** Whether NOEVICT protected the key when the edit began. */
+  readonly isProtected: boolean;
   /** Whether the TTL is kept, removed, or set to `ttlText` from now on. */
   readonly ttl: 'keep' | 'none' | 'new';
   readonly ttlText: string;
@@ -52,11 +54,11 @@ export function beginDraft(at: KeyAt, base: OpenedValue): void {
   // A double click on Edit comes here twice. The first draft is kept.
   if (draftOf(at) !== undefined) return;
   const { db, key } = at;
-  const { form } = base;
+  const { form, isProtected = false } = base;
   const typed = typedTextOf(base.bytes);
   const leftMs = base.until === null ? null : Math.max(1, base.until - performance.now());
   const more = { ttl: 'keep', ttlText: '', state: 'open', conflict: null } as const;
-  drafts.set([...drafts.value, { db, key, base, form, ...typed, leftMs, ...more }]);
+  drafts.set([...drafts.value, { db, key, base, form, ...typed, leftMs, isProtected, ...more }]);
 }
 
 export function changeDraft(at: KeyAt, changes: Partial<Draft>): void {
@@ -100,19 +102,23 @@ async function storedOf(draft: Draft): Promise<Uint8Array<ArrayBuffer> | null> {
   return base !== null && isSame(bytes, base.bytes) ? base.stored : bytesInForm(bytes, form);
 }
 
-function wasSaved(draft: Draft, after: Uint8Array, text: string): void {
-  const { db, key, base } = draft;
+async function wasSaved(draft: Draft, after: Uint8Array<ArrayBuffer>, text: string): Promise<void> {
+  const { key, base } = draft;
   dropDraft(draft);
   reportOwnChange([draft]);
   const before = base && { ...base, bytes: base.stored, length: base.stored.length };
-  const actions = undoOf([{ db, key, before, after }]);
+  const actions = undoOf(await recordWrite(draft, before, after));
   showNote('done', `Done: ${keyTitle(key)}`, text, actions);
 }
 
 /**
  * Reads what the key contains now. If it is not the text that was saved, the user has to choose.
  */
-async function findConflict(draft: Draft, bytes: Uint8Array, isUnknown: boolean): Promise<void> {
+async function findConflict(
+  draft: Draft,
+  bytes: Uint8Array<ArrayBuffer>,
+  isUnknown: boolean,
+): Promise<void> {
   const found = await readForSure(draft);
   if (draftOf(draft) === undefined) return;
   if (found === undefined) {
@@ -141,7 +147,15 @@ export async function save(draft: Draft): Promise<void> {
     const why = 'MessagePack requires valid JSON, with integers of at most 64 bits.';
     return showNote('not-done', `Couldn't save: ${keyTitle(draft.key)}`, why);
   }
-  const outcome = await replaceValue(draft, draft.base, bytes, ttlParameter(draft));
+  // Only a key that is recreated would lose its protection.
+  const { base, isProtected } = draft;
+  const outcome = await replaceValue(
+    draft,
+    base,
+    bytes,
+    ttlParameter(draft),
+    base === null && isProtected,
+  );
   if (outcome.kind === 'done') return wasSaved(draft, bytes, 'Saved on a majority of the nodes.');
   if (outcome.kind === 'not-known') {
     changeDraft(draft, { state: 'checking' });

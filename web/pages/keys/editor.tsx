@@ -9,6 +9,7 @@ import { useStore } from '../../data/store.js';
 import { Icon } from '../../parts/icon.js';
 import { KeyHeading } from '../../parts/key-name.js';
 import { Segments } from '../../parts/segments.js';
+import { ttlError } from '../../parts/ttl-input.js';
 import { changeDraft, type Draft, discard, isChanged, save } from './drafts.js';
 import { isJson } from './json.js';
 import { formText, whyBytes } from './stored-form.js';
@@ -30,9 +31,7 @@ function useObstacle(draft: Draft, { bytes, isJson: isValid }: Typed): string | 
     return "This node can't reach a leader. Your edit is kept here until you can save it.";
   if (bytes === null) return 'Invalid hex. Enter two digits per byte.';
   if (draft.form.isMsgpack && !isValid) return 'MessagePack requires valid JSON.';
-  if (draft.ttl === 'new' && msOfText(draft.ttlText) === null) {
-    return 'Enter a TTL, such as 30 m.';
-  }
+  if (draft.ttl === 'new' && msOfText(draft.ttlText) === null) return ttlError;
   return null;
 }
 

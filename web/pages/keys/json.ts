@@ -65,9 +65,36 @@ export function formatted(text: string): string {
     .join('');
 }
 
-/** Writes valid JSON in one line, without spaces. */
-export function compact(text: string): string {
-  return tokensOf(text)
-    .map((token) => token.text)
-    .join('');
+const kindOf = (token = '') => (/^[{}[\],:]?$/.test(token) ? token : 'value');
+
+/** Classifies the place between two tokens. Places of one class usually have the same spacing. */
+function placeBefore(tokens: readonly string[], at: number): string {
+  const [before, after] = [kindOf(tokens[at - 1]), kindOf(tokens[at])];
+  if (/[[{]/.test(before) && /[\]}]/.test(after)) return 'empty';
+  return /[[{,:]/.test(before) ? `after ${before}` : `before ${after}`;
+}
+
+/**
+ * Writes valid JSON with the spacing of `original`, of which it is an edited version. Parts that
+ * were added get the spacing that the original has in similar places.
+ */
+export function spacedLike(original: string, text: string): string {
+  const [old, tokens] = [original.match(part) ?? [], text.match(part) ?? []] as [
+    string[],
+    string[],
+  ];
+  const gaps = original.split(part);
+  const styles = new Map(gaps.map((gap, at) => [placeBefore(old, at), gap]));
+  const shift = old.length - tokens.length;
+  // Compare only the structure, so that changed values don't affect the spacing around them.
+  const isAlike = (at: number, by: number) => kindOf(tokens[at]) === kindOf(old[at + by]);
+  let [start, end] = [0, tokens.length];
+  while (start < end && isAlike(start, 0)) start++;
+  while (end > start && isAlike(end - 1, shift)) end--;
+  const gapBefore = (at: number) => {
+    if (at < start) return gaps[at];
+    return at > end ? gaps[at + shift] : (styles.get(placeBefore(tokens, at)) ?? '');
+  };
+  const inner = tokens.map((token, at) => (at === 0 ? '' : gapBefore(at)) + token);
+  return gaps[0] + inner.join('') + gaps.at(-1);
 }

@@ -1,8 +1,7 @@
 /** The keys that match a search. They are loaded page by page while the user scrolls. */
 import { useEffect, useMemo, useRef } from 'preact/hooks';
 import type { KeyRow } from '../../../src/features/http/shapes/keys.js';
-import type { KeyFacts } from '../../../src/features/inspection/shapes/key-facts.js';
-import { noResponse, ResponseError, readJson } from '../../data/api.js';
+import { noResponse, ResponseError } from '../../data/api.js';
 import { cluster } from '../../data/cluster.js';
 import type { MissingShard } from '../../data/shards.js';
 import { Store, useStore } from '../../data/store.js';
@@ -10,7 +9,7 @@ import { type OwnChange, ownChange } from './key-changes.js';
 import { MergedPages } from './merged-pages.js';
 import { patternOf } from './pattern.js';
 import type { KeysPlace } from './place.js';
-import type { KeyAt } from './value.js';
+import { type KeyAt, readFacts } from './value.js';
 
 export interface Row extends Omit<KeyRow, 'ttlMs'> {
   /**
@@ -34,8 +33,8 @@ export interface Found {
   /** Time of the response in Unix ms. 0 before the first one. */
   readonly asOf: number;
   /**
-   * Grows when the same search is repeated, so that the folders are requested again too. 0 before
-   * the first response.
+   * Grows when the same search is repeated or this page changes a key, so that the folders are
+   * requested again. 0 before the first response.
    */
   readonly round: number;
   readonly hasMore: boolean;
@@ -138,20 +137,23 @@ export class KeyList extends Store<Found> {
   /** Shows a change that this page made itself. */
   note({ keys, what }: OwnChange): void {
     if (what === 'value') for (const at of keys) void this.lookAt(at);
-    else if (what === 'gone') this.replace(keys, (row) => ({ ...row, isDeleted: true }));
-    else this.replace(keys, (row) => ({ ...row, until: what.until }));
+    else if (what === 'gone') this.markDeleted(keys);
+    else return this.replace(keys, (row) => ({ ...row, until: what.until }));
+    if (keys.length > 0 && this.value.round > 0) this.set({ ...this.value, round: ++this.round });
   }
 
   private async lookAt(at: KeyAt): Promise<void> {
-    const query = at.db === 0 ? '' : `?db=${at.db}`;
     try {
-      const facts = await readJson<KeyFacts>(`v1/key-facts/${at.key}${query}`);
+      const facts = await readFacts(at);
       this.replace([at], () => rowOf(facts));
     } catch (error) {
       // Without a response, the row stays as it was.
-      if (error instanceof ResponseError && error.status === 404)
-        this.note({ keys: [at], what: 'gone' });
+      if (error instanceof ResponseError && error.status === 404) this.markDeleted([at]);
     }
+  }
+
+  private markDeleted(keys: readonly KeyAt[]): void {
+    this.replace(keys, (row) => ({ ...row, isDeleted: true }));
   }
 
   private replace(keys: readonly KeyAt[], make: (row: Row) => Row): void {

@@ -14,11 +14,12 @@ import { Icon } from '../../parts/icon.js';
 import { MissingShards } from '../../parts/missing-shards.js';
 import { DeleteKeys, SetTtl } from './dialogs.js';
 import { drafts } from './drafts.js';
-import { isSameQuestion, type KeyList, rowsMax } from './key-list.js';
+import { isSameQuestion, type KeyList, type Row, rowsMax } from './key-list.js';
 import { type OldRows, OldRowsNote, useOldRows } from './old-rows.js';
 import { keyOfSearch, patternOf } from './pattern.js';
 import { type KeysPlace, linkToKeys, type Order } from './place.js';
 import { chosenMax, Rows } from './rows.js';
+import { keptBytesOf } from './value.js';
 
 /** The search starts when the user has not typed for this time. */
 const typingPauseMs = 250;
@@ -178,10 +179,11 @@ function Foot({ place, list, old }: { place: KeysPlace; list: KeyList; old: OldR
   const { rows, found, looked, tookMs, missing } = useStore(list);
   const others = useStore(drafts).filter(({ db, key }) => db !== place.db || key !== place.key);
   const [draft] = others;
+  const deleted = rows.filter(({ isDeleted }) => isDeleted).length;
   return (
     <div class="pane-foot stays">
       <span>
-        {old?.isUnknown ? 'Results unavailable' : `${count(found)} found`}
+        {old?.isUnknown ? 'Results unavailable' : `${count(found - deleted)} found`}
         {rows.length >= rowsMax && `, showing the first ${count(rowsMax)}`}
         {old === null && (
           <span class="only-wide">
@@ -201,13 +203,20 @@ function Foot({ place, list, old }: { place: KeysPlace; list: KeyList; old: OldR
 
 interface ChosenProps {
   readonly place: KeysPlace;
+  readonly rows: readonly Row[];
   readonly found: number;
   readonly chosen: ReadonlySet<KeyId>;
   readonly onClear: () => void;
 }
 
+function countUnrestorable(rows: readonly Row[], chosen: ReadonlySet<KeyId>): number {
+  const bytesMax = keptBytesOf(chosen.size);
+  const isUnrestorable = ({ type, bytes }: Row) => type !== 'string' || (bytes ?? 0) > bytesMax;
+  return rows.filter((row) => chosen.has(row.key) && isUnrestorable(row)).length;
+}
+
 /** Replaces the foot of the list while keys are selected. */
-function Chosen({ place, found, chosen, onClear }: ChosenProps) {
+function Chosen({ place, rows, found, chosen, onClear }: ChosenProps) {
   const { mayChange } = useRights();
   const { leaderlessSince } = useStore(cluster);
   const [openDialog, setOpenDialog] = useState<'ttl' | 'delete' | null>(null);
@@ -244,7 +253,9 @@ function Chosen({ place, found, chosen, onClear }: ChosenProps) {
         <Icon name="close" />
       </button>
       {openDialog === 'ttl' && <SetTtl keys={keys} onClose={close} />}
-      {openDialog === 'delete' && <DeleteKeys keys={keys} onClose={close} />}
+      {openDialog === 'delete' && (
+        <DeleteKeys keys={keys} lost={countUnrestorable(rows, chosen)} onClose={close} />
+      )}
     </div>
   );
 }
@@ -363,7 +374,7 @@ export function ListPane(props: HeadProps) {
         )}
       </div>
       {chosen.size > 0 ? (
-        <Chosen place={place} found={found} chosen={chosen} onClear={none} />
+        <Chosen place={place} rows={rows} found={found} chosen={chosen} onClear={none} />
       ) : (
         looked > 0 && <Foot place={place} list={list} old={old} />
       )}

@@ -31,6 +31,8 @@ export interface MemberStep {
   readonly name: CommandWord;
   readonly before: MemberState | null;
   readonly after: MemberState | null;
+  /** True if the field must also still have the expiry in `before`. */
+  readonly checksTtl?: boolean;
 }
 
 export interface ListStep {
@@ -66,9 +68,9 @@ const orNone = (word: CommandWord | undefined): readonly CommandWord[] =>
 
 const leftMs = (until: number) => String(Math.max(1, Math.round(until - performance.now())));
 
-function ttlWord(after: MemberState | null): string {
-  if (after?.until === undefined) return '';
-  return after.until === null ? '0' : leftMs(after.until);
+function ttlWord(state: MemberState | null): string {
+  if (state?.until === undefined) return '';
+  return state.until === null ? '0' : leftMs(state.until);
 }
 
 function stepWords(steps: MemberChange['steps']): readonly CommandWord[] {
@@ -77,11 +79,12 @@ function stepWords(steps: MemberChange['steps']): readonly CommandWord[] {
     const mark = crypto.getRandomValues(new Uint32Array(4)).join('-');
     return [what, String(index), ...orNone(expected ?? undefined), element, mark];
   }
-  return steps.flatMap(({ name, before, after }) => [
+  return steps.flatMap(({ name, before, after, checksTtl }) => [
     name,
     ...orNone(before?.value),
     ...orNone(after?.value),
     ttlWord(after),
+    checksTtl ? ttlWord(before) : '',
   ]);
 }
 
@@ -90,6 +93,13 @@ function oppositeStep(step: ListStep, index: number, follower: CommandWord | nul
   if (what === 'remove') return { what: 'insert', index, expected: follower, element: expected! };
   if (what === 'set') return { what, index, expected: element, element: expected! };
   return { what: 'remove', index, expected: element, element: '' };
+}
+
+/** The opposite of a step that kept a field's TTL keeps it too, even if it has changed since. */
+function oppositeMemberStep({ name, before, after }: MemberStep): MemberStep {
+  const keepsTtl = before !== null && after !== null && after.until === undefined;
+  const restored = keepsTtl ? { value: before.value } : before;
+  return { name, before: after, after: restored, checksTtl: true };
 }
 
 const numberOf = (reply: CommandReply | undefined) =>
@@ -109,7 +119,7 @@ function outcomeOf(change: MemberChange, reply: readonly CommandReply[]): Member
     until: ttlMs < 0 ? null : performance.now() + ttlMs,
     steps: isList(steps)
       ? oppositeStep(steps, numberOf(index), follower as CommandWord | null)
-      : steps.map(({ name, before, after }) => ({ name, before: after, after: before })),
+      : steps.map(oppositeMemberStep),
   };
   return { kind: 'done', opposite };
 }

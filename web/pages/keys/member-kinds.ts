@@ -2,9 +2,6 @@
  * The types for which the console has a table of members: what they are called, and which commands
  * read and change them. Values of any other type are shown by other-value.tsx.
  */
-import { cluster, noLeaderHint } from '../../data/cluster.js';
-import { type Rights, useRights } from '../../data/session.js';
-import { useStore } from '../../data/store.js';
 
 export type CollectionType = 'hash' | 'set' | 'zset' | 'list';
 /** The types whose members are listed. Those of streams cannot be changed here. */
@@ -90,18 +87,6 @@ export function isEditable(type: string): type is CollectionType {
 /** Commands that each script for changes sends, and the one that runs it. */
 const always = 'eval exists pttl pexpire';
 
-/** Returns a command that is needed to change members and that the user may not run, or null. */
-export function missingRight(type: CollectionType, { may }: Rights): string | null {
-  const needed = `${always} ${memberKinds[type].changes}`.split(' ');
-  return needed.find((name) => !may(name))?.toUpperCase() ?? null;
-}
-
-/** Returns why no member can be changed now. Null if it can. */
-export function useMemberObstacle(type: CollectionType): string | null {
-  const rights = useRights();
-  const { leaderlessSince } = useStore(cluster);
-  const missing = missingRight(type, rights);
-  if (missing !== null) return `Editing requires permission to run ${missing}.`;
-  if (!rights.mayChange('eval')) return 'Read-only mode is on. Turn it off in the user menu.';
-  return leaderlessSince === null ? null : noLeaderHint;
-}
+/** Returns the commands that are needed to change members. */
+export const commandsToChange = (type: CollectionType) =>
+  `${always} ${memberKinds[type].changes}`.split(' ');

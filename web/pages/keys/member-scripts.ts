@@ -24,15 +24,22 @@ return {'done', ttl, redis.call('EXISTS', key), index, follower}
 `;
 
 /**
- * Six arguments for each member: its name, the expected and the new value, each after a 1, or 0 for
- * none, and the new TTL in ms. An empty TTL keeps the current one, and 0 removes it.
+ * Seven arguments for each member: its name, the expected and the new value (each after a 1, or 0
+ * for none), and the new and the expected TTL in ms. A TTL of 0 means none, and an empty one is
+ * ignored. Only hash fields have TTLs, and the expected one may be off by two seconds.
  */
 const members = `
-for at = 3, #ARGV, 6 do
+for at = 3, #ARGV, 7 do
   local found = get(ARGV[at], given(at + 1))
   if found ~= given(at + 1) then return {'changed', found} end
+  local expected = tonumber(ARGV[at + 6])
+  if expected then
+    local left = redis.call('HPTTL', key, 'FIELDS', 1, ARGV[at])[1]
+    local isSame = (left < 0) == (expected == 0) and math.abs(left - expected) < 2000
+    if not isSame then return {'changed', found} end
+  end
 end
-for at = 3, #ARGV, 6 do set(ARGV[at], given(at + 3), ARGV[at + 5]) end
+for at = 3, #ARGV, 7 do set(ARGV[at], given(at + 3), ARGV[at + 5]) end
 `;
 
 const hash = `

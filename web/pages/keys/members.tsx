@@ -10,14 +10,15 @@ import { type Column, FoldingTable } from '../../parts/folding-table.js';
 import { Icon } from '../../parts/icon.js';
 import { PatternField } from '../../parts/pattern-field.js';
 import { Ttl } from '../../parts/ttl.js';
+import { useEditObstacle } from './edit-obstacle.js';
 import { reportOwnChange } from './key-changes.js';
 import { changeMember, type MemberChange, refusalText } from './member-changes.js';
 import { AddMember, DeleteLast, EditMember } from './member-dialogs.js';
 import {
   type CollectionType,
+  commandsToChange,
   type ListedType,
   memberKinds,
-  useMemberObstacle,
 } from './member-kinds.js';
 import {
   type FoundMembers,
@@ -47,12 +48,14 @@ interface RowProps {
   readonly type: CollectionType;
   readonly member: Member;
   readonly hasTtls: boolean;
+  /** True while the row's index may be out of date. */
+  readonly isStale: boolean;
   readonly onOpen: () => void;
   /** Null if nothing can be deleted now. */
   readonly onDelete: (() => void) | null;
 }
 
-function Row({ type, member, hasTtls, onOpen, onDelete }: RowProps) {
+function Row({ type, member, hasTtls, isStale, onOpen, onDelete }: RowProps) {
   const { name, value, until } = member;
   const opener = (word: CommandWord) => (
     <td role="cell">
@@ -84,6 +87,7 @@ function Row({ type, member, hasTtls, onOpen, onDelete }: RowProps) {
             type="button"
             aria-label={`Delete ${type === 'list' ? `element ${name}` : wordTitle(name)}`}
             title="Delete"
+            aria-disabled={isStale}
             onClick={onDelete}
           >
             <Icon name="delete" />
@@ -155,16 +159,22 @@ export function Members({ at, type, isHeld }: MembersProps) {
   const list = useMemberList({ ...at, type, hasTtls });
   list.isHeld = isHeld;
   const found = list.value;
-  const obstacle = useMemberObstacle(type);
+  const obstacle = useEditObstacle(commandsToChange(type));
   const [typed, setTyped] = useState('');
   const [opened, open] = useState<Member | 'new' | null>(null);
   const [last, askLast] = useState<Member | null>(null);
   const close = () => open(null);
   const canChange = obstacle === null;
   const columns = useMemo(() => columnsOf(type, hasTtls, canChange), [type, hasTtls, canChange]);
-  const tryDelete = (member: Member) => {
-    if (found.count === 1) askLast(member);
-    else void deleteMember(at, type, member);
+  // A deletion shifts a list's indexes, so the next one has to wait until the rows are reloaded.
+  const [staleRows, setStaleRows] = useState<readonly Member[] | 'all' | null>(null);
+  const isStale = type === 'list' && (staleRows === 'all' || staleRows === found.members);
+  const tryDelete = async (member: Member) => {
+    if (isStale) return;
+    if (found.count === 1) return askLast(member);
+    setStaleRows('all');
+    await deleteMember(at, type, member);
+    setStaleRows(list.value.members);
   };
   const { members, match, trouble } = found;
   return (
@@ -199,8 +209,9 @@ export function Members({ at, type, isHeld }: MembersProps) {
                 type={type}
                 member={member}
                 hasTtls={hasTtls}
+                isStale={isStale}
                 onOpen={() => open(member)}
-                onDelete={canChange ? () => tryDelete(member) : null}
+                onDelete={canChange ? () => void tryDelete(member) : null}
               />
             ))}
           </FoldingTable>

@@ -6,15 +6,15 @@ import { showNote } from '../../data/notes.js';
 import { useRights } from '../../data/session.js';
 import { Dialog } from '../../parts/dialog.js';
 import { Field } from '../../parts/field.js';
+import { TtlInput } from '../../parts/ttl-input.js';
 import { createKey } from './actions.js';
-import { Cancel, ttlError } from './dialogs.js';
+import { Cancel } from './dialogs.js';
 import { reportOwnChange } from './key-changes.js';
 import { sendMemberChange } from './member-changes.js';
 import { MemberFields, type NewMember, noMember, scoreError, stepsOfNew } from './member-fields.js';
-import { type CollectionType, isEditable, memberKinds, missingRight } from './member-kinds.js';
+import { type CollectionType, commandsToChange, isEditable, memberKinds } from './member-kinds.js';
 import type { KeyAt } from './value.js';
 
-const ttlHint = 'Enter seconds, or a duration such as 10 m, 2 h or 7 d. Leave empty for no TTL.';
 const unknownNew = 'The key may or may not have been created. You can safely retry.';
 
 const typeNames: readonly (readonly [type: 'string' | CollectionType, text: string])[] = [
@@ -59,7 +59,7 @@ export function NewKey({ db, folder, onClose, onOpen }: NewKeyProps) {
   const isTtlWrong = ttlText.trim() !== '' && ms === null;
   const isInvalid = isTtlWrong || (type === 'zset' && scoreError(member.value) !== null);
   const types = typeNames.filter(
-    ([each]) => each === 'string' || missingRight(each, rights) === null,
+    ([each]) => each === 'string' || commandsToChange(each).every(rights.may),
   );
   const create = async () => {
     if (isBusy || isInvalid) return;
@@ -132,17 +132,7 @@ export function NewKey({ db, folder, onClose, onOpen }: NewKeyProps) {
       ) : (
         <MemberFields type={type} member={member} onChange={setMember} />
       )}
-      <Field label="TTL" hint={ttlHint} wrong={isTtlWrong ? ttlError : null}>
-        {(tied) => (
-          <input
-            class="input"
-            placeholder="none"
-            value={ttlText}
-            onInput={({ currentTarget }) => setTtlText(currentTarget.value)}
-            {...tied}
-          />
-        )}
-      </Field>
+      <TtlInput isOptional value={ttlText} onChange={setTtlText} />
       <footer>
         <p class="hint">An existing key is opened instead of being overwritten.</p>
         <Cancel onClose={onClose} />

@@ -1,7 +1,7 @@
 /** The value of the open key. It is read again every two seconds. */
 import { useEffect, useMemo } from 'preact/hooks';
 import type { KeyFacts } from '../../../src/features/inspection/shapes/key-facts.js';
-import { noResponse, ResponseError, readJson } from '../../data/api.js';
+import { noResponse, ResponseError } from '../../data/api.js';
 import { textOf } from '../../data/bytes.js';
 import { Store, useStore } from '../../data/store.js';
 import { ownChange } from './key-changes.js';
@@ -9,6 +9,7 @@ import {
   type Answer,
   type KeyAt,
   noStringStatus,
+  readFacts,
   readValue,
   sameKey,
   shownBytesMax,
@@ -105,13 +106,8 @@ export class OpenValue extends Store<ValueState> {
     return isEnough ? first : readValue(this.at, { bytesMax: wholeBytesMax, signal });
   }
 
-  private readFacts(signal: AbortSignal): Promise<KeyFacts> {
-    const { db, key } = this.at;
-    return readJson(`v1/key-facts/${key}${db === 0 ? '' : `?db=${db}`}`, { signal });
-  }
-
   private async askFacts(signal: AbortSignal): Promise<void> {
-    const facts = await this.readFacts(signal).catch(() => null);
+    const facts = await readFacts(this.at, signal).catch(() => null);
     if (!signal.aborted) this.set({ ...this.value, facts, factsAsOf: Date.now() });
   }
 
@@ -119,7 +115,7 @@ export class OpenValue extends Store<ValueState> {
   private async askCollection(signal: AbortSignal): Promise<void> {
     const now = { ...this.value, value: null, asOf: Date.now(), trouble: null, isLate: false };
     try {
-      const facts = await this.readFacts(signal);
+      const facts = await readFacts(this.at, signal);
       if (signal.aborted) return;
       const isCollection = facts.type !== 'string';
       this.set({ ...now, facts, factsAsOf: Date.now(), isCollection, isGone: false });

@@ -11,17 +11,27 @@ import { type KeyAt, pathOf, type Value, withTag } from './value.js';
 
 /**
  * `now` is null if the key must not exist. `ttl` is a parameter such as "px=500" or "keepttl". If
- * it is empty, the key does not expire.
+ * it is empty, the key does not expire. `wasProtected` gives a key with a new TTL its NOEVICT
+ * protection back.
  */
 export function replaceValue(
   at: KeyAt,
   now: Value | null,
   next: Uint8Array<ArrayBuffer>,
   ttl: string,
+  wasProtected: boolean,
 ): Promise<Outcome> {
-  if (now?.tag === '') {
+  const protects = wasProtected && !now?.isProtected && ttl.startsWith('px=');
+  // PUT has no equivalent of NOEVICT.
+  if (protects || now?.tag === '') {
     const options = ttl === '' ? [] : ttl.toUpperCase().split('=');
-    return sendCompared(at, now, 'SET', [wordOf(next)], options);
+    return sendCompared(
+      at,
+      now,
+      'SET',
+      [wordOf(next)],
+      protects ? [...options, 'NOEVICT'] : options,
+    );
   }
   const headers = now === null ? { 'if-none-match': '*' } : withTag(now);
   if (now === null || !isSame(next, now.stored)) {
@@ -38,12 +48,13 @@ export function deleteValue(at: KeyAt, now: Value): Promise<Outcome> {
 
 async function sendCompared(
   { db, key }: KeyAt,
-  { stored }: Value,
+  now: Value | null,
   name: string,
   before: readonly CommandWord[] = [],
   after: readonly CommandWord[] = [],
 ): Promise<Outcome> {
-  const words = [name, wordOf(bytesOfKey(key)), ...before, 'IFEQ', wordOf(stored), ...after];
+  const condition = now === null ? ['NX'] : ['IFEQ', wordOf(now.stored)];
+  const words = [name, wordOf(bytesOfKey(key)), ...before, ...condition, ...after];
   const outcome = await sendWrite(db, words);
   if (outcome.kind !== 'done') return outcome;
   const { reply } = (await outcome.response.json()) as CommandAnswer;

@@ -3,43 +3,74 @@ import type { Outcome } from '../../data/api.js';
 import { isSame, keyTitle } from '../../data/bytes.js';
 import { plural } from '../../data/format.js';
 import { type NoteAction, showNote } from '../../data/notes.js';
+import { currentRights } from '../../data/session.js';
 import { changeAll } from './change-all.js';
 import { deleteValue, replaceValue } from './replace-value.js';
-import { type KeyAt, readForSure, type Value } from './value.js';
+import { type KeyAt, readForSure, readValue, type Value, withProtection } from './value.js';
 
 export interface KeyChange extends KeyAt {
   /** Null if the key did not exist. */
   readonly before: Value | null;
-  /** The value after the change. Null if the key was deleted. */
-  readonly after: Uint8Array | null;
+  /** The key after the change. Null if it was deleted. */
+  readonly after: Pick<Value, 'bytes' | 'tag' | 'until'> | null;
 }
 
+/** Without PTTL, a restored key would lose its TTL. */
+export const mayUndo = () => ['get', 'pttl', 'set'].every(currentRights().may);
+
+/**
+ * Describes a write that has just succeeded. It reads the key's expiry back, because `default-ttl`
+ * and `max-ttl` may have changed it. Returns no change if that fails.
+ */
+export async function recordWrite(
+  { db, key }: KeyAt,
+  before: Value | null,
+  bytes: Uint8Array<ArrayBuffer>,
+): Promise<readonly KeyChange[]> {
+  const answer = await readValue({ db, key }, { bytesMax: 1 }).catch(() => null);
+  if (answer?.kind !== 'value' && answer?.kind !== 'none') return [];
+  // A very short TTL has run out already.
+  const { tag, until } = answer.kind === 'value' ? answer.value : { tag: '', until: 0 };
+  return [{ db, key, before, after: { bytes, tag, until } }];
+}
+
+/** Expiries that differ by less than this count as equal, because responses take time to arrive. */
+const driftMsMax = 2000;
+
+/** Undoing a later change gives the key a new tag, so an equal value and expiry are enough. */
+function whyChanged({ after }: KeyChange, now: Value | null): string | null {
+  if (after === null) return now && "The key has been recreated, so it wasn't changed.";
+  if (now === null) return "The key has since been deleted, so it wasn't restored.";
+  const isSameTtl =
+    (now.tag !== '' && now.tag === after.tag) ||
+    now.until === after.until ||
+    Math.abs((now.until ?? Infinity) - (after.until ?? Infinity)) < driftMsMax;
+  const isSameValue = now.length === after.bytes.length && isSame(now.bytes, after.bytes);
+  return isSameTtl && isSameValue ? null : changedAgain;
+}
+
+const changedAgain = 'The key has changed again, so it was left as it is.';
 const refuse = (why: string): Outcome => ({ kind: 'not-done', status: 412, why });
 
-async function restoreOne(
-  { before, after, ...at }: KeyChange,
-  restored: KeyChange[],
-): Promise<Outcome> {
-  const now = await readForSure(at);
+async function restoreOne(change: KeyChange, restored: KeyChange[]): Promise<Outcome> {
+  const { before, db, key } = change;
+  const at = { db, key };
+  const found = await readForSure(at);
+  const now = found && (await withProtection(at, found).catch(() => undefined));
   if (now === undefined) return refuse("Couldn't read the key, so it wasn't changed.");
-  if (now !== null && after === null) {
-    return refuse("The key has been recreated, so it wasn't changed.");
-  }
-  if (now !== null && !isSame(now.bytes, after!)) {
-    return refuse('The key has changed again, so it was left as it is.');
-  }
+  const why = whyChanged(change, now);
+  if (why !== null) return refuse(why);
   let outcome: Outcome;
   if (before === null) {
-    if (now === null) return refuse('The key no longer exists.');
-    outcome = await deleteValue(at, now);
+    outcome = await deleteValue(at, now!);
+    if (outcome.kind === 'done') restored.push({ ...at, before: now, after: null });
   } else {
     const leftMs = before.until === null ? null : before.until - performance.now();
     const ttl = leftMs === null ? '' : `px=${Math.max(1, Math.round(leftMs))}`;
-    outcome = await replaceValue(at, now, before.bytes, ttl);
+    outcome = await replaceValue(at, now, before.bytes, ttl, before.isProtected === true);
+    if (outcome.kind === 'done') restored.push(...(await recordWrite(at, now, before.bytes)));
   }
-  if (outcome.kind === 'done') restored.push({ ...at, before: now, after: before?.bytes ?? null });
-  if (outcome.kind !== 'not-done' || outcome.status !== 412) return outcome;
-  return refuse("The key has been recreated, so it wasn't changed.");
+  return outcome.kind === 'not-done' && outcome.status === 412 ? refuse(changedAgain) : outcome;
 }
 
 const nameOf = (keys: readonly KeyAt[]) =>
@@ -47,19 +78,33 @@ const nameOf = (keys: readonly KeyAt[]) =>
 
 const laterMs = 3_600_000;
 
+const hasExpired = (value: KeyChange['after']) => (value?.until ?? Infinity) <= performance.now();
+
+/** Offers to recreate keys that have expired. Only the user can tell whether that is safe. */
+function offerExpired(changes: readonly KeyChange[]): void {
+  const isOverdue = changes.some(({ before }) => hasExpired(before));
+  const run = () => {
+    const until = performance.now() + laterMs;
+    void restore(
+      changes.map(({ before, after, ...at }) => ({
+        ...at,
+        before: hasExpired(before) ? { ...before!, until } : before,
+        after: hasExpired(after) ? null : after,
+      })),
+    );
+  };
+  const [why, text] = isOverdue
+    ? ['The key would have expired by now.', 'Restore for 1 hour']
+    : ['Its new TTL has run out, and its value may be out of date.', 'Restore anyway'];
+  showNote('not-done', `Couldn't restore: ${nameOf(changes)}`, why, [{ text, run }]);
+}
+
 async function restore(changes: readonly KeyChange[]): Promise<void> {
-  const hasEnded = ({ before }: KeyChange) => (before?.until ?? Infinity) <= performance.now();
-  const ended = changes.filter(hasEnded);
-  const others = changes.filter((each) => !hasEnded(each));
-  if (ended.length > 0) {
-    const longer = () => {
-      const until = performance.now() + laterMs;
-      void restore(ended.map((each) => ({ ...each, before: { ...each.before!, until } })));
-    };
-    const text = 'The key would have expired by now.';
-    const actions = [{ text: 'Restore for 1 hour', run: longer }];
-    showNote('not-done', `Couldn't restore: ${nameOf(ended)}`, text, actions);
-  }
+  const isExpired = ({ before, after }: KeyChange) =>
+    before !== null && (hasExpired(before) || hasExpired(after));
+  const expired = changes.filter(isExpired);
+  const others = changes.filter((each) => !isExpired(each));
+  if (expired.length > 0) offerExpired(expired);
   if (others.length === 0) return;
   const restored: KeyChange[] = [];
   const did = others.length === 1 ? 'The key was restored.' : 'The keys were restored.';
@@ -69,5 +114,6 @@ async function restore(changes: readonly KeyChange[]): Promise<void> {
 
 /** Returns the button that undoes the changes, for the notification about them. */
 export function undoOf(changes: readonly KeyChange[]): readonly NoteAction[] {
-  return changes.length === 0 ? [] : [{ text: 'Undo', run: () => void restore(changes) }];
+  if (changes.length === 0 || !mayUndo()) return [];
+  return [{ text: 'Undo', run: () => void restore(changes) }];
 }

@@ -1,6 +1,7 @@
 /** The choice of the TTL that a key, or a field of a hash, gets when its text is saved. */
 import { useNow } from '../../data/clock.js';
-import { msOfText, span } from '../../data/format.js';
+import { span } from '../../data/format.js';
+import { ttlError, useTtlPreview } from '../../parts/ttl-input.js';
 import { changeDraft, type Draft } from './drafts.js';
 
 /** Returns the text for the choice that changes nothing. */
@@ -18,7 +19,7 @@ export interface TtlChoiceProps {
 }
 
 export function TtlChoice({ kept, ttl, ttlText, onChange }: TtlChoiceProps) {
-  const isWrong = ttl === 'new' && msOfText(ttlText) === null;
+  const preview = useTtlPreview(ttlText);
   return (
     <div class="field">
       <label for="life">TTL</label>
@@ -37,13 +38,19 @@ export function TtlChoice({ kept, ttl, ttlText, onChange }: TtlChoiceProps) {
           <input
             class="input"
             aria-label="TTL from now"
-            aria-invalid={isWrong}
-            placeholder="30 m"
+            aria-invalid={preview === null}
+            aria-describedby="life-hint"
+            placeholder="30 min"
             value={ttlText}
             onInput={({ currentTarget }) => onChange({ ttlText: currentTarget.value })}
           />
         )}
       </div>
+      {ttl === 'new' && (
+        <p class="hint" id="life-hint">
+          {preview ?? ttlError}
+        </p>
+      )}
     </div>
   );
 }

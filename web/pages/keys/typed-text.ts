@@ -1,9 +1,10 @@
 /**
  * The text in an editor, and the bytes that it stands for. JSON in one line is edited indented, and
- * becomes one line again. What a text field would change is edited as hexadecimal.
+ * becomes one line with its original spacing again. What a text field would change is edited as
+ * hexadecimal.
  */
 import { textOf } from '../../data/bytes.js';
-import { compact, formatted, isJson, isOneLineJson } from './json.js';
+import { formatted, isJson, isOneLineJson, spacedLike } from './json.js';
 import { bytesOfHex, hexOf } from './shown-bytes.js';
 
 export type EditedAs = 'text' | 'hex';
@@ -46,7 +47,9 @@ export function bytesOf({ as, text, original }: TypedText): Uint8Array<ArrayBuff
   const before = textOf(original)!;
   const [lineEnd = '\n'] = lineEndsOf(before);
   const isOneLine = isOneLineJson(before) && isJson(text);
-  return new TextEncoder().encode(isOneLine ? compact(text) : text.replaceAll('\n', lineEnd));
+  return new TextEncoder().encode(
+    isOneLine ? spacedLike(before, text) : text.replaceAll('\n', lineEnd),
+  );
 }
 
 /** Returns whether there was JSON, and the text is no longer valid JSON. */

@@ -1,7 +1,7 @@
 /** The open key: its value, its TTL, and other facts. */
 import { useMemo, useState } from 'preact/hooks';
 import type { KeyFacts } from '../../../src/features/inspection/shapes/key-facts.js';
-import { currentSite, noResponse } from '../../data/api.js';
+import { noResponse } from '../../data/api.js';
 import { keyText, keyTitle } from '../../data/bytes.js';
 import { useNow } from '../../data/clock.js';
 import { cluster, noLeaderHint } from '../../data/cluster.js';
@@ -13,6 +13,7 @@ import { useRights } from '../../data/session.js';
 import { chooseShard } from '../../data/shards.js';
 import { useShortcuts } from '../../data/shortcuts.js';
 import { useStore } from '../../data/store.js';
+import { DownloadLink } from '../../parts/download-link.js';
 import { Empty } from '../../parts/empty.js';
 import { HistoryLink } from '../../parts/history-link.js';
 import { Icon } from '../../parts/icon.js';
@@ -25,6 +26,7 @@ import { Content, copiedText, type ShownAs, waysToShow } from './content.js';
 import { DeleteKeys, SetTtl } from './dialogs.js';
 import { DocumentTree } from './document-tree.js';
 import { beginDraft } from './drafts.js';
+import { useEditObstacle } from './edit-obstacle.js';
 import { evictionRisk } from './eviction-risk.js';
 import { fileNameOf, type Unpacked, useUnpacked } from './formats.js';
 import { isEditable } from './member-kinds.js';
@@ -34,7 +36,15 @@ import { OtherValue } from './other-value.js';
 import { openValue, packingNames } from './stored-form.js';
 import { Stream } from './stream.js';
 import { splitTags } from './tags.js';
-import { type KeyAt, keptBytesMax, pathOf, readValue, shownBytesMax, type Value } from './value.js';
+import {
+  type KeyAt,
+  keptBytesMax,
+  pathOf,
+  readValue,
+  shownBytesMax,
+  type Value,
+  withProtection,
+} from './value.js';
 
 const names: Readonly<Record<ShownAs, string>> = {
   json: 'JSON',
@@ -63,7 +73,8 @@ const tooLong = "Values larger than 1 MiB can't be edited in the console.";
 /** Reads the whole value again and opens the editor. */
 async function edit(at: KeyAt): Promise<void> {
   const answer = await readValue(at, { bytesMax: keptBytesMax }).catch(() => null);
-  const value = answer?.kind === 'value' ? answer.value : null;
+  const found = answer?.kind === 'value' ? answer.value : null;
+  const value = found && (await withProtection(at, found).catch(() => null));
   // Saving only the beginning of a value would delete the rest.
   if (value !== null && value.length === value.bytes.length) {
     const opened = await openValue(value);
@@ -79,9 +90,8 @@ async function edit(at: KeyAt): Promise<void> {
 
 /** Returns why nothing can be changed now. Null if it can. */
 function useObstacle(value: Value | null): string | null {
-  const { leaderlessSince } = useStore(cluster);
-  if (leaderlessSince !== null) return noLeaderHint;
-  return value !== null && value.length > keptBytesMax ? tooLong : null;
+  const isTooLong = value !== null && value.length > keptBytesMax;
+  return useEditObstacle(['set']) ?? (isTooLong ? tooLong : null);
 }
 
 /** Deletes a key. If that cannot be undone, the user is asked first. */
@@ -104,7 +114,7 @@ function DeleteButton({ at }: { at: KeyAt }) {
       >
         <Icon name="delete" />
       </button>
-      {asks && <DeleteKeys keys={[at]} canUndo={false} onClose={() => setAsks(false)} />}
+      {asks && <DeleteKeys keys={[at]} lost={1} onClose={() => setAsks(false)} />}
     </>
   );
 }
@@ -167,15 +177,14 @@ function Head({ at, state, isHeld }: { at: KeyAt; state: ValueState; isHeld: boo
           <Icon name="copy" />
         </button>
         {value !== null && !isGone && (
-          <a
-            class="icon-btn"
-            href={currentSite() + pathOf(at)}
-            download={fileNameOf(at, value)}
-            aria-label="Download value"
-            title="Download value"
+          <DownloadLink
+            look="icon-btn"
+            path={pathOf(at)}
+            name={fileNameOf(at, value)}
+            label="Download value"
           >
             <Icon name="down" />
-          </a>
+          </DownloadLink>
         )}
         {mayChange('del') && !isGone && <DeleteButton at={at} />}
       </div>
@@ -289,7 +298,7 @@ function Tools({ at, value, shown, onShowAs }: ToolsProps) {
           </button>
         )}
       </div>
-      {obstacle !== null && mayChange('set') && <p class="hint">{obstacle}</p>}
+      {obstacle !== null && <p class="hint">{obstacle}</p>}
       <ShownPart value={value} shown={shown} />
     </div>
   );
@@ -458,11 +467,10 @@ export function ValuePane({ at, back }: { at: KeyAt; back: string }) {
   const type = isCollection && !isGone && facts !== null ? facts.type : null;
   const shown = useShown(value, chosen);
   const isShown = type !== null || (shown !== null && !isGone);
-  const { mayChange } = useRights();
   const obstacle = useObstacle(value);
   useShortcuts({
     e: () => {
-      if (type === null && !isGone && mayChange('set') && obstacle === null) void edit(at);
+      if (type === null && !isGone && obstacle === null) void edit(at);
     },
   });
   return (

@@ -1,5 +1,6 @@
 /** Reads values, with the tag that identifies their version. */
-import { ResponseError, read } from '../../data/api.js';
+import type { KeyFacts } from '../../../src/features/inspection/shapes/key-facts.js';
+import { ResponseError, read, readJson } from '../../data/api.js';
 import { isSame, type KeyId, textOf } from '../../data/bytes.js';
 
 /** A key in a database. */
@@ -18,6 +19,8 @@ export interface Value {
   readonly tag: string;
   /** Expiry on the clock of performance.now(). Null if the key does not expire. */
   readonly until: number | null;
+  /** True if NOEVICT protects the key. Only withProtection() finds that out. */
+  readonly isProtected?: boolean;
 }
 
 /** Maximum number of bytes that are shown of a value. */
@@ -122,6 +125,26 @@ export async function readValue(at: KeyAt, options: ReadOptions): Promise<Answer
     if (!(error instanceof ResponseError)) throw error;
     if (error.status === 404) return { kind: 'none' };
     return { kind: 'refused', status: error.status, why: error.message };
+  }
+}
+
+export function readFacts(
+  { db, key }: KeyAt,
+  signal: AbortSignal | null = null,
+): Promise<KeyFacts> {
+  return readJson(`v1/key-facts/${key}${db === 0 ? '' : `?db=${db}`}`, { signal });
+}
+
+/** Adds `isProtected`, which is needed to recreate the key. Rejects if no node can tell now. */
+export async function withProtection(at: KeyAt, value: Value): Promise<Value> {
+  // NOEVICT only applies to keys with a TTL.
+  if (value.until === null) return value;
+  try {
+    return { ...value, isProtected: (await readFacts(at)).kept === 'noevict' };
+  } catch (error) {
+    // The key has just been deleted, or the user may not see its details.
+    if (error instanceof ResponseError && error.status < 500) return value;
+    throw error;
   }
 }
 

@@ -2,7 +2,6 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { JobAction } from '../../../src/features/inspection/shapes/jobs.js';
 import { keyOfText } from '../../data/bytes.js';
-import { pathAt } from '../../data/chosen-shard.js';
 import { cluster, noLeaderHint } from '../../data/cluster.js';
 import { count, msOfText, plural, size } from '../../data/format.js';
 import { reportOutcome } from '../../data/notes.js';
@@ -10,9 +9,11 @@ import { useRights } from '../../data/session.js';
 import { scopeText } from '../../data/shards.js';
 import { useStore } from '../../data/store.js';
 import { DistinctNames } from '../../parts/distinct-names.js';
+import { DownloadLink } from '../../parts/download-link.js';
 import { Icon } from '../../parts/icon.js';
 import { KeyName } from '../../parts/key-name.js';
 import { MissingShards } from '../../parts/missing-shards.js';
+import { TtlInput, ttlError } from '../../parts/ttl-input.js';
 import { Databases } from '../keys/databases.js';
 import { type Action, actions, offeredActions } from './actions.js';
 import { beginJobs } from './all-jobs.js';
@@ -114,7 +115,7 @@ function Confirm({ counted, action, onBegun }: ConfirmProps) {
   const isSure = typed.replace(/[\s,.]/g, '') === String(keys);
   const missing = [
     ...(leaderlessSince === null ? [] : [noLeaderHint]),
-    ...(action === 'expire' && ttlMs === null ? ['Enter a TTL, such as 30 m.'] : []),
+    ...(action === 'expire' && ttlMs === null ? [ttlError] : []),
     ...(isSure ? [] : [`Type ${keys} to confirm.`]),
   ];
   const begin = async () => {
@@ -149,19 +150,7 @@ function Confirm({ counted, action, onBegun }: ConfirmProps) {
         {verb} {plural(keys, 'key')} in database {chosen.db}
         {scopeText(counted.missing)} matching <code class="name">{chosen.match}</code>:
       </p>
-      {action === 'expire' && (
-        <div class="field">
-          <label for="life">TTL</label>
-          <input
-            class="input"
-            id="life"
-            autocomplete="off"
-            placeholder="30 m, 2 h, 7 d"
-            value={ttlText}
-            onInput={({ currentTarget }) => setTtlText(currentTarget.value)}
-          />
-        </div>
-      )}
+      {action === 'expire' && <TtlInput value={ttlText} onChange={setTtlText} />}
       <div class="field">
         <label for="sure">Type the number of keys to confirm</label>
         <input
@@ -211,10 +200,7 @@ function Offer({ action, counted, onBegun }: FormProps & { readonly counted: Cou
   const files = counted.parts
     .filter((part) => counted.parts.length === 1 || part.keys > part.notExportable)
     .map(({ shard, keys }) => ({
-      link: {
-        href: pathAt(path, shard),
-        download: `keys${shard === null ? '' : `-${shard}`}.ndjson`,
-      },
+      link: { path, shard, name: `keys${shard === null ? '' : `-${shard}`}.ndjson` },
       where: shard === null ? '' : ` from shard ${shard}`,
       shard,
       keys,
@@ -242,23 +228,23 @@ function Offer({ action, counted, onBegun }: FormProps & { readonly counted: Cou
         keys > notExportable &&
         files.map(({ link, where, keys }) => (
           <p key={where}>
-            <a class="btn first" {...link}>
+            <DownloadLink look="btn first" {...link}>
               <Icon name="down" />
               Export {notExportable > 0 ? 'only the strings' : plural(keys, 'key')}
               {where}
-            </a>
+            </DownloadLink>
           </p>
         ))}
       {action === 'delete' && canExport && (
         <p class="hint">
           This can't be undone.{' '}
           {files[0]?.shard === null ? (
-            <a {...files[0].link}>{advice}</a>
+            <DownloadLink {...files[0].link}>{advice}</DownloadLink>
           ) : (
             files.map(({ link, shard }, at) => (
               <span key={shard}>
                 {at === 0 ? `${advice}: ` : ', '}
-                <a {...link}>shard {shard}</a>
+                <DownloadLink {...link}>shard {shard}</DownloadLink>
               </span>
             ))
           )}
@@ -271,7 +257,9 @@ function Offer({ action, counted, onBegun }: FormProps & { readonly counted: Cou
 export function Form(props: FormProps) {
   const { action, chosen, counted, isCounting, trouble } = props;
   const { onAction, onChoose, onCount } = props;
-  const offered = offeredActions(useRights());
+  const rights = useRights();
+  const offered = offeredActions(rights);
+  const whyNotDelete = rights.whyNot('Deleting keys', actions.delete.needs);
   const isImport = action === 'import';
   return (
     <section class="panel" aria-labelledby="new">
@@ -332,6 +320,7 @@ export function Form(props: FormProps) {
             </button>
           )}
         </form>
+        {whyNotDelete !== null && !isImport && <p class="hint">{whyNotDelete}</p>}
         {trouble !== null && (
           <p class="hint wrong" role="alert">
             <Icon name="not-done" />

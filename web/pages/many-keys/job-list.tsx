@@ -1,8 +1,9 @@
 /** The jobs of all nodes: the progress of running jobs, and the results of earlier ones. */
 import type { Job } from '../../../src/features/inspection/shapes/jobs.js';
 import { change } from '../../data/api.js';
-import { clock, count, span } from '../../data/format.js';
+import { clock, count, plural, span } from '../../data/format.js';
 import { reportOutcome } from '../../data/notes.js';
+import { linkTo } from '../../data/route.js';
 import { session, useRights } from '../../data/session.js';
 import { useStore } from '../../data/store.js';
 import { Bar } from '../../parts/bar.js';
@@ -10,6 +11,7 @@ import { Icon } from '../../parts/icon.js';
 import { MissingShards } from '../../parts/missing-shards.js';
 import { didText, doingText, donePart, hasEnded, leftOf, patternText } from './actions.js';
 import type { AllJobs, ShardJob } from './all-jobs.js';
+import { forgetJob } from './lost-jobs.js';
 
 const idOf = ({ shard, id }: ShardJob) => (shard === null ? id : `${shard}-${id}`);
 const whereOf = ({ shard }: ShardJob) => (shard === null ? '' : ` in shard ${shard}`);
@@ -103,11 +105,13 @@ function RunningJob({ job, onChange }: { job: ShardJob; onChange: () => void }) 
 const endings: Readonly<Record<string, readonly [tone: string, icon: string, text: string]>> = {
   done: ['ok', 'done', 'done'],
   stopped: ['', 'hold', 'stopped'],
+  denied: ['bad', 'lock', 'denied'],
   failed: ['bad', 'not-done', 'failed'],
 };
 
 function EndedJob({ job }: { job: ShardJob }) {
-  const [tone, icon, text] = endings[job.state]!;
+  const isDenied = job.state === 'done' && job.done === 0 && job.refused > 0;
+  const [tone, icon, text] = endings[isDenied ? 'denied' : job.state]!;
   const left = leftOf(job);
   return (
     <li>
@@ -120,6 +124,7 @@ function EndedJob({ job }: { job: ShardJob }) {
         {whereOf(job)}
         {job.state !== 'done' && left > 0 && `, ${count(left)} left`}
         {job.spared > 0 && `, ${count(job.spared)} skipped (changed after counting)`}
+        {job.refused > 0 && `, ${count(job.refused)} skipped (no permission)`}
         {job.notKnown > 0 && `, ${count(job.notKnown)} with an unknown outcome`}
         {job.why !== null && `: ${job.why}`}
       </span>
@@ -128,11 +133,55 @@ function EndedJob({ job }: { job: ShardJob }) {
   );
 }
 
-export function JobList({ jobs, silent, missing, onChange }: AllJobs & { onChange: () => void }) {
+function LostJob({ job, onChange }: { job: ShardJob; onChange: () => void }) {
+  const { action, db, type, node, done, keys } = job;
+  const match = patternText(job);
+  const dismiss = () => {
+    forgetJob(job);
+    onChange();
+  };
+  return (
+    <section class="panel" aria-labelledby={idOf(job)}>
+      <header>
+        <h2 id={idOf(job)}>Result unknown{whereOf(job)}</h2>
+        <button class="btn end" type="button" onClick={dismiss}>
+          Dismiss
+        </button>
+      </header>
+      <div class="in">
+        <p>
+          {doingText(job)} <code>{match}</code>
+        </p>
+        <p class="text-unknown" role="alert">
+          <Icon name="not-known" /> {node} no longer reports this job, and jobs don't survive a
+          restart. Some keys may remain{action === 'delete' ? '' : ' unchanged'}: it was last seen
+          at {count(done)} of {plural(keys, 'key')}.
+        </p>
+        <p>
+          {/* The job's ID makes this a new address, even if the same keys are selected. */}
+          <a href={linkTo('many', { db: String(db), match, type, job: job.id })}>
+            Count the matching keys
+          </a>
+        </p>
+      </div>
+    </section>
+  );
+}
+
+export function JobList({
+  jobs,
+  lost,
+  silent,
+  missing,
+  onChange,
+}: AllJobs & { onChange: () => void }) {
   const ended = jobs.filter(hasEnded);
   return (
     <div class="stack">
       <MissingShards what="jobs" missing={missing} />
+      {lost.map((job) => (
+        <LostJob key={idOf(job)} job={job} onChange={onChange} />
+      ))}
       {jobs
         .filter((job) => !hasEnded(job))
         .map((job) => (

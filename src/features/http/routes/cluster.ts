@@ -13,7 +13,9 @@ import type { ClosestMember, ClusterMember, ClusterShape } from '../shapes/clust
 function memberOf(node: ClusterNode): ClusterMember {
   const { id, role, connected, zone, location, offset, httpAddress, port } = node;
   const clientAddress = port === 0 ? null : formatHostPort(node);
-  return { id, role, connected, zone, location, offset, clientAddress, httpAddress };
+  const member = { id, role, connected, zone, location, offset, clientAddress, httpAddress };
+  const readiness = connected ? node.health?.readiness : undefined;
+  return readiness === undefined ? member : { ...member, readiness };
 }
 
 /**

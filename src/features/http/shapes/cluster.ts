@@ -1,11 +1,15 @@
 /** The responses of /v1/cluster and /closest. */
 
+import type { Readiness } from '../../../group/node-reports.js';
+
 /** One of the cluster's nodes. */
 export interface ClusterMember {
   readonly id: string;
   readonly role: 'leader' | 'follower' | 'learner';
   /** Whether the answering node is connected to this member. */
   readonly connected: boolean;
+  /** Absent if it isn't known. Nodes before 0.15.0 don't report this field. */
+  readonly readiness?: Readiness;
   readonly zone: string | null;
   /** The node's location, as `LAT,LON` in degrees. */
   readonly location: string | null;

@@ -1,0 +1,367 @@
+/** The console protects data from slips and from other clients' changes, and reports what it did. */
+
+import type { Browser, Page } from 'playwright-core';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { closePages, startBrowser } from '../../harness/processes/browser.js';
+import { type RealNode, startRealNode } from '../../harness/scenario/real-node.js';
+import { type ConsolePage, intercept, openConsole, picture, pictures, stat } from './console.js';
+
+let node: RealNode;
+let browser: Browser;
+let open: ConsolePage;
+let page: Page;
+beforeAll(async () => {
+  [node, browser] = await Promise.all([startRealNode(), startBrowser()]);
+});
+afterAll(async () => {
+  await closePages();
+  await node?.stop();
+});
+beforeEach(async () => {
+  await run('FLUSHALL');
+  await run('CONFIG SET maxmemory 0 max-ttl 0 evict-prefixes page:');
+});
+afterEach(async () => {
+  expect(open.errors).toEqual([]);
+  await open.close();
+});
+
+/** Runs a command as another client. `last` is an argument that may contain spaces. */
+async function run(line: string, ...last: string[]): Promise<unknown> {
+  const answer = await node.http('POST', '/', {
+    body: JSON.stringify([...line.split(' '), ...last]),
+  });
+  expect(answer.status, answer.body.toString()).toBe(200);
+  return JSON.parse(answer.body.toString()).result;
+}
+
+async function show(place: string): Promise<void> {
+  open = await openConsole(browser, `http://127.0.0.1:${node.httpPort}`, place);
+  page = open.page;
+}
+
+const button = (name: string) => page.getByRole('button', { name, exact: true });
+const dialog = () => page.getByRole('dialog');
+const note = (text: string) => page.locator('.toast', { hasText: text }).last();
+const undo = (text: string) => note(text).getByRole('button', { name: 'Undo' }).click();
+const editor = () => page.locator('textarea.editor');
+const protectionOf = async (key: string) =>
+  JSON.parse((await node.http('GET', `/v1/key-facts/${key}`)).body.toString()).kept;
+
+async function saveAs(text: string): Promise<void> {
+  await button('Edit').click();
+  await editor().fill(text);
+  await page.keyboard.press('Control+Enter');
+  await note('Saved on a majority').waitFor();
+}
+
+async function setTtl(text: string): Promise<void> {
+  await button('Set TTL').click();
+  await dialog().getByLabel('TTL').fill(text);
+  await page.keyboard.press('Enter');
+  await note(text === '' ? 'The TTL was removed' : 'TTL set to').waitFor();
+}
+
+describe('Undo', () => {
+  const changes = { 'an edit': () => saveAs('pears'), 'a new TTL': () => setTtl('1 h') };
+  it.each([
+    ['an edit', 'DEL cart', 'has since been deleted', -2],
+    ['an edit', 'PERSIST cart', 'has changed again', -1],
+    ['an edit', 'EXPIRE cart 90000', 'has changed again', 90_000],
+    ['a new TTL', 'DEL cart', 'has since been deleted', -2],
+    ['a new TTL', 'EXPIRE cart 90000', 'has changed again', 90_000],
+  ] as const)('of %s is refused after %s', async (change, command, refusal, ttl) => {
+    await run('SET cart apples EX 600');
+    await show('keys?key=cart');
+    await changes[change]();
+    await run(command);
+    const value = await run('GET cart');
+    await undo('Done: cart');
+    await note(refusal).waitFor();
+    expect(await run('GET cart')).toBe(value);
+    const left = Number(await run('TTL cart'));
+    expect(left < 0 ? left : Math.ceil(left / 1000) * 1000).toBe(ttl);
+  });
+
+  it('works if max-ttl has shortened the new TTL', async () => {
+    await run('CONFIG SET max-ttl 1000');
+    await run('SET cart apples EX 100');
+    await show('keys?key=cart');
+    await setTtl('1 d');
+    expect(await run('TTL cart')).toBeLessThanOrEqual(1000);
+    await undo('TTL set to');
+    await note('The key was restored').waitFor();
+    expect(await run('TTL cart')).toBeLessThanOrEqual(100);
+  });
+
+  it('asks before it brings back a key whose new TTL has run out', async () => {
+    await run('SET cart apples');
+    await show('keys?key=cart');
+    await setTtl('1 ms');
+    await page.getByText('Key not found').waitFor();
+    await undo('TTL set to');
+    await note('Its new TTL has run out').waitFor();
+    expect(await run('EXISTS cart')).toBe(0);
+    await button('Restore anyway').click();
+    await expect.poll(() => run('GET cart')).toBe('apples');
+  });
+
+  it("doesn't overwrite a hash field's TTL that another client has set", async () => {
+    await run('HSET user name Ann');
+    const edit = async (value: string, ttl?: string) => {
+      await page.locator('.items-table button.open').click();
+      await dialog().getByLabel('Value').fill(value);
+      if (ttl !== undefined) {
+        await dialog().getByLabel('TTL', { exact: true }).selectOption('new');
+        await dialog().getByLabel('TTL from now').fill(ttl);
+        await dialog().getByText('Expires in 10 minutes').waitFor();
+      }
+      await button('Save').click();
+      await dialog().waitFor({ state: 'detached' });
+    };
+    await show('keys?key=user');
+    await edit('Bob');
+    await run('HEXPIRE user 90000 FIELDS 1 name');
+    await undo('Saved: name');
+    await note('Undone').waitFor();
+    await page.locator('.items-table').getByText('Ann').waitFor();
+    expect(await run('HTTL user FIELDS 1 name')).not.toEqual([-1]);
+    await edit('Cem', '10 min');
+    await run('HPERSIST user FIELDS 1 name');
+    await undo('Saved: name');
+    await note('Another client has changed it').waitFor();
+    expect(await run('HTTL user FIELDS 1 name')).toEqual([-1]);
+  });
+});
+
+describe('a NOEVICT key', () => {
+  beforeEach(async () => {
+    await run('SET lock mine EX 600 NOEVICT');
+  });
+
+  it('stays protected after an edit, and after undoing its deletion or the loss of its TTL', async () => {
+    await show('keys?key=lock');
+    await saveAs('yours');
+    expect(await protectionOf('lock')).toBe('noevict');
+    await button('Delete key').click();
+    await undo('Deleted: lock');
+    await note('The key was restored').waitFor();
+    expect(await protectionOf('lock')).toBe('noevict');
+    await setTtl('');
+    expect(await protectionOf('lock')).toBeNull();
+    await undo('The TTL was removed');
+    await expect.poll(() => protectionOf('lock')).toBe('noevict');
+    expect(await run('GET lock')).toBe('yours');
+  });
+
+  it('is protected again if an edit recreates it', async () => {
+    await show('keys?key=lock');
+    await button('Edit').click();
+    await editor().fill('yours');
+    await run('DEL lock');
+    await page.keyboard.press('Control+Enter');
+    await button('Save mine').click();
+    await expect.poll(() => protectionOf('lock')).toBe('noevict');
+  });
+
+  it('is protected after an export and import, unlike other keys', async () => {
+    await run('SET plain value EX 600');
+    await show('many?match=*&action=export');
+    const link = page.getByRole('link', { name: 'Export 2 keys' });
+    const [download] = await Promise.all([page.waitForEvent('download'), link.click()]);
+    const file = await download.path();
+    await run('FLUSHALL');
+    await page.getByLabel('Action').selectOption('Import a file');
+    await page.getByLabel('File to import').setInputFiles(file);
+    await expect.poll(() => run('DBSIZE')).toBe(2);
+    expect([await protectionOf('lock'), await protectionOf('plain')]).toEqual(['noevict', null]);
+  });
+});
+
+describe('a TTL', () => {
+  it('is previewed and set as it was meant, or refused', async () => {
+    await run('SET cart apples');
+    await show('keys?key=cart');
+    for (const [typed, preview, seconds] of [
+      ['86 400', '1 day', 86_400],
+      ['1h30', '1 hour 30 minutes', 5400],
+      ['10 min', '10 minutes', 600],
+    ] as const) {
+      await button('Set TTL').click();
+      await dialog().getByLabel('TTL').fill('10 20');
+      await page.keyboard.press('Enter');
+      await dialog().locator('.wrong', { hasText: 'Enter a TTL' }).waitFor();
+      await dialog().getByLabel('TTL').fill(typed);
+      await dialog().getByText(`Expires in ${preview}, at`).waitFor();
+      await picture(page, 'keys-ttl-preview');
+      await page.keyboard.press('Enter');
+      await expect
+        .poll(async () => Math.ceil(Number(await run('TTL cart')) / 200) * 200)
+        .toBe(seconds);
+    }
+  });
+
+  it('is previewed in the editor, for a new key and for a bulk action', async () => {
+    await run('SET cart apples');
+    await show('keys?key=cart');
+    const preview = page.getByText('Expires in 1 hour 30 minutes');
+    await button('New key').click();
+    await dialog().getByLabel('TTL').fill('1h30');
+    await preview.waitFor();
+    await page.keyboard.press('Escape');
+    await button('Edit').click();
+    await page.getByLabel('TTL', { exact: true }).selectOption('new');
+    await page.getByLabel('TTL from now').fill('1h30');
+    await preview.waitFor();
+    await picture(page, 'keys-editor-ttl');
+    await page.keyboard.press('Escape');
+    await page.evaluate("location.hash = 'many?match=*&action=expire'");
+    await button('Set TTL on 1 key').waitFor();
+    await page.getByLabel('TTL', { exact: true }).fill('1h30');
+    await preview.waitFor();
+  });
+});
+
+describe('a repeated press', () => {
+  const elements = () => run('LRANGE letters 0 -1');
+  const rows = () => page.locator('.items-table tbody tr').count();
+  beforeEach(async () => {
+    await run('RPUSH letters a b b c');
+    await show('keys?key=letters');
+  });
+
+  it('deletes one element, even if the second click comes after the rows have moved', async () => {
+    await button('Delete element 1').click();
+    await expect.poll(rows).toBe(3);
+    // These events complete a double click, and repeat a key that is held down.
+    await page.mouse.down({ clickCount: 2 });
+    await page.mouse.up({ clickCount: 2 });
+    await page.keyboard.down('Enter');
+    await expect.poll(rows).toBe(2);
+    await page.keyboard.down('Enter');
+    await page.keyboard.up('Enter');
+    await undo('Deleted: element 1');
+    await note('Undone').waitFor();
+    expect(await elements()).toEqual(['a', 'b', 'c']);
+  });
+
+  it('deletes one element while the first deletion is in flight', async () => {
+    let [sent, release] = [0, () => {}];
+    const held = new Promise<void>((resolve) => {
+      release = resolve;
+    });
+    await intercept(page, '**/v1/command?*', async (route) => {
+      if (route.request().postData()!.includes('EVAL') && ++sent === 1) await held;
+      await route.continue();
+    });
+    await button('Delete element 1').dblclick();
+    await button('Delete element 1').click({ force: true });
+    release();
+    await expect.poll(rows).toBe(3);
+    expect([sent, await elements()]).toEqual([1, ['a', 'b', 'c']]);
+  });
+});
+
+it("says which of the selected keys can't be restored", async () => {
+  await run('HSET hash field value');
+  await run('SET text value');
+  await show('keys');
+  const expectText = async (text: string) => {
+    await button('Delete…').click();
+    expect(await dialog().locator('p').last().textContent()).toContain(text);
+    await picture(page, 'keys-delete-selected');
+    await button('Cancel').click();
+  };
+  await page.getByLabel('Select text').check();
+  await expectText('You can undo this for 30 seconds.');
+  await page.getByLabel('Select hash').check();
+  await expectText("This can't be undone for 1 of them.");
+  await page.getByLabel('Select text').uncheck();
+  await expectText("This can't be undone. ");
+});
+
+it('changes one number in JSON, and keeps its spaces', async () => {
+  const text = '{"a": 1, "b": [2,  3], "c" : "x, y"} ';
+  await run('SET json', text);
+  await show('keys?key=json');
+  await button('Edit').click();
+  await editor().fill((await editor().inputValue()).replace('2', '20'));
+  await page.keyboard.press('Control+Enter');
+  await expect.poll(() => run('GET json')).toBe(text.replace('2', '20'));
+});
+
+it('tells a read-only user which permission is missing', async () => {
+  await run('MSET cart:1 apples cart:2 pears');
+  await run('ACL SETUSER ann on >pw ~* +@read');
+  await show('keys?key=cart%3A1');
+  await button('default').click();
+  await button('Log in as another user').click();
+  await page.getByLabel('User').fill('ann');
+  await page.getByLabel('Password').fill('pw');
+  await button('Log in').click();
+  await page.getByText('Editing requires permission to run SET.').waitFor();
+  await picture(page, 'keys-read-only');
+  await page.evaluate("location.hash = 'many?match=cart:*&action=delete'");
+  await page.getByText(/Deleting keys requires permission to run \w+\./).waitFor();
+  // Now she may run every command, but only read the keys.
+  await run('ACL SETUSER ann resetkeys %R~* +@all');
+  await page.reload();
+  await page.getByLabel('Type the number of keys to confirm').fill('2');
+  await button('Delete 2 keys').click();
+  await page.locator('.lines li', { hasText: /^denied.*2 skipped \(no permission\)/ }).waitFor();
+  await picture(page, 'many-denied');
+  expect(await run('DBSIZE')).toBe(2);
+});
+
+it('updates the folders and totals after a deletion, and after undoing it', async () => {
+  await run('MSET cart:1 a cart:2 b cart:3 c');
+  await show('keys?key=cart%3A1');
+  const expectKeys = async (keys: number) => {
+    await page.locator('.folders .pane-foot', { hasText: `${keys} keys` }).waitFor();
+    await page.getByRole('treeitem').getByText(String(keys), { exact: true }).waitFor();
+    await page.getByText(`${keys} found`).waitFor();
+  };
+  await expectKeys(3);
+  await button('Delete key').click();
+  await expectKeys(2);
+  await undo('Deleted');
+  await expectKeys(3);
+});
+
+describe('the Eviction page', () => {
+  const fill = async () => {
+    for (let at = 0; at < 20; at++) await run(`SET page:${at}`, 'x'.repeat(2000));
+  };
+
+  it('lists the next evictions once there are keys to evict', async () => {
+    await run('CONFIG SET maxmemory 1mb');
+    await show('eviction');
+    await page.getByText('No keys can be evicted').waitFor();
+    await fill();
+    await page.locator('.why-table').getByText('page:0').waitFor();
+    expect(await page.getByText('No keys can be evicted').count()).toBe(0);
+  });
+
+  it('asks before it sets a limit that lacks a unit or evicts keys', async () => {
+    const limit = async () => ((await run('CONFIG GET maxmemory')) as string[])[1];
+    const enter = async (text: string) => {
+      await page.getByLabel('Maximum memory per node').fill(text);
+      await page.keyboard.press('Enter');
+    };
+    await fill();
+    await show('eviction');
+    await button('Set limit').click();
+    await enter('512');
+    await dialog().getByText('Did you mean 512 MiB?').waitFor();
+    await dialog().getByText('about 20 keys will be evicted').waitFor();
+    await pictures(page, 'eviction-question');
+    // Pressing Enter again goes back.
+    await page.keyboard.press('Enter');
+    await enter('20 KiB');
+    await page.getByRole('dialog', { name: 'Set the limit to 20.0 KiB?' }).waitFor();
+    expect([await limit(), await run('DBSIZE')]).toEqual(['0', 20]);
+    await button('Set limit to 20.0 KiB').click();
+    await stat(page, 'Memory used', 'of 20.0 KiB').waitFor();
+    expect(await limit()).toBe('20480');
+  });
+});
