@@ -229,6 +229,14 @@ export interface MessageMemory extends CommandMemory {
   handMessagesToLog(bytes: Uint8Array, messages: readonly Message[]): void;
 }
 
+/** Why a peer couldn't be connected although it responds, such as a wrong cluster secret. */
+export interface PeerRefusal {
+  readonly peer: NodeId;
+  /** True if the peer refused this node. `reason` is then in the peer's words. */
+  readonly isByPeer: boolean;
+  readonly reason: string;
+}
+
 /** What a node sends first on every peer connection. */
 export interface PeerHello {
   readonly nodeId: NodeId;

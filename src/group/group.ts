@@ -6,7 +6,7 @@
  */
 
 import type { HostPort } from '../net/host-port.js';
-import type { CommandMemory } from '../ports.js';
+import type { CommandMemory, PeerRefusal } from '../ports.js';
 import type { Args } from '../resp/args.js';
 import type { ReplySink } from '../resp/reply-sink.js';
 import type { KeyListener, StreamedView } from '../statemachine/api/keys.js';
@@ -590,6 +590,7 @@ export interface GroupReport {
    * rest can't form a majority. Otherwise, the result is empty.
    */
   emptiedMajority(): readonly string[];
+  peerRefusals(): readonly PeerRefusal[];
   uncertainWrites(): UncertainWrites;
   /** Null until the node has a log. */
   readonly raftTimes: RaftTimes | null;

@@ -236,8 +236,8 @@ export interface Finding {
 }
 
 /**
- * A setting that may not do what an operator expects. Unlike a finding, it doesn't affect exit
- * codes or alerts.
+ * Something that an operator should look at, such as a setting that has no effect. Unlike a
+ * finding, it doesn't affect exit codes or alerts.
  */
 export interface Notice {
   /** The name of the check, such as `ignored-setting`. */

@@ -184,6 +184,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       diskShare: this.directory.diskShare,
       plainTextPeers: () => this.transport.plainTextPeers ?? 0,
       secondSecretPeers: () => this.transport.secondSecretPeers ?? [],
+      peerRefusals: () => this.transport.peerRefusals ?? [],
       clockAheadMs: () => this.wallClocks.aheadMs,
     });
   }

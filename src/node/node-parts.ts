@@ -6,7 +6,7 @@
 
 import type { SendToPeer } from '../codec/application.js';
 import { EntryMemory } from '../codec/entry-memory.js';
-import type { Clock, DiskShare } from '../ports.js';
+import type { Clock, DiskShare, PeerRefusal } from '../ports.js';
 import type { NodeId } from '../raft/types.js';
 import type { Settings } from '../settings/settings.js';
 import { BatchWriter } from '../statemachine/api/entries.js';
@@ -60,6 +60,7 @@ export interface NodePartsOptions {
   readonly plainTextPeers: () => number;
   /** Returns the connected peers that use `second-cluster-secret`. */
   readonly secondSecretPeers: () => readonly NodeId[];
+  readonly peerRefusals: () => readonly PeerRefusal[];
   readonly clockAheadMs: () => number;
 }
 
@@ -334,6 +335,7 @@ export class NodeParts {
       level,
       plainTextPeers,
       secondSecretPeers: this.options.secondSecretPeers,
+      peerRefusals: this.options.peerRefusals,
       clockAheadMs,
       freshness,
       holds,

@@ -10,7 +10,14 @@ import type { Group, GroupReport, SharedSettings } from '../group/group.js';
 import type { Membership } from '../group/membership.js';
 import type { Release } from '../levels.js';
 import type { Logger } from '../log.js';
-import type { Clock, PeerHello, Random, StartValuesStore, Transport } from '../ports.js';
+import type {
+  Clock,
+  PeerHello,
+  PeerRefusal,
+  Random,
+  StartValuesStore,
+  Transport,
+} from '../ports.js';
 import type { Heap } from '../runtime/heap.js';
 import type { DataDirectory } from '../storage/data-directory.js';
 import type { Broadcast } from './members/broadcast.js';
@@ -101,6 +108,8 @@ export interface NodeAdapters<Server extends ClientServer = ClientServer> {
     readonly plainTextPeers?: number;
     /** The peers that use `second-cluster-secret`. Absent if the network is simulated. */
     readonly secondSecretPeers?: readonly string[];
+    /** Absent if the network is simulated. */
+    readonly peerRefusals?: readonly PeerRefusal[];
     /** See `Introduce` in members/callbacks.ts. */
     introduce(address: string): Promise<PeerHello>;
   };

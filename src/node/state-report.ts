@@ -22,7 +22,7 @@ import type { UncertainWrites } from '../group/leadership-history.js';
 import type { LogReport } from '../group/log-report.js';
 import type { LeaseReport, MemberStatus } from '../group/node-reports.js';
 import { parseSpareNodes, type SpareNodes, spareNodesSetting } from '../group/spare-nodes.js';
-import type { Clock } from '../ports.js';
+import type { Clock, PeerRefusal } from '../ports.js';
 import type { NodeId, Role } from '../raft/types.js';
 import { DATABASES_MAX, type Keyspace } from '../statemachine/api/keys.js';
 import type { Scripts } from '../statemachine/api/scripts.js';
@@ -60,6 +60,7 @@ export interface StateReportOptions {
   readonly snapshotter: () => Snapshotter | null;
   readonly plainTextPeers: () => number;
   readonly secondSecretPeers: () => readonly NodeId[];
+  readonly peerRefusals: () => readonly PeerRefusal[];
   readonly clockAheadMs: () => number;
 }
 
@@ -218,6 +219,10 @@ export class StateReport implements GroupReport {
 
   emptiedMajority(): readonly string[] {
     return this.options.view.emptiedMajority();
+  }
+
+  peerRefusals(): readonly PeerRefusal[] {
+    return this.options.peerRefusals();
   }
 
   damage(): DamageReport | null {

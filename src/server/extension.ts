@@ -94,8 +94,11 @@ export interface Extension {
    * wrapped in `server.faults.guarded()`.
    */
   readonly checks?: readonly (() => void)[];
-  /** Returns what is wrong now. It is called every second, so it must be cheap. */
-  findings?(): readonly Finding[];
+  /**
+   * Returns what is wrong now. It is called every second, so it must be cheap. The findings may
+   * only name keys if there is a `viewer` who is allowed to see them.
+   */
+  findings?(viewer?: Client): readonly Finding[];
   notices?(): readonly Notice[];
   /** Returns the size of the data that it derives from keys, which counts toward `used_memory`. */
   usedBytes?(): number;

@@ -284,7 +284,7 @@ function createParts(options: ServerOptions) {
     ],
   });
   const editedSettings = new EditedSettings({ ...options, acl, faults });
-  const diagnosis = new Diagnosis({ ...options, ...basics, ...metrics, editedSettings });
+  const diagnosis = new Diagnosis({ ...options, ...basics, ...metrics, acl, editedSettings });
   const commandPath = { pause, maintenance, acl, dispatcher, connections };
   return { ...basics, ...metrics, ...pushes, ...commandPath, editedSettings, diagnosis };
 }

@@ -6,7 +6,7 @@
  */
 import { encodeForGroup, groupBytes } from '../codec/application.js';
 import { encodeMessages, messageBytes } from '../codec/messages.js';
-import type { PeerHello } from '../ports.js';
+import type { PeerHello, PeerRefusal } from '../ports.js';
 import type { Message } from '../raft/messages.js';
 import type { GroupId, NodeId } from '../raft/types.js';
 import { frameType } from './frame.js';
@@ -28,6 +28,8 @@ export class PeerState {
    * The reason why the last connection was closed, so that repeated failures are logged only once.
    */
   lastReason: string | null = null;
+  /** Null unless this node's last attempt to connect ended in a refusal. */
+  refusal: PeerRefusal | null = null;
   #link: PeerLink | null = null;
   readonly #events: PeerStateEvents;
   readonly #outputBytesMax: number;
@@ -115,6 +117,7 @@ export class PeerState {
 
   opened(connection: PeerConnection): void {
     this.lastReason = null;
+    this.refusal = null;
     if (connection.dialed) this.#outgoing = connection;
     else this.#replaceIncoming(connection);
     this.renewed(connection);

@@ -13,7 +13,14 @@ import { readHostPort } from '../net/host-port.js';
 import { ReadBuffer, type Receive } from '../net/read-into.js';
 import { dial, Listener } from '../net/sockets.js';
 import { RefusalLog } from '../net/tls/refusal-log.js';
-import type { Clock, PeerAddresses, PeerHello, Transport, TransportHandler } from '../ports.js';
+import type {
+  Clock,
+  PeerAddresses,
+  PeerHello,
+  PeerRefusal,
+  Transport,
+  TransportHandler,
+} from '../ports.js';
 import type { Message } from '../raft/messages.js';
 import type { GroupId, NodeId, SnapshotMeta } from '../raft/types.js';
 import { frameType } from './frame.js';
@@ -85,6 +92,12 @@ type Purpose = 'peer' | 'snapshot' | 'introduction';
 /** Peers recognize a planned stop by this text, so it must not change. */
 const stopping = 'this node is stopping';
 
+/** Returns null unless a connection was closed because one side objects to the other. */
+function refusalIn(peer: NodeId, closeReason: string): PeerRefusal | null {
+  const [, byPeer, reason] = /^refused( by the peer)?: (.*)$/s.exec(closeReason) ?? [];
+  return reason === undefined || reason === stopping ? null : { peer, isByPeer: !!byPeer, reason };
+}
+
 export class TcpTransport implements Transport {
   readonly #settings: TcpSettings;
   readonly #logger: TransportLogger | null;
@@ -140,6 +153,10 @@ export class TcpTransport implements Transport {
 
   get secondSecretPeers(): readonly NodeId[] {
     return [...this.#peers].flatMap(([id, peer]) => (peer.usesSecondSecret ? [id] : [])).sort();
+  }
+
+  get peerRefusals(): readonly PeerRefusal[] {
+    return [...this.#peers.values()].flatMap(({ link, refusal }) => (link && refusal) ?? []);
   }
 
   /** The port on which it listens. */
@@ -427,7 +444,10 @@ export class TcpTransport implements Transport {
     if (peer === null) return;
     // The loss of an established connection is logged once, as "peer is down".
     if (!this.#established.delete(connection)) this.#logClosed(peer, connection, reason);
-    if (peer.link?.owns(connection)) peer.link.ended();
+    if (peer.link?.owns(connection)) {
+      peer.refusal = connection.peer === null ? refusalIn(peer.id, reason) : null;
+      peer.link.ended();
+    }
     peer.lost(connection, reason);
     if (peer.idle) this.#peers.delete(peer.id);
   }

@@ -46,6 +46,7 @@ export function leaderGroup(
     readFreeBytes: async () => Number.POSITIVE_INFINITY,
     plainTextPeers: () => 0,
     secondSecretPeers: () => [],
+    peerRefusals: () => [],
     clockAheadMs: () => 0,
     self: 'n1',
     clusterId: () => null,

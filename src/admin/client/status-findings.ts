@@ -9,7 +9,12 @@ import type { NodeStatus } from './status.js';
 export function findingsIn(nodes: readonly NodeStatus[]): Finding[] {
   const reported = nodes.flatMap(({ findings = [] }) => findings);
   const isBlind = nodes.every(({ term }) => term === null);
-  const seen = nodes.flatMap((node) => findingsAbout(node, isBlind));
+  // A node that can't connect to its peers never finishes starting, so waiting wouldn't help.
+  const isCutOff = ({ node, role, loading }: NodeStatus) =>
+    role === 'starting' &&
+    loading === null &&
+    reported.some((each) => each.check === 'unreachable' && each.node === node);
+  const seen = nodes.flatMap((node) => (isCutOff(node) ? [] : findingsAbout(node, isBlind)));
   const leadership = leadershipIn(nodes);
   // The silent nodes may have elected a leader behind a network partition, so the `no-leader`
   // finding is reworded below to say so.

@@ -329,7 +329,22 @@ export async function statusOfMembers(
   ];
   const all = new Map(nodes.map((node) => [formatHostPort(node.address), node]));
   const endpoints = [...all].map(([id, node]) => ({ ...node, id, http: null, process: null }));
-  return clusterStatus(endpoints, login);
+  const listed = listings.flatMap(({ members }) =>
+    members.map(({ address }) => formatHostPort(address)),
+  );
+  return withoutAliases(await clusterStatus(endpoints, login), new Set(listed));
+}
+
+/**
+ * Keeps one row for a node that was also reached through a proxy or under another name. That is the
+ * row for its own address, unless the node only responds at the other one.
+ */
+function withoutAliases(rows: readonly NodeStatus[], listed: ReadonlySet<string>): NodeStatus[] {
+  const rank = ({ term, address }: NodeStatus) => (term === null ? 0 : listed.has(address) ? 2 : 1);
+  const best = (id: string) =>
+    rows.filter(({ node }) => node === id).sort((a, b) => rank(b) - rank(a))[0];
+  // Two members' own addresses can only respond with the same ID if they are in different clusters.
+  return rows.filter((row) => rank(row) === 2 || row === best(row.node));
 }
 
 /**

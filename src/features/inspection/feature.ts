@@ -33,7 +33,10 @@ export const inspection: HttpFeature<Inspection> = {
       ...parts,
       rpcHandlers: createRpcHandlers(host, parts),
       checks: checksOf(host.server, parts),
-      findings: () => [...parts.evictedJobs.findings(), ...parts.stuckQueues.findings()],
+      findings: (viewer) => [
+        ...parts.evictedJobs.findings(),
+        ...parts.stuckQueues.findings(viewer),
+      ],
     };
   },
   routes: inspectionRoutes,

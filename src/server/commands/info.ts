@@ -94,8 +94,10 @@ const ownSections: readonly Section[] = [
   section('Raft', ({ report }) => [...report.raftInfo(), ...leaseFields(report.leases())]),
   section(
     'Findings',
-    ({ diagnosis }) =>
-      diagnosis.findings().map((each, at) => [`finding${at}`, JSON.stringify(each)]),
+    ({ diagnosis }, client) =>
+      diagnosis
+        .findings(client)
+        .map((each, at) => [`finding${at}`, bytesOfSetting(JSON.stringify(each))]),
     false,
   ),
   section(

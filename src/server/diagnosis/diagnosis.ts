@@ -5,12 +5,17 @@
 
 import { finding } from '../../group/findings.js';
 import type { Finding, Notice } from '../../group/node-reports.js';
+import type { Acl } from '../acl/acl.js';
+import type { Client } from '../clients/client.js';
 import type { EditedSettings } from '../edited-settings.js';
 import type { Extensions } from '../extensions.js';
 import { type CheckedParts, runChecks } from './checks.js';
+import { findFailedLogins } from './failed-logins.js';
 import { findNotices, findSmallDisk, type NoticeParts } from './notices.js';
+import { withRefusals } from './refused-peers.js';
 
 interface DiagnosisParts extends CheckedParts, Omit<NoticeParts, 'group'> {
+  readonly acl: Pick<Acl, 'log'>;
   readonly editedSettings: Pick<EditedSettings, 'notices' | 'isUndecided'>;
   readonly extensions: Pick<Extensions, 'all'>;
   readonly onWarning: (fields: Record<string, unknown>, text: string) => void;
@@ -58,14 +63,19 @@ export class Diagnosis {
 
   constructor(private readonly parts: DiagnosisParts) {}
 
-  findings(): readonly Finding[] {
-    const added = this.parts.extensions.all.flatMap((extension) => extension.findings?.() ?? []);
-    return [...runChecks(this.parts), ...this.refusals(), ...added];
+  /** With `viewer`, the findings may name keys that this client is allowed to see. */
+  findings(viewer?: Client): readonly Finding[] {
+    const added = this.parts.extensions.all.flatMap(
+      (extension) => extension.findings?.(viewer) ?? [],
+    );
+    return [...withRefusals(this.parts, runChecks(this.parts)), ...this.refusals(), ...added];
   }
 
   notices(): readonly Notice[] {
     const added = this.parts.extensions.all.flatMap((extension) => extension.notices?.() ?? []);
-    return [...findNotices(this.parts), ...this.parts.editedSettings.notices(), ...added];
+    const { nodeId, acl, clock, editedSettings } = this.parts;
+    const logins = findFailedLogins(nodeId, acl.log, clock.wallMs());
+    return [...findNotices(this.parts), ...editedSettings.notices(), ...logins, ...added];
   }
 
   /**

@@ -23,6 +23,38 @@ async function statusAt({ port }: { readonly port: number }, password = '') {
   return { ...summary, text, check: () => judgeStatus([summary], true) };
 }
 
+it('names stuck queues, but only to users who may see them', async () => {
+  const { leader } = await startCluster();
+  for (const queue of ['mail:ü', 'payroll']) {
+    await leader.command('BLPOP', queue, 0.5);
+    await leader.command('RPUSH', queue, 'j1', 'j2');
+    await leader.command('BLPOP', queue, 1);
+  }
+  await leader.command('XGROUP', 'CREATE', 'events', 'audit\x1b', '$', 'MKSTREAM');
+  await leader.command('XADD', 'events', '*', 'a', 'b');
+  await pass(leader.settings.number('queue-stuck-ms') + 25_000);
+  const { text } = await statusAt(leader);
+  for (const name of ["'mail:ü'", "'payroll'", "group 'audit%1B' of 'events'"]) {
+    expect(text).toContain(name);
+  }
+  await leader.command('ACL', 'SETUSER', 'default', 'resetkeys', '~mail:*');
+  expect((await statusAt(leader)).text).toContain("no active workers, including 'mail:ü'. ");
+});
+
+it('reports repeated failed logins for a while, without failing the check', async () => {
+  const { leader } = await startCluster();
+  const client = await leader.connect();
+  const fail = () => client.call('AUTH', 'app', 'wrong').catch((error) => error);
+  for (let attempt = 1; attempt < 10; attempt++) await fail();
+  expect((await statusAt(leader)).notices).toEqual([]);
+  await fail();
+  const status = await statusAt(leader);
+  expect(status.notices).toMatchObject([{ check: 'failed-logins', nodes: ['n1'] }]);
+  expect(status.check).not.toThrow();
+  await pass(300_000);
+  expect((await statusAt(leader)).notices).toEqual([]);
+});
+
 it('reports an unknown state, not an outage, if the only given node is down', async () => {
   const cluster = await startCluster();
   const [dead] = cluster.followers;

@@ -5,7 +5,8 @@
 
 import { utf8TextOf } from '../../../move/json/utf8-text.js';
 import { ReadableKeys } from '../../../server/acl/readable-keys.js';
-import type { Exchange } from '../../http/exchange.js';
+import type { Client } from '../../../server/clients/client.js';
+import type { Server } from '../../../server/server.js';
 import { decodePart, encodePart } from '../../http/percent.js';
 
 const bytesOf = (name: string) => Buffer.from(name, 'latin1');
@@ -23,14 +24,14 @@ export function labelOf(encoded: string): string {
   return text.replace(/[%\p{C}]/gu, (char) => encodePart(Buffer.from(char)));
 }
 
-/** What the user of a request may learn about queues. */
+/** What a client's user may learn about queues. */
 export class QueueRights {
   private readonly keys: ReadableKeys;
   private readonly groups: ReadableKeys;
   private readonly isProvisional: boolean;
 
-  constructor({ caller, server }: Pick<Exchange, 'caller' | 'server'>) {
-    const { user, isProvisional } = caller.client.session;
+  constructor(client: Client, server: Pick<Server, 'table'>) {
+    const { user, isProvisional } = client.session;
     this.isProvisional = isProvisional;
     this.keys = new ReadableKeys(user, server.table.named('type')!);
     this.groups = new ReadableKeys(user, server.table.named('xinfo|groups')!);

@@ -177,7 +177,7 @@ export async function reportQueues(
 ): Promise<QueueReport> {
   const { server, parts } = exchange;
   const { all, silent } = await judgeQueues(server, parts.queueWatch);
-  const rights = new QueueRights(exchange);
+  const rights = new QueueRights(exchange.caller.client, exchange.server);
   const readable = all.filter(({ watched }) => rights.maySee(watched.key));
   const shown = readable.slice(0, most);
   const visible = shown.flatMap(({ watched, groups }) =>

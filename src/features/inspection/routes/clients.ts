@@ -47,7 +47,7 @@ async function giveClients(exchange: Exchange): Promise<void> {
   const count = query.number('count') ?? countDefault;
   const match = query.text('match') ?? '';
   const { byNode, silent } = await collect(server, 'clients', { count, match }, clientsIn);
-  const rights = new QueueRights(exchange);
+  const rights = new QueueRights(exchange.caller.client, exchange.server);
   const rows: ClientRow[] = [];
   const groups = new ClientGroups();
   let [total, found] = [0, 0];
