@@ -18,6 +18,7 @@ export function Login({ before, isOptional, wasOpen }: Extract<Session, { kind: 
     const first = before === null ? 'user' : 'password';
     form.current!.querySelector<HTMLInputElement>(`[name=${first}]`)!.focus();
   }, []);
+  const why = wasOpen ? 'A password is now required.' : `The session for ${before} has expired.`;
   const submit = async (form: HTMLFormElement) => {
     const given = new FormData(form);
     const user = String(given.get('user'));
@@ -45,12 +46,7 @@ export function Login({ before, isOptional, wasOpen }: Extract<Session, { kind: 
         }}
       >
         <h1 class="sr">Log in</h1>
-        {before !== null && (
-          <p role="status">
-            {wasOpen ? 'A password is now required.' : `The session for ${before} has expired.`}{' '}
-            Your unsaved edits are still in this window.
-          </p>
-        )}
+        {before !== null && <p role="status">{why} Your unsaved edits are still in this window.</p>}
         <Field label="User">
           {(tied) => (
             <input

@@ -21,7 +21,8 @@ To see the affected node and the exact cause, put the password in \`TGCACHE_REQU
 \`tgcache-node cluster status --connect HOST:PORT\`. Then look up the alert or finding below.
 Commands in the table, such as \`cluster verify\`, are also \`tgcache-node\` commands.`;
 
-const noticeIntro = `A notice points out something that may need your attention. Notices appear in \`cluster status\`, the console and \`INFO notices\`. They don't
+const noticeIntro = `A notice points out something that may need your attention.
+Notices appear in \`cluster status\`, the console and \`INFO notices\`. They don't
 trigger alerts.`;
 
 const readExample = (name: string) => readFileSync(compiled(`../examples/${name}`), 'utf8');

@@ -139,7 +139,7 @@ it('shows a key truly to the user for on-call', async () => {
   await Promise.all([closePages(), node.stop()]);
 });
 
-it('accepts the first password on the first try, and keeps an edit when the login expires', async () => {
+it('logs in with the first password, and keeps an edit when the login expires', async () => {
   const [node, browser] = await Promise.all([startRealNode(), startBrowser()]);
   const admin = await node.connect();
   await admin.call('SET', 'cart', 'apples');

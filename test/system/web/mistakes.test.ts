@@ -1,4 +1,4 @@
-/** The console protects data from slips and from other clients' changes, and reports what it did. */
+/** The console protects data from slips and races, and reports what it did. */
 
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
@@ -139,7 +139,7 @@ describe('a NOEVICT key', () => {
     await run('SET lock mine EX 600 NOEVICT');
   });
 
-  it('stays protected after an edit, and after undoing its deletion or the loss of its TTL', async () => {
+  it('stays protected through an edit, and an undone deletion or TTL removal', async () => {
     await show('keys?key=lock');
     await saveAs('yours');
     expect(await protectionOf('lock')).toBe('noevict');

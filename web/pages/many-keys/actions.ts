@@ -6,6 +6,11 @@ import type { Rights } from '../../data/session.js';
 
 export type Action = JobAction | 'export' | 'import';
 
+export interface ShardJob extends Job {
+  /** Null if the node only answers for its own cluster. */
+  readonly shard: string | null;
+}
+
 interface Words {
   readonly offer: string;
   readonly title: string;

@@ -2,13 +2,9 @@
 import type { Job, JobOrder, Jobs } from '../../../src/features/inspection/shapes/jobs.js';
 import { change, type Outcome } from '../../data/api.js';
 import { type MissingShard, readAll } from '../../data/shards.js';
+import type { ShardJob } from './actions.js';
 import type { Counted } from './counted.js';
 import { isSameJob, rememberJobs, unfinishedJobs } from './lost-jobs.js';
-
-export interface ShardJob extends Job {
-  /** Null if the node only answers for its own cluster. */
-  readonly shard: string | null;
-}
 
 export interface AllJobs {
   /** The job that started last comes first. */

@@ -9,8 +9,16 @@ import { useStore } from '../../data/store.js';
 import { Bar } from '../../parts/bar.js';
 import { Icon } from '../../parts/icon.js';
 import { MissingShards } from '../../parts/missing-shards.js';
-import { didText, doingText, donePart, hasEnded, leftOf, patternText } from './actions.js';
-import type { AllJobs, ShardJob } from './all-jobs.js';
+import {
+  didText,
+  doingText,
+  donePart,
+  hasEnded,
+  leftOf,
+  patternText,
+  type ShardJob,
+} from './actions.js';
+import type { AllJobs } from './all-jobs.js';
 import { forgetJob } from './lost-jobs.js';
 
 const idOf = ({ shard, id }: ShardJob) => (shard === null ? id : `${shard}-${id}`);

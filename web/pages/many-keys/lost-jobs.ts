@@ -3,8 +3,7 @@
  * so if it stops, nothing else shows that a job was left unfinished.
  */
 import { session } from '../../data/session.js';
-import { hasEnded } from './actions.js';
-import type { ShardJob } from './all-jobs.js';
+import { hasEnded, type ShardJob } from './actions.js';
 
 const rememberedMax = 20;
 
