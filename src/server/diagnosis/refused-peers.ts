@@ -2,7 +2,7 @@
  * Explains an `unreachable` finding when the member responds but the handshake is refused, because
  * checking the network wouldn't help then.
  */
-import { finding } from '../../group/findings.js';
+import { finding, remedies } from '../../group/findings.js';
 import type { Finding } from '../../group/node-reports.js';
 import type { PeerRefusal } from '../../ports.js';
 import type { CheckedParts } from './checks.js';
@@ -29,7 +29,12 @@ export function withRefusals({ nodeId, group, report }: CheckedParts, found: Fin
     .filter(({ peer }) => !group.nodes().some(({ id, connected }) => id === peer && connected));
   const [first] = refusals;
   if (first === undefined) return found;
-  if (group.leader() === null) return [...found, findingOf(nodeId, nodeId, first)];
+  if (group.leader() === null) {
+    const own = findingOf(nodeId, nodeId, first);
+    const withRemedy = (each: Finding) =>
+      each.remedy === remedies['no-leader'] ? { ...each, remedy: own.remedy } : each;
+    return [...found.map(withRemedy), own];
+  }
   if (!group.isLeader) return found;
   const isReplaced = ({ check, node }: Finding) =>
     check === 'unreachable' && refusals.some(({ peer }) => peer === node);

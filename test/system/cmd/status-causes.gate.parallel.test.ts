@@ -13,7 +13,6 @@ let mistyped: string | null = null;
 beforeAll(async () => {
   const httpPorts = await freePorts(3);
   cluster = await TestCluster.start({
-    set: ['listen-when-ready=yes'],
     setPerNode: (id) => [`cluster-secret=the-${id === mistyped ? 'wrong' : 'right'}-secret-0123`],
     httpPort: (id) => httpPorts[Number(id.slice(1)) - 1]!,
   });
@@ -52,7 +51,9 @@ it('blames the secret only while a node is running with the wrong one', async ()
   await cluster.terminate(id);
   mistyped = id;
   cluster.restart(id);
-  const text = await untilProblems('the refusal', (found) => found.includes('secret'));
+  const text = await untilProblems('the refusal', (found) =>
+    /reach a leader.*\n.*secret/.test(found),
+  );
   expect(text).toContain('the cluster-secret does not match');
   expect(text).not.toMatch(/network|CPU|disk/);
   await cluster.kill(id);
