@@ -2,9 +2,8 @@
 
 import path from 'node:path';
 import type { Command } from 'commander';
-import { type Login, type LoginOptions, loginOf } from '../src/admin/client/login.js';
+import type { Login, LoginOptions } from '../src/admin/client/login.js';
 import type { Nodes } from '../src/admin/client/nodes.js';
-import { parseConnect } from '../src/admin/client/nodes.js';
 import { type NodeStatus, statusOfMembers, unjoinedMembers } from '../src/admin/client/status.js';
 import { verifyCluster } from '../src/admin/client/verify.js';
 import { CommandError } from '../src/admin/command-error.js';
@@ -20,6 +19,7 @@ import {
   shardDirs,
   wipeShards,
 } from '../src/admin/local-cluster/local-shards.js';
+import type { NodesOptions } from '../src/admin/local-cluster/named-nodes.js';
 import { scaleCluster } from '../src/admin/local-cluster/scale.js';
 import {
   killNode,
@@ -32,7 +32,13 @@ import {
 } from '../src/admin/local-cluster/stop-and-restart.js';
 import { defaultDir } from '../src/admin/own-command.js';
 import { startCluster } from './cluster-start.js';
-import { nodesOf, withLogin, withNodes, withUser } from './connection-options.js';
+import {
+  findInstalledNode,
+  nodesOf,
+  withLogin,
+  withNodes,
+  withUser,
+} from './connection-options.js';
 import { wholeNumber } from './option-values.js';
 import { settingOption } from './settings-help.js';
 import { statusTable } from './status-table.js';
@@ -58,6 +64,7 @@ export function addClusterCommands(program: Command): void {
     .option('--connect <HOST:PORT,...>', 'query these nodes and every member they know about')
     .option('--json', 'as JSON')
     .option('--check', 'exit with code 1 if there is any problem')
+    .hook('preAction', (status) => findInstalledNode(status, { hasDefaultAddress: false }))
     .action(showStatus);
   withNodes(cluster.command('verify'))
     .description("compare the nodes' data; exit with code 1 unless it is confirmed to be identical")
@@ -168,17 +175,17 @@ async function restart(
   }
 }
 
-interface StatusOptions extends ClusterOptions {
-  readonly connect?: string;
+interface StatusOptions extends NodesOptions {
   readonly check?: true;
   readonly json?: true;
 }
 
 async function showStatus(options: StatusOptions): Promise<void> {
   if (options.connect === undefined && shardDirs(options.dir) !== null) return showShards(options);
-  const local = options.connect === undefined ? localCluster(options) : null;
-  const login = local?.login ?? loginOf(options);
-  const asked = await (local?.status() ?? statusOfMembers(parseConnect(options.connect!), login));
+  const local = (options.connect ?? options.installed) === undefined ? localCluster(options) : null;
+  const remote = () => nodesOf(options).find();
+  const login = local?.login ?? remote();
+  const asked = await (local?.status() ?? statusOfMembers(remote().addresses, login));
   const nodes = await withUnjoined(asked, login);
   const summary = summaryOf(nodes);
   print(options.json ? JSON.stringify(summary, null, 2) : withProblems(statusTable(nodes), nodes));

@@ -2,13 +2,22 @@
 
 import type { Command } from 'commander';
 import type { NodeFinder } from '../src/admin/client/nodes.js';
+import { isPortOpen } from '../src/admin/client/open-port.js';
+import { CommandError } from '../src/admin/command-error.js';
 import {
+  hasLocalCluster,
   NamedNodes,
   type NodesOptions,
   usualAddress,
 } from '../src/admin/local-cluster/named-nodes.js';
 import { defaultDir } from '../src/admin/own-command.js';
-import { print } from './terminal.js';
+import {
+  installedNode,
+  isDefaultAddressTaken,
+  readInstalledConfig,
+} from '../src/admin/setup/installed-node.js';
+import { MachinePaths } from '../src/admin/setup/machine-paths.js';
+import { print, say } from './terminal.js';
 
 export interface JsonOptions extends NodesOptions {
   readonly json?: true;
@@ -32,9 +41,37 @@ export function withNodes(command: Command): Command {
   return withLogin(command)
     .option(
       '--connect <HOST:PORT,...>',
-      `client addresses of one or more nodes (default: the cluster in DIR, or ${usualAddress})`,
+      `client addresses of one or more nodes (default: the cluster in DIR, ${usualAddress} or ` +
+        ' the node in /etc/tgcache)',
     )
-    .option('--dir <DIR>', 'directory of a local cluster', defaultDir);
+    .option('--dir <DIR>', 'directory of a local cluster', defaultDir)
+    .hook('preAction', (_, action) => findInstalledNode(action, { hasDefaultAddress: true }));
+}
+
+/** Sets the option `installed`, unless the command has another cluster to go to. */
+export async function findInstalledNode(
+  command: Command,
+  { hasDefaultAddress }: { readonly hasDefaultAddress: boolean },
+): Promise<void> {
+  const options = command.opts<NodesOptions>();
+  const isNamed =
+    options.connect !== undefined || command.getOptionValueSource('dir') !== 'default';
+  if (isNamed || hasLocalCluster(options.dir)) return;
+  const paths = new MachinePaths();
+  const config = readInstalledConfig(paths, say);
+  if (config === null) return;
+  if (hasDefaultAddress && (await isDefaultAddressTaken(config, isPortOpen, say))) return;
+  command.setOptionValue('installed', installedNode(config, options, paths, say));
+}
+
+/** For commands that also log in to clusters that the installed node doesn't belong to. */
+export function refuseInstalledPassword({ installed }: NodesOptions): void {
+  if (!installed?.hasOwnPassword) return;
+  throw new CommandError(
+    "this command also logs in to other clusters, so it doesn't use the password in " +
+      '/etc/tgcache. Put the password in TGCACHE_REQUIREPASS',
+    2,
+  );
 }
 
 /** Adds the options for credentials and TLS. */

@@ -32,6 +32,7 @@ export async function runProgram(words: readonly string[], version: string): Pro
 const firstSteps = `
 To get started:
   tgcache-node cluster start   run three nodes on this machine
+  tgcache-node setup --help    set up a production cluster
   tgcache-node start --help    list a node's options and all settings`;
 
 /** Suggests --set if a setting was passed in redis-server's style, such as `--maxmemory 1gb`. */
@@ -63,7 +64,9 @@ async function addOperatorCommands(program: Command): Promise<void> {
   const { addMemberCommands } = await import('./member-commands.js');
   const { addDataCommands } = await import('./data-commands.js');
   const { addMoveCommands } = await import('./move-commands.js');
+  const { addSetupCommand } = await import('./setup-command.js');
   const { addShardCommands } = await import('./shard-commands.js');
+  addSetupCommand(program);
   addClusterCommands(program);
   addMemberCommands(program);
   addShardCommands(program);

@@ -28,7 +28,13 @@ import {
 } from '../src/admin/shards/shards.js';
 import { oldUsersText, sharingLines } from '../src/admin/shards/sharing.js';
 import { parseSlots, slotsText } from '../src/admin/shards/slot-lists.js';
-import { anyShardOf, type JsonOptions, nodesOf, withNodesAndJson } from './connection-options.js';
+import {
+  anyShardOf,
+  type JsonOptions,
+  nodesOf,
+  refuseInstalledPassword,
+  withNodesAndJson,
+} from './connection-options.js';
 import { addShardBackup } from './data-commands.js';
 import { addCheckCommand } from './shard-check.js';
 import { addShardEqualize } from './shard-equalize.js';
@@ -137,6 +143,7 @@ async function enable(wanted: string | undefined, options: JsonOptions & { share
 }
 
 async function add(given: string, options: JsonOptions & AddOptions): Promise<void> {
+  refuseInstalledPassword(options);
   const [, wanted, servers = given] = /^([^=:]+)=(.+)$/.exec(given) ?? [];
   const name = await addShard(anyShardOf(options), servers, wanted, options);
   report(options, { name }, `Added shard ${name}. Run 'shard rebalance' to give it slots`);
@@ -159,6 +166,7 @@ async function cancel(options: JsonOptions): Promise<void> {
 }
 
 async function repair(options: JsonOptions & RepairOptions): Promise<void> {
+  refuseInstalledPassword(options);
   // Add the shards in --dir, because a shard that has lost its data can't find the others.
   const via = [...options.via, ...(await localShardAddresses(options, print))];
   const [got, dropped, kept] = options.dryRun

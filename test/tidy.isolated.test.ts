@@ -142,6 +142,8 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     // The ids that members have in CLUSTER NODES.
     'src/group/nodes',
     'src/storage/backup-format',
+    // How much data fits into the memory limit that `setup` chooses.
+    'src/node/memory/plan',
     'src/statemachine/api/slots',
     'zod',
     'node:',

@@ -1,10 +1,14 @@
-/** Finds the nodes that a command should talk to, from --connect or the local cluster in --dir. */
+/**
+ * Finds the nodes that a command should talk to: those in --connect, the local cluster in --dir, or
+ * this machine's installed node.
+ */
 
 import path from 'node:path';
 import { formatHostPort } from '../../net/host-port.js';
 import { defaultClientPort } from '../../settings/node-config.js';
 import { type LoginOptions, loginOf } from '../client/login.js';
 import { type NodeFinder, type Nodes, parseConnect } from '../client/nodes.js';
+import type { InstalledNode } from '../setup/installed-node.js';
 import { shardNameAt } from '../shards/one-shard.js';
 import { readClusterFile } from './cluster-file.js';
 import { LocalCluster } from './local-cluster.js';
@@ -13,9 +17,15 @@ import { refuseShards } from './shards-file.js';
 
 export interface NodesOptions extends LoginOptions {
   readonly dir: string;
+  /** This machine's own node, if nothing else says where the command should go. */
+  readonly installed?: InstalledNode | undefined;
 }
 
 export const usualAddress = `127.0.0.1:${defaultClientPort}`;
+
+export function hasLocalCluster(dir: string): boolean {
+  return shardDirs(dir) !== null || readClusterFile(path.resolve(dir)) !== null;
+}
 
 export class NamedNodes implements NodeFinder {
   constructor(
@@ -27,6 +37,7 @@ export class NamedNodes implements NodeFinder {
 
   find(): Nodes {
     const { options } = this;
+    if (options.installed !== undefined) return options.installed.nodes;
     const cluster = this.localCluster();
     if (cluster === null) {
       return { addresses: parseConnect(options.connect ?? usualAddress), ...loginOf(options) };

@@ -24,7 +24,7 @@ export const networkSetup = [
 ].join('; ');
 
 /** The directory in the guest that holds the clone's examples. Commands start there. */
-const cloneDir = '/srv/clone';
+export const cloneDir = '/srv/clone';
 
 /** Like `waitFor`, but leaves enough time for an emulated guest on a busy host. */
 export function eventually<T>(what: string, probe: () => Promise<T | null> | T | null): Promise<T> {
@@ -140,7 +140,7 @@ export class Guest extends Shell<string | Buffer> {
     return [...files, ...options, `root@${guestAddresses[0]}`];
   }
 
-  protected invocationOf(script: string, input: string | Buffer = ''): Invocation {
+  invocationOf(script: string, input: string | Buffer = ''): Invocation {
     const command = `set -eo pipefail; mkdir -p ${cloneDir}; cd ${cloneDir}\n${script}`;
     return { program: 'ssh', args: [...this.sshOptions, command], input };
   }

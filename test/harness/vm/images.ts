@@ -28,6 +28,7 @@ const systemPackages = [
   'linux-image-cloud-amd64 tiny-initramfs busybox-static systemd-sysv udev dbus sudo procps',
   'openssh-server iproute2 iptables conntrack e2fsprogs xfsprogs curl redis-tools rclone',
   'docker.io docker-cli docker-buildx docker-compose containernetworking-plugins',
+  'systemd-container',
 ];
 
 /** Under emulation, each of these would delay the boot by seconds. */
@@ -213,6 +214,8 @@ export function buildImages(): void {
   const recipe = 'test/harness/vm/images.ts';
   buildOnce('system', [recipe], buildSystem);
   buildOnce('base', [recipe], buildBase);
-  const code = filesIn(...programSources).filter((name) => !name.endsWith('.md'));
+  // `setup` reads its files from examples/systemd.
+  const sources = filesIn(...programSources, 'examples/systemd');
+  const code = sources.filter((name) => !name.endsWith('.md'));
   buildOnce('package', [recipe, ...code], buildPackage);
 }

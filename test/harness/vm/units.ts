@@ -1,4 +1,4 @@
-/** Runs several nodes under systemd in one guest, in place of the production guide's machines. */
+/** Runs several nodes under systemd in one guest, where they can use its recorded disks. */
 
 import { readFileSync } from 'node:fs';
 import { root } from '../deployment/sandbox.js';
@@ -9,7 +9,7 @@ import type { Server } from './ledger.js';
 const example = (name: string) => readFileSync(`${root}/examples/systemd/${name}`, 'utf8');
 
 /** Replaces the example's password or secret in a line, since nodes refuse those. */
-export const withOwnSecrets = (text: string) => text.replaceAll('=change-this-', '=our-very-own-');
+const withOwnSecrets = (text: string) => text.replaceAll('=change-this-', '=our-very-own-');
 /** A command that does the same to the installed file. */
 export const editSecrets = "sed -i 's/=change-this-/=our-very-own-/' /etc/tgcache/secrets";
 
@@ -37,9 +37,10 @@ export class Unit {
     return guest.write(`/etc/systemd/system/${this.name}.service`, text);
   }
 
-  /** Edits node.yaml as the guide says, and then applies these settings. */
+  /** Adapts the example's node.yaml, without its regular backups, and applies these settings. */
   configure(guest: Guest, settings: Readonly<Record<string, string>> = {}): Promise<void> {
     let text = example('node.yaml').replaceAll('-listen: 10.0.0.1', `-listen: ${this.server.host}`);
+    text = text.replace(/^backup-.*\n/gm, '');
     const own = { id: `n${this.number}`, 'data-dir': this.dataDir, 'memory-limit': '1gb' };
     for (const [name, value] of Object.entries({ ...own, ...settings })) {
       text = `${text.replace(new RegExp(`^${name}:.*\n`, 'm'), '')}${name}: ${value}\n`;

@@ -1,0 +1,134 @@
+/**
+ * Generates a node's unit, settings and secrets from the files in examples/systemd, and reads the
+ * installed ones back.
+ */
+import { readFileSync } from 'node:fs';
+import { MiB } from '../../limits.js';
+import { formatHostPort, type HostPort, readHostPort } from '../../net/host-port.js';
+import { machineAddresses } from '../../settings/advertised-addresses.js';
+import { refuseExampleSecrets } from '../../settings/example-secrets.js';
+import {
+  defaultClientPort,
+  httpPortOffset,
+  type NodeConfig,
+  nodeConfig,
+  peerPortOffset,
+} from '../../settings/node-config.js';
+import { type Given, Settings } from '../../settings/settings.js';
+import { readConfigFile } from '../../settings/settings-file.js';
+import { readEnvironment } from '../../settings/sources.js';
+import { type Identity, memberId, spareId } from './identity.js';
+import type { MachinePaths } from './machine-paths.js';
+import type { MemoryChoice } from './sizes.js';
+import type { Secrets } from './token.js';
+
+export const clientAddress = (host: string): HostPort => ({ host, port: defaultClientPort });
+export const peerAddress = (host: string): HostPort => ({
+  host,
+  port: defaultClientPort + peerPortOffset,
+});
+
+/** The number of daily backups that each node keeps. */
+export const backupCount = 3;
+
+function example(name: string): string {
+  return readFileSync(new URL(`../../../../examples/systemd/${name}`, import.meta.url), 'utf8');
+}
+
+export function unitText(): string {
+  return example('tgcache.service');
+}
+
+const peerOf = (host: string) => formatHostPort(peerAddress(host));
+const membersOf = (hosts: readonly string[]) =>
+  hosts.map((host, at) => `${memberId(at)}=${peerOf(host)}`);
+
+/** YAML would read an IPv6 address in brackets as a list. */
+function settingLine(name: string, value: string): string {
+  return `${name}: ${/^[\w/][\w/.:=,-]*$/.test(value) ? value : JSON.stringify(value)}`;
+}
+
+/**
+ * An initial member always gets `initial-cluster`, even if it replaces a lost machine. That can't
+ * start a second cluster, because one only forms if all of those members are empty.
+ */
+export function configText(
+  hosts: readonly string[],
+  { id, host, listenHost, isSpare }: Identity,
+  { limitBytes, hasSmallReserve }: MemoryChoice,
+  paths: MachinePaths,
+): string {
+  const listen = (offset: number) =>
+    formatHostPort({ host: listenHost, port: defaultClientPort + offset });
+  const values: Record<string, string> = {
+    id,
+    'client-listen': listen(0),
+    'peer-listen': listen(peerPortOffset),
+    'http-listen': listen(httpPortOffset),
+    'data-dir': paths.data,
+    'memory-limit': `${Math.floor(limitBytes / MiB)}mb`,
+    'memory-reserve': hasSmallReserve ? 'small' : 'normal',
+    'backup-dir': paths.backups,
+    'backup-keep': String(backupCount),
+  };
+  const membership = [
+    ...(listenHost === host ? [] : [settingLine('peer-advertise', peerOf(host))]),
+    ...(isSpare
+      ? [settingLine('join', hosts.map(peerOf).join()), 'spare: yes']
+      : [settingLine('initial-cluster', membersOf(hosts).join())]),
+  ];
+  return example('node.yaml').replace(/^([\w-]+): .*/gm, (line, name: string) => {
+    if (name === 'initial-cluster') return membership.join('\n');
+    return values[name] === undefined ? line : settingLine(name, values[name]);
+  });
+}
+
+/**
+ * Returns the hosts that `configText` was given, or null if the members are named differently. A
+ * token would then give a machine the wrong ID.
+ */
+export function hostsIn({ id, initialCluster, join, peerAdvertise }: NodeConfig): string[] | null {
+  const hostOf = (address: string) => readHostPort(address)!.host;
+  if (join.length > 0) return id === spareId(peerAdvertise.host) ? join.map(hostOf) : null;
+  const hosts = initialCluster.map((member) => hostOf(member.peerAddress));
+  const members = initialCluster.map((member) => `${member.id}=${member.peerAddress}`);
+  return hosts.length > 0 && members.join() === membersOf(hosts).join() ? hosts : null;
+}
+
+export function secretsText({ password, clusterSecret }: Secrets): string {
+  const quoted = (text: string) =>
+    /^[\w+/=.-]+$/.test(text) ? text : `"${text.replace(/["\\$`]/g, '\\$&')}"`;
+  return `TGCACHE_REQUIREPASS=${quoted(password)}\nTGCACHE_CLUSTER_SECRET=${quoted(clusterSecret)}\n`;
+}
+
+/** Reads the settings in a systemd `EnvironmentFile`, whose values must each be on one line. */
+export function readSecretsFile(file: string): Given[] {
+  const lines = readFileSync(file, 'utf8').matchAll(/^[ \t]*(\w+)[ \t]*=(.*)/gm);
+  const variables = [...lines].map(([, name, value]) => [name, unquoted(value!.trim())]);
+  const settings = readEnvironment(Object.fromEntries(variables));
+  return settings.map((given) => ({ ...given, from: file }));
+}
+
+function unquoted(value: string): string {
+  if (/^'.*'$/.test(value)) return value.slice(1, -1);
+  if (/^".*"$/.test(value)) return value.slice(1, -1).replace(/\\(["\\$`])/g, '$1');
+  return value.replace(/\\(.)/g, '$1');
+}
+
+/** Returns the node's configuration as the service sees it. Throws TgError BAD_CONFIG. */
+export function readNodeConfig(paths: MachinePaths, secrets: readonly Given[]): NodeConfig {
+  return nodeConfig([...secrets, ...readConfigFile(paths.config)], machineAddresses());
+}
+
+export function secretsIn(settings: Settings): Secrets {
+  return { password: settings.get('requirepass'), clusterSecret: settings.get('cluster-secret') };
+}
+
+/** Throws TgError BAD_CONFIG if a node would refuse these secrets. */
+export function checkSecrets({ password, clusterSecret }: Secrets, from: string): void {
+  const given = [
+    { name: 'requirepass', value: password, from },
+    { name: 'cluster-secret', value: clusterSecret, from },
+  ];
+  refuseExampleSecrets(new Settings(given));
+}
