@@ -121,16 +121,19 @@ async function promptForToken(): Promise<string> {
   return value;
 }
 
-async function reportState(machine: Machine, { service }: Setup, result: SetupResult) {
+async function reportState(
+  machine: Machine,
+  { service }: Setup,
+  { token: { hosts, password }, hasStarted }: SetupResult,
+): Promise<void> {
   const { paths } = machine;
-  const { hosts, password } = result.token;
   const config = readInstalledConfig(paths, say);
   if (config === null) return;
-  if (!result.hasStarted && !(await service.isActive())) {
+  if (!hasStarted && !(await service.isActive())) {
     return say("\nThe node isn't running. To start it, run: sudo systemctl start tgcache");
   }
   const { nodes } = installedNode(config, { password }, paths, say);
-  const status = await awaitFirstStatus({ ...config, nodes, hosts }, machine, service);
+  const status = await awaitFirstStatus({ ...config, nodes, hosts, hasStarted }, machine, service);
   if (status.absent.length === 0) say(`\n${withProblems(statusTable(status.nodes), status.nodes)}`);
   else {
     const peers = status.absent.map((host) => formatHostPort(peerAddress(host)));

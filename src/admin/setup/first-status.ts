@@ -4,6 +4,7 @@ import type { HostPort } from '../../net/host-port.js';
 import type { Nodes } from '../client/nodes.js';
 import { isCaughtUp, leaderOf, type NodeStatus } from '../client/status.js';
 import { CommandError } from '../command-error.js';
+import { memberId } from './identity.js';
 import { peerAddress } from './node-files.js';
 import type { Service } from './service.js';
 import type { Machine } from './setup.js';
@@ -25,11 +26,13 @@ export interface Watched {
   readonly peerListen: HostPort;
   readonly nodes: Nodes;
   readonly hosts: readonly string[];
+  /** False if the node was already running, so that there is nothing to wait for. */
+  readonly hasStarted: boolean;
 }
 
 /** Throws CommandError if the service isn't running. */
 export async function awaitFirstStatus(
-  { id, peerListen, hosts, nodes: { addresses, ...login } }: Watched,
+  { id, peerListen, hosts, hasStarted, nodes: { addresses, ...login } }: Watched,
   machine: Pick<Machine, 'isPortOpen' | 'statusOf'>,
   service: Pick<Service, 'isActive'>,
 ): Promise<FirstStatus> {
@@ -46,18 +49,15 @@ export async function awaitFirstStatus(
     const nodes = await machine.statusOf(addresses, login);
     await requireActive();
     const leader = leaderOf(nodes);
-    const self = nodes.find(({ node }) => node === id);
     const absent = leader === null ? hosts.filter((_, at) => !open[at]) : [];
+    const running = [id, ...hosts.flatMap((_, at) => (open[at] ? [memberId(at)] : []))];
+    const isReady = (member: string) =>
+      nodes.some((each) => each.node === member && leader !== null && isCaughtUp(each, leader));
     const isSettled =
-      nodes.some(({ role }) => role === 'refused') ||
-      (leader !== null && self !== undefined && isCaughtUp(self, leader) && !isAnyStarting(nodes));
+      !hasStarted || running.every(isReady) || nodes.some(({ role }) => role === 'refused');
     if (isSettled || poll >= (absent.length > 0 ? pollsMaxWithAbsent : pollsMax)) {
       return { nodes, absent };
     }
     await sleep(pollMs);
   }
-}
-
-function isAnyStarting(nodes: readonly NodeStatus[]): boolean {
-  return nodes.some(({ role }) => role === 'starting');
 }

@@ -3,6 +3,8 @@
  * installed ones back.
  */
 import { readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import path from 'node:path';
 import { MiB } from '../../limits.js';
 import { formatHostPort, type HostPort, readHostPort } from '../../net/host-port.js';
 import { machineAddresses } from '../../settings/advertised-addresses.js';
@@ -32,7 +34,8 @@ export const peerAddress = (host: string): HostPort => ({
 export const backupCount = 3;
 
 function example(name: string): string {
-  return readFileSync(new URL(`../../../../examples/systemd/${name}`, import.meta.url), 'utf8');
+  const root = path.dirname(createRequire(import.meta.url).resolve('tgcache/package.json'));
+  return readFileSync(path.join(root, 'examples/systemd', name), 'utf8');
 }
 
 export function unitText(): string {

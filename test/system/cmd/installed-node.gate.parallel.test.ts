@@ -1,0 +1,77 @@
+/** Checks where commands go, and what they send, on a machine that has a node in /etc/tgcache. */
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { formatToken } from '../../../src/admin/setup/token.js';
+import type { Sandbox } from '../../harness/deployment/sandbox.js';
+import { Machine, openNetwork } from '../examples/machines.js';
+
+let box: Sandbox;
+let machine: Machine;
+
+const configure = (...lines: string[]) =>
+  box.write(
+    'machine1/etc/tgcache/node.yaml',
+    ['id: own', 'data-dir: data', 'initial-cluster: own=10.0.0.1:17001', ...lines].join('\n'),
+  );
+
+beforeAll(async () => {
+  box = await openNetwork();
+  machine = await Machine.create(box, 1);
+  configure('client-listen: 10.0.0.1:7001');
+  const secrets = 'TGCACHE_REQUIREPASS=hush-password\nTGCACHE_CLUSTER_SECRET=hush-secret-of-nodes';
+  box.write('machine1/etc/tgcache/secrets', secrets);
+  await machine.run(`install -D examples/systemd/tgcache.service /etc/systemd/system/tgcache.service
+    systemctl start tgcache`);
+  await machine.until('tgcache-node cluster status');
+});
+afterAll(() => box.close());
+
+it('uses the node and its password, unless the operator names a directory or a login', async () => {
+  expect(await machine.run('tgcache-node member list')).toMatch(/^own +leader/m);
+  const errorOf = async (command: string) => (await machine.attempt(command)).stderr;
+  expect(await errorOf('tgcache-node cluster status --dir ./tgcache-data')).toContain('no cluster');
+  expect(await errorOf('tgcache-node member list --connect 10.0.0.1:7001')).toMatch(/password/);
+  expect(await errorOf('TGCACHE_REQUIREPASS=other tgcache-node member list')).toMatch(/password/);
+});
+
+it.each(['add 10.0.0.9:7001', 'repair --via 10.0.0.9:7001'])(
+  "doesn't take the password to another cluster in 'shard %s'",
+  async (words) => {
+    const { code, stderr } = await machine.attempt(`tgcache-node shard ${words}`);
+    expect([code, stderr]).toEqual([2, expect.stringContaining('logs in to other clusters')]);
+  },
+);
+
+it('prefers a local cluster, and then 127.0.0.1:7001, and sends neither the password', async () => {
+  // This cluster would accept the password, if it were sent.
+  await machine.run(`mkdir project; cd project
+    tgcache-node cluster start --nodes 1 --detach --set requirepass=hush-password`);
+  expect(await machine.run('cd project; tgcache-node member list')).toMatch(/^n1 +leader/m);
+  const { code, stderr } = await machine.attempt('tgcache-node member list');
+  expect([code, stderr]).toEqual([1, expect.stringMatching(/Using 127.0.0.1:7001.*password/s)]);
+  const list = 'tgcache-node member list --password hush-password';
+  expect(await machine.run(list)).toMatch(/^n1 +leader/m);
+  await machine.run('cd project; tgcache-node cluster stop');
+});
+
+it('connects to a node that listens on all interfaces, with TLS only', async () => {
+  await machine.run('systemctl stop tgcache; tgcache-node certs own=10.0.0.1');
+  const files = ['ca-cert-file: ca.crt', 'cert-file: own.crt', 'key-file: own.key'];
+  configure(
+    'client-listen: 0.0.0.0:7001',
+    'tls-port: 7001',
+    ...files.map((line) => `tls-${line.replace(' ', ` ${box.dir}/tls/`)}`),
+  );
+  await machine.run('systemctl start tgcache');
+  expect(await machine.until('tgcache-node member list')).toMatch(/^own +leader/m);
+});
+
+it('refuses a token in an argument without repeating it, and reads one from a pipe', async () => {
+  const hosts = ['10.0.0.2', '10.0.0.1', '10.0.0.3'];
+  const token = formatToken({ hosts, password: 'hush', clusterSecret: 'hush-secret-of-nodes' });
+  for (const words of [token, `--token ${token}`]) {
+    const { code, stderr } = await machine.attempt(`tgcache-node setup --dry-run ${words}`);
+    expect([code, stderr.includes(token)]).toEqual([2, false]);
+  }
+  const files = await machine.run(`echo ${token} | tgcache-node setup --token --dry-run`);
+  expect(files).toContain('id: n2');
+});
