@@ -31,11 +31,13 @@ export class Machine extends Shell<string> {
     const container = [
       `--boot --directory ${dir}/tree --machine ${name} --network-namespace-path /run/netns/${name}`,
       '--keep-unit --register no --console passive --link-journal no --resolv-conf off',
+      '--bind-ro /srv/package',
     ];
     await this.guest.run(`sysctl -q net.ipv4.ip_forward=1 net.ipv4.conf.eth0.proxy_arp=1
       ip netns add ${name}
       ip link add ${name} up type veth peer eth0 netns ${name}
       ip route add ${address} dev ${name}
+      ip -n ${name} link set lo up
       ip -n ${name} link set eth0 up
       ip -n ${name} address add ${address}/32 dev eth0
       ip -n ${name} route add default via ${guestAddresses[0]} dev eth0 onlink
@@ -53,7 +55,7 @@ export class Machine extends Shell<string> {
   /** Kills all of the machine's processes at once, and discards its disk. */
   async destroy(): Promise<void> {
     const { name, dir } = this;
-    await this.guest.run(`ip link delete ${name}; systemctl kill --signal KILL ${name}`);
+    await this.guest.run(`ip link delete ${name}; kill -KILL ${this.init}`);
     await this.guest.until(`! systemctl status ${name}`);
     await this.guest.run(`umount --recursive ${dir}/tree; rm -r ${dir}; ip netns delete ${name}`);
   }
@@ -61,9 +63,15 @@ export class Machine extends Shell<string> {
   async reboot(): Promise<void> {
     const restarts = () => this.guest.run(`systemctl show --value -p NRestarts ${this.name}`);
     const before = await restarts();
-    await this.run('systemd-run --quiet --on-active 1 systemctl reboot');
+    // The delay lets this command return before the shutdown kills it.
+    await this.run('systemd-run -q --on-active 1 --timer-property AccuracySec=1 systemctl reboot');
     await eventually(`${this.name} to reboot`, async () => (await restarts()) !== before || null);
     await this.untilBooted();
+  }
+
+  /** A shell expression for the process ID of the machine's systemd, or nothing if it is down. */
+  private get init(): string {
+    return `"$(pgrep -x systemd --cgroup /system.slice/${this.name}.service/payload/init.scope)"`;
   }
 
   private async untilBooted(): Promise<void> {
@@ -71,11 +79,8 @@ export class Machine extends Shell<string> {
   }
 
   protected invocationOf(script: string, input?: string): Invocation {
-    const init = `$(pgrep -x systemd -P $(systemctl show --value -p MainPID ${this.name}))`;
     const inside = quote(`set -eo pipefail; cd ${cloneDir}\n${script}`);
-    // Without a container, the process would be the guest's own systemd.
-    const enter = `init=${init}; test "$init" != 1; nsenter --all -t "$init" bash -c ${inside}`;
-    return this.guest.invocationOf(enter, input);
+    return this.guest.invocationOf(`nsenter --all -t ${this.init} bash -c ${inside}`, input);
   }
 
   protected poll(what: string, probe: () => Promise<string>): Promise<string> {
