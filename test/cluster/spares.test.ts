@@ -3,10 +3,11 @@ import { beforeAll, expect, it } from 'vitest';
 import { type Cluster, startCluster, until, waitFor } from '../harness/scenario/index.js';
 import { Writers } from './writers.js';
 
+// The least time is five election timeouts.
+const set = { 'election-timeout-ms': '400', 'heartbeat-interval-ms': '50', 'replace-after': '2' };
+
 let cluster: Cluster;
 beforeAll(async () => {
-  // The least time is five election timeouts.
-  const set = { 'election-timeout-ms': '400', 'heartbeat-interval-ms': '50', 'replace-after': '2' };
   cluster = await startCluster({ set });
 });
 
@@ -50,4 +51,21 @@ it('a spare replaces a member whose disk stays hung', async () => {
   await cluster.leader.command('SET', 'a', 1);
   await until(() => !cluster.leader.sim.core!.configuration.voters.includes('n2'));
   expect(cluster.leader.log.map(({ text }) => text).join()).toContain('n2 has been stuck for');
+});
+
+it('a replaced member returns with an empty disk, although its spare now leads', async () => {
+  cluster = await startCluster({ set });
+  const spare = cluster.place({ ...cluster.joining(), spare: 'yes' });
+  await spare.start();
+  await reported('spares', 'n4');
+  const lost = cluster.node('n3');
+  lost.crash();
+  await reported('replaced', 'n3');
+  await cluster.changeLeader(spare);
+
+  // Its only addresses are those of the initial members.
+  lost.wipe();
+  await lost.start();
+  await reported('spares', 'n3');
+  await cluster.equalDigest();
 });

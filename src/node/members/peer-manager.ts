@@ -138,7 +138,11 @@ export class PeerManager {
     this.adviseToJoin(peer);
     const { clusterId, configuration, configurationIndex } = peer;
     const newest = Math.max(this.configurationIndex, this.heard?.configurationIndex ?? 0);
-    if (clusterId !== this.options.identity().clusterId || configurationIndex <= newest) return;
+    const { config, identity } = this.options;
+    // An empty node is about to adopt the ID of a cluster that doesn't list it (formation.ts).
+    const isOutside = configuration !== null && memberOf(configuration, config.id) === undefined;
+    const ownClusterId = identity().clusterId ?? (isOutside ? clusterId : null);
+    if (clusterId !== ownClusterId || configurationIndex <= newest) return;
     this.heard = { configuration, configurationIndex };
     this.options.onPeers(this.peers());
   }
