@@ -132,7 +132,7 @@ export class Setup {
     const reserve = memory.hasSmallReserve ? ' with a small reserve' : '';
     const [data, backups] = [this.machine.diskOf(paths.data), this.machine.diskOf(paths.backups)];
     const notes = [
-      `Node:    ${id}, ${isSpare ? 'a spare' : `one of ${hosts.length} voters`}, on ${listenHost}`,
+      `Node:    ${id} on ${listenHost}${isSpare ? ', as a spare' : ''}`,
       `Memory:  ${sizeText(memory.limitBytes)} of the machine's ${sizeText(memoryBytes)}` +
         `${reserve}, which holds ${sizeText(memory.dataBytes)} of data`,
       `Backups: daily, and the latest ${backupCount} stay in ${paths.backups}`,

@@ -17,8 +17,11 @@ case "$*" in
     rm -f node.pid node.exit
     set -a; . etc/tgcache/secrets
     command=$(sed -n 's/^ExecStart=//p' etc/systemd/system/tgcache.service | sed 's| /etc| etc|')
-    { $command & echo $! >node.pid; code=0; wait $! || code=$?; echo $code >node.exit; } \\
-      </dev/null >>node.log 2>&1 &
+    {
+      trap '' HUP
+      setsid $command & echo $! >node.pid
+      code=0; wait $! || code=$?; echo $code >node.exit
+    } </dev/null >>node.log 2>&1 &
     until [ -e node.pid ]; do sleep 0.1; done ;;
   'stop tgcache' | 'disable --now tgcache' | 'kill --signal KILL tgcache')
     kill -$([ $1 = kill ] && echo KILL || echo TERM) $(cat node.pid)

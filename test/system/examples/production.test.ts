@@ -31,7 +31,8 @@ async function startPrometheus(machine: Machine): Promise<void> {
   box.write('alertmanager.cjs', alertmanager);
   await machine.run(`sed -i 's/_interval: 10s/_interval: 1s/; s/for: 1m/for: 1s/' /etc/prometheus/*.yml
     node alertmanager.cjs >alerts 2>&1 &
-    prometheus --config.file=${file} --web.listen-address=127.0.0.1:9090 >prometheus.log 2>&1 &`);
+    prometheus --config.file=${file} --storage.tsdb.path=metrics \\
+      --web.listen-address=127.0.0.1:9090 >prometheus.log 2>&1 &`);
 }
 
 it('leads to a cluster that survives the loss of a machine, and to an alert', async () => {
@@ -99,6 +100,22 @@ it('works with IPv6, and with names that a machine maps to its own loopback addr
     expect(rolesIn(status)).toEqual(['follower', 'follower', 'leader', 'spare']);
     expect(await machine!.run('tgcache-node setup')).toBe(token);
   }
+}, 300_000);
+
+it('takes a rebuilt machine back as a spare, while the spare that replaced it leads', async () => {
+  needs('redis-cli');
+  const [n1, n2, n3, n4] = await createMachines(4);
+  const token = { TGCACHE_SETUP_TOKEN: await n1!.run('tgcache-node setup 10.0.0.{1,2,3}') };
+  for (const machine of [n2, n3, n4]) await machine!.run('tgcache-node setup --token', token);
+  const page = TypedPage.read('docs/operate/production.md');
+  await n1!.run(`${page.take('export')}
+    redis-cli -e -h 10.0.0.1 -p 7001 config set replace-after 5
+    ${page.take('disable')}
+    ${page.take('rm -rf')}`);
+  await n4!.until('tgcache-node member transfer-leader n-10.0.0.4');
+
+  const status = await n1!.run('tgcache-node setup --token 2>&1', token);
+  expect(status).toMatch(/^n-10\.0\.0\.4 +leader .*^n1 +spare /ms);
 }, 300_000);
 
 it('reports a node that fails to start', async () => {
