@@ -96,6 +96,9 @@ for (const name of Object.keys(process.env)) {
   if (/^(TGCACHE_|REDISCLI_)/.test(name)) delete process.env[name];
 }
 
+/** Commands in tests must never find this machine's own node in /etc/tgcache. */
+process.env.ROOT_FOR_TGCACHE = '/nonexistent';
+
 /** All nodes in processes of their own get this setting. */
 if (process.env.IO_PROCESSES) process.env.TGCACHE_IO_PROCESSES = process.env.IO_PROCESSES;
 

@@ -140,8 +140,8 @@ async function reportState(
     say(`\nThe node is running, and waiting for ${peers.join(', ')}.`);
     say('If setup has already run there, check the firewall.');
   }
-  const url = `${nodes.tls ? 'rediss' : 'redis'}://:PASSWORD@${formatHostPort(nodes.addresses[0]!)}`;
+  const address = formatHostPort(nodes.addresses[0]!);
   say(`\nCluster status:       sudo tgcache-node cluster status`);
-  say(`URL for applications: ${url}`);
+  say(`URL for applications: ${nodes.tls ? 'rediss' : 'redis'}://:PASSWORD@${address}`);
   say(`Password:             sudo grep REQUIREPASS ${paths.secrets}`);
 }

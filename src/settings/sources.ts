@@ -13,8 +13,9 @@ export function gatherSettings(set: readonly string[], file: string | null): Giv
   return [...flags, ...readEnvironment(process.env), ...fromFile];
 }
 
-/** The variable from which `setup --token` reads. It isn't a setting. */
 export const setupTokenVariable = 'TGCACHE_SETUP_TOKEN';
+/** Commands read these variables, which aren't settings. */
+const commandVariables = [setupTokenVariable, 'TGCACHE_LINK_PASSWORD'];
 
 /**
  * Reads variables such as TGCACHE_MAX_STALENESS_MS, which sets max-staleness-ms. Refuses unknown
@@ -24,7 +25,7 @@ export function readEnvironment(environment: NodeJS.ProcessEnv): Given[] {
   const given: Given[] = [];
   for (const [variable, value] of Object.entries(environment)) {
     if (!variable.startsWith('TGCACHE_') || value === undefined) continue;
-    if (variable === setupTokenVariable || isPlatformVariable(variable, value)) continue;
+    if (commandVariables.includes(variable) || isPlatformVariable(variable, value)) continue;
     const name = variable.slice('TGCACHE_'.length).toLowerCase().replaceAll('_', '-');
     const from = `environment variable ${variable}`;
     checkName(name, from);

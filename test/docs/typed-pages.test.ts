@@ -44,6 +44,12 @@ describe('commands that no test runs', () => {
   });
 });
 
+it('the production guide leads to a working cluster within 400 words', () => {
+  const { text } = TypedPage.read('docs/operate/production.md');
+  const [, start] = /^(.*?cluster status.*?)^## /ms.exec(text)!;
+  expect(start!.split(/\s+/).length).toBeLessThanOrEqual(400);
+});
+
 it.each([
   ['docs/operate/backups.md', '## Restore', "empty every node's data directory"],
   ['examples/kubernetes/README.md', '## Restore a backup', 'kubectl delete pvc'],

@@ -511,3 +511,10 @@ describe('addresses', () => {
 it.each(['maxmemory', 'proto-max-bulk-len'])('%s names an unknown unit as the cause', (name) => {
   expect(new Settings([]).set(name, '100tb')).toContain("unknown unit 'tb'");
 });
+
+it.each(['TGCACHE_SETUP_TOKEN', 'TGCACHE_LINK_PASSWORD'])(
+  "%s isn't taken for a setting",
+  (name) => {
+    expect(readEnvironment({ [name]: 'text' })).toEqual([]);
+  },
+);

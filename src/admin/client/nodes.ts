@@ -9,6 +9,14 @@ export interface Nodes extends Login {
   readonly addresses: readonly HostPort[];
 }
 
+/** The node in this machine's /etc/tgcache. */
+export interface InstalledNode {
+  /** Only this node is listed, because other members' addresses may have been reassigned. */
+  readonly nodes: Nodes;
+  /** True if the password came from the node's files, so it must stay within the node's cluster. */
+  readonly hasOwnPassword: boolean;
+}
+
 export interface NodeFinder {
   /** Returns the nodes that can be asked now. Throws CommandError if there are none. */
   find(): Nodes;

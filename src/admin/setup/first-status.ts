@@ -1,4 +1,4 @@
-/** Waits briefly for a node that setup has started, so that setup can report the cluster's state. */
+/** Waits briefly for a node that setup has started, in order to report the cluster's state. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { HostPort } from '../../net/host-port.js';
 import type { Nodes } from '../client/nodes.js';

@@ -4,17 +4,10 @@ import { TgError } from '../../errors.js';
 import { formatHostPort, type HostPort, isAnyHost } from '../../net/host-port.js';
 import type { NodeConfig } from '../../settings/node-config.js';
 import { type LoginOptions, loginOf } from '../client/login.js';
-import type { Nodes } from '../client/nodes.js';
+import type { InstalledNode } from '../client/nodes.js';
 import type { TlsOptions } from '../client/tls-options.js';
 import type { MachinePaths } from './machine-paths.js';
 import { clientAddress, readNodeConfig, readSecretsFile } from './node-files.js';
-
-export interface InstalledNode {
-  /** Only this node is listed, because other members' addresses may have been reassigned. */
-  readonly nodes: Nodes;
-  /** True if the password came from the node's files, so it must stay within the node's cluster. */
-  readonly hasOwnPassword: boolean;
-}
 
 type Say = (line: string) => void;
 

@@ -101,7 +101,10 @@ export function hostsIn({ id, initialCluster, join, peerAdvertise }: NodeConfig)
 export function secretsText({ password, clusterSecret }: Secrets): string {
   const quoted = (text: string) =>
     /^[\w+/=.-]+$/.test(text) ? text : `"${text.replace(/["\\$`]/g, '\\$&')}"`;
-  return `TGCACHE_REQUIREPASS=${quoted(password)}\nTGCACHE_CLUSTER_SECRET=${quoted(clusterSecret)}\n`;
+  return (
+    `TGCACHE_REQUIREPASS=${quoted(password)}\n` +
+    `TGCACHE_CLUSTER_SECRET=${quoted(clusterSecret)}\n`
+  );
 }
 
 /** Reads the settings in a systemd `EnvironmentFile`, whose values must each be on one line. */

@@ -1,4 +1,4 @@
-/** A machine for setup whose files are in a temporary directory, and whose programs are recorded. */
+/** A machine whose files are in a temporary directory, and whose programs are recorded. */
 import * as fs from 'node:fs';
 import net from 'node:net';
 import { tmpdir } from 'node:os';

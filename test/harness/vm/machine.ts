@@ -29,7 +29,8 @@ export class Machine extends Shell<string> {
     const { name, dir, address } = this;
     const layers = `lowerdir=/,upperdir=${dir}/changes,workdir=${dir}/work`;
     const container = [
-      `--boot --directory ${dir}/tree --machine ${name} --network-namespace-path /run/netns/${name}`,
+      `--boot --directory ${dir}/tree --machine ${name}`,
+      `--network-namespace-path /run/netns/${name}`,
       '--keep-unit --register no --console passive --link-journal no --resolv-conf off',
       '--bind-ro /srv/package',
     ];
@@ -47,7 +48,8 @@ export class Machine extends Shell<string> {
       rm -rf etc/fstab etc/machine-id var/log/journal/*
       systemd-id128 new > etc/machine-id
       systemctl --quiet --root . mask ssh.service systemd-networkd{,-wait-online}.service
-      systemd-run --quiet --collect --unit ${name} -p Type=notify -p Delegate=yes -p KillMode=mixed \\
+      systemd-run --quiet --collect --unit ${name} \\
+        -p Type=notify -p Delegate=yes -p KillMode=mixed \\
         -p RestartForceExitStatus=${rebootCode} systemd-nspawn ${container.join(' ')}`);
     await this.untilBooted();
   }

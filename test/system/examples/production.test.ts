@@ -29,7 +29,8 @@ async function startPrometheus(machine: Machine): Promise<void> {
   const file = `${machine.name}/etc/prometheus/prometheus.yml`;
   box.write(file, machine.withOwnPaths(box.read(file)));
   box.write('alertmanager.cjs', alertmanager);
-  await machine.run(`sed -i 's/_interval: 10s/_interval: 1s/; s/for: 1m/for: 1s/' /etc/prometheus/*.yml
+  const quicker = 's/_interval: 10s/_interval: 1s/; s/for: 1m/for: 1s/';
+  await machine.run(`sed -i '${quicker}' /etc/prometheus/*.yml
     node alertmanager.cjs >alerts 2>&1 &
     prometheus --config.file=${file} --storage.tsdb.path=metrics \\
       --web.listen-address=127.0.0.1:9090 >prometheus.log 2>&1 &`);
