@@ -8,7 +8,6 @@ import {
   hasLocalCluster,
   NamedNodes,
   type NodesOptions,
-  usualAddress,
 } from '../src/admin/local-cluster/named-nodes.js';
 import { defaultDir } from '../src/admin/own-command.js';
 import {
@@ -41,8 +40,7 @@ export function withNodes(command: Command): Command {
   return withLogin(command)
     .option(
       '--connect <HOST:PORT,...>',
-      `client addresses of one or more nodes (default: the cluster in DIR, ${usualAddress} or ` +
-        ' the node in /etc/tgcache)',
+      "client addresses of one or more nodes (default: the cluster in DIR, or this machine's node)",
     )
     .option('--dir <DIR>', 'directory of a local cluster', defaultDir)
     .hook('preAction', (_, action) => findInstalledNode(action, { hasDefaultAddress: true }));

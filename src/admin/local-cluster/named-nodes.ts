@@ -20,7 +20,7 @@ export interface NodesOptions extends LoginOptions {
   readonly installed?: InstalledNode | undefined;
 }
 
-export const usualAddress = `127.0.0.1:${defaultClientPort}`;
+const usualAddress = `127.0.0.1:${defaultClientPort}`;
 
 export function hasLocalCluster(dir: string): boolean {
   return shardDirs(dir) !== null || readClusterFile(path.resolve(dir)) !== null;
