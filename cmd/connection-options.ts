@@ -1,7 +1,7 @@
 /** The shared command-line options for finding a cluster's nodes and logging in to them. */
 
 import type { Command } from 'commander';
-import type { NodeFinder } from '../src/admin/client/nodes.js';
+import type { InstalledNode, NodeFinder } from '../src/admin/client/nodes.js';
 import { isPortOpen } from '../src/admin/client/open-port.js';
 import { CommandError } from '../src/admin/command-error.js';
 import {
@@ -59,12 +59,14 @@ export async function findInstalledNode(
   const config = readInstalledConfig(paths, say);
   if (config === null) return;
   if (hasDefaultAddress && (await isDefaultAddressTaken(config, isPortOpen, say))) return;
-  command.setOptionValue('installed', installedNode(config, options, paths, say));
+  // Some commands work on files instead, and must not fail because of the node's certificates.
+  let node: InstalledNode | undefined;
+  command.setOptionValue('installed', () => (node ??= installedNode(config, options, paths, say)));
 }
 
 /** For commands that also log in to clusters that the installed node doesn't belong to. */
 export function refuseInstalledPassword({ installed }: NodesOptions): void {
-  if (!installed?.hasOwnPassword) return;
+  if (!installed?.().hasOwnPassword) return;
   throw new CommandError(
     "this command also logs in to other clusters, so it doesn't use the password in " +
       '/etc/tgcache. Put the password in TGCACHE_REQUIREPASS',

@@ -16,8 +16,8 @@ import { refuseShards } from './shards-file.js';
 
 export interface NodesOptions extends LoginOptions {
   readonly dir: string;
-  /** This machine's own node, if nothing else says where the command should go. */
-  readonly installed?: InstalledNode | undefined;
+  /** Returns this machine's own node. It's only set if the command has nowhere else to go. */
+  readonly installed?: () => InstalledNode;
 }
 
 const usualAddress = `127.0.0.1:${defaultClientPort}`;
@@ -36,7 +36,7 @@ export class NamedNodes implements NodeFinder {
 
   find(): Nodes {
     const { options } = this;
-    if (options.installed !== undefined) return options.installed.nodes;
+    if (options.installed !== undefined) return options.installed().nodes;
     const cluster = this.localCluster();
     if (cluster === null) {
       return { addresses: parseConnect(options.connect ?? usualAddress), ...loginOf(options) };
