@@ -99,6 +99,12 @@ export const agreedLimits = {
   historyRemovalsMax: 65_536,
   historyFencesMax: 1024,
   fenceBytesMax: 256,
+  /** Bounds on the prefixes that relays give a deadline, and on the causes that they report. */
+  relayedPrefixesMax: 100,
+  relayedPrefixBytesMax: 256,
+  relayCauseBytesMax: 500,
+  /** A relay counts as running for this long after its last report. */
+  relayRunningMs: 3000,
   /** Maximum number of prefixes in the setting `keep-prefixes`, whose keys are never evicted. */
   keepPrefixesMax: 100,
   /** Maximum number of members that HRANDFIELD returns if it may return one several times. */

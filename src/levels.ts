@@ -301,6 +301,11 @@ const table = {
    * that looks such a reply up in order to put its job back gets nil.
    */
   flushedPops: 15,
+  /**
+   * A prefix can have a deadline, which a relay keeps moving while it applies a database's
+   * invalidations. Once the deadline has passed, reads of the prefix's values miss.
+   */
+  relayDeadlines: 15,
 };
 
 /** The level of the cluster from which each feature or behavior is on. */

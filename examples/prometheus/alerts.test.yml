@@ -44,6 +44,23 @@ tests:
       - { eval_time: 20m, alertname: TgcacheOverloaded }
       - { eval_time: 20m, alertname: TgcacheMemoryFull }
       - { eval_time: 20m, alertname: TgcacheClientsRejected }
+  - name: a prefix past its deadline is reported by the leader, unless it recovers quickly
+    interval: 1m
+    input_series:
+      - { series: 'tgcache_raft_leader{instance="a"}', values: "1x20" }
+      - { series: 'tgcache_raft_leader{instance="b"}', values: "0x20" }
+      - { series: 'tgcache_relay_overdue{instance="a", db="2", prefix="shop:"}', values: "0x4 1 0x4 1x9" }
+      - { series: 'tgcache_relay_overdue{instance="b", db="2", prefix="shop:"}', values: "1x20" }
+    alert_rule_test:
+      - { eval_time: 5m, alertname: TgcacheRelayBehind }
+      - eval_time: 15m
+        alertname: TgcacheRelayBehind
+        exp_alerts:
+          - exp_labels: { severity: warning, db: "2", prefix: "shop:" }
+            exp_annotations:
+              summary: "Reads under shop: miss, because its relay is behind"
+              action: Check that tgcache-node relay run is running, and read its log. If the prefix isn't used any more, run relay retire.
+              manual: docs/develop/postgresql.md#when-the-relay-falls-behind
   - name: evicted keys without a TTL are reported for an hour, and a restart is not
     interval: 1m
     input_series:

@@ -96,6 +96,14 @@ groups:
           summary: "The link {{ $labels.link }} is paused, interrupted, refused or 30 seconds behind"
           action: Run link list to see the reason, and what to do if the lineages differ.
           manual: docs/scale/regions.md#lineages
+      - alert: TgcacheRelayBehind
+        expr: max by (db, prefix) (tgcache_relay_overdue and on (instance) tgcache_raft_leader == 1) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "Reads under {{ $labels.prefix }} miss, because its relay is behind"
+          action: Check that tgcache-node relay run is running, and read its log. If the prefix isn't used any more, run relay retire.
+          manual: docs/develop/postgresql.md#when-the-relay-falls-behind
       - alert: TgcacheSlotsUnserved
         expr: max(tgcache_shard_unserved_slots) > 0
         for: 30s

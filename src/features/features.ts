@@ -5,6 +5,7 @@ export { exporting } from './exporting/feature.js';
 export { http } from './http/feature.js';
 export { inspection } from './inspection/feature.js';
 export { links } from './links/feature.js';
+export { relays } from './relays/feature.js';
 export { search } from './search/feature.js';
 export { shardBackups } from './shard-backups/feature.js';
 export { shards } from './shards/feature.js';

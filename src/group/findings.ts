@@ -51,6 +51,9 @@ export const remedies = {
   'full-disk': 'Free up disk space. When disks are full, writes fail or nodes stop.',
   'memory-limit': 'Give the node more memory, or lower maxmemory.',
   link: 'Run link list to see the reason, and what to do if the lineages differ.',
+  relay:
+    "Check that tgcache-node relay run is running, and read its log. If the prefix isn't used " +
+    'any more, run relay retire.',
   certificate: 'Replace the certificate files. The node reloads them automatically.',
   backup:
     "Check the node's log for the reason, and make sure that backup-dir is writable and has " +

@@ -136,6 +136,12 @@ const pinned: Readonly<Record<number, Readonly<Record<string, number>>>> = {
     flushedBytesPerKeyMax: 1 * KiB,
     scanSkippedRecords: 8192,
   },
+  15: {
+    relayedPrefixesMax: 100,
+    relayedPrefixBytesMax: 256,
+    relayCauseBytesMax: 500,
+    relayRunningMs: 3000,
+  },
 };
 const actual = { ...agreedLimits, FAR_DUE_MAX_MS };
 

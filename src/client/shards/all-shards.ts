@@ -5,8 +5,10 @@ type SendToShard = (command: Command) => Promise<unknown>;
 type Combine = (replies: readonly unknown[]) => unknown;
 
 const first: Combine = ([reply]) => reply;
+const total: Combine = (counts) => counts.reduce((sum: number, count) => sum + Number(count), 0);
 const combiners: ReadonlyMap<string, Combine> = new Map<string, Combine>([
-  ['dbsize', (sizes) => sizes.reduce((sum: number, size) => sum + Number(size), 0)],
+  ['dbsize', total],
+  ['tgcache relay-retire', total],
   ['keys', (lists) => lists.flat()],
   ['script exists', inAll],
   ...[

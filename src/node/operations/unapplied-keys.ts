@@ -31,7 +31,7 @@ export class UnappliedKeys {
   private anyKeyIndex = 0;
   private newestStampMs = 0;
   private keyspace: Keyspace | null = null;
-  /** No key expires before this time. */
+  /** No key expires, and no relayed prefix reaches its deadline, before this time. */
   private nextDueMs = 0;
   private term = -1;
   /** The last entry that was looked at, and the applied index at that time. */
@@ -68,7 +68,7 @@ export class UnappliedKeys {
       if (entry.kind === 'command') this.note(entry);
     }
     this.applied = appliedIndex;
-    this.nextDueMs = keyspace.nextDueMs() || Number.POSITIVE_INFINITY;
+    this.nextDueMs = keyspace.nextDeadlineMs() || Number.POSITIVE_INFINITY;
     return true;
   }
 
@@ -85,6 +85,9 @@ export class UnappliedKeys {
     for (const at of keyPositions(spec, args)) {
       if (this.isNamed(args, at)) return false;
       if (!mayExpire) continue;
+      const { relayed, nowMs } = keyspace;
+      if (relayed.hides(args, at, database, untilMs) && !relayed.hides(args, at, database, nowMs))
+        return false;
       const record = keyspace.find(args.bytes, args.start(at), args.end(at), database);
       if (record !== ABSENT && keyspace.firstDueMs(record) <= untilMs) return false;
     }

@@ -6,7 +6,7 @@ import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import { writeValue } from '../../resp/reply-fields.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
-import { fenceSpec, raiseLevelSpec } from '../../statemachine/api/commands.js';
+import { fenceSpec, raiseLevelSpec, relayCommands } from '../../statemachine/api/commands.js';
 import type { Client } from '../clients/client.js';
 import type { Extensions } from '../extensions.js';
 import type { LiveSettings } from '../live-settings.js';
@@ -177,6 +177,7 @@ function stateCommands(parts: ServerCommandParts): LocalSpec[] {
       ...memberCommands(parts),
       raiseLevelSpec,
       fenceSpec,
+      ...relayCommands,
       ...tokenCommands(parts),
       ...parts.extensions.all.flatMap(({ subcommands = [] }) => subcommands),
     ]),

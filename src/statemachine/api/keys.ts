@@ -14,3 +14,4 @@ export type {
 } from '../keyspace/records/key-listener.js';
 export { ABSENT, KEY_BYTES_MAX, Protection } from '../keyspace/records/record-table.js';
 export { AHEAD_MAX } from '../keyspace/state/key-prefetcher.js';
+export { hasRelay, type RelayDeadline } from '../keyspace/state/relay-deadlines.js';

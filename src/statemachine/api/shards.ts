@@ -3,6 +3,7 @@ export { HASH_SLOTS, slotOf, slotOfPrefix } from '../bytes/hash-slot.js';
 export { SlotUse } from '../keyspace/state/served-slots.js';
 export { TreeChanges, type TreeCopy } from '../keyspace/trees/tree-changes.js';
 export { slotOfElements } from '../parts/handed-out/hand-out-commands.js';
+export { movedDeadlines } from '../parts/relays/deadline-rules.js';
 export {
   type Census,
   knownShards,

@@ -16,6 +16,7 @@ import type { KeyListener } from './records/key-listener.js';
 import type { Capacity } from './state/capacity.js';
 import type { KeyspaceStats } from './state/keyspace-stats.js';
 import type { PolicyName } from './state/policy-numbers.js';
+import type { RelayDeadline, RelayDeadlines } from './state/relay-deadlines.js';
 import type { HistoryMark, RemovalHistory } from './state/removal-history.js';
 import type { Savepoints } from './state/savepoints.js';
 import type { ServedSlots } from './state/served-slots.js';
@@ -133,6 +134,7 @@ export interface StreamedView extends KeyspaceView {
   /** Returns the hash by which `misses` knows the key in argument `index`. */
   hashOf(args: Args, index: number, database: number): number;
   readonly names: ProtectedNames;
+  readonly relayed: RelayDeadlines;
   /** The number of keys that no policy may evict, and their total charge. */
   readonly protectedKeys: number;
   readonly protectedBytes: number;
@@ -179,6 +181,8 @@ export interface KeyProtection {
   retain(record: number): void;
   /** Applies a new value of `keep-prefixes`. */
   protectPrefixes(text: string): void;
+  /** Replaces the relayed prefixes' deadlines. One call may add or remove prefixes, but not both. */
+  setRelayed(all: readonly RelayDeadline[]): void;
   /** Returns true if `default-ttl` and `max-ttl` don't apply, because the key is protected. */
   isExempt(record: number): boolean;
 }

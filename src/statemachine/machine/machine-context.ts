@@ -73,6 +73,14 @@ export class LocalReadContext implements ReadContext {
     return record;
   }
 
+  findFresh(args: Args, index: number): number {
+    const { relayed, nowMs } = this.keyspace;
+    if (!relayed.hides(args, index, this.database, nowMs)) return this.find(args, index);
+    this.misses++;
+    this.missed(args, index);
+    return ABSENT;
+  }
+
   missed(args: Args, index: number, wanted: Wanted = 'value'): void {
     if (this.counts && wanted === 'value') this.onMiss?.(args, index, this.database);
     const { listener } = this.keyspace;
@@ -136,6 +144,13 @@ export class LogApplyContext implements ApplyContext {
     if (record === ABSENT) this.missed(args, index, wanted);
     else if (args !== this.writeArgs) this.keyspace.touch(record);
     return record;
+  }
+
+  findFresh(args: Args, index: number): number {
+    const { relayed, nowMs } = this.keyspace;
+    if (!relayed.hides(args, index, this.database, nowMs)) return this.find(args, index);
+    this.missed(args, index);
+    return ABSENT;
   }
 
   missed(args: Args, index: number, wanted: Wanted = 'value'): void {

@@ -9,6 +9,7 @@ import { indexesPart } from '../parts/indexes/indexes-part.js';
 import { linksPart } from '../parts/links/links-part.js';
 import { sessionsPart } from '../parts/once/sessions-part.js';
 import type { Part, PartHost, PartView } from '../parts/part.js';
+import { relaysPart } from '../parts/relays/relays-part.js';
 import { shardsPart } from '../parts/shards/shards-part.js';
 import { waitedNamesPart } from '../parts/waited-names/waited-names-part.js';
 import type { DatabaseWatcher, KnownParts, WriteGuard, WriteSpec } from '../specs/command-spec.js';
@@ -22,6 +23,7 @@ export const allParts: readonly Part[] = [
   shardsPart,
   indexesPart,
   historyPart,
+  relaysPart,
 ];
 
 /** The names and chunk kinds that identify the parts in a snapshot. */

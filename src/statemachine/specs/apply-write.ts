@@ -79,7 +79,7 @@ function isHarmlessRename(context: ReadContext, { name }: WriteSpec, args: Args)
   if (policy === 'noeviction' || (isVolatile(policy) && keyspace.dueMs(record) === 0)) return true;
   if (
     policy === 'reloadable-tlru' &&
-    !keyspace.names.isReloadable(args.bytes, args.start(2), args.end(2))
+    !keyspace.names.isReloadable(args.bytes, args.start(2), args.end(2), context.database)
   )
     return true;
   const isEvictableQueue = keyspace.names.isEvictableQueue(args.bytes, args.start(2), args.end(2));

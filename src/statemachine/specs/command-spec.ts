@@ -309,6 +309,8 @@ export interface ReadContext {
    * Looks up a key argument, and counts that as a use for eviction. Returns its record or ABSENT.
    */
   find(args: Args, index: number, wanted?: Wanted): number;
+  /** Like find(), but misses if the key is under a relayed prefix whose deadline has passed. */
+  findFresh(args: Args, index: number): number;
   /** Looks up a key argument without recording a use (TYPE, TTL, EXISTS ...). */
   peek(args: Args, index: number): number;
   /**

@@ -25,6 +25,8 @@ export const findingMeanings: Readonly<Record<Check, string>> = {
   'full-disk': "A node's disk is nearly full.",
   'memory-limit': "The data or `maxmemory` is too large for a node's memory.",
   link: 'A link is paused, interrupted, refused or behind.',
+  relay:
+    'Reads under a prefix miss, because its [relay](../develop/postgresql.md) has fallen behind.',
   certificate: 'A certificate expires soon.',
   backup: 'A node has missed a backup.',
   clock: "A node's clock differs from the other nodes' clocks.",
@@ -40,6 +42,7 @@ export const relatedFindings: Readonly<Record<string, Check>> = {
   TgcacheNodeDown: 'unreachable',
   TgcacheNoLeader: 'no-leader',
   TgcacheQueueStuck: 'stuck-queue',
+  TgcacheRelayBehind: 'relay',
   TgcacheSlotsUnserved: 'unserved-slots',
 };
 

@@ -10,7 +10,11 @@ function world(dueMs: number) {
   const clock = { now: 1000 };
   const machine = {
     nowMs: 1000,
-    keyspace: { nowMs: 1000, nextDueMs: () => (clock.now > dueMs ? 0 : dueMs), workOwed: false },
+    keyspace: {
+      nowMs: 1000,
+      nextDeadlineMs: () => (clock.now > dueMs ? 0 : dueMs),
+      workOwed: false,
+    },
   };
   const stamps: number[] = [];
   const consensus = {

@@ -121,6 +121,12 @@ export async function versionOf(
   return version;
 }
 
+/** Returns true if the key's prefix is past its deadline. Call it after a read of the key. */
+function isHidden({ server, caller, named }: Exchange): boolean {
+  const keyspace = server.group.keyspace();
+  return keyspace.relayed.hides(commandOf(named.key!), 0, caller.client.database, keyspace.nowMs);
+}
+
 async function getKey(exchange: Exchange): Promise<void> {
   const { caller, request, response, named } = exchange;
   await select(exchange);
@@ -157,6 +163,8 @@ async function getKey(exchange: Exchange): Promise<void> {
   if (version) headers.etag = tagOf(version);
   Object.assign(headers, ttlHeaders(ttlMs, exchange.server.clock.wallMs()));
   if (version === null && match !== undefined) throw noVersion();
+  // GET misses by itself, but these answers don't depend on it.
+  if (version && early === null && isHidden(exchange)) throw noSuchKey();
   if (version && !isMatched(version, request.headers)) throw hasChanged();
   if (version && isExcluded(version, request.headers)) {
     return void response.writeHead(304, headers).end();
@@ -166,7 +174,8 @@ async function getKey(exchange: Exchange): Promise<void> {
   const found = isWrongType(reply) ? await collectionAt(exchange, reply) : throwIfError(reply);
   if (isWrongType(reply)) headers['content-type'] = 'application/json; charset=utf-8';
   if (pieces.isBegun) return void response.end();
-  if (found === null || ttlMs === -2 || (isHead && version === 0)) throw noSuchKey();
+  if (found === null || ttlMs === -2 || (isHead && (version === 0 || isHidden(exchange))))
+    throw noSuchKey();
   const length = Buffer.isBuffer(found) ? found.length : Number(found);
   response.writeHead(200, { ...headers, 'content-length': length });
   response.end(Buffer.isBuffer(found) ? found : undefined);

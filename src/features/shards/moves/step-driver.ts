@@ -9,6 +9,7 @@ import {
   Answer,
   type BatchHead,
   type Giving,
+  movedDeadlines,
   slotOf,
   slotOfElements,
   slotTable,
@@ -137,7 +138,9 @@ export class StepDriver {
       await this.sendLastChanges(copy, behindMs);
       this.checkLevel();
       const indexes = jsonText(group.state.indexes.inSlots((slot) => this.isMoving[slot] === 1));
-      this.track(this.target.apply('take', this.stepHeader, [indexes, ...this.waitedNames()]));
+      const deadlines = movedDeadlines(group.keyspace(), this.isMoving, shiftMs);
+      const details = { ...this.stepHeader, ...(deadlines.length > 0 && { deadlines }) };
+      this.track(this.target.apply('take', details, [indexes, ...this.waitedNames()]));
       if ((await this.awaitAnswers(0)) !== Answer.taken) throw this.failureOf(Answer.refused);
       return copy.foundBytes;
     } finally {

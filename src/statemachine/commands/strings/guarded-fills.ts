@@ -27,7 +27,8 @@ export function checkPosition(args: Args, at: number): string | null {
   return 'ERR invalid position: pass the first element of the reply to TGCACHE GET';
 }
 
-function suffixOf({ keyspace }: ReadContext, args: Args, key: number): string {
+/** Returns the `@SHARD@EPOCH` part of a position for the key in argument `key`, if it has one. */
+export function suffixOf({ keyspace }: ReadContext, args: Args, key: number): string {
   return (
     keyspace.slots.shard?.positionSuffix(slotOf(args.bytes, args.start(key), args.end(key))) ?? ''
   );

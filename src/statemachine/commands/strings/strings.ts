@@ -6,7 +6,7 @@ import { parseInt64 } from '../../bytes/numbers.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
 import type { ApplyContext, KeyspaceSpec, ReadContext } from '../../specs/command-spec.js';
 import { elementBytes } from '../../specs/held-reply.js';
-import { invalidateAbsent, removeKey } from '../../specs/key-access.js';
+import { invalidateAbsent, ofType, removeKey } from '../../specs/key-access.js';
 import { replyLimited } from '../../specs/reply-limit.js';
 import {
   allKeys,
@@ -29,11 +29,12 @@ import {
   peekString,
   replyString,
   stringBytes,
+  stringCode,
   tooLong,
 } from './string-values.js';
 
 function get(context: ReadContext, args: Args, reply: ReplySink): void {
-  const record = findString(context, args, 1, reply);
+  const record = ofType(stringCode, context, context.findFresh(args, 1), reply);
   if (record !== null) replyString(context.keyspace, record, reply);
 }
 
@@ -84,7 +85,7 @@ export function replyStrings(
 }
 
 function stringRecord(context: ReadContext, args: Args, index: number): number {
-  const record = context.find(args, index);
+  const record = context.findFresh(args, index);
   return isString(context, record) ? record : ABSENT;
 }
 

@@ -4,14 +4,15 @@
  * their keys, because an empty queue has no key. A name applies to all databases. Blocking doesn't
  * protect names that match the `evictable-queues` setting.
  *
- * It also knows the names that count as reloadable, because they match that setting or are under
- * `evict-prefixes`.
+ * It also knows the names that count as reloadable, because they match that setting, or are under
+ * `evict-prefixes` or a relayed prefix.
  */
 import { agreedLimits } from '../../../agreed-limits.js';
 import { globMatchesRange } from '../../bytes/glob.js';
 import { latin1Bytes, latin1Text } from '../../bytes/latin1.js';
 import { decodePrefix, startsWith } from '../../bytes/prefixes.js';
 import { hashBytes } from '../records/key-hash.js';
+import { RelayDeadlines } from '../state/relay-deadlines.js';
 
 const decodeList = (text: string): Uint8Array[] =>
   text === '' ? [] : text.split(' ').map(decodePrefix);
@@ -26,6 +27,7 @@ export class ProtectedNames {
   /** The value of `evict-prefixes`, in the same format. */
   private evictText = '';
   private evictPrefixes: readonly Uint8Array[] = [];
+  readonly relayed = new RelayDeadlines();
   /** The names that clients have waited for, with their hashes. The last one is the newest. */
   private readonly waitedFor = new Map<string, number>();
   /** Counts those names by hash, so that most other keys are ruled out without making a string. */
@@ -86,7 +88,7 @@ export class ProtectedNames {
   }
 
   get hasReloadableNames(): boolean {
-    return this.evictPrefixes.length > 0 || this.hasPatterns;
+    return this.evictPrefixes.length > 0 || this.hasPatterns || this.relayed.all.length > 0;
   }
 
   /** Changes whenever the settings that make names reloadable do. */
@@ -94,7 +96,8 @@ export class ProtectedNames {
     return `${this.evictText}\n${this.patternText}`;
   }
 
-  isReloadable(bytes: Uint8Array, start: number, end: number): boolean {
+  isReloadable(bytes: Uint8Array, start: number, end: number, database: number): boolean {
+    if (Number.isFinite(this.relayed.untilMsOf(bytes, start, end, database))) return true;
     for (const prefix of this.evictPrefixes) if (startsWith(bytes, start, end, prefix)) return true;
     return this.isEvictableQueue(bytes, start, end);
   }

@@ -17,7 +17,8 @@ export function isReloadableKey(
   if (!names.hasReloadableNames) return false;
   // A key's name is stored just before its value.
   const { bytes, start } = state.valueAt(record);
-  return names.isReloadable(bytes, start - state.records.keyLength(record), start);
+  const database = state.databases.external(state.records.database(record));
+  return names.isReloadable(bytes, start - state.records.keyLength(record), start, database);
 }
 
 export class ReloadableTlruPolicy extends TlruPolicy {

@@ -9,6 +9,7 @@
  * - SHARD-END makes the shard an ordinary cluster again.
  * - SHARD-RULE takes a rule's name, and its details as JSON. For `take`, these are followed by the
  *   slots' search indexes as JSON, and by the names of their keys that clients have blocked on.
+ *   Its details also include the `deadlines` of relayed prefixes, if the source has any.
  * - SHARD-STORE takes a `BatchHead` as JSON, and a batch of keys (moved-keys.ts).
  * - SHARD-SWEEP deletes some of the leftover keys in slots that belong to other shards.
  */
@@ -23,6 +24,7 @@ import type { ApplyContext, CommandFlag, WriteSpec } from '../../specs/command-s
 import { noCheck, noKeys, writeSpec } from '../../specs/spec-helpers.js';
 import { IndexDefinitions } from '../indexes/indexes-part.js';
 import { LinkState } from '../links/link-state.js';
+import { type MovedDeadline, takeDeadlines } from '../relays/deadline-rules.js';
 import { swept } from './giving.js';
 import { assertOwnership } from './invariants.js';
 import { type Beginning, disableError, firstState } from './membership.js';
@@ -89,6 +91,7 @@ function applyRule(shards: Shards, state: ShardState, args: Args, { parts }: App
     indexes.replace(index, text, '');
   }
   if (answer !== Answer.taken || next === state) return answer;
+  takeDeadlines(shards.keyspace, (details as { deadlines?: MovedDeadline[] }).deadlines ?? []);
   for (const [index, text] of JSON.parse(args.text(3)) as [string, string][])
     indexes.replace(index, '', text);
   for (let key = 4; key < args.count; key++) shards.keyspace.protectWaitedFor(args.view(key));

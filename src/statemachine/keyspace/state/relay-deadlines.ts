@@ -1,0 +1,72 @@
+/**
+ * The prefixes whose values a relay invalidates for a database, each with the deadline until which
+ * those values may be served. parts/relays/ changes and stores them, and explains the rules.
+ */
+import { agreedLimits } from '../../../agreed-limits.js';
+import type { Args } from '../../../resp/args.js';
+import { latin1Bytes } from '../../bytes/latin1.js';
+import { isLibraryKey } from '../../bytes/library-keys.js';
+import { startsWith } from '../../bytes/prefixes.js';
+
+/** All times are log times, and all texts have one character per byte. */
+export interface RelayDeadline {
+  readonly database: number;
+  readonly prefix: string;
+  /** Reads miss from this time on. It is 0 while there is no valid proof at all. */
+  readonly untilMs: number;
+  /** Passes that began before this time don't count. If it is null, the next report sets it. */
+  readonly passesFromMs: number | null;
+  /** When a relay last reported, or 0. */
+  readonly reportedMs: number;
+  /** Why that relay had no proof. Empty if it had one. */
+  readonly cause: string;
+}
+
+/** Returns true if a relay has reported recently. */
+export function hasRelay({ reportedMs }: RelayDeadline, nowMs: number): boolean {
+  return reportedMs > 0 && nowMs - reportedMs < agreedLimits.relayRunningMs;
+}
+
+export class RelayDeadlines {
+  all: readonly RelayDeadline[] = [];
+  /** The earliest deadline. Until then, this comparison is all that a read costs. */
+  private firstMs = Number.POSITIVE_INFINITY;
+  /** The bytes of each prefix in `all`. */
+  private prefixes: readonly Uint8Array[] = [];
+
+  use(all: readonly RelayDeadline[]): void {
+    this.all = all;
+    this.prefixes = all.map(({ prefix }) => latin1Bytes(prefix));
+    this.firstMs = Math.min(...all.map(({ untilMs }) => untilMs));
+  }
+
+  find(database: number, prefix: string): RelayDeadline | undefined {
+    return this.all.find((each) => each.database === database && each.prefix === prefix);
+  }
+
+  /** Returns true if, at this log time, a read of the key in argument `index` must miss. */
+  hides(args: Args, index: number, database: number, nowMs: number): boolean {
+    if (nowMs < this.firstMs) return false;
+    const untilMs = this.untilMsOf(args.bytes, args.start(index), args.end(index), database);
+    return untilMs <= nowMs && !isLibraryKey(args, index);
+  }
+
+  /** Returns the deadline that applies to a key, or Infinity if it is under none of the prefixes. */
+  untilMsOf(bytes: Uint8Array, start: number, end: number, database: number): number {
+    const { all, prefixes } = this;
+    let untilMs = Number.POSITIVE_INFINITY;
+    for (let at = 0; at < all.length; at++) {
+      if (all[at]!.database === database && startsWith(bytes, start, end, prefixes[at]!))
+        untilMs = Math.min(untilMs, all[at]!.untilMs);
+    }
+    return untilMs;
+  }
+
+  /** Returns the first deadline after this log time, or Infinity. */
+  nextAfter(nowMs: number): number {
+    if (nowMs < this.firstMs) return this.firstMs;
+    let nextMs = Number.POSITIVE_INFINITY;
+    for (const { untilMs } of this.all) if (untilMs > nowMs) nextMs = Math.min(nextMs, untilMs);
+    return nextMs;
+  }
+}
