@@ -47,6 +47,7 @@ export function addRatesCommands(program: Command): void {
       )
       .addOption(new Option('--quick', 'short rounds').implies({ rounds: 5, seconds: 0.6 }))
       .addOption(baseline)
+      .option('--deadline', "put this build's keys under a relayed prefix")
       .option('--at-once', 'at a fixed rate, load all servers at the same time')
       .option('--counts', 'count what each process of Node.js does for a command (Linux)')
       .option('--json <file>', 'write all figures')

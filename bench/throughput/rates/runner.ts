@@ -1,5 +1,6 @@
 /** Measures one row of the table: starts its deployments, and sends them its load in turns. */
 
+import { ask as askAll } from '../../../src/admin/client/ask.js';
 import { closedLoop } from '../../lib/load/closed-loop.js';
 import { etcdLoop, fillEtcd } from '../../lib/load/etcd-loop.js';
 import { fillKeys, inBatches } from '../../lib/load/fill.js';
@@ -28,6 +29,8 @@ export interface RunOptions {
   readonly atOnce?: true;
   /** Prints what each process does for a command. Counting takes time itself. */
   readonly counts?: true;
+  /** Puts this build's keys under a relayed prefix, whose deadline doesn't pass. */
+  readonly deadline?: true;
 }
 
 interface Target {
@@ -68,6 +71,7 @@ export async function measureRow(row: Row, options: RunOptions): Promise<Turns> 
         shared?.writable ?? (await (options.counts ? withProbe(() => start(dist)) : start(dist)));
       targets.push({ deployment, writable, peer: { ...writable, ...view?.(writable) } });
       if (shared === undefined) await fill(targets.at(-1)!, row);
+      if (options.deadline && targets.length === 1) await giveDeadline(writable);
     }
     const ofNodeJs = targets.filter(({ deployment }) => deployment.needs === undefined);
     await compile(ofNodeJs, row, options.warmUp);
@@ -126,6 +130,17 @@ async function fill({ deployment, writable }: Target, row: Row): Promise<void> {
     10_000,
   );
   if (!reply.startsWith('+OK')) throw new Error(`The memory limit was refused: ${reply}`);
+}
+
+/** Sends what a relay sends for one proof, with a lag of a day. */
+async function giveDeadline({ ports }: Peer): Promise<void> {
+  const node = { address: { host: '127.0.0.1', port: ports[0]! }, password: '', timeoutMs: 10_000 };
+  const names = ['key:\0source:', 'key:'];
+  const report = ['TGCACHE', 'RELAY-REPORT', ...names, ''];
+  const [, stamp] = await askAll({ ...node, commands: [['SET', names[0]!, 'proof '], report] });
+  const renewal = ['TGCACHE', 'RELAY-RENEW', ...names, 'proof', String(stamp), '0', '86400000'];
+  const [reply] = await askAll({ ...node, commands: [renewal] });
+  if (Number(reply) !== 1) throw new Error(`The deadline was refused: ${stamp} ${reply}`);
 }
 
 async function turn(target: Target, row: Row, measureMs: number): Promise<LoadResult> {

@@ -8,15 +8,18 @@
  * 3. After the faults, reads become near hits. Without faults no proof lapses, and only the first
  *    relay clears the prefix.
  * 4. The outbox becomes empty.
+ *
+ * With `hasPlainReaders`, rules 1 and 3 also apply to the applications in plain-readers.ts.
  */
 import * as library from '../../../src/client/index.js';
-import type { Invalidation } from '../../../src/client/source/source.js';
+import type { Invalidation, InvalidationSource } from '../../../src/client/source/source.js';
 import { now, pass, until } from '../scenario/index.js';
 import { restart } from '../scenario/shards.js';
 import { backupOf } from '../sim/backups.js';
 import { catchAll } from './check.js';
 import { Database, type Found, type Row } from './database.js';
 import { ModelOutbox } from './outbox.js';
+import { PlainReaders, plainKeys } from './plain-readers.js';
 import { keys as busyKeys, intended, prefix, World } from './world.js';
 
 /** Each key changes rarely, so that no later commit hides a lost invalidation. */
@@ -33,7 +36,10 @@ interface Process {
   end(isCrash: boolean): Promise<void>;
 }
 
-export async function checkSource(seed: number): Promise<World['violations']> {
+export async function checkSource(
+  seed: number,
+  { hasPlainReaders = false } = {},
+): Promise<World['violations']> {
   const world = new World(seed, library);
   const restore = ['unhandledRejection', 'uncaughtException'].map((event) =>
     catchAll(event, (error) => error === intended || world.violate(2, `${event}: ${error}`)),
@@ -42,7 +48,7 @@ export async function checkSource(seed: number): Promise<World['violations']> {
     await world.start();
     await Promise.all(world.processes.map(({ cache }) => cache.close()));
     await world.keyv?.disconnect();
-    await new Run(world).run();
+    await new Run(world, hasPlainReaders).run();
     await world.end();
   } finally {
     for (const back of restore) back();
@@ -60,15 +66,23 @@ class Run {
   private started = 0;
   private slowMs = 0;
   private readonly hasFaults: boolean;
+  private readonly plain: PlainReaders | null;
 
-  constructor(private readonly world: World) {
+  constructor(
+    private readonly world: World,
+    hasPlainReaders: boolean,
+  ) {
     this.hasFaults = !world.oneIn(5);
+    this.plain = hasPlainReaders
+      ? new PlainReaders(world, this.database, this.outbox, (name) => this.newSource(name))
+      : null;
   }
 
   async run(): Promise<void> {
     const { world } = this;
     await this.limitKeys(world.pick(0, 0, 12));
     for (let count = 2 + world.below(2); count > 0; count--) await this.addProcess();
+    if (this.plain !== null) await this.plain.startRelays();
     await this.warm();
     let isOver = false;
     const story = (this.hasFaults ? this.disturb() : pass(3000)).finally(() => {
@@ -77,10 +91,12 @@ class Run {
     while (!isOver) {
       if (world.oneIn(10)) this.commit(world.pick(...keys));
       else this.read(world.pick(...this.processes), world.pick(...keys));
+      this.plain?.act();
       await pass(world.pick(0.3, 2, 10, 30, 100, 200));
     }
     await story;
     await this.checkEnd();
+    if (this.plain !== null) await this.plain.checkEnd();
     await Promise.all(Array.from(this.processes, (process) => process.end(false)));
   }
 
@@ -91,7 +107,7 @@ class Run {
   }
 
   private async addProcess(): Promise<void> {
-    const { world, outbox } = this;
+    const { world } = this;
     const name = `process ${this.started++}`;
     const client = await library.connect({ servers: world.pick(...world.clusters).urls });
     const [maxLag, maxStaleness] = [world.pick(1000, 1000, 2000), world.pick(100, 300, 1000)];
@@ -104,14 +120,7 @@ class Run {
       maxLag,
       maxStaleness,
     };
-    const source = outbox.source(async (step) => {
-      await pass(this.slowMs + world.pick(0.3, 1, 5));
-      const { trap } = this;
-      if (trap?.step !== step) return;
-      this.trap = null;
-      world.tell(`the relay of ${name} is held ${step}`);
-      await trap.spring();
-    });
+    const source = this.newSource(name);
     const cache = library.nearCache(client, { ...options, prefix, source });
     cache.on('unproven', ({ message }) => {
       world.tell(`${name}: ${message}`);
@@ -130,6 +139,18 @@ class Run {
       },
     };
     this.processes.add(process);
+  }
+
+  private newSource(name: string): InvalidationSource {
+    const { world, outbox } = this;
+    return outbox.source(async (step) => {
+      await pass(this.slowMs + world.pick(0.3, 1, 5));
+      const { trap } = this;
+      if (trap?.step !== step) return;
+      this.trap = null;
+      world.tell(`the relay of ${name} is held ${step}`);
+      await trap.spring();
+    });
   }
 
   private commit(key: string): void {
@@ -154,6 +175,7 @@ class Run {
   /** Only a key that is cached can show that its invalidation is lost. */
   private warm(): Promise<void> {
     for (const key of keys) this.read(this.world.pick(...this.processes), key, false, 'getOrLoad');
+    this.plain?.warm();
     return pass(350);
   }
 
@@ -197,7 +219,7 @@ class Run {
   }
 
   private async disturb(): Promise<void> {
-    const { world } = this;
+    const { world, plain } = this;
     const faults = [
       () => world.disturb(),
       () => this.stopDatabase(),
@@ -207,6 +229,7 @@ class Run {
       () => this.atStep(() => this.replaceRelay()),
       () => this.restoreCluster(),
       () => this.restoreCluster(),
+      ...(plain === null ? [] : [() => this.stopRelayRuns(plain), () => this.failAfterPass(plain)]),
     ];
     for (let count = 0; count < 3; count++) {
       await world.pick(...faults)();
@@ -228,6 +251,8 @@ class Run {
 
   private commitDuring(ms: number): Promise<unknown> {
     for (const key of keys) if (this.world.oneIn(3)) this.commit(key);
+    for (const key of plainKeys)
+      if (this.plain !== null && this.world.oneIn(3)) this.plain.commit(key);
     return pass(ms);
   }
 
@@ -235,6 +260,18 @@ class Run {
     const relay = [...this.processes].find(({ cache }) => cache.stats.source!.relaying);
     await relay?.end(!this.world.oneIn(3));
     await this.addProcess();
+  }
+
+  private async stopRelayRuns(plain: PlainReaders): Promise<void> {
+    await plain.stopRelays(!this.world.oneIn(3));
+    await (this.world.oneIn(2) ? this.stopDatabase() : this.commitDuring(2500));
+    await plain.startRelays();
+  }
+
+  /** A slow pass succeeds, but is the last one, so nothing applies what was committed during it. */
+  private async failAfterPass(plain: PlainReaders): Promise<void> {
+    await this.atStep(() => this.commitDuring(plain.maxLagMs / 2), 'after read');
+    await this.stopDatabase();
   }
 
   private async slowDatabase(): Promise<void> {
@@ -253,7 +290,7 @@ class Run {
     outbox.isDown = false;
     if (world.oneIn(2)) return;
     world.tell('the database is restored');
-    for (const key of keys) this.database.change(key, true)(outbox);
+    for (const key of [...keys, ...plainKeys]) this.database.change(key, true)(outbox);
     outbox.stored = null;
   }
 

@@ -13,7 +13,7 @@ const locations: Readonly<Record<string, readonly string[]>> = {
   simulations: under('system/', 'cluster/sim'),
   data: under('system/', 'features', 'move', 'statemachine', 'storage'),
   nodes: ['test/system'],
-  clients: under('system/', 'client', 'cluster/clients'),
+  clients: under('system/', 'client', 'cluster/clients', 'relay'),
   upgrades: [
     'test/system/cluster/upgrade',
     ...under('soak/cluster/', 'upgrade-shards', 'upgrade-with-lease'),

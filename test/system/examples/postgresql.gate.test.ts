@@ -23,10 +23,10 @@ it('the shop follows its database', async () => {
 });
 
 it('the code and the SQL of the guide run', async () => {
-  const guide = readFileSync(
-    new URL('../../../docs/develop/postgresql.md', import.meta.url),
-    'utf8',
-  );
+  const guide = ['develop', 'reference']
+    .map((part) => new URL(`../../../docs/${part}/postgresql.md`, import.meta.url))
+    .map((page) => readFileSync(page, 'utf8'))
+    .join('');
   const [shop, node] = [await Shop.create(server()), await startNode()];
   const blocks = Array.from(guide.matchAll(/^```js\n(.*?)^```/gms), ([, code]) => code);
   const code = resolveClientImports(blocks.join(''));
@@ -38,6 +38,6 @@ it('the code and the SQL of the guide run', async () => {
   const words = ['--input-type=module', '-e', script];
   expect((await promisify(execFile)(process.execPath, words, { env })).stdout).toBe('0,5\n');
   const statements = Array.from(guide.matchAll(/`((?:SELECT|WITH) .*?)`/g), ([, sql]) => sql!);
-  expect(statements).toHaveLength(9);
+  expect(statements).toHaveLength(8);
   for (const statement of ['CREATE ROLE app', ...statements]) await shop.sql(statement);
 });

@@ -1,6 +1,7 @@
 /**
  * The prefixes whose values a relay invalidates for a database, each with the deadline until which
- * those values may be served. parts/relays/ changes and stores them, and explains the rules.
+ * those values may be served. parts/relays/ changes and stores them, and src/relay/README.md
+ * explains the rules.
  */
 import { agreedLimits } from '../../../agreed-limits.js';
 import type { Args } from '../../../resp/args.js';

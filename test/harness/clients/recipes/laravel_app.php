@@ -5,7 +5,7 @@ foreach (['Cache', 'Redis', 'Events'] as $part) require "Illuminate/$part/autolo
 require 'Predis/autoload.php';
 foreach (glob(__DIR__.'/../../../../examples/laravel/*.php') as $file) require $file;
 
-function makeCache(string $client, string $driver, string $port, array $store = [], array $options = [], bool $hasEvents = true)
+function makeCache(string $client, string $driver, string $port, array $store = [], array $options = [], bool $hasEvents = true, array $connections = [])
 {
     $app = new Illuminate\Container\Container;
     $app['config'] = ['cache.prefix' => 'cache', 'cache.stores.main' => ['driver' => $driver, ...$store]];
@@ -19,6 +19,7 @@ function makeCache(string $client, string $driver, string $port, array $store = 
         'options' => ['prefix' => 'app_', ...$serializer, ...$options],
         'default' => $server,
         'other' => [...$server, 'options' => ['prefix' => 'other_']],
+        ...$connections,
     ]);
     (new Illuminate\Cache\CacheServiceProvider($app))->register();
     (new App\Cache\GuardedCacheProvider($app))->register();
