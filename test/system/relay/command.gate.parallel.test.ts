@@ -69,7 +69,9 @@ it('existing keys need --clear once per database number, even if the cluster is 
   expect(await shell.attempt(`${run} --db 1`)).toMatchObject({ code: 3 });
 });
 
-it('a restricted user relays several prefixes, and hears about tags and missing watches', async () => {
+it('a restricted user relays several prefixes, and is warned about their watches', {
+  tags: 'release',
+}, async () => {
   const shop = await Shop.createUnwatched(server());
   const { shell, client } = await prepare(shop);
   await shell.run('tgcache-node relay install --print | psql "$DATABASE_URL" -v ON_ERROR_STOP=1');

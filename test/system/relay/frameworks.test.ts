@@ -69,6 +69,7 @@ async function startSite(cluster: TestCluster, applications: readonly Applicatio
   const watch = () => shell.run(applications.map(({ commands }) => commands[0]).join('\n'));
   await watch();
   const relays = applications.map(({ commands }) => shell.start(commands[1]));
+  for (const { logged } of relays) await logged('has caught up');
   const env = { ...shell.env, PYTHONPATH, PYTHONDONTWRITEBYTECODE: '1' };
   const clients = applications.map(({ name, program: [interpreter, script] }) => {
     const client = startClient(interpreter, `recipes/${script}`, 'rows', [address], env);
@@ -175,8 +176,7 @@ it('Django and redis-py stay fresh through faults of the database and the cluste
 
   await change();
   await server().crash();
-  await readPastBound();
-  await server().start();
+  await readPastBound().finally(() => server().start());
   await checkFresh();
 
   await shop.sql('ALTER TABLE products DISABLE TRIGGER ALL');
