@@ -59,8 +59,8 @@ export class Database {
   }
 
   /**
-   * Tells where a relay has claimed and cleared the prefix before. It is `somewhere` unless the last
-   * claim came from `relay run` with this database number.
+   * Tells where a relay has claimed and cleared the prefix before. It is `somewhere` unless the
+   * last claim came from `relay run` with this database number.
    */
   async findClaim(prefix: string, database: number): Promise<'here' | 'somewhere' | 'never'> {
     const text = 'SELECT holder FROM tgcache.prefixes WHERE prefix = $1';

@@ -44,7 +44,7 @@ export async function openPrefix(client: RedisClient, prefix: string): Promise<K
   return keyspace;
 }
 
-/** Returns the error to exit with if the cluster has refused the prefix itself, and otherwise null. */
+/** Returns the error to exit with if the cluster has refused the prefix itself, or null. */
 function refusalIn({ message }: Error, prefix: string): CommandError | null {
   if (!/^ERR .*(relayed prefix|keep-prefixes|can be relayed)/.test(message)) return null;
   return new CommandError(`can't relay '${prefix}': ${message.slice('ERR '.length)}`, 2);

@@ -1,4 +1,4 @@
-/** The deadline of a relayed prefix at whole nodes. These tests send the relay's commands by hand. */
+/** The deadline of a relayed prefix at whole nodes. The tests play the relay's part. */
 import { expect, it } from 'vitest';
 import { agreedLimits } from '../../src/agreed-limits.js';
 import { pass, type ScenarioNode, startCluster, startNode } from '../harness/scenario/index.js';
@@ -163,7 +163,9 @@ it('the deadline survives FLUSHALL and a snapshot, and passes at a restore', asy
   await prove(node, 60_000);
   const stamp = await report(node);
   await pass(10);
-  await restart(cluster, backupOf(node.sim));
+  const backup = backupOf(node.sim);
+  expect(backup.keyspace.relayed.all).toEqual(node.machine.keyspace.relayed.all);
+  await restart(cluster, backup);
   expect(await node.command('GET', 'p:k')).toBeNull();
   await report(node);
   expect(await renew(node, stamp, { lagMs: 60_000 })).toBe(0);
@@ -202,7 +204,7 @@ it('migrating slots bring their deadline, and the earlier one wins', async () =>
   expect(await a.leader.command('GET', '{p}:k')).toBe('row');
 });
 
-it('only the keys of the relayed database become reloadable, until the prefix is retired', async () => {
+it('keys are reloadable in the relayed database, until the prefix is retired', async () => {
   const node = await startNode({ maxkeys: '100', 'maxmemory-policy': 'reloadable-tlru' });
   await node.command('SET', 'p:k', 'row');
   await node.command('COPY', 'p:k', 'p:k', 'DB', 1);
@@ -236,14 +238,14 @@ it('the commands need permission to write the whole prefix', async () => {
   const node = await startNode();
   const send = async (pattern: string) => {
     const client = await logIn(node, `user${pattern.length}`, pattern, '+@read', '+@write');
-    const replies = [`RELAY-RETIRE p: END`, `RELAY-REPORT ${recordOf('p:')} p: cause`];
-    return ask(client, ...replies.map((words) => `TGCACHE ${words}`));
+    const lines = ['RELAY-RETIRE p: END', `RELAY-REPORT ${recordOf('p:')} p: cause`];
+    return ask(client, ...lines.map((words) => `TGCACHE ${words}`));
   };
   for (const reply of await send('~p:?source:')) expect(reply).toContain('NOPERM');
   expect(await send('~p:*')).toEqual([':0', expect.stringMatching(/^\d+$/)]);
 });
 
-it('refuses prefixes that are empty, protected, nested or too many, and bad arguments', async () => {
+it('refuses empty, protected, nested or too many prefixes, and bad arguments', async () => {
   const node = await startNode({ 'keep-prefixes': 'jobs:' });
   const outcome = (call: Promise<unknown>) => call.then(String, String);
   await report(node);

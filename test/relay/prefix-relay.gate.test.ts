@@ -69,7 +69,7 @@ it('an outage of the database costs hits and is explained, but keeps valid value
   expect(lines.length).toBeLessThan(6);
 });
 
-it("a Node.js application's passes count, but only if they are about the same database", async () => {
+it("a Node.js application's passes count, but only for the same database", async () => {
   const node = await startNode();
   const outbox = new ModelOutbox();
   const application = await cacheAt(node, { source: outbox.source() });
@@ -123,7 +123,7 @@ it('a cluster at an older level is refused, and stays at that level', async () =
   expect(node.machine.level).toBe(Level.relayDeadlines - 1);
 });
 
-it('retiring needs a deadline and no relay, and then clears the prefix in every shard', async () => {
+it('retiring needs a deadline and no relay, and clears the prefix in every shard', async () => {
   const [a, b] = await startShards(2, { nodes: 1, isSpread: true });
   const { relay, client } = await startRelay(a.leader);
   const keys = ['p:a', 'p:b', 'p:c', 'p:d', 'sessions:1'];

@@ -181,7 +181,7 @@ export interface KeyProtection {
   retain(record: number): void;
   /** Applies a new value of `keep-prefixes`. */
   protectPrefixes(text: string): void;
-  /** Replaces the relayed prefixes' deadlines. One call may add or remove prefixes, but not both. */
+  /** Replaces the relayed prefixes. One call may add or remove prefixes, but not both. */
   setRelayed(all: readonly RelayDeadline[]): void;
   /** Returns true if `default-ttl` and `max-ttl` don't apply, because the key is protected. */
   isExempt(record: number): boolean;

@@ -57,6 +57,13 @@ export function slotRefusal(
   return refusalOfSlot(shard, slot) ?? patternRefusal(spec, args, slot);
 }
 
+/** Returns the `@SHARD@EPOCH` part of a position for the key in argument `key`, if it has one. */
+export function positionSuffixOf({ keyspace }: ReadContext, args: Args, key: number): string {
+  return (
+    keyspace.slots.shard?.positionSuffix(slotOf(args.bytes, args.start(key), args.end(key))) ?? ''
+  );
+}
+
 /** Runs a read, or refuses it. */
 export function readIfServed(
   context: ReadContext,

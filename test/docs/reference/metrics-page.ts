@@ -29,6 +29,7 @@ const sections: readonly (readonly [title: string, names: RegExp, intro?: string
 /** The labels of the metrics that have no sample in the scrape. */
 const unseenLabels: readonly (readonly [names: RegExp, labels: readonly string[]])[] = [
   [/^tgcache_link_/, ['link']],
+  [/^tgcache_relay_/, ['db', 'prefix']],
   [/^tgcache_certificate_/, ['use']],
   [/^tgcache_lease_wait/, ['holder']],
   [/^tgcache_(node_backup_age|verify_)/, []],

@@ -23,8 +23,8 @@ it('the shop follows its database', async () => {
 });
 
 it('the code and the SQL of the guide run', async () => {
-  const guide = ['develop', 'reference']
-    .map((part) => new URL(`../../../docs/${part}/postgresql.md`, import.meta.url))
+  const guide = ['docs/develop/postgresql.md', 'docs/reference/postgresql.md']
+    .map((name) => new URL(`../../../${name}`, import.meta.url))
     .map((page) => readFileSync(page, 'utf8'))
     .join('');
   const [shop, node] = [await Shop.create(server()), await startNode()];

@@ -45,7 +45,7 @@ it("the guide's commands invalidate a row, and the prefix can be retired", async
   expect(await client.get('shop:product:8')).toBe('new');
 });
 
-it('existing keys need --clear once per database number, even if the cluster is flushed', async () => {
+it('existing keys need --clear once per database number, even across a flush', async () => {
   const shop = await Shop.create(server());
   const { shell, client } = await prepare(shop);
   await client.set('shop:cart:\u001b', 'kept');

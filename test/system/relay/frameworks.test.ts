@@ -44,7 +44,7 @@ const plain: Application = {
   tools: ['redis-py'],
   program: [python, 'plain_rows.py'],
   commands: [
-    `psql "$DATABASE_URL" -c "SELECT tgcache.watch('products', 'plain:', ARRAY['product:{id}'], '{}')"`,
+    commandsOf('laravel')[0].replace('shop:', 'plain:'),
     'tgcache-node relay run --prefix plain: --connect 127.0.0.1:7001',
   ],
 };

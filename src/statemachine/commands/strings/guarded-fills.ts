@@ -8,9 +8,9 @@
  */
 import type { Args } from '../../../resp/args.js';
 import { ByteRange } from '../../bytes/byte-ranges.js';
-import { slotOf } from '../../bytes/hash-slot.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
 import type { ApplyContext, ReadContext } from '../../specs/command-spec.js';
+import { positionSuffixOf } from '../../specs/slot-guard.js';
 import { isString } from './string-values.js';
 import { valueIs } from './value-condition.js';
 
@@ -27,13 +27,6 @@ export function checkPosition(args: Args, at: number): string | null {
   return 'ERR invalid position: pass the first element of the reply to TGCACHE GET';
 }
 
-/** Returns the `@SHARD@EPOCH` part of a position for the key in argument `key`, if it has one. */
-export function suffixOf({ keyspace }: ReadContext, args: Args, key: number): string {
-  return (
-    keyspace.slots.shard?.positionSuffix(slotOf(args.bytes, args.start(key), args.end(key))) ?? ''
-  );
-}
-
 /**
  * Returns true if the key in argument `key` was certainly neither written nor invalidated after the
  * position in argument `at`, which has passed checkPosition().
@@ -45,7 +38,7 @@ export function isUnchangedSince(
   at: number,
 ): boolean {
   const [, index, suffix = ''] = positionFormat.exec(args.text(at))!;
-  if (suffix !== suffixOf(context, args, key)) return false;
+  if (suffix !== positionSuffixOf(context, args, key)) return false;
   const name = new ByteRange(args.bytes, args.start(key), args.end(key));
   return context.keyspace.isUnchangedSince(Number(index), name, context.database);
 }
@@ -76,5 +69,5 @@ function guardHolds(context: ApplyContext, args: Args, at: number): boolean {
  * later in the same entry.
  */
 export function positionOfFill(context: ApplyContext, args: Args): string {
-  return `${context.entryIndex}-0${suffixOf(context, args, 1)}`;
+  return `${context.entryIndex}-0${positionSuffixOf(context, args, 1)}`;
 }

@@ -52,7 +52,7 @@ export class RelayDeadlines {
     return untilMs <= nowMs && !isLibraryKey(args, index);
   }
 
-  /** Returns the deadline that applies to a key, or Infinity if it is under none of the prefixes. */
+  /** Returns the deadline that applies to a key, or Infinity if there is none. */
   untilMsOf(bytes: Uint8Array, start: number, end: number, database: number): number {
     const { all, prefixes } = this;
     let untilMs = Number.POSITIVE_INFINITY;

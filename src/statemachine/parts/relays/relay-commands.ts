@@ -8,11 +8,12 @@ import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { latin1Text } from '../../bytes/latin1.js';
 import { encodePrefix } from '../../bytes/prefixes.js';
-import { suffixOf } from '../../commands/strings/guarded-fills.js';
-import { isString } from '../../commands/strings/string-values.js';
+import { ABSENT } from '../../keyspace/keyspace-view.js';
 import { hasRelay } from '../../keyspace/state/relay-deadlines.js';
+import { isTree } from '../../keyspace/trees/collection.js';
 import type { ApplyContext, KeySpec, WriteSpec } from '../../specs/command-spec.js';
 import { copyValue } from '../../specs/key-access.js';
+import { positionSuffixOf } from '../../specs/slot-guard.js';
 import { noKeys, notAnInteger, syntaxError, writeSpec } from '../../specs/spec-helpers.js';
 import { putDeadline, unproven } from './deadline-rules.js';
 
@@ -70,7 +71,7 @@ function report(context: ApplyContext, args: Args, reply: ReplySink): void {
   const cause = args.text(4, agreedLimits.relayCauseBytesMax);
   const passesFromMs = old.passesFromMs ?? nowMs;
   putDeadline(keyspace, { ...old, passesFromMs, reportedMs: nowMs, cause });
-  reply.text(Math.floor(nowMs) + suffixOf(context, args, 2));
+  reply.text(Math.floor(nowMs) + positionSuffixOf(context, args, 2));
 }
 
 /** Replies with 1 if the proof counts, and with 0 if the relay has to wait for a later one. */
@@ -79,7 +80,7 @@ function renew(context: ApplyContext, args: Args, reply: ReplySink): void {
   const old = keyspace.relayed.find(database, args.text(3));
   const [, stampMs, suffix = ''] = stampFormat.exec(args.text(5, textBytesMax))!;
   const begunMs = Number(stampMs) - Number(args.text(6));
-  const isOwnStamp = suffix === suffixOf(context, args, 2) && Number(stampMs) <= nowMs;
+  const isOwnStamp = suffix === positionSuffixOf(context, args, 2) && Number(stampMs) <= nowMs;
   if (old === undefined || old.passesFromMs === null || begunMs < old.passesFromMs)
     return reply.integer(0);
   if (!isOwnStamp || !holdsProof(context, args)) return reply.integer(0);
@@ -91,7 +92,8 @@ function renew(context: ApplyContext, args: Args, reply: ReplySink): void {
 function holdsProof(context: ApplyContext, args: Args): boolean {
   const { keyspace } = context;
   const record = context.peek(args, 2);
-  if (!isString(context, record) || keyspace.valueLength(record) > textBytesMax) return false;
+  if (record === ABSENT || isTree(keyspace.typeOf(record))) return false;
+  if (keyspace.valueLength(record) > textBytesMax) return false;
   return latin1Text(copyValue(keyspace, record)).includes(`${args.text(4, textBytesMax)} `);
 }
 
