@@ -40,9 +40,10 @@ function samples(server: Server): Sample[] {
 }
 
 function findings(server: Server): Finding[] {
-  const { isLeader, clockMs } = server.group;
-  const overdue = isLeader ? servedDeadlines(server).filter((each) => each.untilMs <= clockMs) : [];
-  return overdue.map((each) => {
+  const { group } = server;
+  return (group.isLeader ? servedDeadlines(server) : []).flatMap((each) => {
+    const { clockMs } = group;
+    if (clockMs < each.untilMs) return [];
     const time =
       each.untilMs === 0 ? 'miss' : `have missed for ${duration(clockMs - each.untilMs)}`;
     const reads = `Reads under '${nameOf(each)}' in database ${each.database}`;
