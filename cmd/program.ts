@@ -64,6 +64,7 @@ async function addOperatorCommands(program: Command): Promise<void> {
   const { addMemberCommands } = await import('./member-commands.js');
   const { addDataCommands } = await import('./data-commands.js');
   const { addMoveCommands } = await import('./move-commands.js');
+  const { addRelayCommands } = await import('./relay-commands.js');
   const { addSetupCommand } = await import('./setup-command.js');
   const { addShardCommands } = await import('./shard-commands.js');
   addSetupCommand(program);
@@ -73,6 +74,7 @@ async function addOperatorCommands(program: Command): Promise<void> {
   addDataCommands(program);
   addMoveCommands(program);
   addLinkCommands(program);
+  addRelayCommands(program);
   addCertsCommand(program);
   suggestCommands(program);
 }

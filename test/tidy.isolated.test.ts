@@ -274,6 +274,8 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'node:util',
     'node:zlib',
   ],
+  // It runs the client library's relay, so it may use the library's internals.
+  'src/relay/': ['src/relay/', 'src/admin/', 'src/client/', 'pg', ...shared],
   'src/node/': [
     'src/node/',
     'src/group/',
@@ -297,6 +299,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'node:',
     'src/admin/',
     'src/move/',
+    'src/relay/commands',
     'src/settings/',
     'src/log',
     'src/assembly/',

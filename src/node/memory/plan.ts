@@ -43,7 +43,7 @@ const workingBytesMin = 48 * MiB;
  */
 const unlent = {
   small: { part: 1 / 2, bytesMax: 42 * MiB },
-  normal: { part: 1 / 3, bytesMax: 240 * MiB },
+  normal: { part: 4 / 9, bytesMax: 240 * MiB },
 } as const;
 /** A few short commands, such as COPY, can add this much data while a snapshot is written. */
 const suddenDataBytes = 128 * MiB;

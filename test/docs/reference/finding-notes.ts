@@ -64,6 +64,7 @@ export const notices = {
   'unread-lists':
     'Protected lists that nobody is waiting for take half of `maxmemory`. They may be ' +
     '[late replies](../develop/queues.md#let-late-replies-be-evicted).',
+  'failed-logins': 'At least ten logins have failed recently. `ACL LOG` lists them.',
   'mixed-passwords':
     'Some nodes [require a password](../operate/access.md#set-a-password) and others do not. ' +
     'Only `cluster status` reports this.',
