@@ -41,6 +41,16 @@ describe.each(waysToNode)('$way', ({ start }) => {
     expect([await keptOf('lock'), await keptOf('plain')]).toEqual(['noevict', null]);
   });
 
+  it('imports the export of a hash that has replaced a protected string', async () => {
+    await run('SET', '{k}old', 'v', 'PX', '600000', 'NOEVICT');
+    await run('HSET', '{k}new', 'field', 'v');
+    await run('PEXPIRE', '{k}new', '600000');
+    await run('RENAME', '{k}new', '{k}old');
+    const exported = (await node.http('GET', '/v1/export')).body;
+    await run('FLUSHALL');
+    expect(await importFile(exported)).toMatchObject({ set: 1, refusals: [] });
+  });
+
   const rows = [
     { key: 'user:1', ttlMs: null, value: 'Zoë, "the\n 1st" ;\t|' },
     { key: 'müsli', ttlMs: 600_000, value: '0042' },

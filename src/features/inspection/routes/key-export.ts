@@ -108,7 +108,9 @@ class Lines {
     const key = keyspace.keyBuffer(record).subarray(start, start + keyspace.keyLength(record));
     const ttlMs = remainingTtlMs(this.server.group, record);
     const { name: type } = typeOfValue(keyspace, record);
-    const protection = keyspace.protection(record) === Protection.untilDue ? { noEvict: true } : {};
+    // A collection that replaced such a string is protected too, but no import could restore that.
+    const isProtected = type === 'string' && keyspace.protection(record) === Protection.untilDue;
+    const protection = isProtected ? { noEvict: true } : {};
     const row = { key, fields: { keyEncoding: 'percent', type, ttlMs, ...protection } };
     if (isTree(keyspace.typeOf(record))) return this.addCollection(row, keyspace, record);
     if (keyspace.valueLength(record) > pieceBytes) {
@@ -240,7 +242,7 @@ export const exportRoutes: readonly Route<ScanParts>[] = [
     operation: 'exportKeys',
     about:
       'All keys that match, as lines of JSON: `key`, percent-encoded as in a path, which ' +
-      '`keyEncoding` says, `type`, `ttlMs`, `noEvict` if NOEVICT protects the key, and the ' +
+      '`keyEncoding` says, `type`, `ttlMs`, `noEvict` if NOEVICT protects a string, and the ' +
       'value as `value`, or as `base64` if it is ' +
       'long or not UTF-8. For types other than strings, `base64` is what DUMP returns, and the ' +
       'user needs permission for it. Keys are read one after the other, not all at the same ' +
