@@ -25,6 +25,8 @@ export interface Endpoint {
   readonly process: ProcessState | null;
   /** The node's ID in `CLUSTER NODES`, which identifies the member even if it doesn't respond. */
   readonly redisId?: string;
+  /** True if a node gave us this address, which may lead elsewhere from this machine. */
+  readonly isDiscovered?: boolean;
 }
 
 /** A `spare` is a learner that replaces a lost member. */
@@ -115,6 +117,8 @@ interface Answer {
   /** Former members that a spare has replaced. */
   readonly replaced: readonly string[];
   readonly shardId: string | null;
+  /** Absent if the node didn't report one. */
+  readonly clusterId?: string | undefined;
   /** ID=HOST:PORT for the HTTP ports of the node's peers. */
   readonly peerHttp?: readonly string[];
   /**
@@ -150,13 +154,14 @@ function withoutAnswer(
   return { status, members: [], replaced: [], shardId: null };
 }
 
-async function answerOf(endpoint: Endpoint, login: Login): Promise<Answer> {
+async function answerOf(endpoint: Endpoint, login: Login, asksClusterId = false): Promise<Answer> {
   if (endpoint.process === 'down' || endpoint.process === 'paused') {
     return withoutAnswer(endpoint, endpoint.process);
   }
   const { address } = endpoint;
   const untilMs = performance.now() + answerMs;
-  const request = { ...login, address, commands: questions, timeoutMs: answerMs };
+  const commands = asksClusterId ? [...questions, ['TGCACHE', 'IDENTITY']] : questions;
+  const request = { ...login, address, commands, timeoutMs: answerMs };
   const result = await converse(request).catch((error: Error) => error);
   if (result instanceof TlsError)
     return withoutAnswer(endpoint, 'refused', { refusal: result.message });
@@ -175,7 +180,25 @@ async function answerOf(endpoint: Endpoint, login: Login): Promise<Answer> {
   const replaced = idsIn(info, 'replaced');
   const peerHttp = idsIn(info, 'peer_http_addresses');
   const status = { ...fromInfo(endpoint, info), ...access };
-  return { status, members, replaced, shardId, peerHttp };
+  const identity = replies[questions.length];
+  const clusterId = Array.isArray(identity) && identity[0] ? String(identity[0]) : undefined;
+  return { status, members, replaced, shardId, clusterId, peerHttp };
+}
+
+/**
+ * Discards answers from other clusters. Behind a tunnel or a mapped port, a member's own address
+ * may lead to an unrelated node, whose ID is often the same.
+ */
+function withoutStrangers(endpoints: readonly Endpoint[], answers: readonly Answer[]): Answer[] {
+  const meant = answers.flatMap(({ clusterId }, at) =>
+    endpoints[at]!.isDiscovered ? [] : (clusterId ?? []),
+  );
+  return answers.map((answer, at) => {
+    const { clusterId, status } = answer;
+    if (clusterId === undefined || meant.length === 0 || meant.includes(clusterId)) return answer;
+    const refusal = `${status.address} leads to another cluster from this machine`;
+    return withoutAnswer(endpoints[at]!, 'refused', { refusal });
+  });
 }
 
 function reasonOf(error: NodeJS.ErrnoException): string {
@@ -237,7 +260,11 @@ export async function clusterStatus(
   endpoints: readonly Endpoint[],
   login: Login,
 ): Promise<NodeStatus[]> {
-  const answers = await Promise.all(endpoints.map((endpoint) => answerOf(endpoint, login)));
+  const mayHaveStrangers = endpoints.some(({ isDiscovered }) => isDiscovered);
+  const received = await Promise.all(
+    endpoints.map((each) => answerOf(each, login, mayHaveStrangers)),
+  );
+  const answers = withoutStrangers(endpoints, received);
   const committed = Math.max(0, ...answers.map(({ status }) => status.commit ?? 0));
   const newest = newestAnswer(answers);
   const members = newest?.members ?? [];
@@ -328,7 +355,10 @@ export async function statusOfMembers(
     ...listings.flatMap(({ members }) => members),
   ];
   const all = new Map(nodes.map((node) => [formatHostPort(node.address), node]));
-  const endpoints = [...all].map(([id, node]) => ({ ...node, id, http: null, process: null }));
+  const named = given.map(formatHostPort);
+  const endpoints = [...all].map(([id, node]) => {
+    return { ...node, id, http: null, process: null, isDiscovered: !named.includes(id) };
+  });
   const listed = listings.flatMap(({ members }) =>
     members.map(({ address }) => formatHostPort(address)),
   );

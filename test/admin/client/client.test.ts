@@ -41,7 +41,7 @@ describe('status', () => {
     const serve = (socket: net.Socket) => {
       let shows = !isHidden;
       socket.on('data', (chunk) => {
-        for (const [name] of String(chunk).matchAll(/READONLY|CLUSTER|INFO/g)) {
+        for (const [name] of String(chunk).matchAll(/READONLY|CLUSTER|INFO|TGCACHE/g)) {
           if (name === 'READONLY') gotReadonly = shows = true;
           if (name !== 'CLUSTER') socket.write('+OK\r\n');
           else if (shows) socket.write(`+id 127.0.0.1:${ports[1]}@1 master\r\n`);

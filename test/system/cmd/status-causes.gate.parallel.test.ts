@@ -1,8 +1,8 @@
 /** What `cluster status` reports through a proxy, and about a node with the wrong secret. */
 import { once } from 'node:events';
 import net from 'node:net';
-import { afterAll, beforeAll, expect, it } from 'vitest';
-import { statusOfMembers } from '../../../src/admin/client/status.js';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { followersFirst, rankedNodes, statusOfMembers } from '../../../src/admin/client/status.js';
 import { findingsIn } from '../../../src/admin/client/status-findings.js';
 import { freePorts, TestCluster, waitFor } from '../../harness/processes/clusters.js';
 
@@ -35,6 +35,15 @@ it('lists each node once, at its own address, through a proxy', async () => {
   expect(nodes.map(({ node, address }) => `${node} ${address}`).sort()).toEqual(
     cluster.ids.map((id) => `${id} 127.0.0.1:${cluster.port(id)}`),
   );
+});
+
+it("ignores another cluster's node at a member's own address, as behind a tunnel", async () => {
+  await cluster.ready();
+  const env = () => ({ TGCACHE_CLIENT_ADVERTISE: `127.0.0.1:${cluster.port('n1')}` });
+  const remote = await TestCluster.start({ nodes: 1, env });
+  onTestFinished(() => remote.destroy());
+  const tunnel = remote.address(await remote.ready());
+  expect(await rankedNodes([tunnel], login, followersFirst)).toEqual([tunnel]);
 });
 
 it('blames the secret only while a node is running with the wrong one', async () => {
