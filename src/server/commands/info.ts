@@ -8,7 +8,7 @@ import { sharedValue } from '../../group/shared-values.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
-import { bytesOfSetting, type SettingsAccess } from '../../settings/settings-access.js';
+import type { SettingsAccess } from '../../settings/settings-access.js';
 import { ownShard } from '../../statemachine/api/shards.js';
 import { version } from '../../version.js';
 import type { Acl } from '../acl/acl.js';
@@ -95,15 +95,12 @@ const ownSections: readonly Section[] = [
   section(
     'Findings',
     ({ diagnosis }, client) =>
-      diagnosis
-        .findings(client)
-        .map((each, at) => [`finding${at}`, bytesOfSetting(JSON.stringify(each))]),
+      diagnosis.findings(client).map((each, at) => [`finding${at}`, JSON.stringify(each)]),
     false,
   ),
   section(
     'Notices',
-    ({ diagnosis }) =>
-      diagnosis.notices().map((each, at) => [`notice${at}`, bytesOfSetting(JSON.stringify(each))]),
+    ({ diagnosis }) => diagnosis.notices().map((each, at) => [`notice${at}`, JSON.stringify(each)]),
     false,
   ),
 ];

@@ -25,7 +25,7 @@ async function statusAt({ port }: { readonly port: number }, password = '') {
 
 it('names stuck queues, but only to users who may see them', async () => {
   const { leader } = await startCluster();
-  for (const queue of ['mail:ü', 'payroll']) {
+  for (const queue of [Buffer.from('mail:ü').toString('latin1'), 'payroll']) {
     await leader.command('BLPOP', queue, 0.5);
     await leader.command('RPUSH', queue, 'j1', 'j2');
     await leader.command('BLPOP', queue, 1);
