@@ -12,7 +12,7 @@ import {
 import { defaultDir } from '../src/admin/own-command.js';
 import {
   installedNode,
-  isDefaultAddressTaken,
+  keepsDefaultAddress,
   readInstalledConfig,
 } from '../src/admin/setup/installed-node.js';
 import { MachinePaths } from '../src/admin/setup/machine-paths.js';
@@ -58,7 +58,7 @@ export async function findInstalledNode(
   const paths = new MachinePaths();
   const config = readInstalledConfig(paths, say);
   if (config === null) return;
-  if (hasDefaultAddress && (await isDefaultAddressTaken(config, isPortOpen, say))) return;
+  if (hasDefaultAddress && (await keepsDefaultAddress(config, isPortOpen, say))) return;
   // Some commands work on files instead, and must not fail because of the node's certificates.
   let node: InstalledNode | undefined;
   command.setOptionValue('installed', () => (node ??= installedNode(config, options, paths, say)));

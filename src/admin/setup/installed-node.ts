@@ -52,7 +52,12 @@ export function installedNode(
   // A certificate is only sure to cover the advertised address.
   const addresses = [login.tls ? (clientTlsAdvertise ?? plain) : plain];
   const hasLogin = (options.user ?? options.password) !== undefined || login.password !== '';
-  if (hasLogin) return { nodes: { addresses, ...login }, hasOwnPassword: false };
+  // The node's password would turn a certificate's user into the default user.
+  const hasCertificateUser =
+    options.cert !== undefined && settings.get('tls-auth-clients-user') !== 'off';
+  if (hasLogin || hasCertificateUser) {
+    return { nodes: { addresses, ...login }, hasOwnPassword: false };
+  }
   if (existsSync(paths.secrets) && !canRead(paths.secrets)) {
     say(`Can't read the password in ${paths.secrets}: use sudo, or set TGCACHE_REQUIREPASS.`);
   }
@@ -80,8 +85,8 @@ function ownTls({ settings }: NodeConfig): TlsOptions {
  * Commands default to 127.0.0.1:7001. If a development cluster or a tunnel listens there, a command
  * that is meant for it must neither go to the installed node nor carry that node's password.
  */
-export async function isDefaultAddressTaken(
-  { clientListen, clientAdvertise }: NodeConfig,
+export async function keepsDefaultAddress(
+  { clientListen, clientAdvertise, clientTlsListen, settings }: NodeConfig,
   isPortOpen: (address: HostPort) => Promise<boolean>,
   say: Say,
 ): Promise<boolean> {
@@ -90,7 +95,8 @@ export async function isDefaultAddressTaken(
   const hasUsualPort = clientListen.port === usual.port;
   // While a node listens on all interfaces, nothing else can have its port.
   if (hasUsualPort && isAnyHost(clientListen.host) && (await isPortOpen(clientAdvertise))) {
-    return false;
+    // Without a password or a certificate, protected mode only lets a command in through loopback.
+    return settings.get('requirepass') === '' && clientTlsListen?.port !== usual.port;
   }
   const [own, other] = [clientAdvertise, usual].map(formatHostPort);
   if (own !== other) say(`Using ${other}. For this machine's own node, add --connect ${own}.`);

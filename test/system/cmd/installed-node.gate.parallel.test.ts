@@ -59,8 +59,24 @@ it('connects to a node that listens on all interfaces, with TLS only', async () 
   configure(
     'client-listen: 0.0.0.0:7001',
     'tls-port: 7001',
+    'tls-auth-clients-user: CN',
     ...files.map((line) => `tls-${line.replace(' ', ` ${box.dir}/tls/`)}`),
   );
+  await machine.run('systemctl start tgcache');
+  expect(await machine.until('tgcache-node member list')).toMatch(/^own +leader/m);
+});
+
+it("doesn't add the password to a certificate that names a user", async () => {
+  const tls = '--tls --cacert tls/ca.crt --cert tls/client.crt --key tls/client.key';
+  await machine.run(`redis-cli -h 10.0.0.1 -p 7001 ${tls} -a hush-password \\
+    acl setuser client on +ping`);
+  expect((await machine.attempt(`tgcache-node member list ${tls}`)).stderr).toMatch(/permission/);
+});
+
+it('stays on loopback for a node without a password, because of protected mode', async () => {
+  await machine.run('systemctl stop tgcache; rm -r machine1/data');
+  configure('client-listen: 0.0.0.0:7001');
+  box.write('machine1/etc/tgcache/secrets', 'TGCACHE_CLUSTER_SECRET=hush-secret-of-nodes');
   await machine.run('systemctl start tgcache');
   expect(await machine.until('tgcache-node member list')).toMatch(/^own +leader/m);
 });
