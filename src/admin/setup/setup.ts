@@ -6,6 +6,7 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, readdirSync } from 'node:fs';
 import { MiB } from '../../limits.js';
 import type { HostPort } from '../../net/host-port.js';
+import type { NodeConfig } from '../../settings/node-config.js';
 import { Settings } from '../../settings/settings.js';
 import type { Login } from '../client/login.js';
 import { leaderOf, type NodeStatus } from '../client/status.js';
@@ -58,6 +59,9 @@ export interface SetupResult {
 }
 
 const undoHint = 'To start over, see "Undo a setup" in docs/operate/production.md';
+const tlsWarning =
+  "Warning: the token doesn't include TLS, so a machine that uses it serves plain text. Write " +
+  "that machine's node.yaml and secrets before you run setup there.";
 
 export class Setup {
   readonly service: Service;
@@ -87,14 +91,23 @@ export class Setup {
     if (!existsSync(paths.config)) {
       return { token: await this.setUpFresh(request), hasStarted: true };
     }
-    const token = this.readInstalled(request);
-    // An operator may have stopped the node on purpose, for example to restore a backup.
-    const isFinished = !existsSync(paths.unfinished) && existsSync(paths.unit);
+    const config = readNodeConfig(
+      paths,
+      existsSync(paths.secrets) ? readSecretsFile(paths.secrets) : [],
+    );
+    const token = this.tokenOf(config, request);
+    // An operator may have stopped the node on purpose, for example to restore a backup. If it has
+    // data but not our unit, then something else runs it.
+    const isFinished =
+      !existsSync(paths.unfinished) && (existsSync(paths.unit) || hasData(config.dataDir));
     if (isFinished) this.operator.say('This machine is already set up, so nothing was changed.');
     else {
       this.service.requirePrograms();
       await this.service.install([this.unitFile()]);
       this.operator.say(`Finished the setup with the existing ${paths.config}.`);
+    }
+    if (config.clientTlsListen !== null || config.settings.get('tls-replication') !== 'no') {
+      this.operator.say(tlsWarning);
     }
     return { token, hasStarted: !isFinished };
   }
@@ -109,7 +122,7 @@ export class Setup {
     else if (identity.isSpare) await this.requireRunningCluster(identity, hosts, secrets);
     const all = [this.secretsFile(secrets), ...files];
     const done = all.map(({ path }) => `${existsSync(path) ? 'Kept' : 'Wrote'} ${path}`);
-    if (this.hasData()) done.push(`Kept the data in ${paths.data}`);
+    if (hasData(paths.data)) done.push(`Kept the data in ${paths.data}`);
     await this.service.install(all);
     for (const line of [...notes, ...done]) this.operator.say(line);
     return { hosts, ...secrets };
@@ -175,12 +188,8 @@ export class Setup {
   }
 
   /** Returns the token of the installed node. Throws if the request asks for another node. */
-  private readInstalled(request: SetupRequest): Token {
+  private tokenOf(config: NodeConfig, request: SetupRequest): Token {
     const { paths } = this.machine;
-    const config = readNodeConfig(
-      paths,
-      existsSync(paths.secrets) ? readSecretsFile(paths.secrets) : [],
-    );
     const found = hostsIn(config);
     if (found === null) throw conflict(`${paths.config} has members that setup didn't write`);
     const hosts = parseHosts(found);
@@ -203,15 +212,10 @@ export class Setup {
     return { hosts, ...this.existingSecrets(config.settings, request) };
   }
 
-  private hasData(): boolean {
-    const { data } = this.machine.paths;
-    return existsSync(data) && readdirSync(data).some((name) => name !== 'lost+found');
-  }
-
   /** Catches the first machine's command on another machine, or on its own replacement. */
   private async refuseExistingCluster(hosts: readonly string[]): Promise<void> {
     const advice = 'To join that cluster, use --token';
-    if (this.hasData()) {
+    if (hasData(this.machine.paths.data)) {
       throw conflict(`${this.machine.paths.data} holds a cluster's data. ${advice}`);
     }
     const open = await Promise.all(hosts.map((host) => this.machine.isPortOpen(peerAddress(host))));
@@ -238,6 +242,10 @@ export class Setup {
         "only join as a spare, but that cluster doesn't answer or has no leader yet",
     );
   }
+}
+
+function hasData(dir: string): boolean {
+  return existsSync(dir) && readdirSync(dir).some((name) => name !== 'lost+found');
 }
 
 function conflict(reason: string): CommandError {

@@ -127,6 +127,30 @@ describe('a repeated run', () => {
     await expectRefusal(machine, { hosts: [] }, "members that setup didn't write");
   });
 
+  it("doesn't add a service for a node that something else runs", async () => {
+    const machine = new FakeMachine();
+    await machine.setup.run({ hosts });
+    fs.rmSync(machine.paths.unit);
+    machine.write('/var/lib/tgcache/log', '');
+    const before = [machine.files(), [...machine.commands]];
+    expect((await machine.setup.run({ hosts: [] })).hasStarted).toBe(false);
+    expect([machine.files(), machine.commands]).toEqual(before);
+
+    fs.rmSync(machine.paths.data, { recursive: true });
+    expect((await machine.setup.run({ hosts: [] })).hasStarted).toBe(true);
+  });
+
+  it.each(['tls-port: 7001', 'tls-replication: yes'])('warns about %s', async (line) => {
+    const machine = new FakeMachine();
+    await machine.setup.run({ hosts });
+    await machine.setup.run({ hosts });
+    expect(machine.lines.join()).not.toContain('TLS');
+    const files = 'tls-ca-cert-file: ca.crt\ntls-cert-file: n1.crt\ntls-key-file: n1.key\n';
+    machine.write('/etc/tgcache/node.yaml', machine.files()['node.yaml'] + files + line);
+    await machine.setup.run({ hosts });
+    expect(machine.lines.join()).toContain("the token doesn't include TLS");
+  });
+
   it.each(['useradd', 'systemctl daemon-reload', 'systemctl enable'])(
     'finishes a run that stopped at %s',
     async (step) => {
