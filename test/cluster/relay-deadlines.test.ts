@@ -152,6 +152,18 @@ it('a renewal counts from the start of its pass, and needs its proof in the reco
   expect(await node.command('GET', 'p:k')).toBeNull();
 });
 
+it('a relay with a shorter lag shortens the deadline, but an older proof does not', async () => {
+  const node = await startProven();
+  await prove(node, 3_600_000);
+  await pass(1000);
+  await prove(node);
+  expect(await renew(node, await report(node), { ageMs: 500 })).toBe(1);
+  await pass(900);
+  expect(await node.command('GET', 'p:k')).toBe('row');
+  await pass(130);
+  expect(await node.command('GET', 'p:k')).toBeNull();
+});
+
 it('the deadline survives FLUSHALL and a snapshot, and passes at a restore', async () => {
   const cluster = await startCluster({ nodes: 1 });
   const node = cluster.leader;

@@ -84,7 +84,10 @@ function renew(context: ApplyContext, args: Args, reply: ReplySink): void {
   if (old === undefined || old.passesFromMs === null || begunMs < old.passesFromMs)
     return reply.integer(0);
   if (!isOwnStamp || !holdsProof(context, args)) return reply.integer(0);
-  putDeadline(keyspace, { ...old, untilMs: Math.max(old.untilMs, begunMs + Number(args.text(7))) });
+  const lagMs = Number(args.text(7));
+  // A deadline that is further away comes from a longer --max-lag, which must not outlast this one.
+  const keptMs = old.untilMs > nowMs + lagMs ? 0 : old.untilMs;
+  putDeadline(keyspace, { ...old, untilMs: Math.max(keptMs, begunMs + lagMs) });
   reply.integer(1);
 }
 
