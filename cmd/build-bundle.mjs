@@ -14,6 +14,11 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 const ownDist = fileURLToPath(new URL('../dist', import.meta.url));
 
 const bundledPackage = 'zod';
+/**
+ * The relay's copy of redis is installed under another name. Under its own, it would hide an
+ * application's copy from the library in this package.
+ */
+const aliases = { redis: 'relay-redis' };
 /** Import these globals explicitly, because each access calls a getter that V8 can't optimize. */
 const inject = { Buffer: ['buffer', 'Buffer'], performance: ['perf_hooks', 'performance'] };
 
@@ -66,6 +71,7 @@ export async function buildBundle(given = ownDist) {
     dir: directory,
     format: 'esm',
     sourcemap: true,
+    paths: aliases,
     minify,
   });
   await build.close();

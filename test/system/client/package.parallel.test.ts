@@ -147,6 +147,19 @@ await users.getOrLoad('9', () => 9);
     expect(await complaintsAbout(folder, typed, compilation)).toBe('');
   });
 
+  it('leaves the package redis to the application, and gives the relay another copy', () => {
+    const installed = path.join(project('relay', []), 'node_modules', 'tgcache');
+    const read = (...names: string[]) => readFileSync(path.join(installed, ...names), 'utf8');
+    const { dependencies } = JSON.parse(read('package.json'));
+    expect(Object.keys(dependencies)).not.toContain('redis');
+    expect(dependencies['relay-redis']).toMatch(/^npm:redis@/);
+    const files = readdirSync(path.join(installed, 'dist', 'bundle'));
+    const code = files
+      .filter((name) => name.endsWith('.js'))
+      .map((name) => read('dist/bundle', name));
+    expect(code.join('').match(/(?<=\)\(.)[\w-]*redis(?=.\))/g)).toEqual(['relay-redis']);
+  });
+
   it('can be installed next to an older version of redis', () => {
     const folder = path.join(dir, 'older');
     const { name, version, peerDependencies, peerDependenciesMeta } = JSON.parse(
