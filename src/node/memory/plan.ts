@@ -36,15 +36,8 @@ export const searchesBytesMax = 128 * MiB;
 const spareBuffersBytesLimit = 64 * MiB;
 /** The least that gaps, snapshots and garbage get together, if the limit has that much. */
 const workingBytesMin = 48 * MiB;
-/**
- * What large writes may not borrow of each reserve. A busy node needs some of a small one for
- * itself. And if clients of several nodes write the largest values at once, a node that is short of
- * CPU time holds about eight of them, rather than the six copies of one.
- */
-const unlent = {
-  small: { part: 1 / 2, bytesMax: 42 * MiB },
-  normal: { part: 4 / 9, bytesMax: 240 * MiB },
-} as const;
+/** A busy node needs this much of a small reserve for itself, even during a large write. */
+const unlentBytes = 42 * MiB;
 /** A few short commands, such as COPY, can add this much data while a snapshot is written. */
 const suddenDataBytes = 128 * MiB;
 
@@ -121,8 +114,7 @@ function headroomBytes(size: Size): number {
  */
 export function lendableBytes(size: Size): number {
   const bytes = headroomBytes(size);
-  const { part, bytesMax } = unlent[size.hasSmallReserve ? 'small' : 'normal'];
-  return Math.ceil(bytes - Math.min(bytes * part, bytesMax));
+  return size.hasSmallReserve ? Math.ceil(bytes - Math.min(bytes / 2, unlentBytes)) : bytes;
 }
 
 /**

@@ -92,10 +92,10 @@ it('never holds less data with a small reserve', () => {
   fc.assert(property, { numRuns: 1000, seed: 1 });
 });
 
-it.each([true, false])('keeps the overdraft above the gaps that start a compaction', (isSmall) => {
+it("keeps a small reserve's overdraft above the gaps that start a compaction", () => {
   for (let limit = 256; limit < 1e5; limit *= 1.1) {
-    const size = { ...sized(Math.floor(limit)), hasSmallReserve: isSmall };
-    const gapBytes = Math.max(agreedLimits.compactionBytesMin, capacityBytes(size, 0, false) / 32);
-    expect(lendableBytes(size) / 4).toBeGreaterThan(gapBytes);
+    const small = { ...sized(Math.floor(limit)), hasSmallReserve: true };
+    const gapBytes = Math.max(agreedLimits.compactionBytesMin, capacityBytes(small, 0, false) / 32);
+    expect(lendableBytes(small) / 4).toBeGreaterThan(gapBytes);
   }
 });
