@@ -87,13 +87,13 @@ describe('the client-side cache of', () => {
   });
 });
 
-describe('node-redis, which moves to each new leader', () => {
+describe('node-redis, which asks for maintenance notifications', () => {
   afterAll(() => cluster?.destroy());
 
-  it('keeps no key in its cache that it read at the former one', async () => {
-    cluster = await TestCluster.start();
-    const url = `redis://127.0.0.1:${cluster.port(await cluster.leader())}`;
-    // A cache that is given as an object would be emptied by the client itself when it moves.
+  it('stays at the former leader, which keeps its cache up to date', async () => {
+    cluster = await TestCluster.start({ set: ['maint-notifications=yes'] });
+    const former = await cluster.leader();
+    const url = `redis://127.0.0.1:${cluster.port(former)}`;
     const client = await createClient({ url, clientSideCache: { ttl: 0 } }).connect();
     onTestFinished(() => client.destroy());
     const read: string[] = [];
@@ -105,18 +105,19 @@ describe('node-redis, which moves to each new leader', () => {
         await client.get(key);
       }
     };
-    const untilReadsAt = (id: string) =>
-      waitFor(`reads at ${id}`, async () => {
-        const stats = await cluster.info(id, 'stats');
-        return Number(stats.get('tracking_total_keys')) > 100 || null;
-      });
+    const readMore = (from = read.length) =>
+      waitFor('more reads', async () => read.length > from + 100 || null);
     const reading = Promise.all(Array.from({ length: 10 }, readOn));
-    await untilReadsAt(await cluster.leader());
-    await untilReadsAt(await cluster.changeLeader());
+    await readMore();
+    await cluster.changeLeader();
+    await readMore();
     isReading = false;
     await reading;
+    const stats = await cluster.info(former, 'stats');
+    expect(Number(stats.get('tracking_total_keys'))).toBe(read.length);
     await cluster.command(await cluster.leader(), 'MSET', ...read.flatMap((key) => [key, 'new']));
-    await client.ping();
+    // Unlike PING, a read waits until the follower has applied that write.
+    await client.dbSize();
     const values = await Promise.all(read.map((key) => client.get(key)));
     expect(read.filter((_, at) => values[at] !== 'new')).toEqual([]);
   });
