@@ -90,7 +90,7 @@ export class LogWriter implements Origin {
       const refusal = this.group.write(this, spec, args);
       if (refusal === null) return { reply };
       this.waiting.splice(this.waiting.indexOf(take), 1);
-      if (refusal === 'loading' || !isTransient(refusal)) return refusal;
+      if (!isTransient(refusal)) return refusal;
       if (this.clock.monotonicMs() >= untilMs) return refusal;
       await new Promise<void>((done) => this.clock.after(retryMs, done));
     }

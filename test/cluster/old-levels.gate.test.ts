@@ -151,6 +151,17 @@ it.each(['allkeys-lru', 'volatile-ttl', 'reloadable-tlru'])(
   },
 );
 
+it('a new cluster holds a setting that needs a level until it has raised its own', async () => {
+  const cluster = placeCluster();
+  const release = holdLevel();
+  await startAll(cluster.nodes);
+  const leader = await cluster.ready();
+  const waiting = leader.command('CONFIG', 'SET', 'maxmemory-policy', 'reloadable-tlru');
+  await pass(100);
+  release();
+  expect(await waiting).toBe('OK');
+});
+
 describe('an upgraded node whose leader runs the previous release at a lower level', () => {
   async function startWaiting(): Promise<{ cluster: Cluster; waiting: ScenarioNode }> {
     const cluster = await startOld(oldestPeer.level - 1);
