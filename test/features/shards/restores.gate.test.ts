@@ -220,9 +220,7 @@ it('a refused repair of a copy writes nothing, and the copy works by itself', {
   expect(await a.leader.command('GET', 'b')).toBe('live');
 });
 
-it('a copy does not replace a cluster that is loading, or has no leader', {
-  tags: 'release',
-}, async () => {
+it('a copy does not replace a cluster that is loading, or has no leader', async () => {
   const [a] = await startShards(1);
   const copy = await startCluster({ ...one, seed: 3 });
   await restart(copy, backUp(a));

@@ -173,10 +173,10 @@ export class PeerConnections {
         throw new ShardError('ERR it belongs to other shards, or has another cluster-secret');
       }
       // The node replies to our proof with its shard's ID.
-      const proven = send(ownProof).then(String, (cause) => {
+      const replies = Promise.all([send(ownProof).then(String), levelAt(client)]);
+      const [found, level] = await replies.catch((cause) => {
         throw new NotReady(expected(cause).message, { cause });
       });
-      const [found, level] = await Promise.all([proven, levelAt(client)]);
       if (level < oldestPeer.level) {
         throw new ShardError(
           `ERR it runs a release that is too old: upgrade it to ${oldestPeer.release} or later`,
