@@ -40,7 +40,8 @@ describe('storage', () => {
   it('requirements 3, 42: nodes lose power at each step of writes and snapshots', async () => {
     const amounts = Array.from({ length: 13 }, (_, step) => step);
     const kinds = ['crash-point', 'crash-point', 'isolate-leader'] as const;
-    const met = await meet({ kinds, faults: 39, amounts, profile: { snapshotBytes: 300 } });
+    const profile = { snapshotBytes: 300, clients: busy.clients };
+    const met = await meet({ kinds, faults: 39, amounts, profile });
     expect(met.crashes).toBeGreaterThan(seedsEach * 20);
     expect(met.snapshots).toBeGreaterThan(seedsEach * 5);
   });
