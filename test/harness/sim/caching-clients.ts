@@ -163,7 +163,7 @@ class CachingClient {
   /** Calls `take` unless the reply is one of the usual errors. */
   private ask(connection: Connection, commands: Command[], take: (reply: Reply) => void): void {
     const check = (reply: Reply) => {
-      if (reply instanceof ErrorReply) meaningOf(reply, this.options.nodes);
+      if (reply instanceof ErrorReply) meaningOf(reply);
       else take(reply);
     };
     connection.send([{ commands, take: check }]);

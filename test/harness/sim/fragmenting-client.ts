@@ -4,7 +4,7 @@
  */
 import { ConnectionPool } from './connection.js';
 import { SimFailure } from './failure.js';
-import { type Command, ErrorReply, type Reply } from './resp.js';
+import type { Command, Reply } from './resp.js';
 import type { SimNode } from './sim-node.js';
 import type { Recovered, Workload, WorkloadOptions } from './workload.js';
 
@@ -46,9 +46,7 @@ export class FragmentingClient implements Workload {
   async finish(cluster: Recovered): Promise<Record<string, number>> {
     const reads = [this.read(null), ...namesOf('hash', hashes).map((key) => this.read(key))];
     for (const command of reads) {
-      const reply = await cluster.ask(command);
-      // While members do not know hashes, no client could write to one either.
-      if (!(reply instanceof ErrorReply)) this.check(command, reply);
+      this.check(command, await cluster.ask(command));
     }
     return { fragments: this.checked };
   }

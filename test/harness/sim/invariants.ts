@@ -8,7 +8,7 @@ import { createHash } from 'node:crypto';
 import type { Message } from '../../../src/raft/messages.js';
 import type { RaftCore } from '../../../src/raft/raft.js';
 import type { Configuration, LogIndex, NodeId, Term } from '../../../src/raft/types.js';
-import type { StateMachine } from '../../../src/statemachine/state-machine.js';
+import { StateMachine } from '../../../src/statemachine/state-machine.js';
 import { checkLogMatching, type Replica, Safety } from '../../raft/safety.js';
 import type { Packet } from '../in-memory/memory-network.js';
 import { SimFailure } from './failure.js';
@@ -258,7 +258,8 @@ function checkOneChange(leader: RaftCore): void {
 
 /** Computes the digest in one step, with the same result as digestOf in src/node. */
 export function digestNow(machine: StateMachine): string {
-  const view = machine.openSnapshot();
+  // A SimNode wraps its machine's method, in order to call this function.
+  const view = StateMachine.prototype.openSnapshot.call(machine);
   const hash = createHash('sha1');
   try {
     for (let chunk = view.next(); chunk !== null; chunk = view.next()) hash.update(chunk);

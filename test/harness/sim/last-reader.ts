@@ -6,7 +6,6 @@ import type { ConnectionPool } from './connection.js';
 import { SimFailure } from './failure.js';
 import type { History } from './history.js';
 import type { Operation } from './operations.js';
-import { namesOlderNodes, waitsForOlderNodes } from './refusals.js';
 import { lists, readKey, scores } from './requests.js';
 import { ErrorReply, type Reply } from './resp.js';
 import type { Scheduler } from './scheduler.js';
@@ -17,7 +16,6 @@ export interface LastReaderOptions {
   readonly scheduler: Scheduler;
   readonly history: History;
   readonly pool: ConnectionPool;
-  readonly nodes: readonly SimNode[];
   readonly leader: () => SimNode | null;
   readonly evicting: boolean;
   /** True if the TTLs of all keys have ended. */
@@ -65,7 +63,7 @@ export class LastReader {
   }
 
   private read(node: SimNode, key: string): void {
-    const { scheduler, history, pool, nodes } = this.options;
+    const { scheduler, history, pool } = this.options;
     const recorder = {
       now: scheduler.now,
       process: history.nextProcess++,
@@ -75,14 +73,8 @@ export class LastReader {
     const { commands, operations, settle } = readKey(recorder, key);
     const [operation] = operations as [Operation];
     const take = (reply: Reply) => {
-      if (reply instanceof ErrorReply) {
-        // No client could write to this key either. Other refused reads are sent again.
-        const { text } = reply;
-        if (namesOlderNodes(text, nodes) || waitsForOlderNodes(text, nodes))
-          this.missing.delete(key);
-        return;
-      }
-      if (!this.missing.has(key)) return;
+      // A refused read is sent again.
+      if (reply instanceof ErrorReply || !this.missing.has(key)) return;
       const isOverdue = this.options.expired && deadlines.includes(key) && reply !== null;
       if (!isOverdue) this.missing.delete(key);
       else if (scheduler.now > this.goneAt) {

@@ -6,7 +6,6 @@
 import { ConnectionPool } from './connection.js';
 import { SimFailure } from './failure.js';
 import type { Operation } from './operations.js';
-import { namesOlderNodes } from './refusals.js';
 import { plain, type Recorder, type Request, record, single, transfer } from './requests.js';
 import { type Command, ErrorReply, type Reply } from './resp.js';
 import { accounts, counters, texts } from './sim-client.js';
@@ -105,12 +104,12 @@ export class OnceClient implements Recorder, Workload {
 
   /** Sends a command to any node. Refusals do not count as answers. */
   private ask(commands: readonly Command[], take: (reply: Reply) => void): void {
-    const { random, nodes } = this.options;
+    const { random } = this.options;
     this.pool.send(this.nodes[random(this.nodes.length)]!, {
       commands,
       take: (reply) => {
         if (!(reply instanceof ErrorReply)) return take(reply);
-        if (isOpen.test(reply.text) || namesOlderNodes(reply.text, nodes)) return;
+        if (isOpen.test(reply.text)) return;
         throw new SimFailure('replies', reply.text);
       },
     });

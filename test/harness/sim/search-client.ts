@@ -63,7 +63,7 @@ export class SearchClient implements Workload {
     else {
       this.pool.ask(node, create, (reply) => {
         const isRefused = reply instanceof ErrorReply && reply.text !== 'Index already exists';
-        if (isRefused) meaningOf(reply, this.options.nodes);
+        if (isRefused) meaningOf(reply);
         else this.hasIndex = true;
       });
     }
@@ -108,15 +108,14 @@ export class SearchClient implements Workload {
 
   /** Adds an operation for each key, and returns the function that takes their reply. */
   private record(kind: Kind, names: string[], value: string, resultsOf: (reply: Reply) => Value[]) {
-    const { history, scheduler, nodes } = this.options;
+    const { history, scheduler } = this.options;
     const call = { process: history.nextProcess++, call: scheduler.now, kind, value, expected: '' };
     const operations = names.map((key) =>
       history.add({ ...call, key, return: null, result: null }),
     );
     return (reply: Reply) => {
       if (reply instanceof ErrorReply) {
-        if (meaningOf(reply, nodes) === 'refused')
-          for (const each of operations) history.drop(each);
+        if (meaningOf(reply) === 'refused') for (const each of operations) history.drop(each);
         return;
       }
       const results = resultsOf(reply);

@@ -175,7 +175,7 @@ export class SimClient implements Recorder, Workload {
     const { nodes } = this.options;
     if (request.commands[0]![0] === 'watch') this.unwatched.add(connection);
     const isAborted = /could not be watched/.test(error.text) && this.unwatched.delete(connection);
-    if (!isAborted && meaningOf(error, nodes) === 'unknown') return;
+    if (!isAborted && meaningOf(error) === 'unknown') return;
     for (const operation of request.operations) this.drop(operation);
     if (connection !== this.connection || !/^(MOVED|CLUSTERDOWN) /.test(error.text)) return;
     this.isRedirected = true;

@@ -47,6 +47,8 @@ export interface SimNodeOptions {
   readonly reaches: (from: NodeId, to: NodeId) => boolean;
   /** Called after each event of a node. */
   readonly onStep: (node: SimNode) => void;
+  /** Called with the state that a snapshot is about to record, and with one that was just loaded. */
+  readonly onSnapshot?: (node: SimNode) => void;
   /** The network of clients and the place of the node in it. */
   readonly clients: { readonly wires: Wires; readonly region: string };
   /** The default is all. */
@@ -265,7 +267,10 @@ export class SimNode {
     const host = new NodeHost(config, hooks, adapters);
     this.host = host;
     this.parts = host.parts;
-    host.parts.state.onReplaced(() => this.chargeForEntries(host.parts.state.machine, life));
+    host.parts.state.onReplaced(() => {
+      this.chargeForEntries(host.parts.state.machine, life);
+      this.reportSnapshots(host.parts.state.machine, life);
+    });
     const ended = (error: unknown) => {
       if (life.alive) this.processFailed(error);
     };
@@ -282,6 +287,16 @@ export class SimNode {
       if (life.alive && commands > 0 && this.applyMs > 0) this.works(this.applyMs);
       return commands;
     };
+  }
+
+  private reportSnapshots(machine: StateMachine, life: LifeState): void {
+    const report = () => life.alive && this.options.onSnapshot?.(this);
+    const openSnapshot = machine.openSnapshot.bind(machine);
+    machine.openSnapshot = () => {
+      report();
+      return openSnapshot();
+    };
+    report();
   }
 
   private async *backupPieces(life: LifeState): AsyncGenerator<Uint8Array> {

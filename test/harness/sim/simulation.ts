@@ -21,6 +21,7 @@ import { forbidRealTime } from './guard.js';
 import { History } from './history.js';
 import { Invariants } from './invariants.js';
 import { LastReader } from './last-reader.js';
+import { LevelOperator } from './level-operator.js';
 import { Links } from './links.js';
 import { nodeConfig, TinySettings } from './node-config.js';
 import { OnceClient } from './once-client.js';
@@ -33,7 +34,6 @@ import {
   workloadNames,
 } from './profile.js';
 import { QueueWorkload } from './queues/queue-workload.js';
-import { namesOlderNodes } from './refusals.js';
 import { ReplacingClient } from './replacing-client.js';
 import { type Command, ErrorReply, type Reply } from './resp.js';
 import { Scheduler } from './scheduler.js';
@@ -131,6 +131,7 @@ export class Simulation implements Recovered {
     this.workloads = [
       ...this.makeClients(),
       ...profile.workloads.flatMap((name) => this.make(name)),
+      ...(profile.olderNodes > 0 ? [new LevelOperator(this.optionsOf(299))] : []),
     ];
   }
 
@@ -166,6 +167,7 @@ export class Simulation implements Recovered {
         diskMs,
         reaches: (from, to) => !this.links.isCut(from, to) && !this.links.isCut(to, from),
         onStep: (one) => this.checked(() => this.invariants.check(one)),
+        onSnapshot: (one) => this.checked(() => this.invariants.checkDigest(one)),
         expectsMismatch: () => this.invariants.wrongStates.hasChangedState,
         clients: { wires: this.wires, region: 'nodes' },
       });
@@ -231,7 +233,7 @@ export class Simulation implements Recovered {
     });
   }
 
-  /** Returns no workload if its keys could be evicted, or if an older node lacks its commands. */
+  /** Returns no workload if its keys could be evicted. */
   private make(name: WorkloadName): Workload[] {
     const { profile } = this;
     const { evicting } = profile;
@@ -332,8 +334,7 @@ export class Simulation implements Recovered {
       const { leader } = this.nemesis;
       if (leader !== null) {
         this.pool.ask(leader, command, (reply) => {
-          const isLast = !(reply instanceof ErrorReply) || namesOlderNodes(reply.text, this.nodes);
-          if (isLast) answer = reply;
+          if (!(reply instanceof ErrorReply)) answer = reply;
         });
       }
       this.scheduler.after(retryMs, send);
@@ -354,7 +355,6 @@ export class Simulation implements Recovered {
       scheduler: this.scheduler,
       history: this.history,
       pool: this.pool,
-      nodes: this.nodes,
       leader: () => this.nemesis.leader,
       evicting: this.profile.evicting,
       expired,

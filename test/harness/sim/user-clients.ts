@@ -79,7 +79,7 @@ export class UserClients implements Workload {
     const command = grant === null ? ['acl', 'deluser', user] : setUser(grant);
     this.pool.ask(nodes[random(nodes.length)]!, command, (reply) => {
       if (reply instanceof ErrorReply) {
-        const isRefused = meaningOf(reply, this.options.nodes) === 'refused';
+        const isRefused = meaningOf(reply) === 'refused';
         if (isRefused && grant !== null) grant.state = 'revoked';
         return;
       }
@@ -148,7 +148,7 @@ class UserClient {
   private isAllowed(reply: Reply): boolean {
     if (!(reply instanceof ErrorReply)) return true;
     if (denials.test(reply.text)) this.counts.denied++;
-    else meaningOf(reply, this.options.nodes);
+    else meaningOf(reply);
     return false;
   }
 }

@@ -15,10 +15,7 @@ export interface WorkloadOptions {
 
 /** The cluster after the last fault. */
 export interface Recovered {
-  /**
-   * Sends the command to the leader, again if necessary, until the reply is not an error. The only
-   * error that it returns says that members of an older version do not know the command.
-   */
+  /** Sends the command to the leader, again if necessary, until the reply is not an error. */
   ask(command: Command): Promise<Reply>;
   /** Lets time pass, and returns false if the condition is not met within `ms`. */
   waitFor(ms: number, isMet: () => boolean): Promise<boolean>;

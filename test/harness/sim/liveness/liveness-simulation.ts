@@ -277,7 +277,7 @@ class LivenessSimulation {
       if (!isError(reply)) {
         [operation.result, operation.return] = [plain(reply), scheduler.now];
         probe.ms = scheduler.now - probe.atMs;
-      } else if (meaningOf(reply, []) !== 'unknown') history.drop(operation);
+      } else if (meaningOf(reply) !== 'unknown') history.drop(operation);
     }
   }
 

@@ -66,7 +66,7 @@ export class Stage {
   }
 
   private send(node: SimNode, kind: Kind, command: readonly string[]): Operation {
-    const { history, pool, scheduler, nodes } = this.cluster;
+    const { history, pool, scheduler } = this.cluster;
     const recorder: Recorder = {
       now: scheduler.now,
       process: history.nextProcess++,
@@ -79,7 +79,7 @@ export class Stage {
       this.open--;
       if (!(reply instanceof ErrorReply)) {
         Object.assign(operation, { result: plain(reply), return: scheduler.now });
-      } else if (meaningOf(reply, nodes) === 'refused') history.drop(operation);
+      } else if (meaningOf(reply) === 'refused') history.drop(operation);
     });
     return operation;
   }

@@ -93,7 +93,7 @@ export class Disaster {
       for (; ; await client.recover()) {
         const reply = await client.ask(nodes, [['TGCACHE', 'SHARD', ...words]], 10_000);
         if (!isError(reply) || reply.text.endsWith('a shard already')) return String(reply);
-        meaningOf(reply, []);
+        meaningOf(reply);
       }
     };
     const inviter = world.shards.find(({ name }) => !this.emptied.has(name))!;

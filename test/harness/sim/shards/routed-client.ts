@@ -71,7 +71,7 @@ export class RoutedClient {
       const reply = await contact.client.ask(contact.nodes, commands, patienceMs);
       if (!isError(reply)) return reply;
       await this.recover(slot, contact, reply);
-      if (meaningOf(reply, []) === 'unknown') return reply;
+      if (meaningOf(reply) === 'unknown') return reply;
     }
   }
 
@@ -96,7 +96,7 @@ export class RoutedClient {
         const reply = await client.ask(contact.nodes, numbered, patienceMs);
         if (!isError(reply)) return reply;
         isAnswered = (await this.recover(slot, contact, reply)) || reply.text.startsWith('OOM ');
-        if (meaningOf(reply, []) === 'unknown') this.world.count('repeatedNumbers');
+        if (meaningOf(reply) === 'unknown') this.world.count('repeatedNumbers');
       }
     }
   }

@@ -72,7 +72,7 @@ export class SharedUsers {
     const { era } = this;
     const reply: Reply = await client.ask(shard.nodes, [words], 2000);
     if (!isError(reply)) return era === this.era ? reply : null;
-    if (!usualErrors.test(reply.text)) meaningOf(reply, []);
+    if (!usualErrors.test(reply.text)) meaningOf(reply);
     if (reply.text.includes('it will follow')) this.world.count('unconfirmedChanges');
     await client.recover();
     return null;
