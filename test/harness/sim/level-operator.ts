@@ -43,7 +43,7 @@ export class LevelOperator implements Workload {
 
   /** Returns true if the error names only nodes that have run the older release. */
   private namesOlderNodes(text: string): boolean {
-    const named = /^ERR '[\w|]+' is for clusters whose nodes all know it: (.+)$/.exec(text)?.[1];
+    const named = /^ERR '\S+' is for clusters whose nodes all know it: (.+)$/.exec(text)?.[1];
     const known = this.options.nodes
       .filter(({ wasOlder }) => wasOlder)
       .map(({ id }) => `${id} runs an older version`);
