@@ -36,6 +36,8 @@ export interface LogStore {
    * before a FLUSHALL or FLUSHDB.
    */
   reserveSpace?(bytes: number): void;
+  /** Tells the store how large the log can become before a snapshot shortens it. */
+  expectLog?(bytes: number): void;
   /**
    * The listener is called regularly while the store can only give back disk space once the entries
    * up to `through` have been compacted.

@@ -88,6 +88,11 @@ export const nodeLimits = {
    */
   snapshotLeadShare: 0.75,
   /**
+   * The size that the log can reach under such load, relative to the state: the longest tail, and
+   * what is logged during two snapshots.
+   */
+  logBytesPerStateByte: 4,
+  /**
    * While a snapshot is being written, data that changes is first copied in memory. Before those
    * copies reach this size, the rest of the snapshot is quickly dumped to a temporary file, the
    * spool, even if more memory is available (snapshots/spooled-view.ts).

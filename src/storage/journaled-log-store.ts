@@ -57,6 +57,7 @@ export class JournaledLogStore implements LogStore {
   /** False until accept() has finished. A log that is only inspected isn't modified. */
   private isAccepted = false;
   private reservedBytes = 0;
+  private expectedBytes = 0;
   private spaceBlocked: (through: LogIndex) => void = () => {};
   /** The most recent background deletion of compacted entries. */
   private removal: Promise<void> = Promise.resolve();
@@ -118,6 +119,10 @@ export class JournaledLogStore implements LogStore {
 
   reserveSpace(bytes: number): void {
     this.reservedBytes = bytes;
+  }
+
+  expectLog(bytes: number): void {
+    this.expectedBytes = bytes;
   }
 
   onSpaceBlocked(listener: (through: LogIndex) => void): void {
@@ -222,6 +227,7 @@ export class JournaledLogStore implements LogStore {
     if (entries.length === 0) return true;
     const journal = this.journal!;
     if (entries.length > 1 && countForRecord(entries) < entries.length) return false;
+    if (this.mover!.wrapsTooSoon(entries)) return false;
     return this.outline!.covers(entries) && journal.takes(entries) && journal.hasRoom(entries);
   }
 
@@ -273,6 +279,7 @@ export class JournaledLogStore implements LogStore {
       await this.mover!.moveAll();
       return this.inTurn(() => this.log.write(write));
     }
+    if (this.mover!.wrapsTooSoon(write.entries)) await this.mover!.postponeWrap(write.entries);
     while (!journal.hasRoom(write.entries)) await this.mover!.makeRoomFor(write.entries);
     return this.append(write);
   }
@@ -337,6 +344,7 @@ export class JournaledLogStore implements LogStore {
       isBuffer: this.isBuffer,
       mayFlush: this.isBuffer && this.options.fsync,
       reservedBytes: () => this.reservedBytes,
+      expectedBytes: () => this.expectedBytes,
       nodesOnDisk: () => this.options.diskShare?.nodeCount ?? 1,
       onDrainBlocked: (through) => this.spaceBlocked(through),
       inTurn: (work) => this.inTurn(work),

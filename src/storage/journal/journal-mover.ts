@@ -18,7 +18,12 @@ import type { LevelDbLogStore } from '../leveldb/leveldb-log-store.js';
 import { storageLimits } from '../limits.js';
 import type { Journal } from './journal.js';
 import { blockBytes, journalRecordBytes } from './journal-record.js';
-import { borrowableBytes, hasSpaceToDrain, type Space } from './journal-space.js';
+import {
+  borrowableBytes,
+  borrowableForOversized,
+  hasSpaceToDrain,
+  type Space,
+} from './journal-space.js';
 import { RecentEntries } from './recent-entries.js';
 import { WriteLoad } from './write-load.js';
 
@@ -32,6 +37,8 @@ export interface JournalMoverOptions {
   readonly mayFlush: boolean;
   /** The disk space that the rest of the node may need. */
   readonly reservedBytes: () => number;
+  /** The size that the log can reach before a snapshot shortens it. */
+  readonly expectedBytes: () => number;
   /** The number of nodes that divide the disk among them. */
   readonly nodesOnDisk: () => number;
   /** Called once per period while only a compaction through this entry can finish a drain. */
@@ -160,6 +167,29 @@ export class JournalMover {
     this.makingRoom = made.catch(this.options.fail).then(() => {
       this.makingRoom = null;
     });
+  }
+
+  /**
+   * Returns whether these entries would wrap the ring while it may be too short for the log. If it
+   * then filled up, an oversized record would have to move, which takes five times its size in
+   * memory.
+   */
+  wrapsTooSoon(entries: readonly Entry[]): boolean {
+    return this.journal.passesEnd(entries) && this.journal.size.length < this.lengthForOversized;
+  }
+
+  /** Extends the ring for these entries, if the disk has the space. */
+  async postponeWrap(entries: readonly Entry[]): Promise<void> {
+    const { size } = this.journal;
+    const borrowable = borrowableForOversized(await this.readSpace(), size.borrowedBytes);
+    const lengthMax = wholeBlocks(Math.min(this.lengthForOversized, size.capacity + borrowable));
+    await this.journal.extendFor(entries, { lengthMax });
+  }
+
+  /** The length that lets the oversized records stay until a snapshot. It is 0 if there are none. */
+  private get lengthForOversized(): number {
+    const largest = this.journal.oversized.reduce((most, { bytes }) => Math.max(most, bytes), 0);
+    return Math.min(this.options.expectedBytes(), largest * storageLimits.lengthPerOversizedByte);
   }
 
   /** Takes one step towards space for these entries. No append may be in progress. */
@@ -358,8 +388,7 @@ export class JournalMover {
   private lengthLimit(space: Space): number {
     const { capacity, borrowedBytes } = this.journal.size;
     const allowedBytes = capacity + borrowableBytes(space, borrowedBytes);
-    const bytes = Math.min(storageLimits.heldJournalBytesMax, allowedBytes);
-    return bytes - (bytes % blockBytes);
+    return wholeBlocks(Math.min(storageLimits.heldJournalBytesMax, allowedBytes));
   }
 
   private chooseMode(space: Space): void {
@@ -396,4 +425,8 @@ export class JournalMover {
     this.backlogMemory = null;
     if (!journal.size.isExtended) this.enter('normal');
   }
+}
+
+function wholeBlocks(bytes: number): number {
+  return bytes - (bytes % blockBytes);
 }

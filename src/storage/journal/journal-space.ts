@@ -38,6 +38,14 @@ export function borrowableBytes(space: Space, borrowedBytes: number): number {
 }
 
 /**
+ * Like borrowableBytes(), but to keep an oversized record from moving. That protects the node's
+ * memory, so it may take more. The other half of the spare space is for a drain.
+ */
+export function borrowableForOversized(space: Space, borrowedBytes: number): number {
+  return Math.max(0, (spareBytes(space) + borrowedBytes) / 2);
+}
+
+/**
  * Returns whether a backlog may move to LevelDB. The journal only shrinks afterwards, so the move
  * takes space at first. If space is short, it's only worthwhile when it frees more than it takes.
  */

@@ -242,11 +242,18 @@ export class Journal {
   }
 
   /**
-   * Whether an extension could be worthwhile for these entries: either their record or the oldest
-   * one is long, and no records wrap around the end of the ring.
+   * Whether an extension could be worthwhile for these entries: their record or the oldest one is
+   * long, or any is oversized, and no records wrap around the end of the ring.
    */
   mayExtendFor(entries: readonly Entry[]): boolean {
-    return this.isStraight && (this.size.isLong(journalRecordBytes(entries)) || this.beginsLong);
+    if (!this.isStraight) return false;
+    const isLong = this.size.isLong(journalRecordBytes(entries));
+    return isLong || this.beginsLong || this.oversized.length > 0;
+  }
+
+  /** Whether these entries don't fit between the newest record and the end of a straight ring. */
+  passesEnd(entries: readonly Entry[]): boolean {
+    return this.isStraight && this.head + journalRecordBytes(entries) > this.size.length;
   }
 
   /**

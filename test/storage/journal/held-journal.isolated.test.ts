@@ -382,6 +382,59 @@ function holdMoves() {
   return resolve;
 }
 
+describe.each(layouts)('with storage %s and an oversized entry, the journal', (layout) => {
+  beforeEach(() => setLimits({ movedEntryBytesMax: blocks(4), movedRecordBytesMax: blocks(16) }));
+
+  /** Lets the log grow to 500 blocks, after a snapshot has freed the beginning of the ring. */
+  async function outgrowRing(expectedBlocks: number): Promise<number> {
+    await startHeavy(layout);
+    log.expectLog!(blocks(expectedBlocks));
+    await write(150);
+    await log.compact(last, metaAt(last, 1));
+    const oversized = last + 1;
+    for (let round = 0; round < 10; round++) {
+      await write(1, blocks(29));
+      await write(20);
+    }
+    return oversized;
+  }
+
+  it("doesn't wrap until it is long enough for the log", async () => {
+    const oversized = await outgrowRing(600);
+    expect(moved).not.toContain(oversized);
+    expect(journalBlocks()).toBeLessThanOrEqual(600);
+    await kill();
+    await start();
+    await expectWholeLog(oversized);
+  });
+
+  it('wraps if the log is expected to be short', async () => {
+    const oversized = await outgrowRing(100);
+    expect(moved).toContain(oversized);
+    await expectWholeLog(oversized);
+  });
+
+  it("wraps if the disk can't spare the space", async () => {
+    Object.assign(disk, { freeBytes: blocks(2000), totalBytes: blocks(2000) });
+    await startHeavy(layout);
+    log.expectLog!(blocks(600));
+    await write(150);
+    await log.compact(last, metaAt(last, 1));
+    await write(1, blocks(29));
+    disk.freeBytes = blocks(300);
+    await write(100);
+    expect(journalBlocks()).toBeLessThanOrEqual(200);
+  });
+
+  it('keeps to its usual limit once the entry is gone', async () => {
+    await startHeavy(layout);
+    log.expectLog!(blocks(600));
+    await write(1, blocks(29));
+    await writeWithSnapshots(10);
+    expect(journalBlocks()).toBeLessThanOrEqual(200);
+  });
+});
+
 describe('a stop', () => {
   it('drains and shrinks the journal if it has the time', async () => {
     await startHeavy();
