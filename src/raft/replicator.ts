@@ -203,10 +203,11 @@ export class Replicator {
   }
 
   /**
-   * Returns the term of the entry at `index`, or null if it isn't known. The entry must be in
-   * memory, or be the last one that was read from disk for this peer.
+   * Returns the term of the entry at `index`, or null if it isn't known. The entry must be from
+   * this term, be in memory, or be the last one that was read from disk for this peer.
    */
   private termAt(progress: Progress, index: LogIndex): Term | null {
+    if (index > this.inheritedIndex) return this.state.term;
     const oldEntry = progress.lastOldEntry;
     return this.state.log.termAt(index) ?? (oldEntry?.index === index ? oldEntry.term : null);
   }

@@ -9,6 +9,7 @@ import {
   Bench,
   bytes,
   configurationOf,
+  elect,
   heartbeat,
   leaderBench,
   restoredLog,
@@ -373,27 +374,32 @@ describe('a leader', () => {
     expect(bench.core.termAt(200)).toBe(2);
     bench.tick(2);
     bench.step({ kind: 'heartbeat-response', from: 'n3', term: 2, round: 3 });
-    expect(bench.old).toMatchObject([{ to: 'n3', from: 2 }]);
+    expect(bench.old).toMatchObject([{ to: 'n3', from: 3 }]);
     bench.step({ kind: 'heartbeat-response', from: 'n3', term: 2, round: 3 });
     expect(bench.old).toHaveLength(1);
   });
 
-  test('old entries from disk are sent after the entry they follow', () => {
-    const bench = leaderBench(three, { logWindowBytesMax: 300 });
+  test.each([
+    { follows: "an earlier leader's entry, which is read for its term", prev: 2, term: 1, from: 2 },
+    { follows: "an entry of this term, which isn't read", prev: 3, term: 2, from: 4 },
+  ])('old entries from disk are sent after $follows', ({ prev, term, from }) => {
+    const restored = restoredLog({ configuration: three, terms: [1], commit: 1 });
+    const bench = new Bench('n1', restored, { logWindowBytesMax: 300 });
+    elect(bench);
+    ack(bench, 'n3', prev);
     bench.core.unreachable('n3');
     for (let at = 0; at < 50; at++) {
       bench.core.propose(bytes(`x${at}`));
       bench.sync();
       ack(bench, 'n2', bench.core.lastLogIndex);
     }
+    const stored = [...restored.entries, ...bench.writes.flatMap((write) => write.entries)];
     bench.tick(2).forget();
     bench.step({ kind: 'heartbeat-response', from: 'n3', term: 2, round: 3 });
-    // The term of entry 2 is no longer in memory either, so the read starts there.
-    const stored = bench.writes.flatMap((write) => write.entries);
-    expect(bench.old).toMatchObject([{ from: 2 }]);
-    bench.core.oldEntriesRead('n3', stored.filter((entry) => entry.index >= 2).slice(0, 4));
+    expect(bench.old).toMatchObject([{ from }]);
+    bench.core.oldEntriesRead('n3', stored.slice(from - 1, prev + 3));
     const [sent] = bench.pump().take('append-request');
-    expect(sent).toMatchObject({ to: 'n3', prevLogIndex: 2, prevLogTerm: 2 });
-    expect(sent?.entries.map((entry) => entry.index)).toEqual([3, 4, 5]);
+    expect(sent).toMatchObject({ to: 'n3', prevLogIndex: prev, prevLogTerm: term });
+    expect(sent?.entries.map(({ index }) => index)).toEqual([prev + 1, prev + 2, prev + 3]);
   });
 });
