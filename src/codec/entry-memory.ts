@@ -37,6 +37,16 @@ const poison = 0xdb;
 /** Free space around the bytes in an unshared page, for widen(). */
 const marginBytes = 64;
 
+/** The buffers from allocateWithMargins() that haven't been widened yet. */
+const withMargins = new WeakSet<ArrayBufferLike>();
+
+/** Allocates memory outside the pool, which EntryMemory.widen() can extend like a page. */
+export function allocateWithMargins(bytes: number): Uint8Array {
+  const buffer = Buffer.allocUnsafeSlow(bytes + 2 * marginBytes);
+  withMargins.add(buffer.buffer);
+  return buffer.subarray(marginBytes, marginBytes + bytes);
+}
+
 /** Prevents these bytes from ever being reused. Their page is garbage collected instead. */
 export function keepBytes({ buffer }: Uint8Array): void {
   const page = pages.get(buffer);
@@ -99,15 +109,18 @@ export class EntryMemory implements MessageMemory {
 
   /**
    * Extends a slice by `before` bytes at its start and `after` bytes at its end, so that a header
-   * and a trailer can be added without a copy. `bytes` must be the result of takeUnshared(), or the
-   * last part of it. The result counts as a second slice, and must be handed on or given back too.
-   * Returns null for any other memory, or if the page doesn't have the space.
+   * and a trailer can be added without a copy. `bytes` must be the result of takeUnshared() or
+   * allocateWithMargins(), or the last part of it that is in use. The result counts as a second
+   * slice, and must be handed on or given back too. Returns null for any other memory, or if the
+   * margins are too small.
    */
   widen(bytes: Uint8Array, before: number, after: number): Uint8Array | null {
-    const page = pages.get(bytes.buffer);
+    const { buffer, byteOffset, length } = bytes;
+    const [from, end] = [byteOffset - before, byteOffset + length + after];
+    if (from < 0 || end > buffer.byteLength) return null;
+    if (withMargins.delete(buffer)) return Buffer.from(buffer, from, end - from);
+    const page = pages.get(buffer);
     if (page === undefined || page.isShared || page.taken !== 1) return null;
-    const [from, end] = [bytes.byteOffset - before, bytes.byteOffset + bytes.length + after];
-    if (from < 0 || end > page.bytes.length) return null;
     page.taken++;
     return page.bytes.subarray(from, end);
   }
@@ -165,6 +178,11 @@ export class EntryMemory implements MessageMemory {
   /** Lets go of the free pages that haven't been needed since the last call. */
   trim(): void {
     this.spare.trim();
+  }
+
+  /** Lets go of all free pages. */
+  freeSpare(): void {
+    this.spare.clear();
   }
 
   /** Lets go of all pages. Those that may still be in use are left to the garbage collector. */

@@ -15,6 +15,7 @@
  * much can be borrowed this way (`pooledEntryBytesMax`).
  */
 import { crc32OfRange } from '../codec/checksums.js';
+import { allocateWithMargins } from '../codec/entry-memory.js';
 import { sharedCrc32 } from '../codec/shared-crc32.js';
 import { TgError } from '../errors.js';
 import { limits } from '../limits.js';
@@ -255,7 +256,9 @@ export class FrameReader {
     if (announcedBytes === 0 && bytes < limits.wholeRoomFromBytes) return;
     this.#measured = true;
     const max = this.#messageBytesMax;
-    this.#continued.expect(announcedBytes === 0 ? max : Math.min(announcedBytes, max));
+    if (announcedBytes > 0) return this.#continued.expect(Math.min(announcedBytes, max));
+    // This is probably a forwarded command, which can become a log entry where it is.
+    this.#continued.expect(max, allocateWithMargins);
   }
 
   #endFrame(): void {

@@ -59,8 +59,8 @@ export class PieceList {
   }
 
   /** Allocates memory for a payload of `total` bytes. */
-  expect(total: number): void {
-    if (total > this.bytes) this.#moveTo(allocate(total));
+  expect(total: number, allocateBlock = allocate): void {
+    if (total > this.bytes) this.#moveTo(allocateBlock(total));
   }
 
   /** Moves the bytes so far into this reusable memory, which may be larger than the payload. */

@@ -1,7 +1,12 @@
 /** Pages of entries are used again, but never while one of their entries has an owner. */
 import fc from 'fast-check';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { EntryMemory, keepBytes, lendBytes } from '../../src/codec/entry-memory.js';
+import {
+  allocateWithMargins,
+  EntryMemory,
+  keepBytes,
+  lendBytes,
+} from '../../src/codec/entry-memory.js';
 import { codecLimits } from '../../src/codec/limits.js';
 import { freeBuffers } from '../../src/runtime/free-buffers.js';
 import { currentLimits, setLimits } from '../harness/set-limits.js';
@@ -114,6 +119,16 @@ it('frees no buffer while the code that gave it back is still running', async ()
   expect(lengths()).toEqual([300, 300, 300]);
   await Promise.resolve();
   expect(lengths()).toEqual([0, 0, 0]);
+});
+
+it('widens memory from outside the pool once, and only within its margins', () => {
+  const memory = new EntryMemory();
+  const message = allocateWithMargins(200).fill(1);
+  expect(memory.widen(message, 65, 0)).toBeNull();
+  const entry = memory.widen(message, 50, 20)!;
+  message[0] = 2;
+  expect([entry.length, entry[50], memory.widen(message, 50, 20)]).toEqual([270, 2, null]);
+  expect(memory.widen(new Uint8Array(400).subarray(100, 300), 50, 20)).toBeNull();
 });
 
 it('keeps a widened message until both of its owners are done', () => {
