@@ -36,6 +36,8 @@ export interface GarbageOwner {
   uncollectedBytes(): number;
   /** Returns what one more entry of small writes could make a snapshot copy. */
   suddenCopyBytes(): number;
+  /** Frees the buffers that are only kept for reuse. */
+  freeSpareBuffers(): void;
 }
 
 const checkMs = 100;
@@ -261,6 +263,7 @@ export class Garbage {
     const isHeavy = this.load.isFound || this.owner.isLoading();
     if (isShort || !(isHeavy || this.isMarking)) this.checkBuffers(garbage);
     if (this.owner.hasSmallReserve()) this.checkFreePages();
+    else if (isShort) this.checkNearLimit();
     if (isShort) {
       this.endQuickChecks ??= this.clock.every(quickCheckMs, () => this.checkYoung());
     } else {
@@ -284,6 +287,25 @@ export class Garbage {
     if (freeBytes >= this.owner.shares().clients) return;
     const growthBytesMax = freeBytes < 0 ? untrimmedBytesMin : untrimmedBytesMax;
     if (this.freePages.hasGrown(bytes, growthBytesMax)) this.heap.trimAllocator();
+  }
+
+  /**
+   * The largest values borrow most of a normal reserve. Close to the limit, it then has no space
+   * left for their dead copies, for spare buffers or for glibc's free pages.
+   */
+  private checkNearLimit(): void {
+    const shares = this.owner.shares();
+    // If the data doesn't fit, the node is always this close, and no collection would help.
+    if (this.owner.heldBytes() > usefulBytes(shares)) return;
+    const bytes = this.heap.residentBytes();
+    const stepBytes = Math.max(untrimmedBytesMax, shares.garbage * oldBuffersPart);
+    const hasGrown = this.freePages.hasGrown(bytes, stepBytes);
+    if (!hasGrown || -this.freeBytes(bytes) < shares.unused + shares.garbage * oldPart) return;
+    this.owner.freeSpareBuffers();
+    this.heap.collect();
+    this.heap.trimAllocator();
+    // Some of the buffers are only freed later.
+    this.gaps.trimAtNextCheck();
   }
 
   private checkBuffers(garbage: number): void {

@@ -19,7 +19,7 @@ export interface GovernorOptions {
     AppliedState,
     'machine' | 'loading' | 'loadingProgress' | 'onKeysReleased' | 'onReplaced'
   >;
-  readonly entryMemory: Pick<EntryMemory, 'limitSpare'>;
+  readonly entryMemory: Pick<EntryMemory, 'limitSpare' | 'freeSpare'>;
   readonly derivedBytes: () => number;
   /** Null if the node shares its process, as in tests. */
   readonly heap: Heap | null;
@@ -62,6 +62,7 @@ export class Governor {
         uncollectedBytes: () =>
           keyspace().stats.untouchedBytes +
           (heap.countsResizableBuffers ? keyspace().stats.cowBytesInUse : 0),
+        freeSpareBuffers: () => options.entryMemory.freeSpare(),
         suddenCopyBytes: () => {
           const bytes = Math.min(keyspace().recordLimit * copiedBytesPerKey, suddenCopyBytesMax);
           return Math.max(0, bytes - keyspace().stats.cowBytesInUse);

@@ -44,6 +44,7 @@ function start(limit: number, given: Partial<typeof usual> = {}) {
       heldBytes: () => now.held * MiB,
       flushedBytes: () => now.flushed * MiB,
       suddenCopyBytes: () => now.sudden * MiB,
+      freeSpareBuffers: () => done.push('no spares'),
       uncollectedBytes: () => now.copies * MiB,
     },
   );
@@ -194,6 +195,10 @@ it('with a small reserve, returns free pages even while the node is nearly idle'
   expect(start(512, given).grow('resident', 10)).toContain('trimmed');
 });
 
-it('leaves the allocator alone with the normal reserve, even near the limit', () => {
-  expect(start(512, { resident: 480, sudden: 50 }).grow('resident', 20)).toEqual([]);
+it.each([
+  ['in the lower half of the garbage share', { resident: 390 }, []],
+  ['in its upper half', { resident: 480 }, ['no spares', 'all', 'trimmed', 'trimmed']],
+  ['with more data than the plan allows', { resident: 600, held: 400 }, []],
+])('with the normal reserve, returns only as much memory as needed %s', (_, given, expected) => {
+  expect(start(512, { ...given, sudden: 50 }).grow('resident', 20)).toEqual(expected);
 });
