@@ -264,7 +264,8 @@ export class LogRunner {
         this.releaseEntries();
       },
       onCheck: () => this.verifier.checkApplied(),
-      isHeld: () => this.snapshotter.holdsEntries || this.verifier.digest.view?.isBehind === true,
+      isHeld: (bytes) =>
+        this.snapshotter.holdsEntry(bytes) || this.verifier.digest.view?.holdsEntry(bytes) === true,
       replayThrough,
       loadedThrough,
     });
@@ -295,6 +296,8 @@ export class LogRunner {
       this.recorder.check(this.driver.core);
       this.raiseLevel();
       this.options.logStore.reserveSpace?.(this.undo.neededBytes);
+      const { usedBytes } = parts.state.machine.keyspace;
+      this.options.logStore.expectLog?.(usedBytes * nodeLimits.logBytesPerStateByte);
       this.capacity.check();
       this.correction.check();
       this.verifier.check();

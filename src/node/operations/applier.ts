@@ -33,8 +33,8 @@ import type { WaitingReads } from './waiting-reads.js';
 const entryOverheadBytes = 64;
 
 export interface ApplierOptions {
-  /** Returns true while entries must wait for the next event loop iteration. */
-  readonly isHeld: () => boolean;
+  /** Returns true while an entry of this size must wait for the next event loop iteration. */
+  readonly isHeld: (bytes: number) => boolean;
   readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly consensus: Pick<Consensus, 'isLeader' | 'core'>;
   readonly state: AppliedState;
@@ -130,7 +130,7 @@ export class Applier implements EntryApplier {
   private applyPayload(entry: Entry): number | null {
     const { state, slowEntries, keyLosses, isHeld } = this.options;
     try {
-      if (isHeld() || !state.machine.prepare(entry.data)) return null;
+      if (isHeld(entry.data.length) || !state.machine.prepare(entry.data)) return null;
       slowEntries.beginEntry(entry);
       keyLosses.beginEntry(entry);
       const work = this.applyCommands(entry);

@@ -243,9 +243,9 @@ export class Snapshotter {
     };
   }
 
-  /** True while applying an entry would let the snapshot in progress take too much memory. */
-  get holdsEntries(): boolean {
-    return this.view?.isBehind ?? false;
+  /** Returns whether applying an entry would let the snapshot in progress take too much memory. */
+  holdsEntry(entryBytes: number): boolean {
+    return this.view?.holdsEntry(entryBytes) ?? false;
   }
 
   /** How many bytes may be logged during the snapshot in progress before it `isOvertaken`. */

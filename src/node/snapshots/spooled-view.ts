@@ -36,6 +36,8 @@ export class SpooledView {
    * How many bytes must be spooled per byte that changes. It is 0 unless spooling is in progress.
    */
   private speed = 0;
+  /** The size of a large entry that is about to be applied, or 0. */
+  private comingBytes = 0;
   private spoolingFrom = { readBytes: 0, changedBytes: 0 };
 
   constructor(private readonly options: SpooledViewOptions) {
@@ -44,6 +46,20 @@ export class SpooledView {
     const meanwhile = Math.min(limitBytes / 2, viewBytes / nodeLimits.spoolSpeedMin);
     this.spoolFromBytes =
       viewBytes > limitBytes ? limitBytes - meanwhile : Number.POSITIVE_INFINITY;
+  }
+
+  /**
+   * Returns whether the next entry must wait for the spool. A large one counts in advance, because
+   * it could take the view far beyond its limit in one step.
+   */
+  holdsEntry(entryBytes: number): boolean {
+    this.comingBytes = entryBytes > nodeLimits.spoolLeadBytesMax ? entryBytes : 0;
+    this.spoolIfDue();
+    return this.isBehind;
+  }
+
+  private get changedBytes(): number {
+    return this.options.changedBytes() + this.comingBytes;
   }
 
   /** True while data has changed faster than the spool could follow. */
@@ -61,7 +77,7 @@ export class SpooledView {
   /** How many more bytes should have been spooled by now to keep up with `speed`. */
   private get owedBytes(): number {
     const { readBytes, changedBytes } = this.spoolingFrom;
-    return (this.options.changedBytes() - changedBytes) * this.speed - (this.readBytes - readBytes);
+    return (this.changedBytes - changedBytes) * this.speed - (this.readBytes - readBytes);
   }
 
   private next(): Uint8Array | null {
@@ -72,8 +88,12 @@ export class SpooledView {
 
   /** Call it for each applied entry. */
   check(): void {
-    const { changedBytes } = this.options;
-    if (this.spooled !== null || this.isClosed || changedBytes() <= this.spoolFromBytes) return;
+    this.comingBytes = 0;
+    this.spoolIfDue();
+  }
+
+  private spoolIfDue(): void {
+    if (this.spooled !== null || this.isClosed || this.changedBytes <= this.spoolFromBytes) return;
     this.spooled = this.spoolRest().finally(() => {
       this.speed = 0;
     });

@@ -124,3 +124,28 @@ it.each([
   view.check();
   expect(view.isBehind).toBe(isHeld);
 });
+
+it.each([
+  [1, false],
+  [30, true],
+])('holding an entry of %i MiB until an unchanged view is spooled is %s', async (size, isHeld) => {
+  let left = 300;
+  const due: (() => void)[] = [];
+  const view = new SpooledView({
+    view: {
+      next: () => (left-- > 0 ? new Uint8Array(MiB) : null),
+      close() {},
+      giveBack: () => false,
+    },
+    clock: { nextIteration: (run) => due.push(run), monotonicMs: () => 0 },
+    openSpool: async () => ({ add() {}, read: vi.fn(), remove: vi.fn() }),
+    changedBytes: () => 0,
+    changedBytesMax: 8 * MiB,
+    viewBytes: 300 * MiB,
+  });
+  while (view.holdsEntry(size * MiB)) {
+    for (const run of due.splice(0)) run();
+    await Promise.resolve();
+  }
+  expect(left <= 0).toBe(isHeld);
+});
