@@ -403,6 +403,10 @@ export interface Leadership {
   readonly isLeader: boolean;
   /** Size of the writes that followers have forwarded to this leader, until they are applied. */
   readonly forwardedBytes: number;
+  /**
+   * The newest entry with a batch from this node that fills the leader's backlog by itself, or 0.
+   */
+  readonly largeForwardIndex: number;
   /** The leader as this node knows it; null if none is known. */
   leader(): NodeAddress | null;
   /** All members, this node included, ordered by id. */

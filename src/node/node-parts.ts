@@ -168,6 +168,11 @@ export class NodeParts {
     return this.consensus.leader !== null && !this.freshness.isKeepingUp(timeoutMs);
   }
 
+  private get backlogBytesMax(): number {
+    const followerCount = this.consensus.core!.configuration.members.length - 1;
+    return backlogBytesMax(this.memory.shares, followerCount);
+  }
+
   private ticksOf(count: number, setting: 'election-timeout-ms' | 'heartbeat-interval-ms'): number {
     return (count * this.options.settings.number(setting)) / tickMs;
   }
@@ -216,6 +221,7 @@ export class NodeParts {
       memory: this.entryMemory,
       isConnected: (node) => view.isConnected(node),
       mayLog: () => this.group.hasAppliedSettings && !holds.isActive,
+      backlogBytesMax: () => this.backlogBytesMax,
       timeoutTicks: this.ticksOf(operationTimeoutElections, 'election-timeout-ms'),
     });
   }
@@ -256,8 +262,9 @@ export class NodeParts {
   private makeGroup(): ReplicatedGroup {
     const { clock, settings, view, level } = this.options;
     const { state, consensus, signal, holds, hooks, freshness, users } = this;
-    const { executor, queue, reads, proposer } = this;
+    const { executor, queue, reads, proposer, sent } = this;
     return new ReplicatedGroup({
+      sent,
       clock,
       settings,
       view,
@@ -301,8 +308,7 @@ export class NodeParts {
           (!group.hasAppliedSettings ||
             group.hooks.hasBriefGate ||
             group.spaceAdmission.delaysBatches)),
-      backlogBytesMax: () =>
-        backlogBytesMax(this.memory.shares, consensus.core!.configuration.members.length - 1),
+      backlogBytesMax: () => this.backlogBytesMax,
       refusal: () => group.batchRefusal,
     });
   }

@@ -24,6 +24,7 @@ import { describeClient } from './clients/describe-client.js';
 import { LargeWrites } from './clients/large-writes.js';
 import { Maintenance } from './clients/maintenance.js';
 import { ClientsBudget } from './clients/memory/budget.js';
+import { whenApplied } from './clients/memory/leader-backlog.js';
 import { Senders } from './clients/senders.js';
 import { StreamedReplies } from './clients/streamed-replies.js';
 import { ClusterMap } from './cluster-map.js';
@@ -133,6 +134,7 @@ export function createServer(options: ServerOptions): Server {
   server.clusterRpc.register({
     'lost-writes': () => uncertainWrites(server),
     'replicas-with': (index) => countReplicas(group, index),
+    'when-applied': (index) => whenApplied(group, index),
     'undelivered-messages': (sender) => server.peerMessages.bytesFrom(sender),
   });
   return server;
@@ -329,7 +331,7 @@ function createBasics(options: ServerOptions) {
 
 /** Creates the parts that measure clients and their commands. */
 function createMetrics(options: ServerOptions, { live, clients, activeClients, table }: Basics) {
-  const { group, report, clock, readDisk, onWarning } = options;
+  const { group, peerRpc, report, clock, readDisk, onWarning } = options;
   const stats = new ServerStats(clock);
   const machineUsage = new MachineUsage(readDisk, onWarning);
   const slowLog = new SlowLog(live);
@@ -337,6 +339,7 @@ function createMetrics(options: ServerOptions, { live, clients, activeClients, t
   const budget = new ClientsBudget({
     clock,
     group,
+    peerRpc,
     report,
     clients,
     activeClients,

@@ -38,6 +38,7 @@ import type { Proposer } from './proposer.js';
 import type { ReadExecutor } from './read-executor.js';
 import { CurrentReadFacts } from './read-facts.js';
 import { allowsLease, chooseReadPath, type ReadConsistency } from './read-path.js';
+import type { SentBatches } from './sent-batches.js';
 import { SpaceAdmission } from './space-admission.js';
 import type { WaitingReads } from './waiting-reads.js';
 
@@ -59,6 +60,7 @@ export interface ReplicatedGroupOptions {
   readonly queue: OperationQueue;
   readonly reads: WaitingReads;
   readonly proposer: Proposer;
+  readonly sent: Pick<SentBatches, 'largeIndex'>;
   readonly leaseReads: Pick<LeaseReads, 'mayRun' | 'coversSettings'>;
 }
 
@@ -308,6 +310,10 @@ export class ReplicatedGroup implements Group {
 
   get forwardedBytes(): number {
     return this.options.queue.receivedBytes;
+  }
+
+  get largeForwardIndex(): number {
+    return this.options.sent.largeIndex;
   }
 
   get level(): number {

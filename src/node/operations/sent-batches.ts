@@ -28,6 +28,7 @@ import type { ByteReader } from '../../codec/byte-cursor.js';
 import { encodeForwardBatch, readBatchRefusal } from '../../codec/forwarding.js';
 import { assert } from '../../errors.js';
 import { usersChanging } from '../../group/refusals.js';
+import { limits } from '../../limits.js';
 import type { Clock, CommandMemory } from '../../ports.js';
 import type { Entry, LogIndex, NodeId, Term } from '../../raft/types.js';
 import {
@@ -71,6 +72,8 @@ export interface SentBatchesOptions {
   readonly send: SendToPeer;
   /** True on a new leader once it may log commands of clients. */
   readonly mayLog: () => boolean;
+  /** Returns how much of this node's writes a leader like it would keep unapplied. */
+  readonly backlogBytesMax: () => number;
   /** Number of calls of tick() without progress after which the batches fail. */
   readonly timeoutTicks: number;
   /**
@@ -122,6 +125,8 @@ const overtaken: BatchFailure = {
 export class SentBatches {
   /** True if no batch is in flight or waits to be sent. */
   isEmpty = true;
+  /** See `Group.largeForwardIndex`. */
+  largeIndex: LogIndex = 0;
   private readonly batches: SentBatch[] = [];
   /** Identifies this process in the log. It has 53 random bits, the most in a safe integer. */
   private readonly sender: number;
@@ -312,6 +317,7 @@ export class SentBatches {
     if (at < 0) return;
     const { segment, payload } = this.batches[at]!;
     this.options.queue.batchFound(segment, entry, first);
+    if (this.fillsBacklog(payload)) this.largeIndex = entry.index;
     // The buffer can only be reused now, because until the batch arrived, the transport may have
     // been holding it.
     this.options.memory.giveBack(payload);
@@ -319,6 +325,10 @@ export class SentBatches {
       this.options.queue.batchFailed(earlier.segment, overtaken);
     }
     this.remove(0, at + 1);
+  }
+
+  private fillsBacklog({ length }: Uint8Array): boolean {
+    return length > limits.movedEntryBytesMax && length >= this.options.backlogBytesMax();
   }
 
   private remove(from: number, count: number): void {

@@ -2,20 +2,21 @@
 import { expect, it } from 'vitest';
 import { MiB } from '../../../src/limits.js';
 import { backlogBytesMax } from '../../../src/node/memory/plan.js';
-import { pass, startCluster } from '../../harness/scenario/index.js';
+import { budgetLimits } from '../../../src/server/clients/memory/limits.js';
+import { now, pass, startCluster } from '../../harness/scenario/index.js';
 
 /** Starts a cluster whose leader applies nothing until `resume` is called, as during a snapshot. */
 async function stalled() {
   const cluster = await startCluster({ set: { 'memory-limit': '512mb' } });
   const { parts } = cluster.leader;
   let isHeld = true;
-  Object.defineProperty(parts.snapshotter, 'holdsEntries', { get: () => isHeld });
+  parts.snapshotter!.holdsEntry = () => isHeld;
   const resume = () => {
     isHeld = false;
   };
   const [busy, quiet] = await Promise.all(cluster.followers.map((node) => node.connect()));
   const bytesMax = backlogBytesMax(parts.memory.shares, 2);
-  return { queue: parts.queue, busy: busy!, quiet: quiet!, bytesMax, resume };
+  return { cluster, queue: parts.queue, busy: busy!, quiet: quiet!, bytesMax, resume };
 }
 
 it.each([2, 17])("a follower's values of %i MiB wait at the limit, and then go on", async (mib) => {
@@ -41,4 +42,40 @@ it("a write that waits too long is refused, but another follower's isn't", async
   expect(await quiet.call('INCR', 'n')).toBe(1);
   resume();
   expect(await busy.call('INCR', 'n')).toBe(2);
+});
+
+/** Sends a second large write after a first one that the leader hasn't applied. */
+async function sendSecond({ busy, bytesMax }: Awaited<ReturnType<typeof stalled>>) {
+  const value = 'v'.repeat(Math.max(bytesMax, 5 * MiB));
+  expect(await busy.call('SET', 'a', value)).toBe('OK');
+  return { reply: busy.reply('SET', 'b', value) };
+}
+
+it("a follower doesn't read a large write until the leader has applied the last one", async () => {
+  const setup = await stalled();
+  const { reply } = await sendSecond(setup);
+  const { stats } = setup.cluster.followers[0]!.server;
+  const readBefore = stats.inputBytes;
+  await pass(10_000);
+  expect(stats.inputBytes - readBefore).toBeLessThan(MiB);
+  setup.resume();
+  const resumedMs = now();
+  expect(await reply).toBe('OK');
+  expect(now() - resumedMs).toBeLessThan(1000);
+});
+
+it('that wait ends if the leader stays behind', async () => {
+  const { reply } = await sendSecond(await stalled());
+  await pass(budgetLimits.leaderWaitMsMax);
+  expect(String(await reply)).toContain('TRYAGAIN');
+});
+
+it('that wait ends with a new leader, even if the old one hangs', async () => {
+  const setup = await stalled();
+  const { reply } = await sendSecond(setup);
+  await pass(100);
+  setup.cluster.leader.pause();
+  const pausedMs = now();
+  expect(await reply).toBe('OK');
+  expect(now() - pausedMs).toBeLessThan(5000);
 });

@@ -113,6 +113,7 @@ class Follower {
       return { ok: true, index, term };
     };
     this.sent = new SentBatches({
+      backlogBytesMax: () => Number.POSITIVE_INFINITY,
       queue: this.queue,
       consensus: Object.assign(this, { propose, stamp: () => stamp }) as never,
       state: this.state,

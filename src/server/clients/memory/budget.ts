@@ -6,6 +6,7 @@ import type { LargeClient } from '../../../group/node-reports.js';
 import { limits } from '../../../limits.js';
 import type { Clock } from '../../../ports.js';
 import { ClientEviction, type EvictableClient, type EvictionParts } from './client-eviction.js';
+import { LeaderBacklog, type LeaderBacklogParts } from './leader-backlog.js';
 import { budgetLimits } from './limits.js';
 import { Pool } from './pool.js';
 import { PushMemory } from './waiting-pushes.js';
@@ -22,9 +23,9 @@ interface BudgetedClient extends EvictableClient {
   checkMemory(): void;
 }
 
-export interface BudgetParts extends EvictionParts {
+export interface BudgetParts extends EvictionParts, LeaderBacklogParts {
   readonly clock: Pick<Clock, 'endOfIteration' | 'wallMs'>;
-  readonly group: Pick<Group, 'isLeader' | 'nodes' | 'forwardedBytes'>;
+  readonly group: LeaderBacklogParts['group'] & Pick<Group, 'nodes' | 'forwardedBytes'>;
   readonly report: Pick<GroupReport, 'snapshotInfo'>;
   readonly clients: ReadonlyMap<number, BudgetedClient>;
   readonly activeClients: { values(): Iterable<BudgetedClient> };
@@ -45,25 +46,30 @@ export class ClientsBudget {
   readonly output: Pool;
   readonly pushes = new PushMemory(() => this.eviction.pushesGrew());
   readonly eviction: ClientEviction;
+  private readonly leaderBacklog: LeaderBacklog;
 
   constructor(private readonly parts: BudgetParts) {
     const soon = (run: () => void) => parts.clock.endOfIteration(run);
     const inputPool = () =>
-      new Pool(budgetLimits.commandTurnChecksMax, soon, (bytes) => this.waitsForSnapshot(bytes));
+      new Pool(budgetLimits.commandTurnChecksMax, soon, (bytes) => this.waitsForLog(bytes));
     [this.input, this.passingOn, this.ofShards] = [inputPool(), inputPool(), inputPool()];
     this.inputs = [this.input, this.passingOn, this.ofShards];
     this.output = new Pool(budgetLimits.backlogTurnChecksMax, soon);
     this.eviction = new ClientEviction(parts, this);
+    this.leaderBacklog = new LeaderBacklog(parts, () => {
+      for (const pool of this.inputs) pool.grantSoon();
+    });
   }
 
   /**
    * Returns whether a large command must wait, because the log is far ahead of the snapshot being
-   * written. Large entries stay in the journal, the file to which the log is written first, until a
-   * snapshot covers them. If too many pile up, they move to LevelDB, which takes a lot of memory.
+   * written or of the leader's state. Large entries stay in the journal, the file to which the log
+   * is written first, until a snapshot covers them. If too many pile up, they move to LevelDB,
+   * which takes a lot of memory.
    */
-  private waitsForSnapshot(commandBytes: number): boolean {
-    const isLong = commandBytes > limits.movedEntryBytesMax;
-    return isLong && this.bytesMax > 0 && this.parts.report.snapshotInfo().isOvertaken;
+  private waitsForLog(commandBytes: number): boolean {
+    if (commandBytes <= limits.movedEntryBytesMax || this.bytesMax === 0) return false;
+    return this.parts.report.snapshotInfo().isOvertaken || this.leaderBacklog.holdsCommand();
   }
 
   /** The size of the budget; 0 if there is none. */

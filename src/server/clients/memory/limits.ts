@@ -25,6 +25,8 @@ export const budgetLimits = {
   commandTurnChecksMax: 10,
   /** The same limit for commands that are queued behind unread replies. */
   backlogTurnChecksMax: 3,
+  /** How long a follower's large commands wait for the leader to apply an earlier one. */
+  leaderWaitMsMax: 30_000,
   /** An upload has stalled if it sends less than this in `stalledSenderChecksMax` checks. */
   progressBytesMin: 64 * KiB,
   stalledSenderChecksMax: 20,

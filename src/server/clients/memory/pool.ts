@@ -237,7 +237,8 @@ export class Pool {
     this.grantSoon();
   }
 
-  private grantSoon(): void {
+  /** Call it when `mustWait` may have changed. check() does so too. */
+  grantSoon(): void {
     if (this.isGrantDue || this.waiting.size === 0) return;
     this.isGrantDue = true;
     this.soon(() => this.grantWaiting());
