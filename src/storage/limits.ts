@@ -20,11 +20,6 @@ export const storageLimits = {
   /** Under heavy load, the journal grows in steps of this size, up to `heldJournalBytesMax`. */
   holdStepBytes: 64 * MiB,
   heldJournalBytesMax: 1024 * MiB,
-  /**
-   * To avoid moving a record over `movedRecordBytesMax`, the journal may grow to this multiple of
-   * its size. The smaller the record, the less a move costs.
-   */
-  lengthPerOversizedByte: 64,
   /** The write load is measured over periods of this length. */
   loadPeriodMs: 1000,
   /** Smaller writes don't count as load. */

@@ -74,6 +74,7 @@ export class RequestMemory implements AccountOwner {
   reserveReplies(bytes: number, filled: number, retry: () => void): boolean {
     if (bytes <= budgetLimits.allowanceBytes) return true;
     const { bodyBytes } = this;
+    this.account.isForReplies = true;
     return this.reserve(bodyBytes + bytes * replyCopies, bodyBytes + filled * replyCopies, retry);
   }
 
@@ -92,6 +93,7 @@ export class RequestMemory implements AccountOwner {
 
   release(): void {
     this.bodyBytes = 0;
+    this.account.isForReplies = false;
     this.pool.release(this.account);
     this.memoryGranted();
   }

@@ -60,6 +60,8 @@ const flushedBatches = 4;
  * come at even intervals. It may also exceed its share of the disk by this factor before it drains.
  */
 const slack = 5 / 4;
+/** Oversized records may multiply by this factor between one snapshot and the next. */
+const oversizedGrowth = 4;
 
 /** `draining` lasts from the end of `holding` until the file has its normal length again. */
 type Mode = 'normal' | 'holding' | 'draining';
@@ -175,21 +177,32 @@ export class JournalMover {
    * memory.
    */
   wrapsTooSoon(entries: readonly Entry[]): boolean {
-    return this.journal.passesEnd(entries) && this.journal.size.length < this.lengthForOversized;
+    const { journal } = this;
+    if (!journal.passesEnd(entries)) return false;
+    return journal.size.length < this.lengthForOversized(storageLimits.heldJournalBytesMax);
   }
 
   /** Extends the ring for these entries, if the disk has the space. */
   async postponeWrap(entries: readonly Entry[]): Promise<void> {
     const { size } = this.journal;
-    const borrowable = borrowableForOversized(await this.readSpace(), size.borrowedBytes);
-    const lengthMax = wholeBlocks(Math.min(this.lengthForOversized, size.capacity + borrowable));
-    await this.journal.extendFor(entries, { lengthMax });
+    const space = await this.readSpace();
+    const wanted = this.lengthForOversized(this.lengthLimit(space));
+    const allowed = size.capacity + borrowableForOversized(space, size.borrowedBytes);
+    await this.journal.extendFor(entries, { lengthMax: wholeBlocks(Math.min(wanted, allowed)) });
   }
 
-  /** The length that lets the oversized records stay until a snapshot. It is 0 if there are none. */
-  private get lengthForOversized(): number {
-    const largest = this.journal.oversized.reduce((most, { bytes }) => Math.max(most, bytes), 0);
-    return Math.min(this.options.expectedBytes(), largest * storageLimits.lengthPerOversizedByte);
+  /**
+   * Returns the length that lets the oversized records stay until a snapshot, or 0 if there are
+   * none. `ordinaryBytes` is the limit for all other records.
+   */
+  private lengthForOversized(ordinaryBytes: number): number {
+    const bytes = this.oversizedBytes;
+    if (bytes === 0) return 0;
+    return Math.min(this.options.expectedBytes(), ordinaryBytes + bytes * oversizedGrowth);
+  }
+
+  private get oversizedBytes(): number {
+    return this.journal.oversized.reduce((sum, { bytes }) => sum + bytes, 0);
   }
 
   /** Takes one step towards space for these entries. No append may be in progress. */
@@ -208,10 +221,8 @@ export class JournalMover {
     // Oversized records can't go anywhere else, so they don't count toward the limit. A new one
     // counts twice, because a gap of almost its size may be left unused at the start of the ring.
     const newBytes = journalRecordBytes(entries);
-    const oversizedBytes = journal.oversized.reduce(
-      (sum, { bytes }) => sum + bytes,
-      newBytes > movedRecordBytesMax ? 2 * newBytes : 0,
-    );
+    const oversizedBytes =
+      this.oversizedBytes + (newBytes > movedRecordBytesMax ? 2 * newBytes : 0);
     return journal.extendFor(entries, {
       lengthMin: this.options.isBuffer && this.beginsTooLong ? unmovedBytesMax : 0,
       lengthMax: limitBytes + oversizedBytes,

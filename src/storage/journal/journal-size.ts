@@ -95,6 +95,7 @@ export class JournalSize {
 
   /** Whether a record would take so long to write to LevelDB that it's worth an extension. */
   isLong(bytes: number): boolean {
+    if (bytes > storageLimits.movedRecordBytesMax) return true;
     const { capacity, options } = this;
     // Once the ring has reached `capacityMax`, it can hold many large records without an extension,
     // so a record only counts as long if it exceeds a quarter of the ring.

@@ -1,11 +1,11 @@
 /**
- * Decides how much disk space the journal may borrow. Holding entries there only saves work, so it
+ * Decides how much disk space the journal may borrow. Holding entries there is optional, so it
  * must never take space that something else needs, not even while they are being moved to LevelDB
  * and are briefly stored twice.
  */
 import { limits } from '../../limits.js';
 
-/** The journal takes at most this share of the space that would be free without it. */
+/** Ordinary records take at most this share of the space that would be free without it. */
 const freeShareMax = 1 / 8;
 /**
  * The journal leaves this many percentage points more free space than the threshold at which the

@@ -242,13 +242,11 @@ export class Journal {
   }
 
   /**
-   * Whether an extension could be worthwhile for these entries: their record or the oldest one is
-   * long, or any is oversized, and no records wrap around the end of the ring.
+   * Whether an extension could be worthwhile for these entries: either their record or the oldest
+   * one is long, and no records wrap around the end of the ring.
    */
   mayExtendFor(entries: readonly Entry[]): boolean {
-    if (!this.isStraight) return false;
-    const isLong = this.size.isLong(journalRecordBytes(entries));
-    return isLong || this.beginsLong || this.oversized.length > 0;
+    return this.isStraight && (this.size.isLong(journalRecordBytes(entries)) || this.beginsLong);
   }
 
   /** Whether these entries don't fit between the newest record and the end of a straight ring. */
@@ -266,7 +264,8 @@ export class Journal {
     { lengthMin = 0, lengthMax = Number.POSITIVE_INFINITY } = {},
   ): Promise<boolean> {
     return this.size.whenResized(() => {
-      if (!this.mayExtendFor(entries)) return false;
+      const protectsOversized = this.isStraight && this.oversized.length > 0;
+      if (!protectsOversized && !this.mayExtendFor(entries)) return false;
       if (this.kept.length === 0) this.head = 0;
       const end = this.head + journalRecordBytes(entries);
       if (end > lengthMax && this.kept.length > 0) return false;

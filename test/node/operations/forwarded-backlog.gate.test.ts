@@ -79,3 +79,12 @@ it('that wait ends with a new leader, even if the old one hangs', async () => {
   expect(await reply).toBe('OK');
   expect(now() - pausedMs).toBeLessThan(5000);
 });
+
+it("large replies over HTTP don't wait for the leader's backlog", async () => {
+  const { cluster, busy, bytesMax } = await stalled();
+  await busy.call('SET', 'read', 'v'.repeat(2 * MiB));
+  await busy.call('SET', 'a', 'v'.repeat(Math.max(bytesMax, 5 * MiB)));
+  const askedMs = now();
+  expect((await cluster.followers[0]!.http('GET', '/get/read')).status).toBe(200);
+  expect(now() - askedMs).toBeLessThan(100);
+});

@@ -7,7 +7,11 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { LogStore } from '../../../src/ports.js';
 import { DataDirectory } from '../../../src/storage/data-directory.js';
 import { blockBytes } from '../../../src/storage/journal/journal-record.js';
-import { borrowableBytes, hasSpaceToDrain } from '../../../src/storage/journal/journal-space.js';
+import {
+  borrowableBytes,
+  borrowableForOversized,
+  hasSpaceToDrain,
+} from '../../../src/storage/journal/journal-space.js';
 import type { Layout } from '../../../src/storage/layout.js';
 import { LevelDbLogStore } from '../../../src/storage/leveldb/leveldb-log-store.js';
 import { storageLimits } from '../../../src/storage/limits.js';
@@ -426,6 +430,31 @@ describe.each(layouts)('with storage %s and an oversized entry, the journal', (l
     expect(journalBlocks()).toBeLessThanOrEqual(200);
   });
 
+  it("doesn't let a single one pile up ordinary entries behind it", async () => {
+    await start(layout);
+    log.expectLog!(blocks(10_000));
+    await write(1, blocks(29));
+    let mostBlocks = 0;
+    while (last < 500) {
+      await write(1);
+      mostBlocks = Math.max(mostBlocks, journalBlocks());
+    }
+    expect(mostBlocks).toBeLessThanOrEqual(200 + 4 * 30);
+    await expectWholeLog();
+  });
+
+  it('keeps its extension after a snapshot, even if the ring is long anyway', async () => {
+    setLimits({ journalBytes: blocks(128), journalBytesMax: blocks(128) });
+    await start(layout);
+    log.expectLog!(blocks(1000));
+    for (let round = 0; round < 5; round++) {
+      await write(12, blocks(19));
+      await log.compact(last - 6, metaAt(last, 1));
+    }
+    expect(moved).toEqual([]);
+    await expectWholeLog(last - 5);
+  });
+
   it('keeps to its usual limit once the entry is gone', async () => {
     await startHeavy(layout);
     log.expectLog!(blocks(600));
@@ -513,6 +542,20 @@ it('neither growing nor the drain after it reaches the space that others need', 
     expect(Math.floor(borrowableBytes(grown, borrowed))).toBe(borrowed);
     expect(hasSpaceToDrain(grown, borrowed, borrowed)).toBe(true);
     expect(leastBytes).toBeGreaterThan(Math.max(reservedBytes, 0.15 * space.totalBytes));
+  });
+  fc.assert(property, { numRuns: 500, seed: 1 });
+});
+
+it('nor does growing for oversized entries', () => {
+  const bytes = fc.integer({ min: 0, max: 1e9 });
+  const property = fc.property(bytes, bytes, bytes, (freeBytes, usedBytes, reservedBytes) => {
+    const space = { freeBytes, totalBytes: freeBytes + usedBytes, reservedBytes };
+    const borrowed = Math.floor(borrowableForOversized(space, 0));
+    if (borrowed === 0) return;
+    const grown = { ...space, freeBytes: freeBytes - borrowed };
+    expect(hasSpaceToDrain(grown, borrowed, borrowed)).toBe(true);
+    const neededBytes = Math.max(reservedBytes, 0.15 * space.totalBytes);
+    expect(freeBytes - 2 * borrowed).toBeGreaterThanOrEqual(neededBytes);
   });
   fc.assert(property, { numRuns: 500, seed: 1 });
 });

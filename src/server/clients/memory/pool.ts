@@ -35,6 +35,8 @@ export class Account {
   idleChecks = 0;
   /** Number of checks for which the node has waited for the client in this turn. */
   turnChecks = 0;
+  /** True if the reservation is for replies, which `mustWait` doesn't hold back. */
+  isForReplies = false;
 
   constructor(readonly owner: AccountOwner) {}
 
@@ -129,6 +131,7 @@ export class Pool {
 
   /** An account that already has a turn is never held back, as others may be waiting for it. */
   private isHeldBack(account: Account, bytes: number): boolean {
+    if (account.isForReplies) return false;
     return account.reserved === 0 && account !== this.overdrawn && this.mustWait(bytes);
   }
 
