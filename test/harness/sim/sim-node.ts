@@ -47,7 +47,7 @@ export interface SimNodeOptions {
   readonly reaches: (from: NodeId, to: NodeId) => boolean;
   /** Called after each event of a node. */
   readonly onStep: (node: SimNode) => void;
-  /** Called with the state that a snapshot is about to record, and with one that was just loaded. */
+  /** Called when a snapshot is about to record the state, and when one has just been loaded. */
   readonly onSnapshot?: (node: SimNode) => void;
   /** The network of clients and the place of the node in it. */
   readonly clients: { readonly wires: Wires; readonly region: string };
