@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
 import { freePorts } from '../../../src/testing/ports.js';
+import { waitFor } from '../../harness/processes/shared/wait-for.js';
 import { startRealNode } from '../../harness/scenario/real-node.js';
 import type { Given } from '../../harness/scenario/test-node.js';
 import { makeAuthority, type TestCertificate, writePem } from '../../net/certificates.js';
@@ -45,8 +46,8 @@ it.each<[string, Given]>([
   const statusOf = await start(set);
   for (const path of ['/v1/keys', '/v1/keys/k', '/v1/cluster', '/'])
     expect(await statusOf(path), path).toBe(403);
-  for (const path of ['/livez', '/readyz', '/metrics'])
-    expect(await statusOf(path), path).toBe(200);
+  for (const path of ['/livez', '/metrics']) expect(await statusOf(path), path).toBe(200);
+  await waitFor('readiness', async () => (await statusOf('/readyz')) === 200 || null);
 });
 
 it('serves a client that has a trusted certificate', async () => {
