@@ -2,11 +2,10 @@
  * A client that adds elements and members to JSON documents which grow to many pages, and checks
  * that each acknowledged one is there once, and nothing of a command that was refused.
  */
-import { ConnectionPool } from './connection.js';
 import { SimFailure } from './failure.js';
 import type { Reply } from './resp.js';
-import type { SimNode } from './sim-node.js';
-import type { Recovered, Workload, WorkloadOptions } from './workload.js';
+import { RoamingWorkload } from './roaming-workload.js';
+import type { Recovered, WorkloadOptions } from './workload.js';
 
 const keys = ['document:0', 'document:1'];
 /** Adding to both limits is refused at the second one. */
@@ -22,27 +21,15 @@ interface Content {
   readonly limits: readonly number[];
 }
 
-export class DocumentClient implements Workload {
-  private readonly pool: ConnectionPool;
+export class DocumentClient extends RoamingWorkload {
   /** The acknowledged numbers of each document. Even ones are elements, odd ones members. */
   private readonly added = new Map(keys.map((key) => [key, [] as number[]]));
-  private nodes: readonly SimNode[];
   private sent = 0;
   private checked = 0;
-  private stopped = false;
 
-  constructor(private readonly options: WorkloadOptions) {
-    this.pool = new ConnectionPool(options.wires);
-    this.nodes = options.nodes;
+  constructor(options: WorkloadOptions) {
+    super(options);
     this.act();
-  }
-
-  moveTo(nodes: readonly SimNode[]): void {
-    this.nodes = nodes;
-  }
-
-  stop(): void {
-    this.stopped = true;
   }
 
   async finish(cluster: Recovered): Promise<Record<string, number>> {
@@ -57,7 +44,7 @@ export class DocumentClient implements Workload {
     const { scheduler, random } = this.options;
     const key = keys[random(keys.length)]!;
     const added = this.added.get(key)!;
-    const node = this.nodes[random(this.nodes.length)]!;
+    const node = this.randomNode();
     const send = (...command: string[]) => this.pool.ask(node, command, () => {});
     const choice = random(12);
     if (added.length === 0) send('JSON.SET', key, '$', empty, 'NX');

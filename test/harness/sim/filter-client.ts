@@ -2,37 +2,24 @@
  * A client that adds items to Bloom filters which grow, and checks that a filter never denies an
  * item whose addition was acknowledged.
  */
-import { ConnectionPool } from './connection.js';
 import { SimFailure } from './failure.js';
 import type { Command, Reply } from './resp.js';
-import type { SimNode } from './sim-node.js';
-import type { Recovered, Workload, WorkloadOptions } from './workload.js';
+import { RoamingWorkload } from './roaming-workload.js';
+import type { Recovered, WorkloadOptions } from './workload.js';
 
 const keys = ['filter:0', 'filter:1'];
 
 /** Adds items until it is ended, and must leave none of them behind. */
 const endless = `for i = 1, 1e9 do redis.call('BF.ADD', KEYS[1], 'undone' .. i % 50) end`;
 
-export class FilterClient implements Workload {
-  private readonly pool: ConnectionPool;
+export class FilterClient extends RoamingWorkload {
   private readonly added = new Map(keys.map((key) => [key, [] as string[]]));
-  private nodes: readonly SimNode[];
   private sent = 0;
   private checked = 0;
-  private stopped = false;
 
-  constructor(private readonly options: WorkloadOptions) {
-    this.pool = new ConnectionPool(options.wires);
-    this.nodes = options.nodes;
+  constructor(options: WorkloadOptions) {
+    super(options);
     this.act();
-  }
-
-  moveTo(nodes: readonly SimNode[]): void {
-    this.nodes = nodes;
-  }
-
-  stop(): void {
-    this.stopped = true;
   }
 
   async finish(cluster: Recovered): Promise<Record<string, number>> {
@@ -48,7 +35,7 @@ export class FilterClient implements Workload {
     const { scheduler, random } = this.options;
     const key = keys[random(keys.length)]!;
     const added = this.added.get(key)!;
-    const node = this.nodes[random(this.nodes.length)]!;
+    const node = this.randomNode();
     const choice = random(10);
     if (choice === 0) this.pool.ask(node, ['COPY', key, 'filter:copy', 'REPLACE'], () => {});
     else if (choice === 1) this.pool.ask(node, ['EVAL', endless, '1', key], () => {});

@@ -2,11 +2,10 @@
  * A client that leaves holes in pages and tables, and checks that compaction changes no value. Each
  * value begins with its own name, so it can be checked whichever writes took effect.
  */
-import { ConnectionPool } from './connection.js';
 import { SimFailure } from './failure.js';
 import type { Command, Reply } from './resp.js';
-import type { SimNode } from './sim-node.js';
-import type { Recovered, Workload, WorkloadOptions } from './workload.js';
+import { RoamingWorkload } from './roaming-workload.js';
+import type { Recovered, WorkloadOptions } from './workload.js';
 
 const strings = 24;
 const hashes = 3;
@@ -23,24 +22,12 @@ const valueFor = (name: string, length: number) => `${name}.`.padEnd(length, '.'
 const namesOf = (kind: string, count: number) =>
   Array.from({ length: count }, (_, number) => `${kind}:${number}`);
 
-export class FragmentingClient implements Workload {
-  private readonly pool: ConnectionPool;
-  private nodes: readonly SimNode[];
+export class FragmentingClient extends RoamingWorkload {
   private checked = 0;
-  private stopped = false;
 
-  constructor(private readonly options: WorkloadOptions) {
-    this.pool = new ConnectionPool(options.wires);
-    this.nodes = options.nodes;
+  constructor(options: WorkloadOptions) {
+    super(options);
     this.act();
-  }
-
-  moveTo(nodes: readonly SimNode[]): void {
-    this.nodes = nodes;
-  }
-
-  stop(): void {
-    this.stopped = true;
   }
 
   async finish(cluster: Recovered): Promise<Record<string, number>> {
@@ -55,7 +42,7 @@ export class FragmentingClient implements Workload {
     if (this.stopped) return;
     const { scheduler, random } = this.options;
     const command = this.command();
-    this.pool.ask(this.nodes[random(this.nodes.length)]!, command, (reply) => {
+    this.pool.ask(this.randomNode(), command, (reply) => {
       if (Array.isArray(reply)) this.check(command, reply);
     });
     scheduler.after(5 + random(30), () => this.act());

@@ -3,35 +3,21 @@
  * rise while a member runs the older release.
  */
 import { newestLevel } from '../../../src/levels.js';
-import { ConnectionPool } from './connection.js';
 import { meaningOf } from './refusals.js';
 import { ErrorReply } from './resp.js';
-import type { SimNode } from './sim-node.js';
-import type { Workload, WorkloadOptions } from './workload.js';
+import { RoamingWorkload } from './roaming-workload.js';
+import type { WorkloadOptions } from './workload.js';
 
-export class LevelOperator implements Workload {
-  private readonly pool: ConnectionPool;
-  private nodes: readonly SimNode[];
-  private stopped = false;
-
-  constructor(private readonly options: WorkloadOptions) {
-    this.pool = new ConnectionPool(options.wires);
-    this.nodes = options.nodes;
+export class LevelOperator extends RoamingWorkload {
+  constructor(options: WorkloadOptions) {
+    super(options);
     this.act();
-  }
-
-  moveTo(nodes: readonly SimNode[]): void {
-    this.nodes = nodes;
-  }
-
-  stop(): void {
-    this.stopped = true;
   }
 
   private act(): void {
     if (this.stopped) return;
     const { scheduler, random } = this.options;
-    const node = this.nodes[random(this.nodes.length)]!;
+    const node = this.randomNode();
     // An older node runs today's code here, so it would ask for a level that it doesn't support.
     if (node.level === newestLevel()) {
       this.pool.ask(node, ['TGCACHE', 'RAISE-LEVEL'], (reply) => {

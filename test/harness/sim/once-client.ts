@@ -3,14 +3,13 @@
  * and each again to any node until it is answered. In the histories each write is one operation
  * with one effect.
  */
-import { ConnectionPool } from './connection.js';
 import { SimFailure } from './failure.js';
 import type { Operation } from './operations.js';
 import { plain, type Recorder, type Request, record, single, transfer } from './requests.js';
 import { type Command, ErrorReply, type Reply } from './resp.js';
+import { RoamingWorkload } from './roaming-workload.js';
 import { accounts, counters, texts } from './sim-client.js';
-import type { SimNode } from './sim-node.js';
-import type { Workload, WorkloadOptions } from './workload.js';
+import type { WorkloadOptions } from './workload.js';
 
 const openMax = 5;
 /**
@@ -20,18 +19,14 @@ const patienceMs = 40;
 /** The result is unknown. */
 const isOpen = /^(UNCERTAIN|TRYAGAIN|MOVED|CLUSTERDOWN|LOADING) /;
 
-export class OnceClient implements Recorder, Workload {
-  private readonly pool: ConnectionPool;
+export class OnceClient extends RoamingWorkload implements Recorder {
   private session: string | null = null;
   private number = 0;
   /** The open requests by number. */
   private readonly open = new Map<number, Request>();
-  private nodes: readonly SimNode[];
-  private stopped = false;
 
-  constructor(private readonly options: WorkloadOptions) {
-    this.pool = new ConnectionPool(options.wires);
-    this.nodes = options.nodes;
+  constructor(options: WorkloadOptions) {
+    super(options);
     this.act();
   }
 
@@ -50,14 +45,6 @@ export class OnceClient implements Recorder, Workload {
 
   drop(operation: Operation): void {
     this.options.history.drop(operation);
-  }
-
-  moveTo(nodes: readonly SimNode[]): void {
-    this.nodes = nodes;
-  }
-
-  stop(): void {
-    this.stopped = true;
   }
 
   private act(): void {
@@ -104,8 +91,7 @@ export class OnceClient implements Recorder, Workload {
 
   /** Sends a command to any node. Refusals do not count as answers. */
   private ask(commands: readonly Command[], take: (reply: Reply) => void): void {
-    const { random } = this.options;
-    this.pool.send(this.nodes[random(this.nodes.length)]!, {
+    this.pool.send(this.randomNode(), {
       commands,
       take: (reply) => {
         if (!(reply instanceof ErrorReply)) return take(reply);

@@ -2,32 +2,19 @@
  * A client that replaces a large value again and again. `Invariants` checks that the memory of the
  * deleted ones does not grow.
  */
-import { ConnectionPool } from './connection.js';
-import type { SimNode } from './sim-node.js';
-import type { Workload, WorkloadOptions } from './workload.js';
+import { RoamingWorkload } from './roaming-workload.js';
+import type { WorkloadOptions } from './workload.js';
 
 const elementsPerCommand = 30;
 const elementsMin = 400;
 const element = 'x'.repeat(60);
 
-export class ReplacingClient implements Workload {
-  private readonly pool: ConnectionPool;
-  private nodes: readonly SimNode[];
+export class ReplacingClient extends RoamingWorkload {
   private elements = 0;
-  private stopped = false;
 
-  constructor(private readonly options: WorkloadOptions) {
-    this.pool = new ConnectionPool(options.wires);
-    this.nodes = options.nodes;
+  constructor(options: WorkloadOptions) {
+    super(options);
     this.act();
-  }
-
-  moveTo(nodes: readonly SimNode[]): void {
-    this.nodes = nodes;
-  }
-
-  stop(): void {
-    this.stopped = true;
   }
 
   private act(): void {
@@ -37,7 +24,7 @@ export class ReplacingClient implements Workload {
     const words = isLarge
       ? ['SORT', 'large', 'BY', 'nosort', 'STORE', 'replaced']
       : ['RPUSH', 'large', ...Array<string>(elementsPerCommand).fill(element)];
-    this.pool.ask(this.nodes[random(this.nodes.length)]!, words, (reply) => {
+    this.pool.ask(this.randomNode(), words, (reply) => {
       if (typeof reply === 'string') this.elements = Number(reply);
     });
     scheduler.after(5 + random(30), () => this.act());

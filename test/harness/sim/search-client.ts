@@ -2,13 +2,13 @@
  * A client that writes hashes and reads them at any node, directly and by searches. A search counts
  * in the history as a read of each key. Two more keys change together, and must be found together.
  */
-import { ConnectionPool } from './connection.js';
 import { SimFailure } from './failure.js';
 import type { Kind, Value } from './operations.js';
 import { meaningOf } from './refusals.js';
 import { type Command, ErrorReply, type Reply } from './resp.js';
+import { RoamingWorkload } from './roaming-workload.js';
 import type { SimNode } from './sim-node.js';
-import type { Recovered, Workload, WorkloadOptions } from './workload.js';
+import type { Recovered, WorkloadOptions } from './workload.js';
 
 const keys = ['found:0', 'found:1', 'found:2'];
 const pair = ['found:left', 'found:right'];
@@ -23,28 +23,16 @@ const searchOf = (query: string) => [
   ...'RETURN 1 n PARAMS 2 q AAAA DIALECT 2 TIMEOUT 0'.split(' '),
 ];
 
-export class SearchClient implements Workload {
-  private readonly pool: ConnectionPool;
-  private nodes: readonly SimNode[];
+export class SearchClient extends RoamingWorkload {
   /** Number of searches without a reply at each node. */
   private readonly waiting = new Map<SimNode, number>();
   private hasIndex = false;
   private written = 0;
   private searched = 0;
-  private stopped = false;
 
-  constructor(private readonly options: WorkloadOptions) {
-    this.pool = new ConnectionPool(options.wires);
-    this.nodes = options.nodes;
+  constructor(options: WorkloadOptions) {
+    super(options);
     this.act();
-  }
-
-  moveTo(nodes: readonly SimNode[]): void {
-    this.nodes = nodes;
-  }
-
-  stop(): void {
-    this.stopped = true;
   }
 
   async finish(cluster: Recovered): Promise<Record<string, number>> {
@@ -58,7 +46,7 @@ export class SearchClient implements Workload {
   private act(): void {
     if (this.stopped) return;
     const { scheduler, random } = this.options;
-    const node = this.nodes[random(this.nodes.length)]!;
+    const node = this.randomNode();
     if (this.hasIndex) this.use(node);
     else {
       this.pool.ask(node, create, (reply) => {

@@ -5,13 +5,14 @@
  * linearizable reads at every node. A node without a leader may accept an old login, but must not
  * run such a command for it.
  */
-import { Connection, ConnectionPool } from './connection.js';
+import { Connection } from './connection.js';
 import { SimFailure } from './failure.js';
 import { meaningOf } from './refusals.js';
 import { transaction } from './requests.js';
 import { type Command, ErrorReply, type Reply } from './resp.js';
+import { RoamingWorkload } from './roaming-workload.js';
 import type { SimNode } from './sim-node.js';
-import type { Recovered, Workload, WorkloadOptions } from './workload.js';
+import type { Recovered, WorkloadOptions } from './workload.js';
 
 /** One ACL SETUSER. Its name is the password, and the prefix of the keys that it allows. */
 interface Grant {
@@ -26,31 +27,18 @@ const common = 'common';
 const denials = /^(NOPERM|WRONGPASS|NOAUTH) |^ERR The user executing/;
 const callScript = 'return redis.call(unpack(ARGV))';
 
-export class UserClients implements Workload {
-  private readonly pool: ConnectionPool;
+export class UserClients extends RoamingWorkload {
   private readonly grants: Grant[] = [];
   private readonly clients: readonly UserClient[];
   private readonly counts = { allowed: 0, denied: 0 };
-  private nodes: readonly SimNode[];
-  private stopped = false;
 
-  constructor(private readonly options: WorkloadOptions) {
-    this.pool = new ConnectionPool(options.wires);
-    this.nodes = options.nodes;
+  constructor(options: WorkloadOptions) {
+    super(options);
     this.clients = options.nodes.map((node) => new UserClient(options, node, this.counts));
     this.repeat(250, () => this.change());
     for (const client of this.clients) {
       this.repeat(120, () => client.use(this.grants.at(-1 - options.random(3))));
     }
-  }
-
-  /** The clients of the user stay at their nodes. */
-  moveTo(nodes: readonly SimNode[]): void {
-    this.nodes = nodes;
-  }
-
-  stop(): void {
-    this.stopped = true;
   }
 
   /** Finds writes that took effect although their clients got an error or no reply. */
