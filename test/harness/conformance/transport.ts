@@ -1,5 +1,6 @@
 /** What every Transport must do, run against the real one and its twin. */
 import { afterEach, describe, expect, it } from 'vitest';
+import { MiB } from '../../../src/limits.js';
 import type { PeerHello, Transport } from '../../../src/ports.js';
 import type { NodeId } from '../../../src/raft/types.js';
 import {
@@ -89,6 +90,15 @@ export function transportSuite(name: string, newWorld: () => TransportWorld): vo
       expect(data.equals(message.entries[0]!.data)).toBe(true);
       const { from, group, payload } = b.handler.applications[0]!;
       expect([from, group, data.equals(payload)]).toEqual(['a', 9, true]);
+    });
+
+    it.each([2, 20])('leaves space for an entry around a message of %i MiB', async (mib) => {
+      const [a, b] = await pair();
+      const data = Buffer.alloc(mib * MiB, 7);
+      a.transport.sendApplication('b', 0, data);
+      await world.until('the message', () => b.handler.applications.length === 1);
+      const entry = b.handler.entryMemory.widen(b.handler.applications[0]!.payload, 50, 20);
+      expect(entry !== null && data.equals(entry.subarray(50, -20))).toBe(true);
     });
 
     it('drops what is for a peer it has no connection with', async () => {

@@ -5,6 +5,7 @@
  *
  * As with TCP, a cut path loses packets silently, while a broken connection is noticed by both.
  */
+import { allocateWithMargins } from '../../../src/codec/entry-memory.js';
 import { decodeMessages, encodeMessages } from '../../../src/codec/messages.js';
 import { assert } from '../../../src/errors.js';
 import { limits } from '../../../src/limits.js';
@@ -246,8 +247,13 @@ function pair(one: NodeId, other: NodeId): string {
   return one < other ? path(one, other) : path(other, one);
 }
 
-/** Like the real transport, receives a large application message into reusable memory. */
+/** Like the real transport, receives a large application message where it can become an entry. */
 function received(payload: Uint8Array, { entryMemory }: TransportHandler): Uint8Array {
-  if (payload.length < limits.pooledCommandBytesMin) return payload;
-  return entryMemory?.takeUnshared(payload.length)?.fill(payload) ?? payload;
+  const { length } = payload;
+  if (length < limits.pooledCommandBytesMin) return payload;
+  const memory =
+    entryMemory?.takeUnshared(length) ??
+    (length < limits.wholeRoomFromBytes ? null : allocateWithMargins(length));
+  memory?.set(payload);
+  return memory ?? payload;
 }

@@ -1,5 +1,6 @@
 /** A leader that applies entries more slowly than its followers doesn't pile up their writes. */
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { EntryMemory } from '../../../src/codec/entry-memory.js';
 import { MiB } from '../../../src/limits.js';
 import { backlogBytesMax } from '../../../src/node/memory/plan.js';
 import { budgetLimits } from '../../../src/server/clients/memory/limits.js';
@@ -78,6 +79,38 @@ it('that wait ends with a new leader, even if the old one hangs', async () => {
   const pausedMs = now();
   expect(await reply).toBe('OK');
   expect(now() - pausedMs).toBeLessThan(5000);
+});
+
+it('that wait ends when the leader is stopped', async () => {
+  const setup = await stalled();
+  const { reply } = await sendSecond(setup);
+  await pass(100);
+  const signalledMs = now();
+  const stopped = setup.cluster.leader.stop();
+  expect(await reply).toBe('OK');
+  expect(now() - signalledMs).toBeLessThan(budgetLimits.leaderWaitMsMax / 2);
+  await stopped;
+});
+
+it("that wait doesn't delay the follower's shutdown, and the write isn't executed", async () => {
+  const setup = await stalled();
+  const { reply } = await sendSecond(setup);
+  const outcome = reply.catch(() => 'closed');
+  await pass(100);
+  const signalledMs = now();
+  await setup.cluster.followers[0]!.stop();
+  expect(now() - signalledMs).toBeLessThan(budgetLimits.leaderWaitMsMax / 2);
+  expect(await outcome).toBe('closed');
+  setup.resume();
+  expect(await setup.quiet.call('EXISTS', 'a', 'b')).toBe(1);
+});
+
+it.each([2, 20])('the leader logs a forwarded value of %i MiB without copying it', async (mib) => {
+  const cluster = await startCluster();
+  const widen = vi.spyOn(EntryMemory.prototype, 'widen');
+  onTestFinished(() => widen.mockRestore());
+  expect(await cluster.followers[0]!.command('SET', 'k', 'v'.repeat(mib * MiB))).toBe('OK');
+  expect(widen.mock.results.map(({ value }) => value?.length > mib * MiB)).toEqual([true]);
 });
 
 it("large replies over HTTP don't wait for the leader's backlog", async () => {

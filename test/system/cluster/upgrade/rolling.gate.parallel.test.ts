@@ -13,6 +13,9 @@ const loops =
 const forwarded = [
   ['SET', 'short', 'v'],
   ['SET', 'long', 'x'.repeat(300_000)],
+  // Before the second one, the follower asks the leader whether it has applied the first.
+  ['SET', 'large', 'x'.repeat(5_000_000)],
+  ['SET', 'large', 'y'.repeat(5_000_000)],
   ['EVAL', loops, '1', 'slow'],
 ];
 
