@@ -418,16 +418,20 @@ describe.each(layouts)('with storage %s and an oversized entry, the journal', (l
     await expectWholeLog(oversized);
   });
 
-  it("wraps if the disk can't spare the space", async () => {
-    Object.assign(disk, { freeBytes: blocks(2000), totalBytes: blocks(2000) });
+  it.each([
+    ['grows instead of wrapping if the disk can', true],
+    ["wraps if the disk can't", false],
+  ])('%s spare the space', async (_, canSpare) => {
     await startHeavy(layout);
     log.expectLog!(blocks(600));
-    await write(150);
+    await write(90);
     await log.compact(last, metaAt(last, 1));
-    await write(1, blocks(29));
-    disk.freeBytes = blocks(300);
-    await write(100);
-    expect(journalBlocks()).toBeLessThanOrEqual(200);
+    const oversized = last + 1;
+    await write(3, blocks(29));
+    if (!canSpare) disk.freeBytes = disk.totalBytes / 10;
+    await write(250);
+    expect(moved.includes(oversized)).toBe(!canSpare);
+    await expectWholeLog(oversized);
   });
 
   it("doesn't let a single one pile up ordinary entries behind it", async () => {
