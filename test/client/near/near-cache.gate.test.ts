@@ -159,11 +159,13 @@ describe('getOrLoad', () => {
     expect(await one.getOrLoad('a', load)).toBe(undefined);
     expect(await other.getOrLoad('a', load)).toBe(undefined);
     // Soon it is near too.
+    const answers = new Set();
     await waitFor('an answer without the cluster', async () => {
       const { hits } = other.stats;
-      expect(await other.getOrLoad('a', load)).toBe(undefined);
+      answers.add(await other.getOrLoad('a', load));
       return other.stats.hits > hits || null;
     });
+    expect([...answers]).toEqual([undefined]);
     expect(calls).toHaveLength(1);
     await one.set('a', 1);
     expect(await one.getOrLoad('a', load)).toBe(1);

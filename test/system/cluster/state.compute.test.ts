@@ -91,13 +91,14 @@ describe('replicated state', () => {
     const received = vi.spyOn(RaftCore.prototype, 'snapshotReceived');
     onTestFinished(() => received.mockRestore());
     await away.start();
-    let writes = 0;
+    const replies: unknown[] = [];
     await waitFor('the follower to catch up', async () => {
-      expect(await client.reply('SET', `more:${writes++}`, 'x')).toBe('OK');
+      replies.push(await client.reply('SET', `more:${replies.length}`, 'x'));
       const raft = await away.info('raft');
       return raft.get('leader_id') !== '' && Number(raft.get('snapshot_index')) > 0 ? true : null;
     });
     client.close();
+    expect(new Set(replies)).toEqual(new Set(['OK']));
     expect(received).toHaveBeenCalled();
     await cluster.equalDigest();
   });

@@ -1,5 +1,7 @@
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
+import { MiB } from '../../../../src/limits.js';
 import { type TestCluster, waitFor } from '../../../harness/processes/clusters.js';
+import { PlainClient } from '../../../harness/processes/plain-client.js';
 import { missing, Writers } from '../../../harness/processes/writers.js';
 import { lastRelease } from './releases.js';
 import { VersionedCluster } from './versions.js';
@@ -13,23 +15,22 @@ const loops =
 const forwarded = [
   ['SET', 'short', 'v'],
   ['SET', 'long', 'x'.repeat(300_000)],
-  // Before the second one, the follower asks the leader whether it has applied the first.
-  ['SET', 'large', 'x'.repeat(5_000_000)],
-  ['SET', 'large', 'y'.repeat(5_000_000)],
   ['EVAL', loops, '1', 'slow'],
 ];
 
+async function writes(send: () => Promise<unknown>): Promise<void> {
+  // A busy machine may lose its leader at any time.
+  const outcome = await waitFor('a leader', async () => {
+    const reply = await send().catch((error: Error) => error);
+    const text = reply instanceof Error ? reply.message : String(reply);
+    return /^(TRYAGAIN|UNCERTAIN|CLUSTERDOWN)/.test(text) ? null : text;
+  });
+  expect(outcome).toBe('OK');
+}
+
 /** Sends writes through this follower. */
 async function forwards(nodes: TestCluster, id: string): Promise<void> {
-  for (const command of forwarded) {
-    const answer = () => nodes.command(id, ...command).catch((error: Error) => error.message);
-    // A busy machine may lose its leader at any time.
-    await waitFor('a leader', async () => {
-      const reply = await answer();
-      if (!/^(TRYAGAIN|UNCERTAIN|CLUSTERDOWN)/.test(String(reply))) expect(reply).toBe('OK');
-      return reply === 'OK' || null;
-    });
-  }
+  for (const command of forwarded) await writes(() => nodes.command(id, ...command));
 }
 
 const data = [
@@ -110,6 +111,19 @@ describe('a cluster of the last release', () => {
     await findsNoDifference(nodes);
     await cluster.refusesToGoBack('n2', 'last');
     await cluster.isNotTakenIn('n4', 'last');
+  });
+
+  it("doesn't keep a newer follower's large writes waiting", async () => {
+    cluster = await VersionedCluster.start('last', { set: ['memory-limit=512mb'] });
+    await cluster.replace('n2', 'this');
+    await cluster.lead('n1');
+    // This client gives up long before the follower would stop waiting.
+    const port = cluster.nodes.port('n2');
+    const client = new PlainClient([port], port);
+    onTestFinished(() => client.close());
+    // At this size, the follower asks whether the first write is applied before it reads the next.
+    const value = 'x'.repeat(17 * MiB);
+    for (const key of ['first', 'second']) await writes(() => client.command('SET', key, value));
   });
 
   it('has equal data after an upgrade of all nodes', async () => {
