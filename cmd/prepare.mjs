@@ -42,7 +42,7 @@ function checkNode() {
   const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
   if (major > 20 || (major === 20 && minor >= 19)) return;
   console.error(
-    'tgcache needs Node.js 20.19 or newer (26 is recommended), but this is ' +
+    'tgcache needs Node.js 20.19 or newer (24 is recommended), but this is ' +
       `${process.versions.node}`,
   );
   process.exit(1);
