@@ -58,14 +58,14 @@ export class UserClients extends RoamingWorkload {
   }
 
   private change(): void {
-    const { grants, nodes } = this;
+    const { grants } = this;
     const { random } = this.options;
     const replaced = grants.filter(({ state }) => state === 'acknowledged');
     const grant: Grant | null =
       random(8) === 0 ? null : { name: `g${grants.length}`, state: 'sent' };
     if (grant !== null) grants.push(grant);
     const command = grant === null ? ['acl', 'deluser', user] : setUser(grant);
-    this.pool.ask(nodes[random(nodes.length)]!, command, (reply) => {
+    this.pool.ask(this.randomNode(), command, (reply) => {
       if (reply instanceof ErrorReply) {
         const isRefused = meaningOf(reply) === 'refused';
         if (isRefused && grant !== null) grant.state = 'revoked';
