@@ -306,6 +306,19 @@ const table = {
    * invalidations. Once the deadline has passed, reads of the prefix's values miss.
    */
   relayDeadlines: 15,
+
+  /**
+   * A script that has written may exceed `maxmemory` and `maxkeys` to finish, and is rolled back if
+   * it hits any other limit.
+   */
+  wholeScripts: 16,
+  /** In an ordered session, a write is never executed after one with a higher number. */
+  orderedSessions: 16,
+  /**
+   * A relayed prefix is paired with one database, and only stores values that its relay can
+   * invalidate. SET has the option RELAYED.
+   */
+  pairedRelays: 16,
 };
 
 /** The level of the cluster from which each feature or behavior is on. */
@@ -323,7 +336,7 @@ export interface Release {
  * from that release's level on, so the code outside the state machine can rely on everything up to
  * it. The data of all releases can be read, and the leader then raises the level this far.
  */
-export const oldestPeer: Release = { release: '0.14.0', level: 14 };
+export const oldestPeer: Release = { release: '0.15.0', level: 15 };
 
 /** The tests of upgrades raise this level, to stand in for the next release. */
 export const thisBuild = { level: Math.max(...Object.values(Level)) };

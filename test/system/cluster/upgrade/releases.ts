@@ -20,9 +20,9 @@ import { compiled } from '../../../harness/processes/shared/compiled.js';
 import { notInstalled } from '../../../harness/processes/tools.js';
 
 export const lastRelease = {
-  release: '0.14.0',
-  level: 14,
-  commit: '978cf2cf9632b2b31526bed57cd2e5413454c5e5',
+  release: '0.15.0',
+  level: 15,
+  commit: '76fa6561b975982a392f33427d667930daf60878',
 } as const;
 const { release, commit } = lastRelease;
 
