@@ -312,6 +312,13 @@ const table = {
    * it hits any other limit.
    */
   wholeScripts: 16,
+  /** LMOVE and its relatives work in a full cache, on the same allowance as such scripts. */
+  movesWhenFull: 16,
+  /**
+   * A watch on a missing key is no longer broken by flushes of other databases, or by many
+   * deletions of keys that don't exist.
+   */
+  exactMissingWatches: 16,
   /** In an ordered session, a write is never executed after one with a higher number. */
   orderedSessions: 16,
   /**

@@ -373,8 +373,7 @@ export class StateMachine {
   private applied(index: number): void {
     this.appliedIndex = index;
     if (this.level < Level.guardedFills) return;
-    const keepsRemovedVersions = this.level >= Level.missingKeyWatches;
-    this.keyspace.history.endEntry(index, this.keyspace.changes, keepsRemovedVersions);
+    this.keyspace.history.endEntry(index, this.keyspace.changes, this.level);
   }
 
   /**

@@ -24,7 +24,7 @@ export {
   watchName,
   watchVersion,
 } from '../commands/transaction.js';
-export type { HistoryMark } from '../keyspace/state/removal-history.js';
+export type { HistoryMark } from '../keyspace/state/removals.js';
 export {
   execReadSpec,
   execSpec,

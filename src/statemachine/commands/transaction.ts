@@ -19,7 +19,7 @@ import { textOfBytes } from '../bytes/latin1.js';
 import { commandCode, databaseOf, opcodeOf, varintBytesMax } from '../entries/batch-format.js';
 import { ABSENT, type MissingKey } from '../keyspace/keyspace-view.js';
 import { databaseOfKey, keyLengthOf, keyWord } from '../keyspace/records/record-table.js';
-import type { HistoryMark } from '../keyspace/state/removal-history.js';
+import type { HistoryMark } from '../keyspace/state/removals.js';
 import { wordAt } from '../keyspace/trees/nodes.js';
 import type { KeyspaceSpec, ReadContext } from '../specs/command-spec.js';
 

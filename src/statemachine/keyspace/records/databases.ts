@@ -75,6 +75,15 @@ export class Databases {
     this.nums[at] = (this.nums[at]! + 1) % GENERATIONS;
   }
 
+  /** Makes each database hash its keys as it does in `other`. Only use it without any keys. */
+  copySeeds(other: Databases): void {
+    for (let database = 0; database < DATABASES_MAX; database++) {
+      this.setInternal(database, other.internal(database));
+      const at = Num.databaseGenerations + database;
+      this.nums[at] = other.nums[at]!;
+    }
+  }
+
   swap(one: number, other: number): void {
     const oneInternal = this.internal(one);
     this.setInternal(one, this.internal(other));

@@ -7,14 +7,14 @@
  *
  * It also tells EXEC whether a key that was missing at WATCH has existed in the meantime. Unlike a
  * fill, a watch ignores fences and the invalidation of missing keys.
- *
- * Applying an entry only appends to the history, so undoing a script just truncates it.
  */
 import { agreedLimits } from '../../../agreed-limits.js';
+import { Level } from '../../../levels.js';
 import type { Budget } from '../../bytes/budget.js';
 import type { ByteRange } from '../../bytes/byte-ranges.js';
 import { startsWith } from '../../bytes/prefixes.js';
 import { IntRing } from '../memory/int-ring.js';
+import { anyHash, type HistoryMark, noVersion, Removals } from './removals.js';
 
 /** The entry `index` has invalidated all keys with this prefix, in all databases. */
 export interface Fence {
@@ -22,12 +22,11 @@ export interface Fence {
   readonly prefix: Uint8Array;
 }
 
-/** A point in the history, which can lie inside an entry. Both numbers wrap at 32 bits. */
-export interface HistoryMark {
-  /** The number of removals so far. */
-  readonly removals: number;
-  /** The newest version that any key had received. */
-  readonly version: number;
+/** A key that was missing when a client watched it. */
+export interface WatchedHash {
+  readonly hash: number;
+  readonly database: number;
+  readonly mark: HistoryMark;
 }
 
 /** How many recent log entries, removed keys and fences the history remembers. */
@@ -36,10 +35,10 @@ type HistoryLimits = Readonly<
 >;
 
 const allKeys = new Uint8Array(0);
-/** The hash of a removal that may have taken any key, such as a flush. */
-const anyHash = 0;
-/** The version of a removal that found no key. */
-const noVersion = 0;
+/** Stands for all keys of a database. A key that happens to have this hash only causes aborts. */
+const hashOfDatabase = (database: number) => anyHash + 1 + database;
+/** Where `real` starts counting, relative to `all`, so that it rejects marks taken from `all`. */
+const realCountOffset = 2 ** 31;
 /** The number of hashes that are compared in one step of a budget. */
 const hashesPerStep = 64;
 
@@ -52,24 +51,20 @@ export class RemovalHistory {
    */
   readonly versions: IntRing;
   readonly removalCounts: IntRing;
-  /** The hashes of the keys that these entries have removed. */
-  readonly removals: IntRing;
-  /** The version that removed() was given for each. It may cover only the newest of them. */
-  readonly removedVersions: IntRing;
+  /** All removals, including those of keys that didn't exist. */
+  readonly all: Removals;
+  /** Only the removals that matter to watches, so that the others can't push them out. */
+  readonly real: Removals;
+  /** True from `Level.exactMissingWatches` on. Below it, `real` is empty, and watches use `all`. */
+  hasRealRemovals = false;
   readonly fences: Fence[] = [];
-  /**
-   * The hashes of the keys that the current entry has removed. The list stops growing at one more
-   * than `removals` can hold, which marks an overflow.
-   */
-  private readonly pending: number[] = [];
-  private readonly pendingVersions: number[] = [];
-  private readonly savepoints: (readonly [pending: number, fences: number])[] = [];
+  private readonly savepoints: (readonly [all: number, real: number, fences: number])[] = [];
 
   constructor(private readonly limits: HistoryLimits = agreedLimits) {
     this.versions = new IntRing(limits.historyEntriesMax);
     this.removalCounts = new IntRing(limits.historyEntriesMax);
-    this.removals = new IntRing(limits.historyRemovalsMax);
-    this.removedVersions = new IntRing(limits.historyRemovalsMax);
+    this.all = new Removals(limits.historyRemovalsMax);
+    this.real = new Removals(limits.historyRemovalsMax);
   }
 
   /** False until an entry has been applied at a cluster level that supports guarded fills. */
@@ -77,56 +72,41 @@ export class RemovalHistory {
     return this.versions.length > 0;
   }
 
-  /** Records a removal. It only breaks the watches whose mark is older than `version`. */
-  removed(hash: number, version = noVersion): void {
-    const { pending } = this;
-    if (!this.hasBegun || pending.length > this.limits.historyRemovalsMax) return;
-    pending.push(hash);
-    this.pendingVersions.push(version);
+  private get watched(): Removals {
+    return this.hasRealRemovals ? this.real : this.all;
   }
 
-  /** Records that any key up to this version may have disappeared without a removal of its own. */
-  removedAny(version: number): void {
-    this.removed(anyHash, version);
+  /** Records a removal. It only breaks the watches whose mark is older than `version`. */
+  removed(hash: number, version = noVersion): void {
+    if (!this.hasBegun) return;
+    this.all.add(hash, version);
+    if (this.hasRealRemovals && version !== noVersion) this.real.add(hash, version);
+  }
+
+  /**
+   * Records that any key up to this version may have disappeared from these databases, or from all
+   * of them if that is null, without a removal of its own.
+   */
+  removedAny(version: number, databases: readonly number[] | null): void {
+    if (databases === null || !this.hasRealRemovals) return this.removed(anyHash, version);
+    for (const database of databases) this.removed(hashOfDatabase(database), version);
   }
 
   /** Returns the current point. `version` is the newest version that any key has received. */
   mark(version: number): HistoryMark {
-    const { length } = this.pending;
-    // After an overflow, the entry's further removals aren't counted, so mark its beginning.
-    const counted = length > this.limits.historyRemovalsMax ? 0 : length;
-    return { removals: (this.removalCounts.at(0) + counted) >>> 0, version };
+    return this.watched.mark(version);
   }
 
-  /**
-   * Returns true if any of these keys, given by hash, may have existed and been removed since its
-   * mark. It takes one pass over the history, however many keys there are.
-   */
-  mayHaveRemoved(marks: ReadonlyMap<number, HistoryMark>, newestVersion: number): boolean {
-    const { pending, pendingVersions, removals, removedVersions } = this;
-    if (pending.length > this.limits.historyRemovalsMax) return true;
-    const total = this.removalCounts.at(0) + pending.length;
-    const countSince = (mark: HistoryMark) => (total - mark.removals) >>> 0;
-    const ageOf = (version: number) => (newestVersion + 1 - version) >>> 0;
-    let oldest: HistoryMark = { removals: total, version: newestVersion };
-    for (const mark of marks.values()) {
-      oldest = {
-        removals: (countSince(mark) > countSince(oldest) ? mark : oldest).removals,
-        version: (ageOf(mark.version) > ageOf(oldest.version) ? mark : oldest).version,
-      };
+  /** Returns true if any of these keys may have existed and been removed since its mark. */
+  mayHaveRemoved(keys: readonly WatchedHash[], newestVersion: number): boolean {
+    const marks = new Map<number, HistoryMark>();
+    // Keys are in the order in which they were watched, so this keeps a shared hash's older mark.
+    const add = (hash: number, mark: HistoryMark) => marks.set(hash, marks.get(hash) ?? mark);
+    for (const { hash, database, mark } of keys) {
+      add(hash, mark);
+      if (this.hasRealRemovals) add(hashOfDatabase(database), mark);
     }
-    const count = countSince(oldest);
-    if (count > pending.length + removedVersions.length) return true;
-    for (let age = 0; age < count; age++) {
-      const at = pending.length - 1 - age;
-      const version = at >= 0 ? pendingVersions[at]! : removedVersions.at(-1 - at);
-      if (version === noVersion) continue;
-      const hash = at >= 0 ? pending[at]! : removals.at(-1 - at);
-      const mark = hash === anyHash ? oldest : marks.get(hash);
-      if (mark === undefined || age >= countSince(mark)) continue;
-      if (ageOf(version) < ageOf(mark.version)) return true;
-    }
-    return false;
+    return this.watched.mayInclude(marks, newestVersion);
   }
 
   /** Invalidates all keys with this prefix, by default all. */
@@ -142,17 +122,20 @@ export class RemovalHistory {
   }
 
   /** Call after each entry. `version` is the newest version that any key has received. */
-  endEntry(index: number, version: number, keepsRemovedVersions = true): void {
-    const { pending, fences, versions, removalCounts } = this;
-    const before = this.hasBegun ? removalCounts.at(0) : 0;
-    const count = before + pending.length;
+  endEntry(index: number, version: number, level: number): void {
+    const { all, real, fences, versions, removalCounts } = this;
+    const before = all.count;
+    all.endEntry(level >= Level.missingKeyWatches && !this.hasRealRemovals);
+    real.endEntry(true);
+    if (level >= Level.exactMissingWatches && !this.hasRealRemovals) {
+      this.hasRealRemovals = true;
+      real.count = (all.count + realCountOffset) | 0;
+      all.versions.clear();
+    }
+    const { count } = all;
     // Versions and removal counts wrap at 32 bits, so values that are very far apart can't be
     // compared. To rule that out, invalidate all keys whenever either passes a multiple of 2^30.
     if (this.hasBegun && ((version ^ versions.at(0)) | (count ^ before)) >>> 30 !== 0) this.fence();
-    for (const hash of pending) this.removals.push(hash);
-    if (keepsRemovedVersions)
-      for (const each of this.pendingVersions) this.removedVersions.push(each);
-    pending.length = this.pendingVersions.length = 0;
     versions.push(version);
     removalCounts.push(count);
     this.index = index;
@@ -167,10 +150,9 @@ export class RemovalHistory {
    * unrelated to those recorded here.
    */
   clear(): void {
-    const { versions, removalCounts, removals, removedVersions } = this;
-    for (const ring of [versions, removalCounts, removals, removedVersions]) ring.clear();
+    for (const each of [this.versions, this.removalCounts, this.all, this.real]) each.clear();
+    this.hasRealRemovals = false;
     this.fences.length = 0;
-    this.pending.length = this.pendingVersions.length = 0;
   }
 
   /**
@@ -183,13 +165,14 @@ export class RemovalHistory {
     hash: number,
     budget: Pick<Budget, 'visited'>,
   ): number | null {
-    const { pending, fences, removals, removalCounts } = this;
+    const { fences, removalCounts } = this;
+    const { pending, hashes, hasOverflowed } = this.all;
     const age = this.index - index;
     if (age < 0 || age >= this.versions.length) return null;
     const count = (removalCounts.at(0) - removalCounts.at(age)) >>> 0;
-    if (count > removals.length || pending.length > this.limits.historyRemovalsMax) return null;
+    if (count > hashes.length || hasOverflowed) return null;
     budget.visited((count + pending.length) / hashesPerStep);
-    if (pending.includes(hash) || removals.includes(hash, count)) return null;
+    if (pending.includes(hash) || hashes.includes(hash, count)) return null;
     for (let at = fences.length - 1; at >= 0 && fences[at]!.index > index; at--) {
       budget.visited(1);
       if (startsWith(key.bytes, key.start, key.end, fences[at]!.prefix)) return null;
@@ -198,7 +181,7 @@ export class RemovalHistory {
   }
 
   beginUndoable(): void {
-    this.savepoints.push([this.pending.length, this.fences.length]);
+    this.savepoints.push([this.all.pending.length, this.real.pending.length, this.fences.length]);
   }
 
   keepChanges(): void {
@@ -206,7 +189,9 @@ export class RemovalHistory {
   }
 
   undoChanges(): void {
-    [this.pending.length, this.fences.length] = this.savepoints.pop()!;
-    this.pendingVersions.length = this.pending.length;
+    const [all, real, fences] = this.savepoints.pop()!;
+    this.all.truncate(all);
+    this.real.truncate(real);
+    this.fences.length = fences;
   }
 }

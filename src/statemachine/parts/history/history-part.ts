@@ -25,28 +25,38 @@ interface Head {
   readonly index: number;
   readonly lengths: readonly number[];
   readonly fences: readonly (readonly [index: number, prefix: string])[];
+  /** The number of real removals, if they are listed separately. */
+  readonly realCount?: number;
 }
 
 /**
  * The history's ring buffers: for each recent entry, the newest key version and the number of
- * removals so far, and then the hashes and versions of the removed keys.
+ * removals so far, and then the hashes and versions of all removals and of the real ones.
  */
-const ringsOf = ({ versions, removalCounts, removals, removedVersions }: RemovalHistory) => [
+const ringsOf = ({ versions, removalCounts, all, real }: RemovalHistory) => [
   versions,
   removalCounts,
-  removals,
-  removedVersions,
+  all.hashes,
+  all.versions,
+  real.hashes,
+  real.versions,
 ];
+
+/** Returns how many rings a snapshot has. Each level that added some kept the earlier bytes. */
+function storedRingCount({ hasRealRemovals, all }: RemovalHistory): number {
+  if (hasRealRemovals) return 6;
+  return all.versions.length > 0 ? 4 : 3;
+}
 
 function openView(history: RemovalHistory): PartView {
   if (!history.hasBegun) return tableView(chunkKind, 0, []);
-  const rings = ringsOf(history).map((ring) => new Uint8Array(ring.copy().buffer));
-  // The last ring is empty until Level.missingKeyWatches, and older releases don't write it.
-  if (history.removedVersions.length === 0) rings.pop();
+  const stored = ringsOf(history).slice(0, storedRingCount(history));
+  const rings = stored.map((ring) => new Uint8Array(ring.copy().buffer));
   const head: Head = {
     index: history.index,
     lengths: rings.map(({ length }) => length),
     fences: history.fences.map(({ index, prefix }) => [index, latin1Text(prefix)]),
+    ...(history.hasRealRemovals && { realCount: history.real.count }),
   };
   const line = `${JSON.stringify(head)}\n`;
   function* texts() {
@@ -75,6 +85,9 @@ class HistoryRestorer extends ChunkedText {
       for (const value of new Int32Array(bytes.buffer)) ring.push(value);
       at += bytes.length;
     }
+    history.all.count = history.removalCounts.at(0);
+    history.hasRealRemovals = head.realCount !== undefined;
+    history.real.count = head.realCount ?? 0;
     return history;
   }
 }

@@ -1,5 +1,6 @@
 /** Explores the history with tiny limits, beside a model that forgets nothing. */
 import { expect, it } from 'vitest';
+import { newestLevel } from '../../../../src/levels.js';
 import { ByteRange } from '../../../../src/statemachine/bytes/byte-ranges.js';
 import { RemovalHistory } from '../../../../src/statemachine/keyspace/state/removal-history.js';
 import { byTier } from '../../../harness/tiers/by-tier.js';
@@ -24,12 +25,12 @@ function check(taken: readonly Step[]): boolean {
   const history = new RemovalHistory(limits);
   const entries: Step[][] = [[], []];
   const savepoints: number[] = [];
-  history.endEntry(0, 0);
+  history.endEntry(0, 0, newestLevel());
   for (const step of taken) {
     const current = entries.at(-1)!;
     if (step === 'end') {
       if (savepoints.length > 0) return false;
-      history.endEntry(entries.length - 1, entries.length - 1);
+      history.endEntry(entries.length - 1, entries.length - 1, newestLevel());
       entries.push([]);
     } else if (step === 'begin') {
       savepoints.push(current.length);
@@ -74,6 +75,7 @@ it('refuses after each invalidation, and otherwise only beyond its limits, in al
 
 it('refuses a position from before the versions have wrapped', () => {
   const history = new RemovalHistory();
-  for (let index = 0; index <= 4; index++) history.endEntry(index, (index * 2 ** 30) >>> 0);
+  for (let index = 0; index <= 4; index++)
+    history.endEntry(index, (index * 2 ** 30) >>> 0, newestLevel());
   expect([0, 4].map((index) => history.versionIfValid(index, key, 1, budget))).toEqual([null, 0]);
 });
