@@ -358,6 +358,13 @@ export const agreedLimits = {
    */
   shardSweepRecordsMax: 16_384,
   shardSweepKeysMax: 2048,
+  /**
+   * Scripts and moves may together exceed a full cache's limit by this share of it, or by this many
+   * bytes if that is more. For `maxkeys`, a key counts as `overshootBytesPerKey`.
+   */
+  overshootShare: 1 / 4,
+  overshootBytesMin: 4 * MiB,
+  overshootBytesPerKey: 1 * KiB,
 } as const;
 
 assert(

@@ -41,7 +41,7 @@ import { AHEAD_MAX } from './keyspace/state/key-prefetcher.js';
 import { type PolicyName, policyNumbers } from './keyspace/state/policy-numbers.js';
 import { machineLimits } from './limits.js';
 import { FirstKeys } from './machine/first-keys.js';
-import { mayGrow, outOfMemoryText } from './machine/growth.js';
+import { needsFreeSpace, outOfMemoryText } from './machine/growth.js';
 import { specByOpcode } from './machine/logged-commands.js';
 import { LocalReadContext, LogApplyContext, type MissListener } from './machine/machine-context.js';
 import { NamedKeys } from './machine/named-keys.js';
@@ -328,7 +328,7 @@ export class StateMachine {
     // The leader normally refuses a write before logging it if memory is full. It can't do that for
     // one that may be a retry, which must get its stored reply, so the check happens here.
     const isRefused =
-      mayGrow(spec, this.args) &&
+      needsFreeSpace(spec, this.args, this.level) &&
       !this.applyContext.hasRoomFor(this.args.byteLength) &&
       slotRefusal(this.keyspace, spec, this.args) === null;
     if (isRefused) recorder.error(outOfMemoryText(spec, fullText(this.keyspace)));
@@ -345,6 +345,7 @@ export class StateMachine {
     applyWrite(this.applyContext, spec, this.args, reply);
     // A limit may have ended a script in the middle of a command.
     this.applyContext.writeArgs = null;
+    this.applyContext.hasBegunWriting = false;
     this.keyspace.endWrite();
     if (this.keyspace.changes !== changes || this.keyspace.size !== size) this.changingWrites++;
   }

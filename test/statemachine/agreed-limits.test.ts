@@ -142,6 +142,11 @@ const pinned: Readonly<Record<number, Readonly<Record<string, number>>>> = {
     relayCauseBytesMax: 500,
     relayRunningMs: 3000,
   },
+  16: {
+    overshootShare: 1 / 4,
+    overshootBytesMin: 4 * MiB,
+    overshootBytesPerKey: 1 * KiB,
+  },
 };
 const actual = { ...agreedLimits, FAR_DUE_MAX_MS };
 

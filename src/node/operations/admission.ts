@@ -8,7 +8,7 @@ import type { Args } from '../../resp/args.js';
 import {
   CHARGE_OVERHEAD_BYTES,
   mayExceedArguments,
-  mayGrow,
+  needsFreeSpace,
   resultFits,
 } from '../../statemachine/api/admission.js';
 import {
@@ -64,7 +64,8 @@ export class Admission {
     // refusing it would wrongly report that nothing happened. Only applying it can tell.
     if (args.attempt !== null) return null;
     const isFull = !keyspace.canMakeRoom();
-    if ((!isFull && keyspace.maxmemory === 0) || !mayGrow(spec, args)) return null;
+    if (!isFull && keyspace.maxmemory === 0) return null;
+    if (!needsFreeSpace(spec, args, keyspace.level)) return null;
     if (isFull) return 'out-of-memory';
     const size = args.end(args.count - 1) - args.start(0) + CHARGE_OVERHEAD_BYTES;
     const fits = size <= keyspace.maxmemory && this.resultFits(spec, args, database);

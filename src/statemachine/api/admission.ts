@@ -14,7 +14,7 @@ export {
   valueTooLargeText,
 } from '../keyspace/state/capacity.js';
 export { CHARGE_OVERHEAD_BYTES } from '../keyspace/state/keyspace-state.js';
-export { mayGrow, outOfMemoryText } from '../machine/growth.js';
+export { mayGrow, needsFreeSpace, outOfMemoryText } from '../machine/growth.js';
 export {
   fullText,
   largerThanMemory,

@@ -61,6 +61,11 @@ export class Budget {
   /** The last error given to noteLimit(). A transaction resets it before each command. */
   limitError: string | null = null;
   /**
+   * The first such error in the last script, even if the script has caught it. The script's writes
+   * would no longer be those that it makes in Redis, so it must not have any.
+   */
+  scriptLimit: string | null = null;
+  /**
    * Called after every few MiB of possible garbage, because no timer can run during an entry to
    * check the memory. `bytes` may be about to be allocated. The call doesn't affect any count.
    */
@@ -226,10 +231,17 @@ export class Budget {
   /**
    * Marks an error as coming from a limit that Redis doesn't have, and returns it. Applications
    * don't expect such an error in the middle of a transaction, so the whole transaction is undone.
+   * The same goes for a script.
    */
   noteLimit(error: string): string {
     this.limitError = error;
+    this.noteScriptLimit(error);
     return error;
+  }
+
+  /** Like noteLimit(), for a limit that raises a Lua error instead of refusing a command. */
+  noteScriptLimit(error: string): void {
+    if (this.isInScript) this.scriptLimit ??= error;
   }
 
   beginTransaction(isAtomic: boolean): void {
@@ -286,6 +298,7 @@ export class Budget {
     this.reachedBytes = 0;
     this.isInScript = true;
     this.refused = null;
+    this.scriptLimit = null;
   }
 
   /** Call it before endScript() for a script that every node runs. */

@@ -71,7 +71,7 @@ export function nameNeedsSpace(level: number, args: Args): boolean {
 function hasSpaceForName(context: ApplyContext, args: Args, record: number): boolean {
   const growth = args.length(2) - args.length(1);
   const { keyspace, level, isAdmitted } = context;
-  if (isAdmitted || !nameNeedsSpace(level, args)) return true;
+  if (isAdmitted || !nameNeedsSpace(level, args) || context.isFinishingScript) return true;
   const { maxmemory, usedBytes, protectedBytes } = keyspace;
   if (maxmemory === 0 || usedBytes + growth <= maxmemory) return true;
   // Replacing an existing key frees more memory than the longer name needs.

@@ -161,7 +161,7 @@ function parseHeader(words: Int32Array): {
   if (words[0] !== Kind.header || words[1] !== 0 || words[2] !== 0) throw corrupt('no header');
   if (words[prefix] !== SNAPSHOT_MAGIC) throw corrupt('magic');
   const version = words[prefix + 1] ?? 0;
-  if (version < Version.first || version > Version.withFlushes) {
+  if (version < Version.first || version > Version.withOvershoot) {
     throw new TgError('UNKNOWN_FORMAT', `keyspace snapshot of version ${version}`);
   }
   const numsAt = prefix + HEADER_PREFIX_BYTES / 4;

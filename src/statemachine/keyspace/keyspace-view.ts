@@ -15,6 +15,7 @@ import type { Unevictable } from './eviction/unevictable.js';
 import type { KeyListener } from './records/key-listener.js';
 import type { Capacity } from './state/capacity.js';
 import type { KeyspaceStats } from './state/keyspace-stats.js';
+import type { Overshoot } from './state/overshoot.js';
 import type { PolicyName } from './state/policy-numbers.js';
 import type { RelayDeadline, RelayDeadlines } from './state/relay-deadlines.js';
 import type { RemovalHistory } from './state/removal-history.js';
@@ -191,6 +192,8 @@ export interface KeyProtection {
 /** Changes that belong together, so that either all of them remain or none. */
 export interface UndoableChanges {
   readonly savepoints: Savepoints;
+  /** A flush or an undo replaces this object. */
+  readonly overshoot: Overshoot;
 }
 
 /** Invalidates keys without changing them, so that guarded fills that began earlier are refused. */

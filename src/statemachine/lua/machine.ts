@@ -315,7 +315,7 @@ export class Machine {
   making(bytes: number, size = sizeOfString(bytes)): void {
     this.worked(bytes);
     this.bytesLeft -= bytes;
-    if (bytes > stringBytesMax || this.bytesLeft < 0) throw new LuaError(notEnoughMemory);
+    if (bytes > stringBytesMax || this.bytesLeft < 0) throw this.outOfMemory();
     this.budget.allocate(size);
   }
 
@@ -326,7 +326,7 @@ export class Machine {
 
   /** Call while the parts of a string are collected, before V8 refuses to join them. */
   checkLength(length: number): void {
-    if (length > stringBytesMax && this.isBounded) throw new LuaError(notEnoughMemory);
+    if (length > stringBytesMax && this.isBounded) throw this.outOfMemory();
   }
 
   /** Counts the work of comparing a value with another one, or with the keys of a table. */
@@ -364,7 +364,14 @@ export class Machine {
 
   /** Creates a stack overflow error, which the caller throws. */
   overflow(detail = ''): StackOverflow {
-    return new StackOverflow(`${this.locationText()}stack overflow${detail}`);
+    const text = `${this.locationText()}stack overflow${detail}`;
+    this.budget.noteScriptLimit(`ERR ${text}`);
+    return new StackOverflow(text);
+  }
+
+  private outOfMemory(): LuaError {
+    this.budget.noteScriptLimit(`ERR ${notEnoughMemory}`);
+    return new LuaError(notEnoughMemory);
   }
 
   locationText(site = this.site): string {

@@ -104,6 +104,7 @@ export class LogApplyContext implements ApplyContext {
   maxTtlMs = 0;
   returnsElements = false;
   isAdmitted = false;
+  hasBegunWriting = false;
   writeArgs: Args | null = null;
   answerBytes = Number.POSITIVE_INFINITY;
   /** The key and the value that are being written. The same two objects serve all writes. */
@@ -116,6 +117,10 @@ export class LogApplyContext implements ApplyContext {
     readonly scripts: Scripts,
     readonly parts: KnownParts,
   ) {}
+
+  get isFinishingScript(): boolean {
+    return this.hasBegunWriting && this.scripts.isRunning && this.level >= Level.wholeScripts;
+  }
 
   hasRoomFor(bytes: number): boolean {
     const { maxmemory } = this.keyspace;

@@ -6,44 +6,14 @@ import { firstLevel, Level } from '../../levels.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import { intern } from '../lua/reachable.js';
-import { applyWrite, fullText } from '../specs/apply-write.js';
-import {
-  type ApplyContext,
-  fullName,
-  type KeyspaceSpec,
-  type ReadContext,
-} from '../specs/command-spec.js';
+import { fullName, type KeyspaceSpec } from '../specs/command-spec.js';
 import { whyLacking } from '../specs/lacking-types.js';
 import { slotRefusalInScript } from '../specs/slot-guard.js';
-import { type CommandCost, costOf, stepsOfChange } from './call-costs.js';
-import type { Rights, ScriptCall, ScriptHost, ScriptMessage } from './host.js';
+import { type CommandCost, costOf } from './call-costs.js';
+import type { Rights, ScriptMessage } from './host.js';
 import { noPush, noSuchSample, replySamples } from './reply-samples.js';
-import type { ScriptArgs } from './script-args.js';
-
-export interface ScriptRun extends ScriptCall {
-  readonly context: ReadContext;
-  /** The same context if the script may write, otherwise null. */
-  readonly writes: ApplyContext | null;
-  readonly rights: Rights | null;
-  readonly host: ScriptHost;
-  readonly args: ScriptArgs;
-  /** True if the script may continue when memory is full. */
-  readonly allowsFull: boolean;
-  readonly effects: Effects;
-  /**
-   * Collects the script's published messages if its transaction may still be undone, or is null.
-   */
-  readonly outbox: ScriptMessage[] | null;
-}
-
-/** What the script has done so far. */
-interface Effects {
-  hasWritten: boolean;
-  /** The messages that it has published, which are sent when it has ended. */
-  readonly messages: ScriptMessage[];
-  /** Approximate memory of these messages when they are sent. */
-  heldBytes: number;
-}
+import type { ScriptRun } from './script-run.js';
+import { applyInScript, firstWriteRefusal } from './script-writes.js';
 
 export type FindCommand = (name: string) => KeyspaceSpec | null;
 
@@ -293,21 +263,12 @@ export function callCommand(
     run.host.read(spec, args);
     return null;
   }
-  const { writes, effects } = run;
+  const { writes } = run;
   if (writes === null) return writesNothing;
-  const needsRoom = !effects.hasWritten && !run.allowsFull && needsMemory;
-  if (needsRoom && !writes.hasRoomFor(args.byteLength)) {
-    return fullText(writes.keyspace);
-  }
+  const isChecked = needsMemory && !run.effects.hasWritten && !run.allowsFull;
+  const full = isChecked ? firstWriteRefusal(writes, spec, args) : null;
+  if (full !== null) return full;
   if (run.host.isWatched) show(run, fullName(spec), args);
-  if (!effects.hasWritten && writes.level >= Level.scriptUndo) {
-    writes.keyspace.savepoints.beginUndoable();
-    writes.parts.beginUndoable();
-  }
-  effects.hasWritten = true;
-  const { keyspace } = writes;
-  const { usedBytes } = keyspace;
-  applyWrite(writes, spec, args, reply);
-  keyspace.budget.visited(stepsOfChange(spec, keyspace.usedBytes - usedBytes));
+  applyInScript(run, writes, spec, args, reply);
   return null;
 }

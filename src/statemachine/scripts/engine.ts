@@ -24,12 +24,14 @@ import {
   type Value,
 } from '../lua/value.js';
 import { borrowedBytes } from '../specs/reply-limit.js';
-import { type FindCommand, ScriptCommands, type ScriptRun } from './call.js';
+import { type FindCommand, ScriptCommands } from './call.js';
 import { replyValue } from './lua-reply.js';
 import { osLibrary } from './os-library.js';
 import { CommandFault, plainErrors, RedisLibrary } from './redis-library.js';
 import { measureResult } from './result-size.js';
 import type { Given } from './script-args.js';
+import type { ScriptRun } from './script-run.js';
+import { keepWrites, rollbackCause, undoWrites } from './script-writes.js';
 
 /** An error that ended a script, with its position. */
 export interface Failure {
@@ -159,22 +161,29 @@ export class Engine {
       const value = work();
       if (running !== null && budget.isLimited)
         replyBytes = measureResult(value, machine, spareBytes);
+      const cause = running && rollbackCause(running);
+      if (cause !== null) throw new CapacityError(cause);
       redis.end(value);
       this.keep(running);
       return value;
-    } catch (error) {
+    } catch (thrown) {
+      // After an ordinary error, the script's writes stay, so they get the same check.
+      const cause = thrown instanceof LuaError && running !== null ? rollbackCause(running) : null;
+      const error = cause === null ? thrown : new CapacityError(cause);
       redis.end(error instanceof LuaError ? error.value : undefined);
       if (!(error instanceof LuaError || isLimit(error))) return this.fail(error, name, running);
       const what = this.textOf(error as Error);
       const isUndone = running !== null && this.level >= Level.scriptUndo && isLimit(error);
       if (isLimit(error) || error instanceof StackOverflow) budget.noteLimit(what);
-      if (isUndone) this.undo(running);
+      if (isUndone) undoWrites(running);
       else this.keep(running);
       return {
-        text: `${what}${isUndone ? '; nothing was changed' : ''}${this.locationSuffix(name)}`,
+        text: `${isUndone ? this.undoneText(what) : what}${this.locationSuffix(name)}`,
       };
     } finally {
       this.running = null;
+      // Nodes load libraries at different times, so that must not affect a transaction.
+      if (running === null) budget.scriptLimit = null;
       machine.frame = frame;
       this.memoryBytes = budget.bytes;
       if (running !== null && running.writes !== null) budget.tallyScript(machine.stepsTaken);
@@ -225,8 +234,8 @@ export class Engine {
     const isUndone = this.level >= Level.scriptUndoAfterException;
     if (isFailedAllocation(cause) || (isOfCommand && !isUndone)) throw cause;
     this.onFault(cause);
-    if (isUndone) this.undo(running);
-    else this.keep(running);
+    if (!isUndone) this.keep(running);
+    else if (running !== null) undoWrites(running);
     return {
       text: isUndone ? faultText : `ERR unexpected: ${String(cause)}${this.locationSuffix(name)}`,
     };
@@ -235,11 +244,8 @@ export class Engine {
   /** Makes the effects of a script final. */
   private keep(running: ScriptRun | null): void {
     if (running === null) return;
-    const { writes, effects, host, outbox } = running;
-    if (effects.hasWritten && this.level >= Level.scriptUndo) {
-      writes!.keyspace.savepoints.keepChanges();
-      writes!.parts.keepChanges();
-    }
+    const { effects, host, outbox } = running;
+    keepWrites(running);
     for (const message of effects.messages) {
       if (outbox === null) host.published(message);
       else outbox.push(message);
@@ -247,10 +253,9 @@ export class Engine {
     if (outbox !== null) this.budget.holdInTransaction(effects.heldBytes);
   }
 
-  private undo(running: ScriptRun | null): void {
-    if (!running?.effects.hasWritten) return;
-    running.writes!.keyspace.savepoints.undoChanges();
-    running.writes!.parts.undoChanges();
+  private undoneText(cause: string): string {
+    const text = this.level < Level.wholeScripts ? cause : cause.replace(/\.$/, '');
+    return `${text}; nothing was changed`;
   }
 
   /** Returns the suffix for an error text that says where in the script the error occurred. */

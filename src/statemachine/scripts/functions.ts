@@ -21,11 +21,11 @@ import {
   textOfError,
   type Value,
 } from '../lua/value.js';
-import type { ScriptRun } from './call.js';
 import { type Cost, type Engine, forget, isFailure } from './engine.js';
 import { isFlag, type ScriptFlag } from './first-line.js';
 import { FunctionIndex, type FunctionInfo } from './function-index.js';
 import type { Given } from './script-args.js';
+import type { ScriptRun } from './script-run.js';
 import type { Library, ScriptStore } from './script-store.js';
 import { sourceRefusal } from './source-size.js';
 

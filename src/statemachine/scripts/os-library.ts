@@ -5,7 +5,7 @@
 import { libraryOf } from '../lua/library/library.js';
 import type { Machine } from '../lua/machine.js';
 import type { Table } from '../lua/table.js';
-import type { ScriptRun } from './call.js';
+import type { ScriptRun } from './script-run.js';
 
 /** About as many steps as a processor executes in a second. */
 const stepsPerSecond = 50_000_000;

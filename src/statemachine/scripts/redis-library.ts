@@ -23,15 +23,11 @@ import {
   ScriptEnd,
   type Value,
 } from '../lua/value.js';
-import {
-  callCommand,
-  callOther,
-  type ScriptCommand,
-  type ScriptCommands,
-  type ScriptRun,
-} from './call.js';
+import { callCommand, callOther, type ScriptCommand, type ScriptCommands } from './call.js';
 import { CallCosts } from './call-costs.js';
 import { LuaSink, tableWith } from './lua-reply.js';
+import type { ScriptRun } from './script-run.js';
+import { limitAfterEffects } from './script-writes.js';
 
 const workPerHashedByte = 16;
 
@@ -212,6 +208,8 @@ export class RedisLibrary {
       budget.need(sink.memoryBytes);
       budget.noteGarbage(length + sink.memoryBytes);
       budget.called(undoMemoryOf(running));
+      const limit = limitAfterEffects(running);
+      if (limit !== null) throw new CapacityError(limit);
       if (costs !== null) {
         if (running.effects.hasWritten) checkChanges(running);
         costs.called(sink, length);

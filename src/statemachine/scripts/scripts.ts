@@ -14,9 +14,8 @@ import { sha1Hex } from '../bytes/sha1.js';
 import { machineLimits } from '../limits.js';
 import { SyntaxFault } from '../lua/lexer.js';
 import { first, type LuaFunction } from '../lua/value.js';
-import { withEvictionAdvice } from '../specs/apply-write.js';
 import type { ApplyContext, KnownScripts, ReadContext } from '../specs/command-spec.js';
-import type { FindCommand, ScriptRun } from './call.js';
+import type { FindCommand } from './call.js';
 import { Engine, forget } from './engine.js';
 import { firstLineOf, type ScriptFlag } from './first-line.js';
 import { Functions } from './functions.js';
@@ -24,7 +23,9 @@ import { noHost, type Rights, type ScriptMessage } from './host.js';
 import { isQuickScript } from './quick-scripts.js';
 import { type Given, ScriptArgs } from './script-args.js';
 import { levelOfScript } from './script-level.js';
+import type { ScriptRun } from './script-run.js';
 import { type Library, ScriptStore } from './script-store.js';
+import { startRefusal } from './script-writes.js';
 import { sourceRefusal } from './source-size.js';
 
 /** A compiled script. It belongs to one engine. */
@@ -337,14 +338,11 @@ export class Scripts implements KnownScripts {
     if (flags !== null && !onlyReads && writes === null) {
       return 'ERR Can not execute a script with write flag using *_ro command.';
     }
-    if (flags !== null && !allowsFull && writes?.hasRoomFor(0) === false) {
-      const why = "can not run it when used memory > 'maxmemory'";
-      const text = `OOM allow-oom flag is not set on the script, ${why}`;
-      return withEvictionAdvice(writes.keyspace, text);
-    }
+    const refusal = flags === null || allowsFull || writes === null ? null : startRefusal(writes);
+    if (refusal !== null) return refusal;
     const { rights, host, args, outbox } = this;
     const allowed = onlyReads ? null : writes;
-    const effects = { hasWritten: false, messages: [], heldBytes: 0 };
+    const effects = { hasWritten: false, excessBefore: 0, messages: [], heldBytes: 0 };
     return {
       name,
       keys,

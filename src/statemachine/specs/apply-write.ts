@@ -11,7 +11,13 @@ import { Protection } from '../keyspace/records/record-table.js';
 import { CHARGE_OVERHEAD_BYTES, chargeFor } from '../keyspace/state/keyspace-state.js';
 import { isVolatile } from '../keyspace/state/policy-numbers.js';
 import { isTree } from '../keyspace/trees/collection.js';
-import type { ApplyContext, ReadContext, SpecBase, WriteSpec } from './command-spec.js';
+import {
+  type ApplyContext,
+  movesWhenFull,
+  type ReadContext,
+  type SpecBase,
+  type WriteSpec,
+} from './command-spec.js';
 import { valueLengthOf } from './key-access.js';
 import { keyPositions } from './key-arguments.js';
 import { beginUses, endUses } from './key-uses.js';
@@ -21,6 +27,9 @@ import { applyWithinCapacity } from './within-capacity.js';
 /** Redis's exact wording, which clients match on. */
 const outOfMemory = "OOM command not allowed when used memory > 'maxmemory'";
 export const largerThanMemory = `${outOfMemory}: it is larger by itself.`;
+export const noAllowanceLeft =
+  `${outOfMemory}: scripts and moves have used up their allowance above the limit; delete keys, ` +
+  'or raise the limit';
 /** Returns the error for a write that needs memory when no key may be evicted. */
 export function fullText(keyspace: StreamedView): string {
   const { protectedKeys, policy, level, capacity, budget } = keyspace;
@@ -139,6 +148,7 @@ export function fitsBesideProtected(context: ApplyContext, spec: WriteSpec, args
   const needed = resultCharge(context, spec, args) ?? args.byteLength + CHARGE_OVERHEAD_BYTES;
   const missing = needed - (maxmemory - stayingBytes);
   if (missing <= 0) return true;
+  if (context.isFinishingScript || movesWhenFull(spec, context.level)) return true;
   // Only commands that may need memory are refused. That excludes EVAL and its relatives
   // (`noscript`), because each write that a script makes is checked separately.
   if (!spec.flags.includes('denyoom') || spec.flags.includes('noscript')) return true;

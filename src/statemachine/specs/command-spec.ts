@@ -200,6 +200,8 @@ export interface SpecBase {
   readonly levelOf?: (args: Args) => number;
   /** Returns false if a command with the flag `denyoom` needs no memory with these arguments. */
   readonly needsMemory?: (args: Args) => boolean;
+  /** Set if a command with that flag only moves elements, and so works in a full cache too. */
+  readonly movesElements?: true;
   readonly summary: string;
   readonly complexity: string;
   /** The arguments as on redis.io, e.g. "key value [NX | XX]". COMMAND DOCS parses them. */
@@ -215,6 +217,11 @@ export function neededLevel(
 ): number {
   const least = args.attempt === null ? level : Math.max(level, Level.onceSessions);
   return levelOf === undefined ? least : Math.max(least, levelOf(args));
+}
+
+/** Returns true if the command is a move that a full cache admits at this level. */
+export function movesWhenFull({ movesElements }: SpecBase, level: number): boolean {
+  return movesElements === true && level >= Level.movesWhenFull;
 }
 
 /** Commands that Redis does not flag as fast, but that are fast with few arguments. */
@@ -352,6 +359,10 @@ export interface ApplyContext extends ReadContext {
   returnsElements: boolean;
   /** True while a transaction runs writes whose memory has already been checked together. */
   isAdmitted: boolean;
+  /** True once the running script or transaction has written. */
+  hasBegunWriting: boolean;
+  /** True while a script runs that `maxmemory` and `maxkeys` must let finish. */
+  readonly isFinishingScript: boolean;
   /**
    * The maximum total size of the elements that a blocking command takes, although it always takes
    * at least one per key. It is only finite for clients that had to wait.

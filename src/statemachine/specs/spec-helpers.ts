@@ -64,6 +64,7 @@ interface DescribedWrite extends Described {
   readonly treeBytes?: ResultBytes;
   readonly unpackedGrowth?: ResultBytes;
   readonly movesValue?: true;
+  readonly movesElements?: true;
   readonly isQuick?: WriteSpec['isQuick'];
 }
 
@@ -108,6 +109,7 @@ const blankSpec: Blank<ReadSpec & Omit<WriteSpec, 'kind'>> = {
   commandAt: undefined,
   isQuick: undefined,
   needsMemory: undefined,
+  movesElements: undefined,
   level: undefined,
   levelOf: undefined,
   readFor: undefined,
@@ -170,12 +172,13 @@ export function writeSpec(
   apply: WriteSpec['apply'],
 ): WriteSpec {
   const spec = { kind: 'write', opcode, ...base('write', name, arity, described), check, apply };
-  const { resultBytes, treeBytes, unpackedGrowth, movesValue, isQuick } = described;
+  const { resultBytes, treeBytes, unpackedGrowth, movesValue, movesElements, isQuick } = described;
   const more = {
     ...(resultBytes && { resultBytes }),
     ...(treeBytes && { treeBytes }),
     ...(unpackedGrowth && { unpackedGrowth }),
     ...(movesValue && { movesValue }),
+    ...(movesElements && { movesElements }),
     ...(isQuick && { isQuick }),
   };
   return withFullShape({ ...spec, ...more } as WriteSpec);

@@ -141,7 +141,8 @@ export function storeTree(
 /**
  * Returns false if growing by `more` bytes would make this value alone exceed `maxmemory`. The
  * check is skipped while popped elements are put back, and if the transaction's memory has already
- * been checked.
+ * been checked. A script that has written may also add to a value that can't be evicted, such as
+ * the queue that fills the cache.
  */
 export function fitsMemory(context: ApplyContext, record: number, more: number): boolean {
   const { keyspace, returnsElements, isAdmitted } = context;
@@ -150,6 +151,7 @@ export function fitsMemory(context: ApplyContext, record: number, more: number):
     returnsElements ||
     isAdmitted ||
     maxmemory === 0 ||
-    more + (record === ABSENT ? 0 : keyspace.charge(record)) <= maxmemory
+    more + (record === ABSENT ? 0 : keyspace.charge(record)) <= maxmemory ||
+    (context.isFinishingScript && record !== ABSENT && !keyspace.isEvictable(record))
   );
 }

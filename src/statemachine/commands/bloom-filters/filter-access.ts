@@ -70,7 +70,7 @@ export function changeFilter(
 
 /** Returns an error text if adding these layers would exceed a size or memory limit, or null. */
 export function growthRefusal(
-  { keyspace }: ApplyContext,
+  { keyspace, isFinishingScript }: ApplyContext,
   filter: BloomFilter,
   layers: readonly Layer[],
 ): string | null {
@@ -80,5 +80,6 @@ export function growthRefusal(
   const more = layers.reduce((sum, layer) => sum + chargeOfLayer(layer), 0);
   if (maxmemory === 0 || more === 0) return null;
   if (filter.tree.charge + more > maxmemory) return keyspace.budget.noteLimit(largerThanMemory);
-  return policy !== 'noeviction' && protectedBytes + more > maxmemory ? fullText(keyspace) : null;
+  if (policy === 'noeviction' || isFinishingScript) return null;
+  return protectedBytes + more > maxmemory ? fullText(keyspace) : null;
 }

@@ -4,6 +4,7 @@
  * here affect results, so changing them requires a new level.
  */
 
+import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
 import { databaseOf, opcodeOf } from '../../entries/batch-format.js';
 import { CHARGE_OVERHEAD_BYTES } from '../../keyspace/state/keyspace-state.js';
@@ -94,6 +95,8 @@ export class BoundedTail {
   private adds = false;
   /** True if a write in the tail gives one key's value to another key, as RENAME does. */
   private moves = false;
+  /** True if a write in the tail is a move that a full cache admits, such as LMOVE. */
+  private movesElements = false;
 
   constructor(
     private readonly args: Args,
@@ -111,6 +114,7 @@ export class BoundedTail {
       this.bytes += args.length(index);
       this.adds ||= mayAdd(spec, queued);
       this.moves ||= spec.movesValue !== undefined;
+      this.movesElements ||= spec.movesElements === true;
     }
     this.start = index + 1;
   }
@@ -119,7 +123,11 @@ export class BoundedTail {
   fits(context: ApplyContext): boolean {
     const { bytes } = this;
     if (!admitsTogether(context, this.count, bytes, this.adds)) return false;
-    const { maxmemory, usedBytes } = context.keyspace;
+    const { maxmemory, usedBytes, overshoot } = context.keyspace;
+    if (this.movesElements && context.level >= Level.movesWhenFull) {
+      if (!overshoot.hasRoomFor(bytes + this.count * CHARGE_OVERHEAD_BYTES, this.count))
+        return false;
+    }
     if (maxmemory === 0 || usedBytes + bytes + CHARGE_OVERHEAD_BYTES <= maxmemory) return true;
     return !(this.adds || this.moves) || this.eachValueFits(context);
   }

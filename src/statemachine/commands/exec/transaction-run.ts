@@ -134,7 +134,7 @@ export class TransactionRun {
   /** Runs the next command, and returns the error of a limit that has stopped it, or null. */
   private tryNext(held: HeldReply): string | null {
     const { budget } = this.context.keyspace;
-    budget.limitError = held.lastError = null;
+    budget.limitError = budget.scriptLimit = held.lastError = null;
     try {
       return this.limitOf(this.runNext(held), held);
     } catch (error) {
@@ -146,6 +146,9 @@ export class TransactionRun {
   private limitOf(spec: KeyspaceSpec | null, { isTooLarge, lastError }: HeldReply): string | null {
     const { budget } = this.context.keyspace;
     if (isTooLarge) return budget.refuseMemory('transaction');
+    // A script that has caught such an error may have skipped its part of the transaction.
+    const isStrict = this.writes !== null && this.context.level >= Level.wholeScripts;
+    if (isStrict && budget.scriptLimit !== null) return budget.scriptLimit;
     if (budget.limitError === null || lastError === null) return null;
     // A script may have caught the error of one of its commands.
     const isCaught = spec?.group === 'scripting' && !lastError.includes(budget.limitError);
@@ -166,6 +169,7 @@ export class TransactionRun {
       const { keyspace } = writes;
       const { usedBytes } = keyspace;
       applyWrite(writes, spec, queued, reply);
+      if (spec.group !== 'scripting') writes.hasBegunWriting = true;
       keyspace.budget.visited(stepsOfChange(spec, keyspace.usedBytes - usedBytes));
     }
     return spec;

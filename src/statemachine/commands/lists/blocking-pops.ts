@@ -95,6 +95,7 @@ export const blockingListPops: readonly WriteSpec[] = [
       {
         ...described,
         flags: ['denyoom', 'blocking'],
+        movesElements: true,
         keys: moved,
         since: '6.2.0',
         summary: 'Like LMOVE, but blocks while the source is empty (timeout in seconds).',
@@ -114,6 +115,7 @@ export const blockingListPops: readonly WriteSpec[] = [
       {
         ...described,
         flags: ['denyoom', 'blocking'],
+        movesElements: true,
         keys: moved,
         since: '2.2.0',
         summary: 'Like RPOPLPUSH, but blocks while the source is empty (timeout in seconds).',

@@ -4,8 +4,10 @@ import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
+import { chargeFor } from '../../keyspace/state/keyspace-state.js';
+import { HANDLE_BYTES } from '../../keyspace/trees/collection.js';
 import { ListItems } from '../../keyspace/trees/list-items.js';
-import { largerThanMemory } from '../../specs/apply-write.js';
+import { largerThanMemory, noAllowanceLeft } from '../../specs/apply-write.js';
 import { type ApplyContext, fewArguments, type WriteSpec } from '../../specs/command-spec.js';
 import { ofType } from '../../specs/key-access.js';
 import {
@@ -207,9 +209,9 @@ export function move(
   lists.tree.read();
   const { bytes, start, end } = lists.tree.nodes;
   const element = bytes.slice(start, end);
-  if (source !== target && !fitsMemory(context, target, element.length)) {
-    return reply.error(context.keyspace.budget.noteLimit(largerThanMemory));
-  }
+  const refusal = source === target ? null : moveRefusal(context, args, target, element.length);
+  if (refusal !== null) return reply.error(keyspace.budget.noteLimit(refusal));
+  const { excess } = keyspace.overshoot;
   replyItem(keyspace, lists.tree, elements, reply);
   const take = (list: ListItems) => {
     removeRange(context, list, fromStart ? 0 : list.count - 1, 1);
@@ -225,6 +227,24 @@ export function move(
   if (source === target) context.notify('l', fromStart ? 'lpop' : 'rpop', args, 1);
   // Growing the destination may have evicted the source list.
   else if (context.peek(args, 1) !== ABSENT) changeList(context, args, reply, take, shrinking);
+  // A script is charged as a whole.
+  if (context.level >= Level.movesWhenFull && !context.isFinishingScript)
+    keyspace.overshoot.charge(excess);
+}
+
+/** Returns an error text if there is no memory for moving an element of this length. */
+function moveRefusal(
+  context: ApplyContext,
+  args: Args,
+  target: number,
+  length: number,
+): string | null {
+  if (context.level < Level.movesWhenFull)
+    return fitsMemory(context, target, length) ? null : largerThanMemory;
+  // The element is stored already, so only a new key takes more memory.
+  if (target !== ABSENT || context.isAdmitted || context.isFinishingScript) return null;
+  const fits = context.keyspace.overshoot.hasRoomFor(chargeFor(args.length(2), HANDLE_BYTES), 1);
+  return fits ? null : noAllowanceLeft;
 }
 
 export const listRemovals: readonly WriteSpec[] = [
@@ -298,6 +318,7 @@ export const listRemovals: readonly WriteSpec[] = [
     {
       ...described,
       flags: ['denyoom'],
+      movesElements: true,
       keys: withKeyUses(twoKeys, 'RW access delete', 'RW insert'),
       since: '6.2.0',
       summary:
@@ -315,6 +336,7 @@ export const listRemovals: readonly WriteSpec[] = [
     {
       ...described,
       flags: ['denyoom'],
+      movesElements: true,
       keys: withKeyUses(twoKeys, 'RW access delete', 'RW insert'),
       since: '1.2.0',
       summary: "Pops a list's tail, and pushes it onto another list's head.",

@@ -127,15 +127,21 @@ export const Num = {
   databaseProtectedBytes: 181,
   /** A database's generation changes with FLUSHDB ASYNC, and determines its keys' hash seed. */
   databaseGenerations: 197,
+  /** How much of their allowance scripts and moves have used (state/overshoot.ts). */
+  overshootBytes: 213,
+  /** How far the data exceeded its limits after the last of them. */
+  lastExcessBytes: 214,
   /** Total size of the separate buffers that are in use. */
-  longBytes: 213,
+  longBytes: 215,
   /** The memory for data on the smallest voter (0 if unknown), and that node's spare memory. */
-  memoryCapacity: 214,
-  memoryHeadroom: 215,
+  memoryCapacity: 216,
+  memoryHeadroom: 217,
 } as const;
 
 /** How many of `nums` a snapshot stores. The rest are recomputed, or come from the settings. */
-export const NUM_COUNT = 213;
+export const NUM_COUNT = 215;
+/** How many of `nums` a snapshot stores at levels 12 to 15. */
+export const FLUSHES_NUM_COUNT = 213;
 /** How many of `nums` a snapshot stores at level 11. */
 export const SHARE_NUM_COUNT = 42;
 /** How many of `nums` a snapshot stores at levels 7 to 10. The rest are zero. */

@@ -14,6 +14,7 @@ import { Level } from '../../../levels.js';
 import {
   COMPACTED_NUM_COUNT,
   EARLY_NUM_COUNT,
+  FLUSHES_NUM_COUNT,
   type Header,
   Int,
   NUM_COUNT,
@@ -39,6 +40,7 @@ export const SNAPSHOT_MAGIC = 0x534b4754;
  * - Version 4 adds the fields that keep a write from evicting its own keys.
  * - Version 5 adds the fields for probation's share.
  * - Version 6 adds the creation period, the charges per database, and the counts of flushed keys.
+ * - Version 7 adds the allowance of scripts and moves.
  */
 export const Version = {
   first: 1,
@@ -47,9 +49,11 @@ export const Version = {
   withOwnKeys: 4,
   withShare: 5,
   withFlushes: 6,
+  withOvershoot: 7,
 } as const;
 
 export function versionAt(level: number): number {
+  if (level >= Level.wholeScripts) return Version.withOvershoot;
   if (level >= Level.asyncFlush) return Version.withFlushes;
   if (level >= Level.adaptiveProbation) return Version.withShare;
   if (level >= Level.evictionSparesOwnKeys) return Version.withOwnKeys;
@@ -62,7 +66,8 @@ export function versionAt(level: number): number {
  * fields, so an older one stores a shorter prefix of the array.
  */
 export function numCountOf(version: number): number {
-  if (version >= Version.withFlushes) return NUM_COUNT;
+  if (version >= Version.withOvershoot) return NUM_COUNT;
+  if (version >= Version.withFlushes) return FLUSHES_NUM_COUNT;
   if (version >= Version.withShare) return SHARE_NUM_COUNT;
   if (version >= Version.withOwnKeys) return OWN_KEYS_NUM_COUNT;
   return version >= Version.compacted ? COMPACTED_NUM_COUNT : EARLY_NUM_COUNT;

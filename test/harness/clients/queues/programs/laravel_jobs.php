@@ -12,9 +12,11 @@ $dir = getenv('JOBS_DIR');
 
 class RunJob
 {
-    public function fire($job, string $name): void
+    public function fire($job, array $data): void
     {
         global $dir;
+        [$name] = $data;
+        usleep(1000 * (int) getenv('JOBS_WORK_MS'));
         // Group 0 is that of the worker, with all its processes.
         if ($name === 'killing' && $this->isFirst($name)) posix_kill(0, SIGKILL);
         if (str_starts_with($name, 'failing') && $this->isFirst($name)) {
@@ -61,9 +63,10 @@ while (!feof(STDIN)) {
     // PHP gives up after a minute without a line.
     if ($line === false) continue;
     [$name] = json_decode($line);
+    $data = [$name, str_repeat('x', (int) getenv('JOBS_BYTES'))];
     try {
-        if (str_starts_with($name, 'delayed')) $manager->later(1, RunJob::class, $name);
-        else $manager->push(RunJob::class, $name);
+        if (str_starts_with($name, 'delayed')) $manager->later(1, RunJob::class, $data);
+        else $manager->push(RunJob::class, $data);
         $answer = ['reply' => $name];
     } catch (Throwable $e) {
         $answer = ['error' => get_class($e) . ": {$e->getMessage()}"];
