@@ -282,15 +282,8 @@ const table = {
    * only such keys. SET has the options RELOADABLE and RETAIN.
    */
   reloadableKeys: 15,
-  /** If the cluster never had the limits on one command's work and memory, the leader logs them. */
-  defaultCommandLimits: 15,
   /** A restored home refuses writes until its links have confirmed that it hasn't moved. */
   confirmedHomes: 15,
-  /**
-   * The leader records a forward step of the wall clocks immediately, so that a restart before the
-   * correction doesn't count it as downtime.
-   */
-  pendingWallSteps: 15,
   /**
    * EXEC aborts if a key that was missing at WATCH has come and gone since. For this, the history
    * of removals also records the versions of the removed keys.

@@ -110,7 +110,7 @@ const ailments = [null, 'hung-disk', 'slow-disk', 'pauses', 'wrong-data'] as con
 const readinesses = ['ready', 'loading', 'behind'] as const;
 
 /** Encodes a node's health report. */
-export function encodeHealth(health: ReturnType<typeof decodeHealth>): Uint8Array {
+export function encodeHealth(health: Required<ReturnType<typeof decodeHealth>>): Uint8Array {
   const message = begin('health');
   message.u8(ailments.indexOf(health.ailment));
   message.flag(health.isStuck);
@@ -118,14 +118,11 @@ export function encodeHealth(health: ReturnType<typeof decodeHealth>): Uint8Arra
   message.integer(health.diskMs);
   message.integer(health.worstDiskMs);
   message.u8(health.pausedPercent);
-  if (health.readiness !== undefined) message.u8(readinesses.indexOf(health.readiness));
+  message.u8(readinesses.indexOf(health.readiness));
   return message.take();
 }
 
-/**
- * An ailment that was added in a later release is decoded as null, meaning healthy. Releases before
- * 0.14.0 neither send nor read the last byte.
- */
+/** An ailment that was added in a later release is decoded as null, meaning healthy. */
 export function decodeHealth(reader: ByteReader) {
   const health = {
     ailment: ailments[reader.u8()] ?? null,
@@ -135,7 +132,7 @@ export function decodeHealth(reader: ByteReader) {
     worstDiskMs: reader.integer(),
     pausedPercent: reader.u8(),
   };
-  const readiness = reader.remaining > 0 ? readinesses[reader.u8()] : undefined;
+  const readiness = readinesses[reader.u8()];
   return { ...health, ...(readiness && { readiness }) };
 }
 

@@ -43,7 +43,7 @@ const numbers: Readonly<Record<Kind, number>> = {
  */
 const withLease = 128;
 const leaseBytes = 4;
-/** A flag in a heartbeat's kind byte: `majorityAnswered` (f64) follows its other fields. */
+/** A flag that every heartbeat has in its kind byte, to announce `majorityAnswered`. */
 const withMajority = 64;
 
 const envelopeBytes = 1 + 4 + 8;
@@ -96,7 +96,7 @@ function fieldBytes(message: Message): number {
     case 'append-response':
       return 1 + 3 * 8;
     case 'heartbeat-request':
-      return message.majorityAnswered === undefined ? 4 * 8 : 5 * 8;
+      return 5 * 8;
     case 'heartbeat-response':
       return 8;
     default:
@@ -158,13 +158,12 @@ class PartWriter {
 
 function putMessage(out: PartWriter, message: Message): void {
   const leaseMs = leaseMsOf(message);
-  const majority = message.kind === 'heartbeat-request' ? message.majorityAnswered : undefined;
-  const flags = (leaseMs === 0 ? 0 : withLease) | (majority === undefined ? 0 : withMajority);
+  const isHeartbeat = message.kind === 'heartbeat-request';
+  const flags = (leaseMs === 0 ? 0 : withLease) | (isHeartbeat ? withMajority : 0);
   out.bytes.u8(numbers[message.kind] | flags);
   out.bytes.u32(message.group);
   out.bytes.integer(message.term);
   putFields(out, message);
-  if (majority !== undefined) out.bytes.integer(majority);
   if (leaseMs !== 0) out.bytes.u32(leaseMs);
 }
 
@@ -189,6 +188,7 @@ function putFields(out: PartWriter, message: Message): void {
       bytes.integer(message.committed);
       bytes.integer(message.round);
       bytes.integer(message.answered);
+      bytes.integer(message.majorityAnswered);
       return;
     case 'heartbeat-response':
       bytes.integer(message.round);
@@ -231,11 +231,9 @@ function takeMessage(reader: ByteReader, from: NodeId, to: NodeId): Message {
   const number = reader.u8();
   const kind = kinds[number & ~(withLease | withMajority)] ?? damaged(`unknown kind ${number}`);
   if (number >= withLease && !mayHaveLease(kind)) damaged(`unknown kind ${number}`);
-  let message = takeFields(reader, kind, from, to);
-  if ((number & withMajority) !== 0) {
-    if (message.kind !== 'heartbeat-request') damaged(`unknown kind ${number}`);
-    message = { ...message, majorityAnswered: reader.integer() };
-  }
+  const hasMajority = (number & withMajority) !== 0;
+  if (hasMajority !== (kind === 'heartbeat-request')) damaged(`unknown kind ${number}`);
+  const message = takeFields(reader, kind, from, to);
   return number < withLease ? message : ({ ...message, leaseMs: reader.u32() } as Message);
 }
 
@@ -261,7 +259,19 @@ function takeFields(reader: ByteReader, kind: Kind, from: NodeId, to: NodeId): M
       const committed = reader.integer();
       const round = reader.integer();
       const answered = reader.integer();
-      return { kind, group, from, to, term, leaderCommit, committed, round, answered };
+      const majorityAnswered = reader.integer();
+      return {
+        kind,
+        group,
+        from,
+        to,
+        term,
+        leaderCommit,
+        committed,
+        round,
+        answered,
+        majorityAnswered,
+      };
     }
     case 'heartbeat-response':
       return { kind, group, from, to, term, round: reader.integer() };

@@ -25,7 +25,7 @@ export const evictPrefixes = 'evict-prefixes';
 export const evictableQueues = 'evictable-queues';
 /**
  * The settings that limit one command's memory and work. A cluster that was created before they
- * existed has neither, until it is set or the cluster reaches `Level.defaultCommandLimits`.
+ * existed has neither, until the leader logs its own.
  */
 export const commandLimits = [memoryLimitSetting, workLimitSetting];
 

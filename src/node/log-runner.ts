@@ -138,7 +138,6 @@ export class LogRunner {
     parts.scrubber = this.scrubber;
     this.capacity = new CapacityRecorder({
       ...parts,
-      level: options.level,
       ownSettings: options.firstSettings,
     });
     this.installer = this.makeInstaller();

@@ -24,7 +24,6 @@ export class ConfirmedAnswers {
 
   /** Takes note of a heartbeat from the leader. */
   record({ round, answered, majorityAnswered }: HeartbeatRequest): void {
-    if (majorityAnswered === undefined) return;
     this.majorityRound = Math.max(this.majorityRound, majorityAnswered);
     const { waiting } = this;
     const isNews = answered > (waiting[waiting.length - 1]?.answered ?? this.newest);

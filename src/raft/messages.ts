@@ -82,11 +82,8 @@ export interface HeartbeatRequest extends Envelope {
    * sent this message after the follower's answer, even if the network delivers it much later.
    */
   readonly answered: number;
-  /**
-   * Newest round that a majority has answered. A 0.14.0 leader omits it until it knows this node's
-   * level, and such a heartbeat proves nothing about staleness.
-   */
-  readonly majorityAnswered?: number;
+  /** Newest round that a majority has answered. */
+  readonly majorityAnswered: number;
   /** For how long leases that this round confirms may be valid. Absent if there are none. */
   readonly leaseMs?: number;
 }

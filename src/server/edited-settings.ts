@@ -18,7 +18,7 @@ import { hashPassword } from './acl/passwords.js';
 import { keyEventsSetting, loggedKeyEvents } from './commands/key-events-setting.js';
 import { EditVotes } from './edit-votes.js';
 import type { Faults } from './faults.js';
-import { isShared, pairsToLog, passwordSetting, tooNewFor } from './shared-change.js';
+import { isShared, pairsToLog, passwordSetting } from './shared-change.js';
 
 export interface EditedSettingsParts {
   readonly nodeId: string;
@@ -259,13 +259,6 @@ export class EditedSettings {
         remedy: 'Correct that value, and restart the nodes again.',
       };
     }
-    const tooNew = names.find((name) => this.needsHigherLevel(name));
-    if (tooNew !== undefined) {
-      return {
-        reason: `the value of ${tooNew} needs a higher cluster level`,
-        remedy: 'Upgrade all members, and run TGCACHE RAISE-LEVEL.',
-      };
-    }
     if (!names.includes('maxmemory')) return null;
     // A node only learns how much memory another one has when they connect.
     const isEarly = clock.monotonicMs() < this.reportedAtMs + connectMs;
@@ -281,11 +274,6 @@ export class EditedSettings {
       reason: `maxmemory can't be raised: ${problem}`,
       remedy: 'Give every voter more memory, or choose a lower maxmemory.',
     };
-  }
-
-  /** Unlike CONFIG SET, an edit never raises the level, because that would prevent a downgrade. */
-  private needsHigherLevel(name: string): boolean {
-    return tooNewFor(this.parts.group.level, new Map([[name, this.configured(name)]])) !== null;
   }
 
   /** Logs a change that is computed from the current settings. Returns false if that fails. */

@@ -180,7 +180,7 @@ describe('an upgraded node whose leader runs the previous release at a lower lev
     const { cluster, waiting } = await startWaiting();
     await expectNoService(waiting);
     await pass(12_000);
-    const advice = /cluster is at level 13 .* send TGCACHE RAISE-LEVEL to the leader/;
+    const advice = /cluster is at level 14 .* send TGCACHE RAISE-LEVEL to the leader/;
     expect(logOf(waiting)).toMatch(advice);
     expect((await waiting.info('findings')).get('finding0')).toMatch(advice);
     // The command asks for the level of the build that runs it, which is the previous release's.

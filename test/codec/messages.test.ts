@@ -61,6 +61,7 @@ const kinds: fc.Arbitrary<Message>[] = [
     committed: whole,
     round: whole,
     answered: whole,
+    majorityAnswered: whole,
   }),
   fc.record({ ...envelope, kind: fc.constant('heartbeat-response'), round: whole }),
   fc.record({ ...envelope, kind: fc.constant('read-index-request'), token: whole }),
@@ -82,14 +83,8 @@ const kinds: fc.Arbitrary<Message>[] = [
   }),
   fc.record({ ...envelope, kind: fc.constant('lease-return'), holder: whole }),
 ];
-const withMajority = fc
-  .tuple(fc.oneof(...kinds), fc.boolean(), whole)
-  .map(([message, hasMajority, majorityAnswered]): Message => {
-    const has = message.kind === 'heartbeat-request' && hasMajority;
-    return has ? { ...message, majorityAnswered } : message;
-  });
 const someMessage = fc
-  .tuple(withMajority, fc.boolean(), fc.integer({ min: 1, max: 0xffff_ffff }))
+  .tuple(fc.oneof(...kinds), fc.boolean(), fc.integer({ min: 1, max: 0xffff_ffff }))
   .map(([message, hasLease, leaseMs]): Message => {
     const mayHave = message.kind === 'heartbeat-request' || message.kind === 'vote-response';
     return mayHave && hasLease ? { ...message, leaseMs } : message;

@@ -51,19 +51,6 @@ const entry: Entry = {
 };
 const messages: readonly [Message, string][] = [
   [
-    {
-      kind: 'heartbeat-request',
-      ...e,
-      leaderCommit: 1,
-      committed: 2,
-      round: 3,
-      answered: 4,
-      leaseMs: 500,
-    },
-    '00000001850000000140140000000000003ff00000000000004000000000' +
-      '00000040080000000000004010000000000000000001f4',
-  ],
-  [
     { kind: 'vote-response', ...e, preVote: false, granted: true, requestTerm: 4, leaseMs: 500 },
     '000000018200000001401400000000000000014010000000000000000001f4',
   ],
@@ -100,11 +87,6 @@ const messages: readonly [Message, string][] = [
   [
     { kind: 'append-response', ...e, success: true, index: 41, hintIndex: 2, hintTerm: 3 },
     '0000000104000000014014000000000000014044800000000000400000000000000040080000000000' + '00',
-  ],
-  [
-    { kind: 'heartbeat-request', ...e, leaderCommit: 41, committed: 42, round: 7, answered: 6 },
-    '000000010500000001401400000000000040448000000000004045000000000000401c000000000000' +
-      '4018000000000000',
   ],
   [
     {

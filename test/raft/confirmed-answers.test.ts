@@ -7,10 +7,9 @@ const five = configurationOf(['n1', 'n2', 'n3', 'n4', 'n5']);
 /** Returns a function that delivers a heartbeat, and returns `[majorityAnswered, confirmed]`. */
 function follower(configuration = five) {
   const bench = new Bench('n1', restoredLog({ configuration, commit: 1 }));
-  return (round: number, answered: number, majorityAnswered?: number) => {
+  return (round: number, answered: number, majorityAnswered: number) => {
     const beat = { from: 'n2', term: 1, leaderCommit: 0, committed: 1, round, answered };
-    const majority = majorityAnswered === undefined ? {} : { majorityAnswered };
-    bench.step({ kind: 'heartbeat-request', ...beat, ...majority });
+    bench.step({ kind: 'heartbeat-request', ...beat, majorityAnswered });
     const contact = bench.core.contact!;
     return [contact.majorityAnswered, contact.confirmed];
   };
@@ -41,13 +40,6 @@ test('one of three voters is confirmed immediately, unless the leader knows of m
   const beat = follower(three);
   expect(beat(2, 1, 1)).toEqual([1, 1]);
   expect(beat(3, 2, 1)).toEqual([1, 1]);
-});
-
-test('a heartbeat that reports no majority confirms nothing', () => {
-  const beat = follower();
-  expect(beat(2, 1)).toEqual([0, 0]);
-  expect(beat(3, 2, 1)).toEqual([1, 0]);
-  expect(beat(4, 3)).toEqual([1, 0]);
 });
 
 test('a single voter reports a majority only for rounds that have begun', () => {

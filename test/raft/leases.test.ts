@@ -100,7 +100,7 @@ describe('a leader', () => {
 
 describe('a follower', () => {
   const heartbeat = { kind: 'heartbeat-request', from: 'n2', term: 1, round: 1 } as const;
-  const beat = { ...heartbeat, leaderCommit: 0, committed: 0, answered: 0 };
+  const beat = { ...heartbeat, leaderCommit: 0, committed: 0, answered: 0, majorityAnswered: 0 };
   const vote = (bench: Bench) => {
     const request = { from: 'n3', term: 9, lastLogIndex: 99, lastLogTerm: 9, transfer: true };
     bench.step({ kind: 'vote-request', preVote: false, ...request });

@@ -27,8 +27,6 @@ import { readShardsFile } from './shards-file.js';
 interface PidFile {
   readonly pid: number;
   readonly startedAt: string;
-  /** Where 0.14.0 uses `ps`, it writes this field, and a local time in `startedAt`. */
-  readonly startedAtUtc?: string;
 }
 
 function readPidFile(location: NodeLocation): PidFile | null {
@@ -54,8 +52,7 @@ function findProcess(location: NodeLocation): (ProcessInfo & { pid: number }) | 
   const file = readPidFile(location);
   const seen = file === null ? null : inspectProcess(file.pid);
   if (file === null || seen === null) return null;
-  const isNode = seen.startedAt === (file.startedAtUtc ?? file.startedAt);
-  return isNode ? { ...seen, pid: file.pid } : null;
+  return seen.startedAt === file.startedAt ? { ...seen, pid: file.pid } : null;
 }
 
 /** Returns the process id of the node, or null if it is not running. */

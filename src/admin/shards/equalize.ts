@@ -123,9 +123,7 @@ function textsIn(reply: Reply): Texts {
 }
 
 function adjustmentOf(shard: string, found: Setup, wanted: Setup): Adjustment {
-  // The previous release lacks the newest of these settings.
   const settings = comparedSettings
-    .filter((name) => found.settings.has(name) && wanted.settings.has(name))
     .map((name) => ({ name, from: found.settings.get(name)!, to: wanted.settings.get(name)! }))
     .filter(({ name, from, to }) => comparable(name, from) !== comparable(name, to));
   const names = new Set([...wanted.libraries.keys(), ...found.libraries.keys()]);

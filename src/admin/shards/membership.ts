@@ -90,7 +90,7 @@ export async function addShard(
 
 /** Throws unless all nodes, old and new, would still know their shard after losing their disks. */
 export function checkNames({ shards }: ShardsReport, newcomer: NameReport, name: string): void {
-  const { startupNames = { 'the nodes': newcomer.name } } = newcomer;
+  const { startupNames } = newcomer;
   const unnamed = Object.keys(startupNames).filter((id) => startupNames[id] !== name);
   const problems = missingNames(shards);
   if (unnamed.length > 0) problems.push(missingNameText(name, unnamed));

@@ -42,8 +42,8 @@ export async function outsiderOrder(
 export interface NameReport {
   /** The setting `shard-name` of the node, which may be empty. */
   readonly name: string;
-  /** The `shard-name` that each running node was started with. 0.14.0 omits this. */
-  readonly startupNames?: Readonly<Record<string, string>>;
+  /** The `shard-name` that each running node was started with. */
+  readonly startupNames: Readonly<Record<string, string>>;
   /** True if the cluster has a `shard-name` but isn't a shard yet, so it can replace that shard. */
   readonly isUnassigned: boolean;
   readonly keys: number;

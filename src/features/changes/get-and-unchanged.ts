@@ -6,7 +6,6 @@
  */
 
 import type { Group, SessionReadSpec } from '../../group/group.js';
-import { Level } from '../../levels.js';
 import {
   checkPosition,
   isUnchangedSince,
@@ -18,10 +17,6 @@ import { ShardLabel } from './shard-label.js';
 export interface PositionParts {
   readonly group: Group;
 }
-
-const noMarksError =
-  `ERR reloadable keys need level ${Level.reloadableKeys}: upgrade all nodes, and send ` +
-  'TGCACHE RAISE-LEVEL';
 
 export function getCommand({ group }: PositionParts): SessionReadSpec {
   const label = new ShardLabel(group);
@@ -74,10 +69,10 @@ export function unchangedCommand(parts: PositionParts): SessionReadSpec {
     complexity: 'O(N) with N keys removed since the position.',
     syntax: 'key position [RELOADABLE]',
     run(_origin, context, args, reply) {
+      // 0.15.0's library adds this word to ask whether the shard knows that option of SET.
       const asksForMarks = args.count === 5 && args.is(4, 'RELOADABLE');
       if (args.count > 4 && !asksForMarks) return reply.error('ERR syntax error');
-      const isTooNew = asksForMarks && context.level < Level.reloadableKeys;
-      const error = isTooNew ? noMarksError : checkPosition(args, 3);
+      const error = checkPosition(args, 3);
       if (error !== null) return reply.error(error);
       if (!isUnchangedSince(context, args, 2, 3)) return reply.nil();
       reply.text(group.appliedIndex + label.suffixFor(args, 2));

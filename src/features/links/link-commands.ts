@@ -287,8 +287,7 @@ async function open(parts: LinkCommandParts, client: Client, text: string): Prom
   if (typeof reader === 'string') return client.reply.error(reader);
   const { group, report } = parts;
   const opened = { cluster: report.clusterId, isLeader: group.isLeader, ...reader.offer };
-  // A 0.14.0 reader insists on `moved`, and only reports its evictions after `takesEvicted`.
-  client.reply.text(JSON.stringify({ ...opened, moved: {}, takesEvicted: true }));
+  client.reply.text(JSON.stringify(opened));
 }
 
 /** Returns an error if a link's user may not read every key under these prefixes. */

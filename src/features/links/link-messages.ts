@@ -46,7 +46,7 @@ export interface LinkRequest {
    * move.
    */
   readonly lastHomeOf: readonly string[];
-  /** Always true. A 0.14.0 source only puts `refused` in its answer if it is. */
+  /** Always true. It tells supported releases from older ones (see oldReleaseError()). */
   readonly takesRefused: true;
 }
 

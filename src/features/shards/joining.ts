@@ -11,7 +11,6 @@ import { Args } from '../../resp/args.js';
 import { tokenPrefix } from '../../server/acl/tokens.js';
 import { userNameOf } from '../../server/acl/user-settings.js';
 import type { Server } from '../../server/server.js';
-import { policyFlags } from '../../statemachine/api/admission.js';
 import { specByName } from '../../statemachine/api/commands.js';
 import { isName, jsonIn, jsonText } from '../../statemachine/api/links.js';
 import {
@@ -150,7 +149,7 @@ async function askInviter({ peers, facts }: JoiningParts, invitation: string) {
     async (other) =>
       [
         await other.ask('news', null),
-        await other.ask('setup', { canShare: true }),
+        await other.ask('setup', null),
         await other.ask('scripts', null, shardLimits.scriptsAnswerMs),
       ] as const,
     key,
@@ -195,9 +194,7 @@ async function adopt(
   const tokens = acl.tokens.all
     .filter(({ user }) => !staying.has(user))
     .map(({ id }) => [tokenPrefix + id, ''] as const);
-  // Clear the eviction policy flags first, because a 0.14.0 shard doesn't send the newest one.
-  const flags = policyFlags.map((flag) => [flag, ''] as const);
-  const pairs = new Map([...flags, ...ownUsers, ...tokens, ...settings]);
+  const pairs = new Map([...ownUsers, ...tokens, ...settings]);
   const outcome = await sharedSettings.changeSettings([...pairs]);
   if (outcome !== null) throw new ShardError(changeRefusal(outcome, group, new Args()));
 }

@@ -9,7 +9,6 @@
  */
 
 import type { SettingOutcome, SettingPairs } from '../../group/group.js';
-import { Level } from '../../levels.js';
 import type { Clock } from '../../ports.js';
 import { encodeWallClock } from '../../statemachine/api/entries.js';
 import { type AgreedWallMs, clockToleranceMs } from '../time/wall-clocks.js';
@@ -73,7 +72,7 @@ export class WallCorrection {
   private recordStep(aheadMs: number): void {
     const { state, sharedSettings } = this.options;
     const { machine } = state;
-    if (this.isRecording || machine.level < Level.pendingWallSteps) return;
+    if (this.isRecording) return;
     const isPending = aheadMs - machine.keyspace.wallAheadMs > clockToleranceMs;
     const isRecorded = isPending
       ? Math.abs(aheadMs - lastWallAheadMs(state)) <= clockToleranceMs

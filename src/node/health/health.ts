@@ -200,7 +200,7 @@ export class Health implements OwnHealth {
     return !core.configuration.voters.some((id) => isCandidate(id) && isHealthy(id));
   }
 
-  get own(): NodeHealth {
+  get own(): Required<NodeHealth> {
     const { ailment, disk, pauses } = this;
     const isStuck = this.options.status().closes !== 'none';
     const isResting = this.options.clock.monotonicMs() < this.restsUntilMs;

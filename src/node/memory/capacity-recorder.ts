@@ -5,10 +5,8 @@
  */
 import type { SettingPairs } from '../../group/group.js';
 import { commandLimits } from '../../group/shared-values.js';
-import { Level } from '../../levels.js';
 import type { Consensus } from '../consensus/consensus.js';
 import type { ReplicatedGroup } from '../operations/replicated-group.js';
-import type { ClusterLevel } from '../shared-settings/cluster-level.js';
 import type { ReplicatedSettings } from '../shared-settings/replicated-settings.js';
 import { detectsSetting, dueSettings, hardLimitsSetting, withHardLimit } from './cluster-memory.js';
 import type { NodeMemory } from './node-memory.js';
@@ -16,7 +14,6 @@ import type { NodeMemory } from './node-memory.js';
 export interface CapacityRecorderOptions {
   readonly memory: NodeMemory;
   readonly consensus: Pick<Consensus, 'isLeader'>;
-  readonly level: Pick<ClusterLevel, 'logged'>;
   readonly sharedSettings: Pick<ReplicatedSettings, 'isIdle' | 'propose'>;
   /** Returns the values that this node has for the shared settings. */
   readonly ownSettings: () => SettingPairs;
@@ -51,9 +48,9 @@ export class CapacityRecorder {
 
   /** A limit that an operator has turned off isn't missing, because the log stores it as 0. */
   private missingLimits(): SettingPairs {
-    const { memory, level, ownSettings } = this.options;
+    const { memory, ownSettings } = this.options;
     const missing = commandLimits.filter((name) => memory.shared(name) === null);
-    if (missing.length === 0 || level.logged < Level.defaultCommandLimits) return [];
+    if (missing.length === 0) return [];
     return ownSettings().filter(([name]) => missing.includes(name));
   }
 }

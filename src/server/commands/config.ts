@@ -2,11 +2,9 @@
 
 import { matchesGlob } from '../../group/glob-names.js';
 import type { Group, GroupReport, SharedSettings } from '../../group/group.js';
-import { LogWriter } from '../../group/log-writer.js';
 import { seenBy } from '../../group/nodes.js';
-import { changeRefusal, refusalText } from '../../group/refusals.js';
+import { changeRefusal } from '../../group/refusals.js';
 import { effectiveValue, sharedValue } from '../../group/shared-values.js';
-import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import { mapOf, writeValue } from '../../resp/reply-fields.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
@@ -16,8 +14,6 @@ import {
   type SettingsAccess,
   settingOfBytes,
 } from '../../settings/settings-access.js';
-import { raiseLevelSpec } from '../../statemachine/api/commands.js';
-import { noKeys } from '../../statemachine/api/specs.js';
 import type { Acl } from '../acl/acl.js';
 import { isUncertain } from '../acl/acl-changes.js';
 import type { Client } from '../clients/client.js';
@@ -26,7 +22,7 @@ import type { LiveSettings } from '../live-settings.js';
 import { container, type LocalSpec, local, type Outcome } from '../local-spec.js';
 import type { ServerStats } from '../metrics/stats.js';
 import type { UsageMeter } from '../metrics/usage.js';
-import { isShared, pairsToLog, passwordSetting, tooNewFor } from '../shared-change.js';
+import { isShared, pairsToLog, passwordSetting } from '../shared-change.js';
 import { adoptKeyEvents, followKeyEvents, keyEventsSetting } from './key-events-setting.js';
 
 export interface ConfigCommandParts {
@@ -42,7 +38,6 @@ export interface ConfigCommandParts {
   readonly editedSettings: EditedSettings;
   readonly stats: ServerStats;
   readonly usage: UsageMeter;
-  readonly clock: Clock;
   readonly onNotice: (fields: object, text: string) => void;
 }
 
@@ -241,8 +236,7 @@ async function share(
       .filter(({ name }) => isShared(parts.settings, name))
       .map(({ name }) => [name, settings.redisValue(name) ?? '']),
   );
-  const error =
-    maxmemoryError(parts, values) ?? (await olderMemberError(parts, client, values, args));
+  const error = maxmemoryError(parts, values);
   if (error !== null) {
     revert(parts, changes);
     return client.reply.error(error);
@@ -283,24 +277,6 @@ function maxmemoryError(
   const value = values.get('maxmemory');
   const problem = value === undefined ? null : report.memory.problemWith(value);
   return problem === null ? null : failed('maxmemory', problem);
-}
-
-/**
- * Returns an error if a member would ignore one of these values, or null. It raises the cluster's
- * level if a value needs that. Each setting is checked as if it were a command without keys.
- */
-async function olderMemberError(
-  { group, clock }: ConfigCommandParts,
-  client: Client,
-  values: ReadonlyMap<string, string>,
-  args: Args,
-): Promise<string | null> {
-  const tooNew = tooNewFor(group.level, values);
-  if (tooNew === null) return null;
-  const raised = await new LogWriter(group, clock).write(raiseLevelSpec, [String(tooNew.level)]);
-  if ('refusal' in raised)
-    return refusalText(raised.refusal, seenBy(client, group), { keys: noKeys, ...tooNew }, args);
-  return raised.reply instanceof Error ? raised.reply.message : null;
 }
 
 function succeed(

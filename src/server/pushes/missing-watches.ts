@@ -1,8 +1,8 @@
 /**
  * Makes EXEC fail if a watched key that didn't exist is created, even if it is then deleted again.
  * Comparing versions can't detect that, because a deleted key has none. This check covers the
- * entries that this node has applied when the client sends EXEC. From Level.missingKeyWatches on,
- * EXEC looks up the remaining ones in the history of removals, which is shorter and less exact.
+ * entries that this node has applied when the client sends EXEC. EXEC looks up the remaining ones
+ * in the history of removals, which is shorter and less exact.
  */
 
 import type { Group } from '../../group/group.js';

@@ -42,7 +42,7 @@ interface Peer {
   /** The log index up to which the peer is known to have delivered the scripts' messages. */
   index: number;
   isAsked: boolean;
-  /** False if its last answer was late or missing, as it is from nodes before 0.15.0. */
+  /** False if its last answer was late or missing. */
   isWorthWaitingFor: boolean;
 }
 

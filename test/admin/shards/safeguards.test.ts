@@ -9,9 +9,9 @@ const row = (name: string, report: object, isRemoved = false) =>
   ({ name, report, isRemoved }) as ShardRow;
 
 describe('shard add', () => {
-  function add(unnamedNodes: string[], name: string, startupNames?: Record<string, string>) {
+  function add(unnamedNodes: string[], name: string, startupNames: Record<string, string>) {
     const shards = [row('a', { unnamedNodes }), row('gone', { unnamedNodes: ['n1'] }, true)];
-    const newcomer = { name, isUnassigned: true, keys: 0, ...(startupNames && { startupNames }) };
+    const newcomer = { name, isUnassigned: true, keys: 0, startupNames };
     return () =>
       checkNames({ self: 'a', shards, unservedSlots: [], differentUsers: [] }, newcomer, 'b');
   }
@@ -20,11 +20,6 @@ describe('shard add', () => {
     expect(add(['n2'], 'b', { n1: 'b' })).toThrow("'shard-name: a' to the settings of n2 in");
     expect(add([], 'b', { n1: 'b', n3: '' })).toThrow("'shard-name: b' to the settings of n3 in");
     expect(add([], 'b', { n1: 'b' })).not.toThrow();
-  });
-
-  it("goes by the current name if the new cluster's release reports no other", () => {
-    expect(add([], '')).toThrow('--allow-unnamed');
-    expect(add([], 'b')).not.toThrow();
   });
 });
 

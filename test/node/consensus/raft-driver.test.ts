@@ -276,7 +276,15 @@ describe('RaftDriver', () => {
     const { core } = world.driver;
     const message = { kind: 'heartbeat-request', group: 1, from: 'n2', to: 'n1' } as const;
     world.driver.step([
-      { ...message, term: 1, round: 1, answered: 0, leaderCommit: 3, committed: 3 },
+      {
+        ...message,
+        term: 1,
+        round: 1,
+        answered: 0,
+        majorityAnswered: 0,
+        leaderCommit: 3,
+        committed: 3,
+      },
     ]);
     world.clock.turn();
     expect([core.lastApplied, taken()]).toEqual([

@@ -24,7 +24,7 @@ function leader(
     isConnected: (id: string) => connected.includes(id),
   };
   return new MemberChanges({
-    health: { of: () => ({}) as NodeHealth, own: {} as NodeHealth },
+    health: { of: () => ({}) as NodeHealth, own: {} as Required<NodeHealth> },
     storing: view.reachable,
     pulse: () => {
       for (const peer of voters.slice(1)) ack(bench, peer, core.lastLogIndex);

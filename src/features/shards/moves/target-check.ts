@@ -120,7 +120,6 @@ export async function checkTarget(
     );
   }
   for (const [name, value] of own.settings) {
-    // The previous release doesn't report the settings that it lacks.
     const other = new Map(facts.settings).get(name) ?? '';
     if (comparable(name, other) === comparable(name, value)) continue;
     throw new MoveFailure(

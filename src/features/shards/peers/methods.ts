@@ -74,12 +74,8 @@ interface SharingMethods {
       standing: Standing;
       settings: SettingPairs;
       requirepass: string;
-      /** Always empty, but 0.14.0 reads it. */
-      olderNodes: readonly string[];
     };
   };
-  /** Changes nothing, but 0.14.0 sends it before it turns on shared users. */
-  readonly raiseLevel: { params: null; result: { level: number } };
 }
 
 export interface ShardMethods extends SharingMethods {
@@ -106,8 +102,7 @@ export interface ShardMethods extends SharingMethods {
   readonly spaceAfterEviction: { params: null; result: Space };
   /** Returns what a joining shard copies. `settings` includes the users. */
   readonly setup: {
-    /** A 0.14.0 shard that shares its users refuses the request without `canShare`. */
-    params: { canShare: true };
+    params: null;
     result: {
       settings: SettingPairs;
       libraries: readonly string[];

@@ -65,7 +65,7 @@ function ownLimits({ sharedSettings }: Pick<Server, 'sharedSettings'>): SettingP
   return commandLimits.map((name) => [name, sharedSettings.clusterSetting(name) ?? '0']);
 }
 
-/** Returns a digest of the setup. It omits the limits, as the digests of 0.14.0 do. */
+/** Returns a digest of the setup. It omits the limits, which each shard has for itself. */
 export function setupDigest(parts: SetupParts): string {
   return digestOf(JSON.stringify(commonSetup(parts)));
 }

@@ -41,7 +41,7 @@ type Unshared = ShardMethods['unshared']['result'];
 
 export function unsharedOf({ store, facts }: FirstSharingParts): Unshared {
   const { standing, settings } = store;
-  return { standing, settings, olderNodes: [], requirepass: facts.requirepass };
+  return { standing, settings, requirepass: facts.requirepass };
 }
 
 export async function share(parts: FirstSharingParts, isDryRun: boolean): Promise<SharingPlan> {

@@ -34,7 +34,6 @@ export function createSharing(server: Server, given: Given) {
     order: (order) => changes.order(order),
     appoint: (to) => exchange.appoint(to),
     unshared: () => unsharedOf(parts),
-    raiseLevel: () => ({ level: server.group.level }),
   } satisfies Partial<ShardHandlers>;
   return {
     store,

@@ -81,11 +81,6 @@ export class MovedKeys {
   bytesMax = 0;
   private bytes = new Uint8Array(1024);
   private view = new DataView(this.bytes.buffer);
-  /**
-   * The level to which the target was raised. Ours may rise further while the keys are copied,
-   * which only ends the step later.
-   */
-  private readonly targetLevel: number;
 
   /** `shiftMs` is how far the target's log time is ahead of ours. It is added to all timestamps. */
   constructor(
@@ -93,9 +88,7 @@ export class MovedKeys {
     private readonly shiftMs: number,
     /** True if the target may evict keys during this step to make space, even arriving ones. */
     private readonly mayEvict = false,
-  ) {
-    this.targetLevel = keyspace.level;
-  }
+  ) {}
 
   get isFull(): boolean {
     return this.length >= this.bytesMax;
@@ -220,8 +213,7 @@ export class MovedKeys {
   }
 
   private reloadableBit(record: number): number {
-    const isKnown = this.targetLevel >= Level.reloadableKeys;
-    return isKnown && this.keyspace.isMarkedReloadable(record) ? RELOADABLE_KIND : 0;
+    return this.keyspace.isMarkedReloadable(record) ? RELOADABLE_KIND : 0;
   }
 
   private facts(record: number): void {

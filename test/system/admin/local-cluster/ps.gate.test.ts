@@ -33,16 +33,6 @@ let locations: readonly NodeLocation[];
 let location: NodeLocation;
 let node: ChildProcess;
 
-const localStartTime = (pid: number) =>
-  execFileSync('ps', ['-o', 'lstart=', '-p', String(pid)], { encoding: 'utf8' }).trim();
-
-/** Rewrites the node's pid file in the format of 0.14.0. */
-function writeOldPidFile(): void {
-  const { pid, startedAt } = JSON.parse(readFileSync(location.pidFile, 'utf8'));
-  const old = { pid, startedAt: localStartTime(pid), startedAtUtc: startedAt };
-  writeFileSync(location.pidFile, JSON.stringify(old));
-}
-
 beforeEach(() => {
   needs('ps');
   dir = mkdtempSync(path.join(tmpdir(), 'tgcache josé '));
@@ -62,19 +52,15 @@ afterEach(() => {
   rmSync(dir, { recursive: true });
 });
 
-it.each(['the current release', '0.14.0'])(
-  'a node started by %s is paused and stopped from another time zone',
-  async (release) => {
-    if (release === '0.14.0') writeOldPidFile();
-    vi.stubEnv('TZ', 'EST5');
-    expect(pidOf(location)).toBe(node.pid);
-    signalNode(location, 'SIGSTOP');
-    expect(await waitForPause(location, 60_000)).toBe(true);
-    expect(processState(location)).toBe('paused');
-    expect(signalNode(location, 'SIGKILL')).toBe(true);
-    expect(await waitForEnd(location, 60_000)).toBe(true);
-  },
-);
+it('a node is paused and stopped from another time zone', async () => {
+  vi.stubEnv('TZ', 'EST5');
+  expect(pidOf(location)).toBe(node.pid);
+  signalNode(location, 'SIGSTOP');
+  expect(await waitForPause(location, 60_000)).toBe(true);
+  expect(processState(location)).toBe('paused');
+  expect(signalNode(location, 'SIGKILL')).toBe(true);
+  expect(await waitForEnd(location, 60_000)).toBe(true);
+});
 
 it('another process that has taken over the pid is left alone', () => {
   const written = JSON.parse(readFileSync(location.pidFile, 'utf8'));
