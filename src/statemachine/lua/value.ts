@@ -104,7 +104,7 @@ export class LuaError {
   constructor(readonly value: Value) {}
 }
 
-/** Scripts can catch this error, as they can in Redis, although Redis's stack is larger. */
+/** Scripts can catch this error, as in Redis. But Redis's stack is larger, so it is a limit. */
 export class StackOverflow extends LuaError {}
 
 /** The error for a string that is too long, or for too many strings. Scripts can catch it. */
