@@ -1,6 +1,5 @@
 /** What operators and plain clients see of the default eviction policy, `reloadable-tlru`. */
 import { expect, it } from 'vitest';
-import { Level } from '../../src/levels.js';
 import {
   pass,
   type ScenarioNode,
@@ -9,7 +8,6 @@ import {
   until,
 } from '../harness/scenario/index.js';
 import { moveSlots, rangeOfKey, startShards } from '../harness/scenario/shards.js';
-import { startMixed } from '../harness/scenario/situations.js';
 
 const value = 'x'.repeat(1000);
 const policyAt = async (node: ScenarioNode) =>
@@ -109,47 +107,6 @@ it('lists the largest prefixes that stay in all databases, if the user may read 
   expect(await list({ authorization: `Basic ${btoa('app:secret')}` })).toEqual({
     prefixes: [prefixes[1]],
   });
-});
-
-it('a cluster formed with an older member has noeviction until its level rises', async () => {
-  const cluster = await startMixed(Level.reloadableKeys - 1, { maxkeys: '5' });
-  const { leader } = cluster;
-  for (const node of cluster.nodes) expect(await policyAt(node)).toBe('noeviction');
-  for (const command of [
-    ['CONFIG', 'SET', 'maxmemory-policy', 'reloadable-tlru'],
-    ['CONFIG', 'SET', 'evict-prefixes', 'page:'],
-    ['SET', 'k', 'v', 'RELOADABLE'],
-  ])
-    await expect(leader.command(...command)).rejects.toThrow('n3 runs an older version');
-
-  const older = cluster.node('n3');
-  await older.stop();
-  older.sim.level = Level.reloadableKeys;
-  await older.start();
-  await cluster.ready();
-  await leader.command('CONFIG', 'SET', 'evict-prefixes', 'page:');
-  expect([leader.group.level, await policyAt(leader)]).toEqual([
-    Level.reloadableKeys,
-    'reloadable-tlru',
-  ]);
-  await write(leader, 'page:', 10);
-});
-
-it('a sharing shard follows the switch once its own level has risen', async () => {
-  const set = { 'maxmemory-policy': 'allkeys-tlru' };
-  const level = Level.reloadableKeys - 1;
-  const [a, b] = await startShards(2, { nodes: 1, level, isShared: true, set });
-  for (const shard of [a, b]) {
-    const node = shard.leader;
-    await node.stop();
-    node.sim.level = Level.reloadableKeys;
-    await node.start();
-    await shard.ready();
-  }
-  await a.leader.command('CONFIG', 'SET', 'maxmemory-policy', 'reloadable-tlru');
-  expect(await policyAt(b.leader)).toBe('noeviction');
-  await b.leader.command('TGCACHE', 'RAISE-LEVEL');
-  expect(await policyAt(b.leader)).toBe('reloadable-tlru');
 });
 
 it('marks move with their slot, for small and large values', async () => {

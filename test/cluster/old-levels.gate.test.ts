@@ -225,29 +225,20 @@ describe('a cluster that never had command limits', () => {
     return node;
   }
 
-  async function finishUpgrade(node: ScenarioNode): Promise<void> {
-    await node.command('TGCACHE', 'RAISE-LEVEL');
-    await pass(1000);
-  }
-
-  it('gets the default ones when the upgrade becomes final', async () => {
-    const node = await startWithoutLimits();
-    expect(await limitsOf(node)).toEqual(limits('0', '0'));
-    await finishUpgrade(node);
-    expect(await limitsOf(node)).toEqual(limits('auto', '150000000'));
+  it('gets the default ones', async () => {
+    expect(await limitsOf(await startWithoutLimits())).toEqual(limits('auto', '150000000'));
   });
 
   it('keeps a 0 from CONFIG SET, even after a restart', async () => {
     const node = await startWithoutLimits();
     await node.command('CONFIG', 'SET', 'command-work-limit', 0);
     await restartAs(node, newestLevel());
-    await finishUpgrade(node);
+    await pass(2000);
     expect(await limitsOf(node)).toEqual(limits('auto', '0'));
   });
 
   it('keeps a 0 that the nodes were started with', async () => {
     const node = await startWithoutLimits({ 'command-memory-limit': '0' });
-    await finishUpgrade(node);
     expect(await limitsOf(node)).toEqual(limits('0', '150000000'));
   });
 });

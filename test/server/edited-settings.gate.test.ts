@@ -1,7 +1,6 @@
 /** A shared setting that was edited in the nodes' configuration takes effect through restarts. */
 import { describe, expect, it } from 'vitest';
 import type { Notice } from '../../src/group/node-reports.js';
-import { Level } from '../../src/levels.js';
 import { pass, startCluster, startNode, until } from '../harness/scenario/index.js';
 import type { ScenarioNode } from '../harness/scenario/scenario-node.js';
 import { startShards } from '../harness/scenario/shards.js';
@@ -143,22 +142,6 @@ describe('an edit', () => {
     await n1.command('TGCACHE', 'MEMBER', 'REMOVE', 'n3');
     await pass(5000);
     expect(await valueAt(n1, 'maxkeys')).toBe('100');
-  });
-
-  it('waits with the whole edit for a higher level, which it never raises', async () => {
-    const cluster = await startCluster({ level: Level.reloadableKeys - 1 });
-    const [n1] = cluster.nodes as [ScenarioNode];
-    for (const node of cluster.nodes) node.sim.level = Level.reloadableKeys;
-    await restart(cluster.nodes);
-    await restart(cluster.nodes, { 'evict-prefixes': 'c:', maxkeys: '5' });
-    await pass(10_000);
-    expect(n1.group.level).toBe(Level.reloadableKeys - 1);
-    expect(await valueAt(n1, 'maxkeys')).toBe('0');
-    expect(noticesOf(n1, 'pending-edit')[0]!.remedy).toContain('RAISE-LEVEL');
-    await cluster.leader.command('TGCACHE', 'RAISE-LEVEL');
-    await pass(5000);
-    expect(await valueAt(n1, 'evict-prefixes')).toBe('c:');
-    expect(await valueAt(n1, 'maxkeys')).toBe('5');
   });
 
   it('waits with a higher maxmemory until every voter has the memory for it', async () => {

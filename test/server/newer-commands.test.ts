@@ -34,11 +34,9 @@ it('a consumer that waits with CLAIM gets entries that are released or become id
 
 it('what a member of the previous release does not know is refused with its name', async () => {
   const cluster = await startMixed(oldestPeer.level);
-  for (const line of ['SET k v RELOADABLE', 'CONFIG SET evict-prefixes cache:']) {
-    await expect(cluster.leader.command(...words(line)), line).rejects.toThrow(
-      'is for clusters whose nodes all know it: n3 runs an older version',
-    );
-  }
+  await expect(cluster.leader.command('TGCACHE', 'SESSION', 'ORDERED')).rejects.toThrow(
+    'is for clusters whose nodes all know it: n3 runs an older version',
+  );
 });
 
 it('a link brings producers and released entries of a long stream', {

@@ -275,19 +275,15 @@ describe('the limits of one command', () => {
     await cluster.equalDigest();
   });
 
-  it('hold in an upgraded cluster that can still roll back only when they are set', async () => {
+  it('hold in an upgraded cluster that never had them', async () => {
     const cluster = await startCluster({ nodes: 1, level: 8, set: () => small });
     const node = cluster.leader;
     await forget(node, 'command-memory-limit', 'command-work-limit');
     await restart(cluster, ({ sim }) =>
       Object.assign(sim, { level: newestLevel(), heapBytes: 128 * MiB }),
     );
-    await node.command('CONFIG', 'SET', 'command-work-limit', 1000);
     expect(node.group.level).toBe(oldestPeer.level);
-    await pass(500);
-    expect(await node.command('CONFIG', 'GET', 'command-memory-limit')).toContain('0');
-    expect(await node.command('EVAL', script, 0)).toBe(3e7);
-    await node.command('CONFIG', 'SET', 'command-memory-limit', 'auto');
+    await pass(2000);
     await expect(node.command('EVAL', script, 0)).rejects.toThrow(refused);
   });
 });

@@ -147,8 +147,18 @@ describe('a transaction', () => {
     expect(node.exec(transactionOf(rollUp))).toMatch(/^\*2\r\n-OOM .*\r\n:2\r\n$/);
   });
 
-  it('leaves the errors of Redis, and those that a script catches, with their commands', () => {
-    const caught = "redis.pcall('setrange', 'a', 2e6, 'x') return redis.call('lpush', 'a', 1)";
+  it('is rolled back if a script catches a limit after one of its writes', () => {
+    const node = started({ maxmemory: '1000000' });
+    const commands = [
+      ['SET', 'a', '1'],
+      ['EVAL', "redis.pcall('setrange', 'a', 2e6, 'x')", '0'],
+    ];
+    expect(node.exec(transactionOf(commands))).toMatch(/^-EXECABORT .* larger by itself/);
+    expect(node.run('EXISTS', 'a')).toBe(':0\r\n');
+  });
+
+  it('leaves the errors of Redis with their commands, even if a script has caught one', () => {
+    const caught = "redis.pcall('sadd', 'a', 'x') return redis.call('lpush', 'a', 1)";
     const commands = [
       ['SET', 'a', '1'],
       ['SUNION', 'a'],
