@@ -94,7 +94,7 @@ it('a link to a source of a release that is too old says what to do', async () =
   await link(eu, 'us', home.port, 'eu');
   await until(() => home.opens.length > 1);
   expect(statusAt(eu).error).toBe(
-    'the source runs a release that is too old: upgrade it to 0.14.0 or later',
+    'the source runs a release that is too old: upgrade it to 0.15.0 or later',
   );
 });
 

@@ -41,7 +41,7 @@ const request: LinkRequest = {
 it('a cluster of a release that is too old is told to upgrade', async () => {
   const { takesRefused: _, lastHomeOf: __, ...old } = request;
   await expect(reader.call('TGCACHE', 'LINK-READ', 'OPEN', JSON.stringify(old))).rejects.toThrow(
-    'ERR the copying cluster runs a release that is too old: upgrade it to 0.14.0 or later',
+    'ERR the copying cluster runs a release that is too old: upgrade it to 0.15.0 or later',
   );
 });
 

@@ -51,7 +51,7 @@ it('a shard of a release before the previous one is refused, with advice', async
   old.sim.level = oldLevel - 1;
   await old.start();
   await Promise.all([a.ready(), b.ready()]);
-  const advice = 'it runs a release that is too old: upgrade it to 0.14.0 or later';
+  const advice = 'it runs a release that is too old: upgrade it to 0.15.0 or later';
   expect(await a.leader.command('TGCACHE', 'SHARD', 'STATUS')).toContain(advice);
   await expect(beginMove(a, b, slot)).rejects.toThrow(advice);
 });
