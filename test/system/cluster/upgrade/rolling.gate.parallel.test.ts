@@ -63,7 +63,7 @@ async function findsNoDifference(nodes: TestCluster): Promise<void> {
   expect(nodes.mismatches()).toEqual([]);
   // The cluster never chose a policy, and keeps the default of its release.
   const policy = (await nodes.command(leader, 'CONFIG', 'GET', 'maxmemory-policy')) as unknown[];
-  expect(String(policy[1])).toBe('allkeys-tlru');
+  expect(String(policy[1])).toBe('reloadable-tlru');
 }
 
 describe('a cluster of the last release', () => {
