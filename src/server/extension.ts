@@ -99,7 +99,8 @@ export interface Extension {
    * only name keys if there is a `viewer` who is allowed to see them.
    */
   findings?(viewer?: Client): readonly Finding[];
-  notices?(): readonly Notice[];
+  /** Like findings, notices may only name keys that `viewer` is allowed to see. */
+  notices?(viewer?: Client): readonly Notice[];
   /** Returns the size of the data that it derives from keys, which counts toward `used_memory`. */
   usedBytes?(): number;
   /**

@@ -22,7 +22,10 @@ async function expectPolicy(node: ScenarioNode, name: string): Promise<void> {
     'maxmemory-policy',
     name,
   ]);
-  expect(await node.command('INFO', 'memory')).toContain(`maxmemory_policy:${name}\r`);
+  const reported = name === 'reloadable-tlru' ? 'noeviction' : name;
+  expect(await node.command('INFO', 'memory')).toContain(
+    `\nmaxmemory_policy:${reported}\r\ntgcache_maxmemory_policy:${name}\r`,
+  );
   expect(node.machine.keyspace.policy).toBe(name);
 }
 

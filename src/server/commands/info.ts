@@ -100,7 +100,8 @@ const ownSections: readonly Section[] = [
   ),
   section(
     'Notices',
-    ({ diagnosis }) => diagnosis.notices().map((each, at) => [`notice${at}`, JSON.stringify(each)]),
+    ({ diagnosis }, client) =>
+      diagnosis.notices(client).map((each, at) => [`notice${at}`, JSON.stringify(each)]),
     false,
   ),
 ];
@@ -300,10 +301,12 @@ function memory(parts: InfoCommandParts): Fields {
   const used = usedBytes + unfreedBytes + parts.extensions.usedBytes;
   const setting = (name: string) =>
     sharedValue(parts.sharedSettings, name) ?? parts.settings.redisValue(name) ?? '';
-  // Without a limit nothing is ever evicted, so `maxmemory_policy` is then reported as
-  // `noeviction`. Job queues such as BullMQ and Sidekiq warn if they see any other policy.
   const { maxmemory } = parts.report.memory;
   const isLimited = maxmemory > 0 || Number(setting('maxkeys')) > 0;
+  const policy = setting('maxmemory-policy');
+  // Programs read `maxmemory_policy` to learn whether their keys are safe, and warn or change the
+  // policy unless it's `noeviction`. Their keys are safe under the default, and without a limit.
+  const isPolicyShown = isLimited && policy !== 'reloadable-tlru';
   const { stats } = parts;
   const peak = Math.max(stats.peakDatasetBytes, used);
   const overhead = keys * keyOverheadBytes;
@@ -326,7 +329,8 @@ function memory(parts: InfoCommandParts): Fields {
     ['allocator_resident', measured.resident],
     ...sized('total_system_memory', systemBytes),
     ...sized('maxmemory', maxmemory),
-    ['maxmemory_policy', isLimited ? setting('maxmemory-policy') : 'noeviction'],
+    ['maxmemory_policy', isPolicyShown ? policy : 'noeviction'],
+    ['tgcache_maxmemory_policy', policy],
     ...memoryPlan(parts),
     ...scripting(parts),
     ['once_sessions', once.sessions],

@@ -71,8 +71,10 @@ export class Diagnosis {
     return [...withRefusals(this.parts, runChecks(this.parts)), ...this.refusals(), ...added];
   }
 
-  notices(): readonly Notice[] {
-    const added = this.parts.extensions.all.flatMap((extension) => extension.notices?.() ?? []);
+  notices(viewer?: Client): readonly Notice[] {
+    const added = this.parts.extensions.all.flatMap(
+      (extension) => extension.notices?.(viewer) ?? [],
+    );
     const { nodeId, acl, clock, editedSettings } = this.parts;
     const logins = findFailedLogins(nodeId, acl.log, clock.wallMs());
     return [...findNotices(this.parts), ...editedSettings.notices(), ...logins, ...added];

@@ -1,7 +1,7 @@
 /** Finds settings that may not do what an operator expects. Features add their own notices. */
 import type { Group, GroupReport, SharedSettings } from '../../group/group.js';
 import type { Notice } from '../../group/node-reports.js';
-import { effectiveValue, isFormed, sharedValue } from '../../group/shared-values.js';
+import { effectiveValue, evictPrefixes, isFormed, sharedValue } from '../../group/shared-values.js';
 import { MiB } from '../../limits.js';
 import type { SettingsAccess } from '../../settings/settings-access.js';
 import { policySetting } from '../../statemachine/api/admission.js';
@@ -61,6 +61,20 @@ function* replacedPolicy({ nodeId, settings, sharedSettings }: NoticeParts): Ite
   };
 }
 
+/** Reports `evict-prefixes` under a policy that ignores it, which a program may have chosen. */
+function* ignoredPrefixes({ sharedSettings }: NoticeParts): Iterable<Notice> {
+  const policy = sharedValue(sharedSettings, policySetting);
+  if (policy === null || policy === 'reloadable-tlru') return;
+  if (!sharedValue(sharedSettings, evictPrefixes)) return;
+  const effect = policy === 'noeviction' ? 'no keys are evicted' : 'other keys may be evicted too';
+  yield {
+    check: 'ignored-prefixes',
+    nodes: [],
+    cause: `${evictPrefixes} is ignored because ${policySetting} is ${policy}, so ${effect}.`,
+    remedy: `Run CONFIG SET ${policySetting} reloadable-tlru, or clear ${evictPrefixes}.`,
+  };
+}
+
 function* leftoverRestore({ nodeId, settings }: NoticeParts): Iterable<Notice> {
   if (!settings.configured.get('restore-from')) return;
   yield {
@@ -102,6 +116,7 @@ export function findNotices(parts: NoticeParts): Notice[] {
   return [
     ...ignoredSettings(parts),
     ...replacedPolicy(parts),
+    ...ignoredPrefixes(parts),
     ...leftoverRestore(parts),
     ...(smallDisk === null ? [] : [smallDisk]),
   ];

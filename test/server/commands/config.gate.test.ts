@@ -75,12 +75,12 @@ describe('CONFIG', () => {
     expect(await ask(client, 'CONFIG SET maxmemory 0 maxkeys 0')).toEqual(['+OK']);
   });
 
-  it('INFO names the policy noeviction while there is no limit', async () => {
+  it('INFO names the policy noeviction under the default policy, or without a limit', async () => {
     const policy = async () =>
       /^maxmemory_policy:(.*)$/m.exec(String(await ask(client, 'INFO memory')))?.[1]?.trim();
     expect(await policy()).toBe('noeviction');
     await ask(client, 'CONFIG SET maxkeys 5');
-    expect(await policy()).toBe('reloadable-tlru');
+    expect(await policy()).toBe('noeviction');
     await ask(client, 'CONFIG SET maxkeys 0 maxmemory 1mb maxmemory-policy volatile-tlru');
     expect(await policy()).toBe('volatile-tlru');
     await ask(client, 'CONFIG SET maxmemory 0');

@@ -71,7 +71,7 @@ describe('BullMQ, connect-redis and rate-limiter-flexible alongside getOrLoad', 
     const { cluster, node } = await start(settings);
     const connection = { ...cluster.address(node), maxRetriesPerRequest: null };
 
-    // BullMQ complains about every policy but noeviction.
+    // BullMQ complains unless INFO reports noeviction, as it does for the default policy.
     const warn = vi.spyOn(console, 'warn').mockImplementation(() => {});
     onTestFinished(() => warn.mockRestore());
     const queue = new Queue('mail', { connection });
@@ -79,7 +79,8 @@ describe('BullMQ, connect-redis and rate-limiter-flexible alongside getOrLoad', 
     for (const [at, user] of users.entries()) {
       await queue.add('mail', dataOf(user), { jobId: user, ...kinds[at % kinds.length] });
     }
-    expect(warn).toHaveBeenCalledWith(expect.stringContaining('noeviction'));
+    const hasWarned = warn.mock.calls.some(([text]) => String(text).includes('noeviction'));
+    expect(hasWarned).toBe(settings.includes('maxmemory-policy=allkeys-tlru'));
     const shop = await connectRedis.connect(cluster, cluster.port(node));
     const storeClient = new Redis(connection);
     const limiter = new RateLimiterRedis({ storeClient, points: 5, duration: 3600 });
