@@ -3,7 +3,17 @@
  */
 import type { Fields } from './file-records.js';
 
-const names = ['key', 'keyEncoding', 'value', 'base64', 'type', 'ttl', 'ttlMs', 'noEvict'] as const;
+const names = [
+  'key',
+  'keyEncoding',
+  'value',
+  'base64',
+  'type',
+  'ttl',
+  'ttlMs',
+  'noEvict',
+  'reloadable',
+] as const;
 
 const spellings: ReadonlyMap<string, string> = new Map([
   ...names.flatMap((name) => [[name, name] as const, [name.toLowerCase(), name] as const]),

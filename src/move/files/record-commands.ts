@@ -65,12 +65,12 @@ function payloadIn(type: string, { value, base64 }: Fields): Uint8Array {
   }
 }
 
-function isProtectedIn({ noEvict }: Fields): boolean {
-  const text = String(noEvict ?? '')
+function isSet(fields: Fields, name: 'noEvict' | 'reloadable'): boolean {
+  const text = String(fields[name] ?? '')
     .trim()
     .toLowerCase();
   if (text === 'true' || text === 'false' || text === '') return text === 'true';
-  throw new Error('noEvict must be true or false');
+  throw new Error(`${name} must be true or false`);
 }
 
 /**
@@ -80,7 +80,8 @@ function isProtectedIn({ noEvict }: Fields): boolean {
 export function commandIn(given: Fields, keepsKnown: boolean): readonly Word[] {
   const fields = withKnownNames(given);
   const [key, type, ttlMs] = [keyIn(fields), typeIn(fields), ttlMsIn(fields)];
-  const isProtected = isProtectedIn(fields);
+  const [isProtected, isReloadable] = [isSet(fields, 'noEvict'), isSet(fields, 'reloadable')];
+  if (isReloadable && type !== 'string') throw new Error('reloadable only applies to a string');
   if (isProtected && (type !== 'string' || ttlMs === null)) {
     throw new Error('noEvict only applies to a string with a TTL');
   }
@@ -89,5 +90,6 @@ export function commandIn(given: Fields, keepsKnown: boolean): readonly Word[] {
     return ['RESTORE', key, String(ttlMs ?? 0), payload, ...(keepsKnown ? [] : ['REPLACE'])];
   }
   const expiry = ttlMs === null ? [] : ['PX', String(ttlMs), ...(isProtected ? ['NOEVICT'] : [])];
-  return ['SET', key, valueIn(fields), ...expiry, ...(keepsKnown ? ['NX'] : [])];
+  const options = [...(isReloadable ? ['RELOADABLE'] : []), ...(keepsKnown ? ['NX'] : [])];
+  return ['SET', key, valueIn(fields), ...expiry, ...options];
 }

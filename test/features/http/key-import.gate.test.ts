@@ -30,6 +30,16 @@ describe.each(waysToNode)('$way', ({ start }) => {
     };
   }
 
+  it('marks strings as reloadable, and refuses that for other types', async () => {
+    const csv = 'key,type,value,reloadable\nrow,string,a,true\nplain,string,b,\nl,list,[],true\n';
+    expect((await importFile(csv)).refusals).toEqual([
+      { line: 4, why: 'reloadable only applies to a string' },
+    ]);
+    const exported = (await node.http('GET', '/v1/export?match=row')).body.toString();
+    expect(JSON.parse(exported)).toMatchObject({ key: 'row', reloadable: true });
+    expect((await node.http('GET', '/v1/export?match=plain')).body.toString()).not.toContain('rel');
+  });
+
   it('protects keys that have noEvict, and refuses it where it has no effect', async () => {
     const csv = 'key,value,ttl,noEvict\nlock,a,60,TRUE\nplain,b,60,\nforever,c,,true\nodd,d,60,2\n';
     expect((await importFile(csv)).refusals).toMatchObject([

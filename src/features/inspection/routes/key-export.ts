@@ -110,8 +110,11 @@ class Lines {
     const { name: type } = typeOfValue(keyspace, record);
     // A collection that replaced such a string is protected too, but no import could restore that.
     const isProtected = type === 'string' && keyspace.protection(record) === Protection.untilDue;
-    const protection = isProtected ? { noEvict: true } : {};
-    const row = { key, fields: { keyEncoding: 'percent', type, ttlMs, ...protection } };
+    const marks = {
+      ...(isProtected && { noEvict: true }),
+      ...(keyspace.isMarkedReloadable(record) && { reloadable: true }),
+    };
+    const row = { key, fields: { keyEncoding: 'percent', type, ttlMs, ...marks } };
     if (isTree(keyspace.typeOf(record))) return this.addCollection(row, keyspace, record);
     if (keyspace.valueLength(record) > pieceBytes) {
       return this.addLong(row, piecesOf(keyspace.holdValue(record)));
@@ -242,8 +245,8 @@ export const exportRoutes: readonly Route<ScanParts>[] = [
     operation: 'exportKeys',
     about:
       'All keys that match, as lines of JSON: `key`, percent-encoded as in a path, which ' +
-      '`keyEncoding` says, `type`, `ttlMs`, `noEvict` if NOEVICT protects a string, and the ' +
-      'value as `value`, or as `base64` if it is ' +
+      '`keyEncoding` says, `type`, `ttlMs`, `noEvict` if NOEVICT protects a string, ' +
+      '`reloadable` if a string is marked as such, and the value as `value`, or as `base64` if it is ' +
       'long or not UTF-8. For types other than strings, `base64` is what DUMP returns, and the ' +
       'user needs permission for it. Keys are read one after the other, not all at the same ' +
       'moment. The answer is cut off if the permissions of the user change.',
