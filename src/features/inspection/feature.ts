@@ -22,6 +22,7 @@ import { QueueWatch } from './queues/queue-watch.js';
 import { StuckQueues } from './queues/stuck-queues.js';
 import { inspectionRoutes } from './routes.js';
 import { createRpcHandlers } from './rpc-handlers.js';
+import { PrefixNotice } from './unevictable/prefix-notice.js';
 
 type Parts = ReturnType<typeof createParts>;
 export interface Inspection extends Extension, Parts {}
@@ -37,6 +38,7 @@ export const inspection: HttpFeature<Inspection> = {
         ...parts.evictedJobs.findings(),
         ...parts.stuckQueues.findings(viewer),
       ],
+      notices: (viewer) => parts.prefixNotice.notices(viewer),
     };
   },
   routes: inspectionRoutes,
@@ -67,6 +69,7 @@ function createParts({ server, logger, use }: FeatureHost) {
     queueWatch,
     stuckQueues: new StuckQueues(server, queueWatch),
     evictedJobs: new EvictedJobs({ group, report, clock, onJobsEvicted }),
+    prefixNotice: new PrefixNotice(server, keyScans),
     metricHistory: new MetricHistory(server),
     changeTimes: new ChangeTimes({ group, report, sharedSettings, clock }),
     clientRates: new ClientRates({ clients, clock }),
@@ -78,6 +81,7 @@ function checksOf({ faults }: Server, parts: Parts): readonly (() => void)[] {
     faults.guarded('recording the times of changes', () => parts.changeTimes.sample()),
     faults.guarded('recording the history of metrics', () => parts.metricHistory.sample()),
     faults.guarded('looking for evicted jobs', () => parts.evictedJobs.tick()),
+    faults.guarded('sampling unevictable keys', () => parts.prefixNotice.tick()),
     faults.guarded('counting the uses of keys', () => parts.keyUses.tick()),
     faults.guarded('looking for queues', () => parts.queueWatch.tick()),
     () => parts.stuckQueues.tick(),

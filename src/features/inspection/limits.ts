@@ -52,6 +52,9 @@ export const inspectionLimits = {
   foldersShownMax: 200,
   /** How many prefixes of keys that can't be evicted are listed. */
   unevictablePrefixesMax: 10,
+  /** Those prefixes are found in a sample of this many names, which are cut to this length. */
+  sampledNamesMax: 2048,
+  sampledNameBytesMax: 1 * KiB,
   /** Maximum number of jobs on many keys at one node, and of ended jobs that are still shown. */
   jobsMax: 4,
   jobsEndedMax: 20,

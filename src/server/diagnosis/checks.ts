@@ -129,7 +129,8 @@ function processSpeed({ nodeId, group, stats }: CheckedParts): Finding[] {
   ];
 }
 
-function keyspace({ group }: CheckedParts): Finding[] {
+/** Reports keys that can't be evicted, once they are close to filling the cache. */
+export function checkKeyspace({ group }: Pick<CheckedParts, 'group'>): Finding[] {
   if (!group.isLeader) return [];
   if (!group.isFull) return unevictableKeys(group.keyspace());
   const { maxkeys, size } = group.keyspace();
@@ -199,7 +200,7 @@ const checks = [
   followers,
   diskSpeed,
   processSpeed,
-  keyspace,
+  checkKeyspace,
   memoryLimit,
   diskSpace,
   certificate,

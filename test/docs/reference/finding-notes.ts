@@ -55,6 +55,11 @@ export const notices = {
   'replaced-policy':
     'A node was given a Redis [eviction policy](../operate/eviction.md) that is not available, ' +
     'so the cluster uses TLRU instead.',
+  'ignored-prefixes': '`evict-prefixes` is set, but the policy is not `reloadable-tlru`.',
+  'unevictable-prefixes':
+    "Lists the largest prefixes of the keys that [can't be " +
+    'evicted](../operate/eviction.md#when-nothing-can-be-evicted), while they are filling the ' +
+    'cache. Only `cluster status` reports this.',
   'leftover-restore':
     'A member still has `restore-from`. If all disks are lost, that backup may be restored again.',
   'small-disk':

@@ -32,8 +32,8 @@ export const senderShape = z.object({
   address: z.string(),
   port: z.number(),
   isRouted: z.boolean(),
-  /** Without this, a 0.14.0 shard doesn't wait to hear whether the client got the answer. */
-  sendsReceipt: z.literal(true),
+  /** We ignore this field, but still send it because a 0.15.0 shard requires it. */
+  sendsReceipt: z.literal(true).optional(),
 });
 
 export type Sender = z.infer<typeof senderShape>;

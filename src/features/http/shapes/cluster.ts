@@ -8,7 +8,7 @@ export interface ClusterMember {
   readonly role: 'leader' | 'follower' | 'learner';
   /** Whether the answering node is connected to this member. */
   readonly connected: boolean;
-  /** Absent if it isn't known. Nodes before 0.15.0 don't report this field. */
+  /** Absent if it isn't known. */
   readonly readiness?: Readiness;
   readonly zone: string | null;
   /** The node's location, as `LAT,LON` in degrees. */

@@ -41,8 +41,6 @@ export class FolderCount {
   constructor(
     private readonly prefix: Uint8Array,
     private readonly separator: Uint8Array,
-    /** What makes a folder large. */
-    private readonly measure: 'keys' | 'bytes' = 'keys',
   ) {}
 
   add(keyspace: StreamedView, record: number): void {
@@ -100,7 +98,7 @@ export class FolderCount {
     const least = this.sizeOfLargest(most);
     for (const [bucket, folder] of this.folders) {
       if (this.folders.size <= most) return;
-      if (folder[this.measure] <= least) this.folders.delete(bucket);
+      if (folder.keys <= least) this.folders.delete(bucket);
     }
   }
 
@@ -108,7 +106,7 @@ export class FolderCount {
   private sizeOfLargest(count: number): number {
     const sizes = new Float64Array(this.folders.size);
     let at = 0;
-    for (const folder of this.folders.values()) sizes[at++] = folder[this.measure];
+    for (const folder of this.folders.values()) sizes[at++] = folder.keys;
     return sizes.sort().at(-count) ?? 0;
   }
 
@@ -119,7 +117,7 @@ export class FolderCount {
     const larger: Folder[] = [];
     const equal: Folder[] = [];
     for (const folder of this.folders.values()) {
-      const size = folder[this.measure];
+      const size = folder.keys;
       if (size > least) larger.push(folder);
       else if (size === least && equal.length < most) equal.push(folder);
     }

@@ -48,9 +48,9 @@ export class KeyScan {
   private readonly type: number | null;
 
   constructor(
-    private readonly wanted: KeyScanFilter,
+    private readonly wanted: Omit<KeyScanFilter, 'user'>,
     private readonly visit: KeyVisitor,
-    private readonly readable: ReadableKeys,
+    private readonly readable: Pick<ReadableKeys, 'has'>,
     /** The next record to visit. */
     public record: number,
   ) {
@@ -123,6 +123,11 @@ export class KeyScanScheduler {
   begin(wanted: KeyScanFilter, visit: KeyVisitor, permittedCommand = 'type', from = 0): KeyScan {
     const readable = new ReadableKeys(wanted.user, this.parts.table.named(permittedCommand)!);
     return new KeyScan(wanted, visit, readable, from);
+  }
+
+  /** Creates a scan of all keys in all databases, whatever any user may read. */
+  beginForNode(visit: KeyVisitor): KeyScan {
+    return new KeyScan({ database: null, match: null, type: null }, visit, { has: () => true }, 0);
   }
 
   /**

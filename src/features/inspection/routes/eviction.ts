@@ -3,22 +3,33 @@
 import { ReadableKeys } from '../../../server/acl/readable-keys.js';
 import { remainingTtlMs } from '../../../server/remaining-ttl.js';
 import type { Server } from '../../../server/server.js';
+import { mistakeIn } from '../../../settings/prefix-lists.js';
+import { settingsTable } from '../../../settings/settings-table.js';
+import { startsWith } from '../../../statemachine/api/bytes.js';
 import type { NextKey } from '../../../statemachine/api/keys.js';
 import { type Exchange, sendJson } from '../../http/exchange.js';
+import { busy, HttpError } from '../../http/http-error.js';
 import { jsonOfRows, type NamedRow, sendJsonPieces } from '../../http/long-json.js';
 import { encodePart } from '../../http/percent.js';
 import type { Route } from '../../http/route.js';
 import { leaderErrors } from '../../http/routes/keys.js';
 import type { ChangeTimes } from '../change-times.js';
-import { FolderCount } from '../key-scans/folder-count.js';
 import type { KeyScanScheduler, KeyVisitor } from '../key-scans/key-scans.js';
 import { keyOf } from '../key-scans/key-stats.js';
 import { inspectionLimits } from '../limits.js';
 import type { MetricHistory as History } from '../metric-history.js';
 import { type MetricColumn, rowMs } from '../metric-history.js';
 import type { EvictedJobs } from '../queues/evicted-jobs.js';
-import type { Eviction, EvictionRow, UnevictablePrefixes } from '../shapes/eviction.js';
-import { countFolders, neededForScan } from './key-pages.js';
+import type {
+  Eviction,
+  EvictionRow,
+  UnevictableKeys,
+  UnevictablePrefixes,
+} from '../shapes/eviction.js';
+import { endOfPart, findCommonPrefixes } from '../unevictable/common-prefixes.js';
+import { NameSample } from '../unevictable/name-sample.js';
+import { evictableUnder } from '../unevictable/proposed-prefixes.js';
+import { neededForScan, runKeyScan } from './key-pages.js';
 
 interface Parts {
   readonly keyScans: KeyScanScheduler;
@@ -150,20 +161,72 @@ async function giveEviction(exchange: Exchange<Parts>): Promise<void> {
   await sendJsonPieces(response, server.clock, jsonOfRows('next', rows, shape));
 }
 
-async function listUnevictable(exchange: Exchange<Parts>): Promise<void> {
-  const count = new FolderCount(Buffer.alloc(0), Buffer.from(':'), 'bytes');
-  const visit: KeyVisitor = (keyspace, record) => {
-    if (!keyspace.isEvictable(record)) count.add(keyspace, record);
+/** Returns false if the client has disconnected. */
+async function scanUnevictable(exchange: Exchange<Parts>, visit: KeyVisitor): Promise<boolean> {
+  const filter: KeyVisitor = (keyspace, record) => {
+    if (!keyspace.isEvictable(record)) visit(keyspace, record);
   };
-  if (!(await countFolders(exchange, count, visit, { inAllDatabases: true }))) return;
-  const { folders, ownKeys, ownBytes } = count.result;
-  const prefixes = folders.map(({ name, ...size }) => ({ prefix: encodePart(name), ...size }));
-  if (ownKeys > 0) prefixes.push({ prefix: '', keys: ownKeys, bytes: ownBytes });
-  prefixes.sort((a, b) => b.bytes - a.bytes);
+  return (await runKeyScan(exchange, filter, { inAllDatabases: true })) !== null;
+}
+
+/** Chooses the prefixes from a sample, and then counts their keys exactly. */
+async function listUnevictable(exchange: Exchange<Parts>): Promise<void> {
+  const sample = new NameSample('bytes');
+  if (!(await scanUnevictable(exchange, (keyspace, record) => sample.add(keyspace, record))))
+    return;
+  const counts = findCommonPrefixes(sample.names)
+    .slice(0, inspectionLimits.unevictablePrefixesMax)
+    .map(({ prefix }) => ({ prefix: Buffer.from(prefix, 'latin1'), keys: 0, bytes: 0 }));
+  const add: KeyVisitor = (keyspace, record) => {
+    const start = keyspace.keyStart(record);
+    const key = keyspace.keyBuffer(record).subarray(start, start + keyspace.keyLength(record));
+    const count = counts.find(({ prefix }) =>
+      prefix.length === 0 ? endOfPart(key, 0) === 0 : startsWith(key, 0, key.length, prefix),
+    );
+    if (count === undefined) return;
+    count.keys++;
+    count.bytes += keyspace.charge(record);
+  };
+  if (!(await scanUnevictable(exchange, add))) return;
   const shape: UnevictablePrefixes = {
-    prefixes: prefixes.slice(0, inspectionLimits.unevictablePrefixesMax),
+    prefixes: counts
+      .filter(({ keys }) => keys > 0)
+      .sort((a, b) => b.bytes - a.bytes)
+      .map((each) => ({ ...each, prefix: encodePart(each.prefix) })),
   };
   sendJson(exchange.response, 200, shape);
+}
+
+/** Returns a list of prefixes as CONFIG SET would store it. Throws HttpError if it is invalid. */
+function normalizedList(name: string, text: string): string {
+  const { data, error } = settingsTable.find((each) => each.name === name)!.schema.safeParse(text);
+  const mistake = error?.issues[0]?.message ?? mistakeIn(name, text);
+  if (mistake !== null) throw new HttpError(400, `${name} ${mistake}`);
+  return data!;
+}
+
+async function forecastUnevictable(exchange: Exchange<Parts>): Promise<void> {
+  const { query, request, response, server, parts } = exchange;
+  const { keyScans } = parts;
+  const currentOf = (name: string) => server.sharedSettings.clusterSetting(name) ?? '';
+  const proposedOf = (name: string) => {
+    const text = query.text(name);
+    return text === null ? currentOf(name) : normalizedList(name, text);
+  };
+  const isEvictable = evictableUnder(
+    { evict: proposedOf('evict-prefixes'), keep: proposedOf('keep-prefixes') },
+    { evict: currentOf('evict-prefixes'), keep: currentOf('keep-prefixes') },
+  );
+  const total = { keys: 0, bytes: 0 };
+  // CONFIG SET would reveal the same totals, so the user's key patterns don't restrict this scan.
+  const scan = keyScans.beginForNode((keyspace, record) => {
+    if (isEvictable(keyspace, record)) return;
+    total.keys++;
+    total.bytes += keyspace.charge(record);
+  });
+  if (keyScans.isFull) throw busy('too many key scans are running');
+  if (!(await keyScans.schedule(scan, () => request.socket.destroyed))) return;
+  sendJson(response, 200, total satisfies UnevictableKeys);
 }
 
 export const evictionRoutes: readonly Route<Parts>[] = [
@@ -205,5 +268,23 @@ export const evictionRoutes: readonly Route<Parts>[] = [
     rights: neededForScan,
     answers: { 200: 'The ten largest prefixes.', ...leaderErrors },
     handle: listUnevictable,
+  },
+  {
+    method: 'GET',
+    path: '/v1/eviction/forecast',
+    operation: 'forecastUnevictableKeys',
+    gives: { shape: 'UnevictableKeys' },
+    about:
+      "Estimates how many keys couldn't be evicted with other prefix settings, without changing " +
+      'them. Each request scans all keys.',
+    access: 'user',
+    rights: ['info', 'config|set'],
+    parameters: ['evict-prefixes', 'keep-prefixes'].map((name) => ({
+      name,
+      type: 'string',
+      about: 'A value for this setting. The default is its current value.',
+    })),
+    answers: { 200: 'The number of those keys, and their memory.' },
+    handle: forecastUnevictable,
   },
 ];

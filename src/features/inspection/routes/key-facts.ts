@@ -69,6 +69,7 @@ async function giveFacts(exchange: Exchange<Parts>): Promise<void> {
   rows.add(keyspace, record);
   const kept = reasons[keyspace.protection(record)] ?? null;
   const isEvictable = keyspace.isEvictable(record);
+  const isMarkedReloadable = keyspace.isMarkedReloadable(record);
   const uses = keyspace.useCount(record);
   const name = key.toString('latin1');
   const [holders, waiting] = await Promise.all([
@@ -89,6 +90,7 @@ async function giveFacts(exchange: Exchange<Parts>): Promise<void> {
     waiting,
     kept,
     isEvictable,
+    isMarkedReloadable,
     ...(state === null ? {} : { shard: ownShard(state).name }),
   };
   sendJson(response, 200, facts);

@@ -160,16 +160,12 @@ async function listInOrder(
 }
 
 /** Scans as often as `count` needs it. Returns false if the client has disconnected. */
-export async function countFolders(
-  exchange: Exchange<ScanParts>,
-  count: FolderCount,
-  visit: KeyVisitor,
-  options: ScanOptions = {},
-): Promise<boolean> {
-  if ((await runKeyScan(exchange, visit, options)) === null) return false;
+async function countFolders(exchange: Exchange<ScanParts>, count: FolderCount): Promise<boolean> {
+  const visit: KeyVisitor = (keyspace, record) => count.add(keyspace, record);
+  if ((await runKeyScan(exchange, visit)) === null) return false;
   if (!count.isRough) return true;
   count.recountShown();
-  return (await runKeyScan(exchange, visit, options)) !== null;
+  return (await runKeyScan(exchange, visit)) !== null;
 }
 
 async function listFolders(exchange: Exchange<ScanParts>): Promise<void> {
@@ -177,8 +173,7 @@ async function listFolders(exchange: Exchange<ScanParts>): Promise<void> {
   const separator = query.bytes('separator') ?? Buffer.from(':');
   await select(exchange);
   const count = new FolderCount(query.bytes('prefix') ?? Buffer.alloc(0), separator);
-  const visit: KeyVisitor = (keyspace, record) => count.add(keyspace, record);
-  if (!(await countFolders(exchange, count, visit))) return;
+  if (!(await countFolders(exchange, count))) return;
   const { folders, ...more } = count.result;
   const shape: Folders = {
     ...more,

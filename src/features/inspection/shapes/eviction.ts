@@ -1,8 +1,8 @@
 /** The responses of /v1/eviction: which keys will be evicted next and why, and which never will. */
 
-/** The keys whose names are the same up to their first colon. */
+/** The keys whose names are the same up to a separator, such as a colon or an underscore. */
 export interface UnevictablePrefix {
-  /** The prefix with its colon, percent-encoded. It is empty for the keys that have no colon. */
+  /** The prefix with its separator, percent-encoded. It is empty for the keys that have none. */
   readonly prefix: string;
   readonly keys: number;
   readonly bytes: number;
@@ -12,6 +12,12 @@ export interface UnevictablePrefix {
 export interface UnevictablePrefixes {
   /** The prefixes that use the most memory, largest first. */
   readonly prefixes: readonly UnevictablePrefix[];
+}
+
+/** The number of keys that the policy may not evict, and their memory. */
+export interface UnevictableKeys {
+  readonly keys: number;
+  readonly bytes: number;
 }
 
 /** The keys in one of the eviction policy's queues. */
@@ -117,13 +123,10 @@ export interface Eviction {
     /** The value of `keep-prefixes`. */
     readonly prefixes: string;
   };
-  /**
-   * All keys that the current policy may not evict, including the protected ones. Nodes before
-   * 0.15.0 don't report this field.
-   */
-  readonly unevictable?: { readonly keys: number; readonly bytes: number };
-  /** The value of `evict-prefixes`. Nodes before 0.15.0 don't report this field. */
-  readonly evictPrefixes?: string;
+  /** All keys that the current policy may not evict, including the protected ones. */
+  readonly unevictable: UnevictableKeys;
+  /** The value of `evict-prefixes`. */
+  readonly evictPrefixes: string;
   // A key has no TTL "of its own" if it has none at all, or only one that the settings imposed.
   /**
    * The time since a key without a TTL of its own was last evicted while clients were using queues,

@@ -16,7 +16,7 @@ export interface KeyFacts extends KeyRow {
    * How full the cluster is, as a fraction of `maxmemory` or `maxkeys`, whichever fraction is
    * greater. Null if neither limit is set.
    */
-  readonly limitUsed?: number | null;
+  readonly limitUsed: number | null;
   /**
    * The number of clients that track the key with CLIENT TRACKING, or null if it is not known.
    * Nodes can't see which keys the Node.js library's near caches hold.
@@ -32,8 +32,13 @@ export interface KeyFacts extends KeyRow {
    * - `noevict`: it was set with NOEVICT.
    */
   readonly kept: 'waited-for' | 'prefix' | 'groups' | 'noevict' | null;
-  /** Whether the current policy may evict the key. Nodes before 0.15.0 don't report this field. */
-  readonly isEvictable?: boolean;
+  /** Whether the current policy may evict the key. */
+  readonly isEvictable: boolean;
+  /**
+   * Whether a guarded fill or SET with RELOADABLE stored the value. Nodes before 0.16.0 don't
+   * report this field.
+   */
+  readonly isMarkedReloadable?: boolean;
   /** The name of the shard that holds the key. Absent if the cluster isn't a shard. */
   readonly shard?: string;
 }
