@@ -36,6 +36,8 @@ function view(given: Partial<Eviction>): Eviction {
     seesLoop: false,
     next: [],
     hidden: 0,
+    unevictable: { keys: 0, bytes: 0 },
+    evictPrefixes: '',
   };
   const kept = { keys: 0, bytes: 0, prefixes: '' };
   return { ...limits, ...now, queues, kept, lately, evictedWithoutTtlMsAgo: null, ...given };

@@ -5,7 +5,8 @@ import { evictionRisk } from '../../web/pages/keys/eviction-risk.js';
 import { splitTags } from '../../web/pages/keys/tags.js';
 
 it('rates the risk of eviction only once reads are recorded', () => {
-  const riskAt = (limitUsed: number | null) => evictionRisk({ uses: 0, kept: null, limitUsed });
+  const riskAt = (limitUsed: number | null) =>
+    evictionRisk({ uses: 0, kept: null, limitUsed, isEvictable: true });
   expect([null, 0.003, 0.75].map(riskAt)).toEqual([
     null,
     'not rated yet (the cache is at 0.3% of its limit)',

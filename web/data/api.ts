@@ -156,10 +156,31 @@ async function acceptResponse(to: string, response: Response): Promise<Response>
 /**
  * Sends a read to the current node, then to the other nodes one by one. Later requests go to the
  * node that responds. Rejects with ResponseError for an error response, and with another error if
- * no node responds.
+ * no node responds. If the login has been lost, it waits for the user to log in again.
  */
 export async function read(path: string, options: RequestOptions = {}): Promise<Response> {
   checkPath(path);
+  for (;;) {
+    const sentAt = performance.now();
+    try {
+      return await readAtAnyNode(path, options);
+    } catch (error) {
+      if (!isUnauthorized(error) || !(await recoverLogin(sentAt))) throw error;
+    }
+  }
+}
+
+export const isUnauthorized = (error: unknown) =>
+  error instanceof ResponseError && error.status === 401;
+
+/** Resolves to true once there is a login that is newer than a request sent at this time. */
+let recoverLogin = async (_sentAt: number) => false;
+
+export function setLoginRecovery(recover: typeof recoverLogin): void {
+  recoverLogin = recover;
+}
+
+async function readAtAnyNode(path: string, options: RequestOptions): Promise<Response> {
   const tried = new Set<string>();
   let lost: unknown;
   for (;;) {

@@ -20,7 +20,9 @@ export interface Note {
 const doneMs = 4000;
 /** Notes with an action, such as undo, stay longer. */
 const doneWithActionMs = 30_000;
-const notesMax = 5;
+/** An action may be the only way to get a value back, so such notes have their own limit. */
+const plainNotesMax = 5;
+const actionNotesMax = 200;
 
 export const notes = new Store<readonly Note[]>([]);
 let lastId = 0;
@@ -36,7 +38,12 @@ export function showNote(
   actions: readonly NoteAction[] = [],
 ): void {
   const id = ++lastId;
-  notes.set([...notes.value, { id, kind, title, text, actions }].slice(-notesMax));
+  const all = [...notes.value, { id, kind, title, text, actions }];
+  const kept = new Set([
+    ...all.filter((note) => note.actions.length === 0).slice(-plainNotesMax),
+    ...all.filter((note) => note.actions.length > 0).slice(-actionNotesMax),
+  ]);
+  notes.set(all.filter((note) => kept.has(note)));
   const ms = actions.length > 0 ? doneWithActionMs : doneMs;
   if (kind === 'done') setTimeout(() => removeNote(id), ms);
 }
@@ -55,6 +62,8 @@ export interface OutcomeTexts {
   readonly actions?: readonly NoteAction[];
   /** Offered if the change failed. */
   readonly retry?: () => void;
+  /** True if `retry` is also safe if the result is unknown, because the change is conditional. */
+  readonly isRepeatable?: boolean;
   /** Offered if the result is unknown. */
   readonly check?: () => void;
 }
@@ -70,13 +79,13 @@ function inSameShard(run: () => void): () => void {
 
 /** Shows how a change ended. */
 export function reportOutcome(outcome: Outcome, texts: OutcomeTexts): void {
-  const { about, done = '', actions = [], retry, check } = texts;
+  const { about, done = '', actions = [], retry, isRepeatable = false, check } = texts;
   if (outcome.kind === 'done') return showNote('done', `Done: ${about}`, done, actions);
+  const offer = (text: string, run?: () => void) => (run ? [{ text, run: inSameShard(run) }] : []);
   if (outcome.kind === 'not-done') {
-    const offered = retry === undefined ? [] : [{ text: 'Retry', run: inSameShard(retry) }];
-    return showNote('not-done', `Failed: ${about}`, outcome.why, offered);
+    return showNote('not-done', `Failed: ${about}`, outcome.why, offer('Retry', retry));
   }
   const text = `${outcome.why} The change may or may not be applied, but never more than once.`;
-  const offered = check === undefined ? [] : [{ text: 'Check now', run: inSameShard(check) }];
+  const offered = [...offer('Check now', check), ...(isRepeatable ? offer('Retry', retry) : [])];
   showNote('not-known', unknownTitle(about), text, offered);
 }

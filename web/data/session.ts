@@ -3,10 +3,13 @@ import type { Me } from '../../src/features/http/shapes/me.js';
 import {
   change,
   changeJson,
+  isUnauthorized,
   type Outcome,
   ResponseError,
   readJson,
   readOnlyHint,
+  readSoon,
+  setLoginRecovery,
   setReadOnly,
   setTokenNeeded,
 } from './api.js';
@@ -17,22 +20,19 @@ export type Session =
   | { readonly kind: 'asking' }
   /** No node responds. */
   | { readonly kind: 'unreachable' }
-  /**
-   * `before` is the user whose login has ended. Null if there was none. With `isOptional`, the
-   * console also works without a login. With `wasOpen`, it did until a password was set.
-   */
-  | {
-      readonly kind: 'out';
-      readonly before: string | null;
-      readonly isOptional?: boolean;
-      readonly wasOpen?: boolean;
-    }
+  /** With `isOptional`, the console also works without a login. */
+  | { readonly kind: 'out'; readonly isOptional?: boolean }
   | { readonly kind: 'in'; readonly me: Me };
 
 const readOnlyKey = 'only-look';
 const askAgainMs = 1000;
 
 export const session = new Store<Session>({ kind: 'asking' });
+/**
+ * The user whose login has ended, or null. The session stays `in` meanwhile, so that the pages keep
+ * their state, including everything that was typed.
+ */
+export const lostLogin = new Store<Me | null>(null);
 /** Chosen by the user. While it is on, nothing can be changed, whatever the permissions are. */
 export const readOnlyMode = new Store(sessionStorage.getItem(readOnlyKey) !== null);
 setReadOnly(readOnlyMode.value);
@@ -52,7 +52,7 @@ export async function loadSession(): Promise<void> {
     await loadShardNames();
     session.set({ kind: 'in', me });
   } catch (error) {
-    if (error instanceof ResponseError) return session.set({ kind: 'out', before: null });
+    if (error instanceof ResponseError) return session.set({ kind: 'out' });
     session.set({ kind: 'unreachable' });
     setTimeout(() => void loadSession(), askAgainMs);
   }
@@ -64,12 +64,41 @@ export function endSession(): void {
   if (now.kind !== 'in') return;
   // Nodes would refuse the placeholder token now, even with a valid login cookie.
   setTokenNeeded(false);
-  session.set({ kind: 'out', before: now.me.user, wasOpen: !now.me.hasPassword });
+  lostLogin.set(now.me);
 }
+
+/** When the user last logged in again, on the clock of performance.now(). */
+let resumedAt = 0;
+
+/** Called when the same user has logged in again. Rejects if no node confirms that. */
+export async function resumeSession(): Promise<void> {
+  const me = await readSoon<Me>('v1/me');
+  resumedAt = performance.now();
+  session.set({ kind: 'in', me });
+  lostLogin.set(null);
+}
+
+setLoginRecovery(async (sentAt) => {
+  if (session.value.kind !== 'in') return false;
+  // Another shard may refuse a login that is still valid here.
+  const isLost = await readSoon('v1/me').then(() => false, isUnauthorized);
+  if (resumedAt > sentAt) return true;
+  if (!isLost && lostLogin.value === null) return false;
+  endSession();
+  return new Promise((resolve) => {
+    const unwatch = lostLogin.watch(() => {
+      unwatch();
+      resolve(true);
+    });
+  });
+});
+
+/** Returns true if nobody can see the page, so that there is no need to update it. */
+export const isPageHidden = () => document.hidden || lostLogin.value !== null;
 
 /** Shows the login form, while the default user needs no password. */
 export function changeUser(): void {
-  session.set({ kind: 'out', before: null, isOptional: true });
+  session.set({ kind: 'out', isOptional: true });
 }
 
 export function logIn(user: string, password: string): Promise<Outcome> {

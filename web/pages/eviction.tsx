@@ -50,7 +50,8 @@ export function Eviction() {
     );
   const limit = limitOf(view);
   // Counting the prefixes takes a scan, so it's only repeated when the total has changed a lot.
-  const magnitude = Math.floor(Math.log2(view.unevictable?.keys ?? 0));
+  const magnitude = Math.floor(Math.log2(view.unevictable.keys));
+  const rules = [view.policy, view.evictPrefixes, view.kept.prefixes].join('\n');
   return (
     <div class="page">
       <PageHeader title="Eviction" description="All nodes evict the same keys." source={polled}>
@@ -65,15 +66,13 @@ export function Eviction() {
       </PageHeader>
       <Stats stats={evictionStats(view, limit)}>
         {view.policy === 'reloadable-tlru' && (
-          <Prefixes title="Evictable prefixes" prefixes={view.evictPrefixes ?? ''} />
+          <Prefixes title="Evictable prefixes" prefixes={view.evictPrefixes} />
         )}
         <Prefixes title="Protected prefixes" prefixes={view.kept.prefixes} />
       </Stats>
       <Findings rows={evictionFindings(view, limit)} />
-      {limit !== null && (view.unevictable?.keys ?? 0) > 0 && may('scan') && may('type') && (
-        <LargestPrefixes
-          key={`${view.policy} ${view.evictPrefixes} ${view.kept.prefixes} ${magnitude}`}
-        />
+      {limit !== null && view.unevictable.keys > 0 && may('scan') && may('type') && (
+        <LargestPrefixes key={`${rules} ${magnitude}`} />
       )}
       {limit !== null && view.policy !== 'noeviction' && (
         <>
@@ -84,11 +83,7 @@ export function Eviction() {
             </p>
           )}
           <Queues view={view} limit={limit} />
-          <NextKeys
-            key={`${view.policy} ${limit.text}`}
-            isFull={isFull(limit)}
-            polledAt={polled.asOf}
-          />
+          <NextKeys key={`${rules} ${limit.text}`} isFull={isFull(limit)} polledAt={polled.asOf} />
         </>
       )}
       {isDialogOpen && (

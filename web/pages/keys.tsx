@@ -54,7 +54,7 @@ function usePageScroll(isOpen: boolean): void {
 
 function Total({ folders, asOf }: { folders: FoundFolders; asOf: number }) {
   const { leaderlessSince } = useStore(cluster);
-  const { moreKeys, ownKeys, moreBytes = 0, ownBytes = 0 } = folders;
+  const { moreKeys, ownKeys, moreBytes, ownBytes } = folders;
   const keys = folders.folders.reduce((sum, folder) => sum + folder.keys, moreKeys + ownKeys);
   const bytes = folders.folders.reduce((sum, folder) => sum + folder.bytes, moreBytes + ownBytes);
   return (

@@ -3,12 +3,12 @@ import { useEffect, useMemo, useState } from 'preact/hooks';
 import { chosenShard } from '../data/chosen-shard.js';
 import { cluster } from '../data/cluster.js';
 import { goTo, usePlace } from '../data/route.js';
-import { session } from '../data/session.js';
+import { lostLogin, session } from '../data/session.js';
 import { useShortcuts } from '../data/shortcuts.js';
 import { useStore } from '../data/store.js';
 import { Empty } from '../parts/empty.js';
 import { LeaderLost } from './leader-lost.js';
-import { Login } from './login.js';
+import { Login, Relogin } from './login.js';
 import { SideNavigation, TabBar, useOfferedPages } from './navigation.js';
 import { Notes } from './notes.js';
 import { pages } from './pages.js';
@@ -81,10 +81,18 @@ function Frame() {
 
 export function App() {
   const now = useStore(session);
+  const lost = useStore(lostLogin);
   useEffect(() => {
     document.body.className = now.kind === 'out' ? 'login' : 'app';
   }, [now.kind]);
-  if (now.kind === 'in') return <Frame />;
+  if (now.kind === 'in') {
+    return (
+      <>
+        <Frame />
+        {lost !== null && <Relogin lost={lost} />}
+      </>
+    );
+  }
   if (now.kind === 'out') return <Login {...now} />;
   if (now.kind === 'unreachable') {
     return (

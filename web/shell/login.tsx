@@ -1,16 +1,25 @@
 /** The login form. */
-import { useEffect, useRef, useState } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import type { Me } from '../../src/features/http/shapes/me.js';
+import { noResponse, ResponseError } from '../data/api.js';
 import {
   loadSession,
   logIn,
   readOnlyMode,
-  type Session,
+  resumeSession,
   setReadOnlyMode,
 } from '../data/session.js';
 import { useStore } from '../data/store.js';
 import { Field } from '../parts/field.js';
 
-export function Login({ before, isOptional, wasOpen }: Extract<Session, { kind: 'out' }>) {
+interface LoginProps {
+  /** The user whose login has ended. */
+  readonly lost?: Me;
+  readonly isOptional?: boolean;
+}
+
+export function Login({ lost, isOptional }: LoginProps) {
+  const before = lost?.user ?? null;
   const [wrong, setWrong] = useState<string | null>(null);
   const isReadOnly = useStore(readOnlyMode);
   const form = useRef<HTMLFormElement>(null);
@@ -18,14 +27,18 @@ export function Login({ before, isOptional, wasOpen }: Extract<Session, { kind: 
     const first = before === null ? 'user' : 'password';
     form.current!.querySelector<HTMLInputElement>(`[name=${first}]`)!.focus();
   }, []);
-  const why = wasOpen ? 'A password is now required.' : `The session for ${before} has expired.`;
+  const why = lost?.hasPassword
+    ? `The session for ${before} has expired.`
+    : 'A password is now required.';
+  const showError = (error: unknown) =>
+    setWrong(error instanceof ResponseError ? error.message : noResponse);
   const submit = async (form: HTMLFormElement) => {
     const given = new FormData(form);
     const user = String(given.get('user'));
     const outcome = await logIn(user, String(given.get('password')));
     if (outcome.kind === 'done') {
       // The page is not reloaded, so that text that was typed before is kept.
-      if (user === before) await loadSession();
+      if (user === before) await resumeSession().catch(showError);
       // Only a reload allows the browser to connect to the other nodes.
       else location.reload();
     } else if (outcome.kind === 'not-done' && outcome.status === 401) {
@@ -46,7 +59,11 @@ export function Login({ before, isOptional, wasOpen }: Extract<Session, { kind: 
         }}
       >
         <h1 class="sr">Log in</h1>
-        {before !== null && <p role="status">{why} Your unsaved edits are still in this window.</p>}
+        {before !== null && (
+          <p role="status">
+            {why} Log in as {before} to keep your unsaved edits.
+          </p>
+        )}
         <Field label="User">
           {(tied) => (
             <input
@@ -98,5 +115,28 @@ export function Login({ before, isOptional, wasOpen }: Extract<Session, { kind: 
         12 hours.
       </p>
     </main>
+  );
+}
+
+/** Covers the page, and any dialog that is open on it, until the user has logged in again. */
+export function Relogin({ lost }: { lost: Me }) {
+  const dialog = useRef<HTMLDialogElement>(null);
+  useLayoutEffect(() => {
+    const element = dialog.current!;
+    const focused = document.activeElement as HTMLElement | null;
+    element.showModal();
+    return () => queueMicrotask(() => focused?.focus());
+  }, []);
+  return (
+    <dialog
+      ref={dialog}
+      class="relogin"
+      aria-label="Log in"
+      onCancel={(event) => event.preventDefault()}
+      // A page can't prevent a second Esc from closing a dialog.
+      onClose={({ currentTarget }) => currentTarget.showModal()}
+    >
+      <Login lost={lost} />
+    </dialog>
   );
 }

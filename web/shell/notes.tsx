@@ -1,4 +1,5 @@
 /** Shows the notifications at the edge of the page. */
+import { useEffect, useRef } from 'preact/hooks';
 import { type Note, notes, removeNote } from '../data/notes.js';
 import { useStore } from '../data/store.js';
 import { Icon } from '../parts/icon.js';
@@ -37,8 +38,10 @@ function OneNote({ id, kind, title, text, actions }: Note) {
 
 export function Notes() {
   const all = useStore(notes);
+  const list = useRef<HTMLDivElement>(null);
+  useEffect(() => list.current!.scrollTo(0, list.current!.scrollHeight), [all.at(-1)]);
   return (
-    <div class="toasts">
+    <div class="toasts" ref={list}>
       {all.map((note) => (
         <OneNote key={note.id} {...note} />
       ))}

@@ -3,6 +3,7 @@ import { useEffect } from 'preact/hooks';
 import { chosenShard } from '../data/chosen-shard.js';
 import { usePolled } from '../data/poll.js';
 import { usePlace } from '../data/route.js';
+import { isPageHidden } from '../data/session.js';
 import { chooseShard, loadShardNames, reasonIn, shardNames, shardsText } from '../data/shards.js';
 import { useStore } from '../data/store.js';
 import { Icon } from '../parts/icon.js';
@@ -51,7 +52,7 @@ export function ShardBar({ page }: { page: string }) {
   const isOfKey = usePlace().words.has('key') && page === 'changes';
   useEffect(() => {
     // The top line says so if no node responds.
-    const load = () => document.hidden || loadShardNames().catch(() => {});
+    const load = () => isPageHidden() || loadShardNames().catch(() => {});
     const timer = setInterval(load, everyMs);
     return () => clearInterval(timer);
   }, []);

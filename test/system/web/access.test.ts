@@ -224,6 +224,45 @@ describe('with a password', () => {
     await close();
   });
 
+  it.each([
+    ['a hash field', ['HSET', 'edited', 'name', 'Ann'], ['HGET', 'edited', 'name']],
+    ['a JSON value', ['JSON.SET', 'edited', '$', '{"name":"Ann"}'], ['JSON.GET', 'edited']],
+  ])('keeps the text of %s while the login is lost', async (what, create, read) => {
+    const authorization = `Basic ${btoa(':secret')}`;
+    const run = async (...words: string[]) => {
+      const body = JSON.stringify(words);
+      return (await node.http('POST', '/', { headers: { authorization }, body })).body.toString();
+    };
+    await run('ACL', 'SETUSER', 'bob', 'on', '>his', '~*', '+@all');
+    await run('DEL', 'edited');
+    await run(...create);
+    const { page, errors, close } = await openConsole(browser, url, 'keys?key=edited');
+    await page.getByLabel('User').fill('bob');
+    const enterPassword = async () => {
+      await page.getByLabel('Password').fill('his');
+      await page.keyboard.press('Enter');
+    };
+    await enterPassword();
+    await page.getByRole('region', { name: 'Value' }).getByText('name', { exact: true }).click();
+    const text = page.locator('dialog textarea');
+    await text.fill('"Anna"');
+    await page.context().clearCookies();
+    await page.getByText('The session for bob has expired.').waitFor();
+    for (const key of ['Escape', 'Escape']) await page.keyboard.press(key);
+    await page.getByText('The session for bob has expired.').waitFor();
+    expect(await text.isVisible()).toBe(false);
+    expect(await page.getByRole('heading', { name: 'edited' }).isVisible()).toBe(false);
+    if (what === 'a hash field') await pictures(page, 'lost-login');
+    await enterPassword();
+    await text.waitFor();
+    expect(await text.inputValue()).toBe('"Anna"');
+    await page.getByRole('button', { name: 'Save', exact: true }).click();
+    await page.getByRole('region', { name: 'Value' }).getByText('"Anna"').waitFor();
+    expect(await run(...read)).toContain('Anna');
+    expect(errors).toEqual([]);
+    await close();
+  });
+
   it('works below a path of a proxy', async () => {
     const { port } = proxy.address() as AddressInfo;
     const opened = await openConsole(browser, `http://127.0.0.1:${port}${prefix.slice(0, -1)}`);

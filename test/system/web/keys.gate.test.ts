@@ -79,7 +79,8 @@ describe('the page Keys', () => {
     await page.getByRole('button', { name: 'New key' }).click();
     await page.getByLabel('Key', { exact: true }).fill('user:1042:note');
     await page.getByRole('button', { name: 'Create' }).click();
-    await note(page, 'The key already exists').waitFor();
+    await page.getByRole('dialog').getByText('The key already exists').waitFor();
+    await page.getByRole('button', { name: 'Open existing key' }).click();
     expect(await textOf('user:1042:note')).toBe('first\nsecond');
   });
 

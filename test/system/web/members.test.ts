@@ -295,16 +295,18 @@ describe('members of a key', () => {
       }
       await dialog.getByLabel('TTL', { exact: true }).fill('2 h');
       await button(page, 'Create').click();
-      await dialog.waitFor({ state: 'detached' });
     };
     for (const [type, texts] of samples) {
       await create(type, texts);
+      await page.getByRole('dialog').waitFor({ state: 'detached' });
       await rows(page).first().waitFor();
       expect(await run('TYPE', `new:${type}`)).toBe(type);
       expect(Number(await run('TTL', `new:${type}`))).toBeGreaterThan(7000);
     }
     await create('hash', { Field: 'f', Value: 'other' });
-    await note(page, 'The key already exists').waitFor();
+    await page.getByRole('dialog').getByText('The key already exists').waitFor();
+    expect(await page.getByRole('dialog').getByLabel('Value').inputValue()).toBe('other');
+    await button(page, 'Cancel').click();
     expect(await run('HGET', 'new:hash', 'f')).toBe('v');
     expect(open.errors).toEqual([]);
   });

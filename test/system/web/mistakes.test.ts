@@ -1,7 +1,16 @@
 /** The console protects data from slips and races, and reports what it did. */
 
-import type { Browser, Page } from 'playwright-core';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import type { Browser, Page, Response } from 'playwright-core';
+import {
+  afterAll,
+  afterEach,
+  beforeAll,
+  beforeEach,
+  describe,
+  expect,
+  it,
+  onTestFinished,
+} from 'vitest';
 import { closePages, startBrowser } from '../../harness/processes/browser.js';
 import { type RealNode, startRealNode } from '../../harness/scenario/real-node.js';
 import { type ConsolePage, intercept, openConsole, picture, pictures, stat } from './console.js';
@@ -19,7 +28,7 @@ afterAll(async () => {
 });
 beforeEach(async () => {
   await run('FLUSHALL');
-  await run('CONFIG SET maxmemory 0 max-ttl 0 evict-prefixes page:');
+  await run('CONFIG SET maxmemory 0 max-ttl 0 evict-prefixes page: keep-prefixes', '');
 });
 afterEach(async () => {
   expect(open.errors).toEqual([]);
@@ -45,8 +54,21 @@ const dialog = () => page.getByRole('dialog');
 const note = (text: string) => page.locator('.toast', { hasText: text }).last();
 const undo = (text: string) => note(text).getByRole('button', { name: 'Undo' }).click();
 const editor = () => page.locator('textarea.editor');
-const protectionOf = async (key: string) =>
-  JSON.parse((await node.http('GET', `/v1/key-facts/${key}`)).body.toString()).kept;
+const factsOf = async (key: string) =>
+  JSON.parse((await node.http('GET', `/v1/key-facts/${key}`)).body.toString());
+const protectionOf = async (key: string) => (await factsOf(key)).kept;
+const settingOf = async (name: string) => ((await run(`CONFIG GET ${name}`)) as string[])[1];
+
+async function exportAndImport(keys: number): Promise<void> {
+  await show('many?match=*&action=export');
+  const link = page.getByRole('link', { name: `Export ${keys} keys` });
+  const [download] = await Promise.all([page.waitForEvent('download'), link.click()]);
+  const file = await download.path();
+  await run('FLUSHALL');
+  await page.getByLabel('Action').selectOption('Import a file');
+  await page.getByLabel('File to import').setInputFiles(file);
+  await expect.poll(() => run('DBSIZE')).toBe(keys);
+}
 
 async function saveAs(text: string): Promise<void> {
   await button('Edit').click();
@@ -134,6 +156,191 @@ describe('Undo', () => {
   });
 });
 
+describe('Undo in a full cache', () => {
+  const long = 'x'.repeat(5000);
+  const deleteString = async () => {
+    await button('Delete key').click();
+    return 'Deleted: cart';
+  };
+  const deleteField = async () => {
+    await page.getByRole('button', { name: /^Delete.*name/ }).click();
+    return 'Deleted: name';
+  };
+  const editJson = async () => {
+    await page.locator('.leaf').click();
+    await dialog().getByLabel('Value').fill('1');
+    await button('Save').click();
+    return 'Saved: $';
+  };
+  it.each([
+    ['a deleted string', 'SET cart', long, deleteString, 'GET cart'],
+    ['a deleted field', 'HSET cart other 1 name', long, deleteField, 'HGET cart name'],
+    ['a JSON value', 'JSON.SET cart $', `{"name":"${long}"}`, editJson, 'JSON.GET cart'],
+  ])('can be retried for %s once there is space', async (_, create, value, change, read) => {
+    await run(create, value);
+    await run('SET session', long);
+    await show('keys?key=cart');
+    const title = await change();
+    await note(title).waitFor();
+    await run('CONFIG SET maxmemory 1kb');
+    await undo(title);
+    await note('OOM').waitFor();
+    await picture(page, 'undo-retry');
+    await run('CONFIG SET maxmemory 1mb');
+    await button('Retry').click();
+    await expect.poll(() => run(read)).toBe(value);
+  });
+});
+
+it('offers to undo each of many deletions', async () => {
+  const keys = Array.from({ length: 8 }, (_, at) => `cart${at}`);
+  for (const key of keys) await run(`SET ${key} apples`);
+  await show('keys');
+  // The offers must not expire on a slow machine.
+  await page.evaluate(`{
+    const later = setTimeout;
+    window.setTimeout = (run, ms) => later(run, ms === 30000 ? 600000 : ms);
+  }`);
+  for (const key of keys) {
+    await page.evaluate(`location.hash = 'keys?key=${key}'`);
+    await page.getByRole('heading', { name: key, exact: true }).waitFor();
+    await button('Delete key').click();
+    await note(`Deleted: ${key}`).waitFor();
+  }
+  await pictures(page, 'many-notes');
+  for (const key of keys) {
+    await undo(`Deleted: ${key}`);
+    await note(`Done: ${key}`).waitFor();
+  }
+  expect(await run('DBSIZE')).toBe(keys.length);
+});
+
+describe("Undo of a collection's TTL", () => {
+  it.each(['HSET cart name Ann', 'ZADD cart 1 Ann'])('works after %s', async (create) => {
+    await run(create);
+    await run('EXPIRE cart 600');
+    await show('keys?key=cart');
+    await setTtl('');
+    expect(await run('TTL cart')).toBe(-1);
+    await undo('The TTL was removed');
+    await note('The key was restored').waitFor();
+    expect(Math.ceil(Number(await run('TTL cart')) / 100)).toBe(6);
+  });
+
+  it('works among strings, except where another client has set a TTL since', async () => {
+    for (const line of ['SET a 1', 'HSET b f 1', 'ZADD c 1 m', 'SADD d m']) await run(line);
+    await show('keys');
+    await page.getByRole('checkbox', { name: /all/i }).check();
+    await button('Set TTL…').click();
+    await dialog().getByText('can be restored after they expire').waitFor();
+    await picture(page, 'set-ttl');
+    await page.keyboard.press('Enter');
+    await note('Done: 4 keys').waitFor();
+    await run('EXPIRE d 90000');
+    await undo('Done: 4 keys');
+    await note('Done: 3 keys').waitFor();
+    await note('Its TTL has changed again').waitFor();
+    for (const key of ['a', 'b', 'c']) expect(await run(`TTL ${key}`)).toBe(-1);
+    expect(await run('TTL d')).toBeGreaterThan(80_000);
+  });
+
+  it('is not offered without EVAL, and the console says so', async () => {
+    await run('HSET cart name Ann');
+    await run('ACL SETUSER default -eval');
+    onTestFinished(async () => void (await run('ACL SETUSER default +eval')));
+    await show('keys?key=cart');
+    await setTtl('1 h');
+    await note("This can't be undone").waitFor();
+    expect(await button('Undo').count()).toBe(0);
+  });
+});
+
+describe('a reloadable key', () => {
+  const isEvictable = async (key: string) => (await factsOf(key)).isEvictable;
+  beforeEach(async () => {
+    await run('SET row loaded RELOADABLE');
+  });
+
+  it('is still reloadable after an undone deletion, edit or TTL', async () => {
+    await show('keys?key=row');
+    const changes = [
+      ['Deleted: row', () => button('Delete key').click()],
+      ['Saved on a majority', () => saveAs('typed')],
+      ['TTL set to', () => setTtl('1 h')],
+    ] as const;
+    for (const [text, change] of changes) {
+      await change();
+      await undo(text);
+      await note('The key was restored').getByRole('button', { name: 'Close' }).click();
+      expect([await run('GET row'), await isEvictable('row')]).toEqual(['loaded', true]);
+    }
+  });
+
+  it('is still reloadable after an export and import, unlike other keys', async () => {
+    await run('SET plain value');
+    await exportAndImport(2);
+    expect([await isEvictable('row'), await isEvictable('plain')]).toEqual([true, false]);
+  });
+});
+
+describe('an edit', () => {
+  it('is a conflict if the string has become a hash', async () => {
+    await run('SET cart apples');
+    await show('keys?key=cart');
+    await button('Edit').click();
+    await editor().fill('pears');
+    await run('DEL cart');
+    await run('HSET cart name Ann');
+    await page.keyboard.press('Control+Enter');
+    await page.getByText('This key changed while you were editing').waitFor();
+    await picture(page, 'conflict-of-type');
+    expect(await note('Result unknown').count()).toBe(0);
+    await button('Continue editing').click();
+    expect([await editor().inputValue(), await run('TYPE cart')]).toEqual(['pears', 'hash']);
+  });
+
+  it('of a hash field is kept if the key is deleted', async () => {
+    await run('HSET cart name Ann');
+    await show('keys?key=cart');
+    await page.getByRole('region', { name: 'Value' }).getByText('name', { exact: true }).click();
+    await dialog().getByLabel('Value').fill('Anna');
+    await run('DEL cart');
+    // The page has dealt with the first response by the time it gets the second one.
+    const isMiss = (response: Response) => /key-facts/.test(response.url()) && !response.ok();
+    await page.waitForResponse(isMiss);
+    await page.waitForResponse(isMiss);
+    expect(await dialog().getByLabel('Value').inputValue()).toBe('Anna');
+    await button('Cancel').click();
+    await page.getByText('Key not found').waitFor();
+  });
+
+  it('is not lost if an earlier, discarded one is brought back', async () => {
+    await run('SET cart apples');
+    await show('keys?key=cart');
+    await button('Edit').click();
+    await editor().fill('pears');
+    await page.keyboard.press('Escape');
+    await button('Edit').click();
+    await editor().fill('plums');
+    for (const text of ['pears', 'plums']) {
+      await undo('Discarded: cart');
+      await expect.poll(() => editor().inputValue()).toBe(text);
+    }
+  });
+});
+
+it('the key list shows when it was loaded, and can be refreshed', async () => {
+  await run('MSET old 1 same 1');
+  await show('keys');
+  const list = page.getByRole('region', { name: 'Keys' });
+  await list.getByText(/As of \d\d:\d\d:\d\d/).waitFor();
+  await pictures(page, 'list-age');
+  await run('RENAME old recent');
+  await button('Refresh').click();
+  await list.getByText('recent').waitFor();
+  expect(await list.getByText('old', { exact: true }).count()).toBe(0);
+});
+
 describe('a NOEVICT key', () => {
   beforeEach(async () => {
     await run('SET lock mine EX 600 NOEVICT');
@@ -166,14 +373,7 @@ describe('a NOEVICT key', () => {
 
   it('is protected after an export and import, unlike other keys', async () => {
     await run('SET plain value EX 600');
-    await show('many?match=*&action=export');
-    const link = page.getByRole('link', { name: 'Export 2 keys' });
-    const [download] = await Promise.all([page.waitForEvent('download'), link.click()]);
-    const file = await download.path();
-    await run('FLUSHALL');
-    await page.getByLabel('Action').selectOption('Import a file');
-    await page.getByLabel('File to import').setInputFiles(file);
-    await expect.poll(() => run('DBSIZE')).toBe(2);
+    await exportAndImport(2);
     expect([await protectionOf('lock'), await protectionOf('plain')]).toEqual(['noevict', null]);
   });
 });
@@ -342,8 +542,74 @@ describe('the Eviction page', () => {
     expect(await page.getByText('No keys can be evicted').count()).toBe(0);
   });
 
+  async function editLimit(): Promise<void> {
+    await run('CONFIG SET maxmemory 1mb');
+    await show('eviction');
+    await button('Edit limit').click();
+  }
+
+  async function save(): Promise<void> {
+    await button('Save').click();
+    await dialog().waitFor({ state: 'detached' });
+  }
+
+  it('keeps the prefixes that were set elsewhere when it saves a limit', async () => {
+    await editLimit();
+    await run('CONFIG SET keep-prefixes lock: evict-prefixes row:');
+    await stat(page, 'Protected prefixes', 'lock:').waitFor();
+    await page.getByLabel('Maximum memory per node').fill('2 MiB');
+    await save();
+    const names = ['maxmemory', 'keep-prefixes', 'evict-prefixes'];
+    expect(await Promise.all(names.map(settingOf))).toEqual(['2097152', 'lock:', 'row:']);
+  });
+
+  it('keeps a limit and a prefix that were set elsewhere when it saves a prefix', async () => {
+    await editLimit();
+    await run('CONFIG SET maxmemory 3mb evict-prefixes', 'page: row:');
+    await stat(page, 'Memory used', 'of 3.0 MiB').waitFor();
+    await page.getByLabel('Evictable prefixes').fill('view:');
+    await save();
+    const names = ['maxmemory', 'evict-prefixes'];
+    expect(await Promise.all(names.map(settingOf))).toEqual(['3145728', 'row: view:']);
+  });
+
+  it('predicts the effect of a limit with the prefixes that are in the dialog', async () => {
+    await run('CONFIG SET evict-prefixes', '');
+    await fill();
+    await editLimit();
+    await page.getByLabel('Maximum memory per node').fill('21 KiB');
+    await dialog().getByText('so writes will be rejected.').waitFor();
+    await page.getByLabel('Evictable prefixes').fill('page:');
+    await button('Save').click();
+    await dialog().getByText('so about 10 keys will be evicted immediately.').waitFor();
+    await button('Set limit to 21.0 KiB').click();
+    await expect.poll(() => run('DBSIZE')).toBe(10);
+  });
+
+  it('stops listing the keys of a prefix that has been protected', async () => {
+    await fill();
+    await editLimit();
+    await page.locator('.why-table').getByText('page:0').waitFor();
+    await page.getByLabel('Protected prefixes').fill('page:');
+    await save();
+    await page.getByRole('heading', { name: 'No keys can be evicted' }).waitFor();
+  });
+
+  it.each([
+    ['Evictable prefixes', 'page:*', 'These must be prefixes and not patterns'],
+    ['Protected prefixes', '100%', 'These must be prefixes separated by spaces'],
+  ])('explains in the dialog why %s cannot be %s', async (label, text, why) => {
+    await editLimit();
+    await page.getByLabel(label).fill(text);
+    await button('Save').click();
+    await dialog().getByText(why).waitFor();
+    await picture(page, 'wrong-prefix');
+    expect(await page.getByLabel(label).inputValue()).toBe(text);
+    expect(await page.getByLabel(label).getAttribute('aria-invalid')).toBe('true');
+  });
+
   it('asks before it sets a limit that lacks a unit or evicts keys', async () => {
-    const limit = async () => ((await run('CONFIG GET maxmemory')) as string[])[1];
+    const limit = () => settingOf('maxmemory');
     const enter = async (text: string) => {
       await page.getByLabel('Maximum memory per node').fill(text);
       await page.keyboard.press('Enter');

@@ -1,5 +1,9 @@
 /** The figures, findings and eviction reasons on the Eviction page. */
-import type { Eviction, EvictionRow } from '../../../src/features/inspection/shapes/eviction.js';
+import type {
+  Eviction,
+  EvictionRow,
+  UnevictableKeys,
+} from '../../../src/features/inspection/shapes/eviction.js';
 import { about, count, percent, plural, size } from '../../data/format.js';
 import { type FindingRow, findingRow, type Stat } from '../../data/summary.js';
 
@@ -62,10 +66,10 @@ function returnedShare({ lately, policy, seesLoop }: Eviction): number | null {
 /** The `unevictable-keys` finding starts at the same share. */
 const unevictableShareMax = 0.8;
 
-/** Returns the keys that the policy may not evict. An older node only estimates their size. */
-export function unevictableOf(view: Eviction): { readonly keys: number; readonly bytes: number } {
+/** Returns the keys that the policy may not evict. */
+export function unevictableOf(view: Eviction): UnevictableKeys {
   if (view.policy === 'noeviction') return { keys: view.keys, bytes: view.usedBytes };
-  return view.unevictable ?? view.queues.none;
+  return view.unevictable;
 }
 
 function unevictableShare(view: Eviction): number {

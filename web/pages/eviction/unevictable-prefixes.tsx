@@ -32,7 +32,7 @@ export function LargestPrefixes() {
         {value?.prefixes.map(({ prefix, keys, bytes }) => (
           <li key={prefix}>
             {prefix === '' ? (
-              <span>Without a colon</span>
+              <span>Without a prefix</span>
             ) : (
               <bdi class="key">{keyText(prefix)}</bdi>
             )}

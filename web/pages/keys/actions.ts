@@ -5,7 +5,15 @@ import { span } from '../../data/format.js';
 import { removeUnknownNote, reportOutcome, showNote } from '../../data/notes.js';
 import { changeAll } from './change-all.js';
 import { reportOwnChange } from './key-changes.js';
-import { type KeyChange, mayUndo, recordWrite, undoOf } from './restore.js';
+import {
+  type KeyChange,
+  mayUndo,
+  recordWrite,
+  type Undoable,
+  undoOf,
+  withUndoWarning,
+} from './restore.js';
+import { maySwapTtl, swapTtl } from './swap-ttl.js';
 import {
   isSameVersion,
   type KeyAt,
@@ -15,7 +23,7 @@ import {
   readForSure,
   readValue,
   type Value,
-  withProtection,
+  withMarks,
   withTag,
 } from './value.js';
 
@@ -31,7 +39,7 @@ async function keptValue(at: KeyAt, bytesMax: number): Promise<Value | null | un
   if (answer?.kind === 'none') return undefined;
   const value = answer?.kind === 'value' ? answer.value : null;
   if (value === null || value.length > value.bytes.length) return null;
-  return withProtection(at, value).catch(() => null);
+  return withMarks(at, value).catch(() => null);
 }
 
 interface Changed {
@@ -45,19 +53,21 @@ interface Changed {
 async function changeKept(
   at: KeyAt,
   bytesMax: number,
-  send: (headers: Record<string, string>) => Promise<Outcome>,
+  send: (value: Value | null) => Promise<Outcome>,
 ): Promise<Changed> {
   for (let attempt = 1; ; attempt++) {
     const value = await keptValue(at, bytesMax);
     if (value === undefined) return { outcome: null, value: null };
-    const outcome = await send(value === null ? {} : withTag(value));
-    const hasChanged = outcome.kind === 'not-done' && outcome.status === 412;
+    const outcome = await send(value);
+    const hasChanged = value !== null && outcome.kind === 'not-done' && outcome.status === 412;
     if (!hasChanged || attempt === attemptsMax) return { outcome, value };
   }
 }
 
-const sendDelete = (at: KeyAt) => (headers: Record<string, string>) =>
-  change('DELETE', pathOf(at), { headers });
+const ifUnchanged = (value: Value | null) => ({ headers: value === null ? {} : withTag(value) });
+
+const sendDelete = (at: KeyAt) => (value: Value | null) =>
+  change('DELETE', pathOf(at), ifUnchanged(value));
 
 function reportDeleted(at: KeyAt, value: Value | null): void {
   reportOwnChange([at], 'gone');
@@ -87,7 +97,7 @@ export async function deleteKey(at: KeyAt): Promise<void> {
   removeUnknownNote(about);
   if (now === null) return reportDeleted(at, value);
   const text =
-    value !== null && isSameVersion(now, value)
+    value !== null && now !== 'other-type' && isSameVersion(now, value)
       ? 'The key still exists and is unchanged. You can safely retry.'
       : 'The key exists, but may have been recreated. Check it before you retry.';
   const deleteAgain = { text: 'Delete again', run: () => void deleteKey(at) };
@@ -101,14 +111,17 @@ const deletedAlready: Outcome = { kind: 'done', response: new Response() };
 export function deleteKeys(keys: readonly KeyAt[]): Promise<void> {
   if (keys.length === 1) return deleteKey(keys[0]!);
   const deleted: KeyChange[] = [];
+  let missing = 0;
   const texts = {
-    did: 'The keys were deleted.',
+    did: ({ length }: readonly KeyAt[]) =>
+      withUndoWarning('The keys were deleted.', length - missing, deleted),
     what: 'gone',
     actions: () => undoOf(deleted),
   } as const;
   return changeAll(keys, texts, async (at) => {
     const { outcome, value } = await changeKept(at, keptBytesOf(keys.length), sendDelete(at));
     if (outcome === null || (outcome.kind === 'not-done' && outcome.status === 404)) {
+      missing++;
       return deletedAlready;
     }
     if (outcome.kind === 'done' && value !== null) {
@@ -120,15 +133,18 @@ export function deleteKeys(keys: readonly KeyAt[]): Promise<void> {
 
 /** If `ms` is null, the TTL is removed. */
 export function expireKeys(keys: readonly KeyAt[], ms: number | null): Promise<void> {
-  const changed: KeyChange[] = [];
+  const changed: Undoable[] = [];
+  const did = ms === null ? 'The TTL was removed.' : `TTL set to ${span(ms)}.`;
   const texts = {
-    did: ms === null ? 'The TTL was removed.' : `TTL set to ${span(ms)}.`,
+    did: ({ length }: readonly KeyAt[]) => withUndoWarning(did, length, changed),
     what: { until: ms === null ? null : performance.now() + ms },
     actions: () => undoOf(changed),
   };
   return changeAll(keys, texts, async (at) => {
-    const { outcome, value } = await changeKept(at, keptBytesOf(keys.length), (headers) =>
-      change('POST', pathOf(at, `px=${ms ?? 0}`, '/expire'), { headers }),
+    const { outcome, value } = await changeKept(at, keptBytesOf(keys.length), (kept) =>
+      kept === null && maySwapTtl()
+        ? swapTtl(at, ms, changed)
+        : change('POST', pathOf(at, `px=${ms ?? 0}`, '/expire'), ifUnchanged(kept)),
     );
     if (outcome?.kind === 'done' && value !== null) {
       changed.push(...(await recordWrite(at, value, value.bytes)));
@@ -150,5 +166,5 @@ export async function createKey(
   if (outcome.kind === 'not-done') return outcome.status === 412 ? 'there' : outcome;
   const now = await readForSure(at);
   if (!now) return outcome;
-  return isSame(now.bytes, body) ? 'done' : 'there';
+  return now !== 'other-type' && isSame(now.bytes, body) ? 'done' : 'there';
 }

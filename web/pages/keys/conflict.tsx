@@ -22,10 +22,19 @@ function isUnchanged({ draft: { base }, conflict: { value } }: ConflictProps): b
   return value === null || base === null ? value === base : isSameVersion(value, base);
 }
 
+const changedTitle = 'This key changed while you were editing';
+
 function textsOf(props: ConflictProps): readonly [title: string, more: string] {
   const { draft, conflict } = props;
   const { leftMs } = draft;
   const key = keyTitle(draft.key);
+  if (conflict.hasOtherType) {
+    return [
+      changedTitle,
+      `Another client replaced ${key} with a value that isn't a string. Your edit is kept below, ` +
+        "but the console won't overwrite that value.",
+    ];
+  }
   if (conflict.isUnknown && isUnchanged(props)) {
     return [
       'Your edit may not have been saved',
@@ -41,10 +50,7 @@ function textsOf(props: ConflictProps): readonly [title: string, more: string] {
         'opened it.',
     ];
   }
-  return [
-    'This key changed while you were editing',
-    `Another client changed ${key}. Choose which version to keep.`,
-  ];
+  return [changedTitle, `Another client changed ${key}. Choose which version to keep.`];
 }
 
 function Version({ title, bytes }: { title: string; bytes: Uint8Array | null }) {
@@ -64,21 +70,22 @@ function Version({ title, bytes }: { title: string; bytes: Uint8Array | null }) 
 
 export function Conflict(props: ConflictProps) {
   const { draft, conflict } = props;
-  const { value } = conflict;
+  const { value, hasOtherType = false } = conflict;
   const { leaderlessSince } = useStore(cluster);
   const isLost = leaderlessSince !== null;
   const isTtlWrong = draft.ttl === 'new' && msOfText(draft.ttlText) === null;
   const [title, more] = textsOf(props);
   /** The draft as a change of the version that is in the cluster now. */
-  const onTop = { ...draft, base: value, conflict: null };
+  const onTop = { ...draft, base: hasOtherType ? draft.base : value, conflict: null };
+  const isGone = value === null && !hasOtherType;
   return (
     <div class="page">
       <PageHeader title={title} description={more} />
       <div class="versions">
-        <Version title="Current version" bytes={value?.bytes ?? null} />
+        {!hasOtherType && <Version title="Current version" bytes={value?.bytes ?? null} />}
         <Version title="Your version (unsaved)" bytes={bytesOf(draft)} />
       </div>
-      {value === null && (
+      {isGone && (
         <div class="form-row">
           <TtlField draft={onTop} />
         </div>
@@ -87,7 +94,7 @@ export function Conflict(props: ConflictProps) {
         <button
           class="btn first"
           type="button"
-          disabled={isLost || isTtlWrong}
+          disabled={isLost || isTtlWrong || hasOtherType}
           onClick={() => void save(onTop)}
         >
           Save mine
@@ -96,7 +103,7 @@ export function Conflict(props: ConflictProps) {
           Continue editing
         </button>
         <button class="btn" type="button" onClick={() => discard(draft)}>
-          {value === null ? 'Keep it deleted' : 'Discard mine'}
+          {isGone ? 'Keep it deleted' : 'Discard mine'}
         </button>
         <p class="hint">
           {isLost

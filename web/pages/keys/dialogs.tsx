@@ -7,6 +7,7 @@ import { KeyNames } from '../../parts/key-names.js';
 import { TtlInput } from '../../parts/ttl-input.js';
 import { deleteKeys, expireKeys } from './actions.js';
 import { mayUndo } from './restore.js';
+import { maySwapTtl } from './swap-ttl.js';
 import { type KeyAt, keptBytesOf } from './value.js';
 
 export function Cancel({ onClose, hasFocus = false }: { onClose: () => void; hasFocus?: boolean }) {
@@ -40,6 +41,14 @@ export interface SetTtlProps extends KeysDialogProps {
   readonly until?: number | null;
 }
 
+function ttlUndoText(keys: number): string {
+  if (!mayUndo()) return "Keys that expire can't be restored.";
+  const strings = `strings up to ${size(keptBytesOf(keys))}`;
+  return maySwapTtl()
+    ? `You can undo this for 30 seconds, but only ${strings} can be restored after they expire.`
+    : `Without permission to run EVAL, PEXPIRE and PERSIST, you can only undo this for ${strings}.`;
+}
+
 export function SetTtl({ keys, until = null, onClose }: SetTtlProps) {
   const [ttlText, setTtlText] = useState('1 h');
   useNow();
@@ -65,6 +74,7 @@ export function SetTtl({ keys, until = null, onClose }: SetTtlProps) {
       </div>
       <TtlInput isOptional hasFocus value={ttlText} onChange={setTtlText} />
       {until !== null && <p class="hint">The current TTL is {span(until - performance.now())}.</p>}
+      <p class="hint">{ttlUndoText(keys.length)}</p>
       <footer>
         <Cancel onClose={() => onClose(false)} />
         <button class="btn first" type="submit">

@@ -5,11 +5,12 @@ import { wordTitle } from '../../data/command.js';
 import { reportOutcome, showNote } from '../../data/notes.js';
 import { Dialog } from '../../parts/dialog.js';
 import { Field } from '../../parts/field.js';
+import { Wrong } from '../../parts/wrong.js';
 import { type FieldChange, type FieldOutcome, sendFieldChange } from './document-values.js';
 import { useEditObstacle } from './edit-obstacle.js';
 import { reportOwnChange } from './key-changes.js';
 import { refusalText } from './member-changes.js';
-import { unknownSave, Wrong } from './member-dialogs.js';
+import { unknownSave } from './member-dialogs.js';
 import type { KeyAt } from './value.js';
 
 /** Sends a change and shows that it was done. The user can undo it. */
@@ -21,7 +22,8 @@ async function save(change: FieldChange, title: string): Promise<FieldOutcome> {
     const undone = await save(outcome.opposite, `Undone: ${title}`);
     if (undone.kind === 'changed')
       showNote('not-done', `Couldn't undo: ${title}`, refusalText(undone));
-    else if (undone.kind !== 'done') reportOutcome(undone, { about: title });
+    else if (undone.kind !== 'done')
+      reportOutcome(undone, { about: title, retry: () => void undo(), isRepeatable: true });
   };
   showNote('done', title, '', [{ text: 'Undo', run: () => void undo() }]);
   return outcome;

@@ -36,6 +36,8 @@ export interface Draft extends KeyAt, TypedText {
 export interface FoundValue {
   /** Null if the key no longer exists. */
   readonly value: OpenedValue | null;
+  /** True if the key is no longer a string. In that case, `value` is null too. */
+  readonly hasOtherType?: boolean;
   /** True if it is unknown whether the text was saved, or will still be saved. */
   readonly isUnknown: boolean;
 }
@@ -74,7 +76,9 @@ export function discard(draft: Draft): void {
   dropDraft(draft);
   if (!isChanged(draft)) return;
   const back = () => {
-    drafts.set([...drafts.value.filter((each) => !sameKey(each, draft)), draft]);
+    const newer = draftOf(draft);
+    if (newer !== undefined) discard(newer);
+    drafts.set([...drafts.value, draft]);
     goTo(linkTo('keys', { db: String(draft.db), key: draft.key }));
   };
   showNote('done', `Discarded: ${keyTitle(draft.key)}`, 'The key was not changed.', [
@@ -123,10 +127,16 @@ async function findConflict(
   if (draftOf(draft) === undefined) return;
   if (found === undefined) {
     changeDraft(draft, { state: 'open' });
-    const about = `Result unknown: ${keyTitle(draft.key)}`;
-    return showNote('not-known', about, "Couldn't read the key. Your edit is still here.");
+    const [kind, title, why] = isUnknown
+      ? (['not-known', 'Result unknown', "Couldn't read the key."] as const)
+      : (['not-done', "Couldn't save", "The key has changed, and couldn't be read."] as const);
+    return showNote(kind, `${title}: ${keyTitle(draft.key)}`, `${why} Your edit is still here.`);
   }
   reportOwnChange([draft], found === null ? 'gone' : 'value');
+  if (found === 'other-type') {
+    const conflict = { value: null, hasOtherType: true, isUnknown };
+    return changeDraft(draft, { state: 'open', conflict });
+  }
   const value = found && (await openValue(found));
   const isThere = found !== null && isSame(found.bytes, bytes);
   if (isThere && (draft.base === null || !isSameVersion(found, draft.base))) {
@@ -149,13 +159,9 @@ export async function save(draft: Draft): Promise<void> {
   }
   // Only a key that is recreated would lose its protection.
   const { base, isProtected } = draft;
-  const outcome = await replaceValue(
-    draft,
-    base,
-    bytes,
-    ttlParameter(draft),
-    base === null && isProtected,
-  );
+  const outcome = await replaceValue(draft, base, bytes, ttlParameter(draft), {
+    isProtected: base === null && isProtected,
+  });
   if (outcome.kind === 'done') return wasSaved(draft, bytes, 'Saved on a majority of the nodes.');
   if (outcome.kind === 'not-known') {
     changeDraft(draft, { state: 'checking' });

@@ -15,7 +15,7 @@ const risksByUses = [
 export function evictionRisk(
   facts: Pick<KeyFacts, 'uses' | 'kept' | 'limitUsed' | 'isEvictable'>,
 ): string | null {
-  const { uses, kept, limitUsed = null, isEvictable = true } = facts;
+  const { uses, kept, limitUsed, isEvictable } = facts;
   if (uses === null || kept !== null || limitUsed === null) return null;
   if (!isEvictable) return "none (the policy doesn't evict this key)";
   if (limitUsed >= readsRecordedFrom) return risksByUses[uses] ?? null;

@@ -135,8 +135,7 @@ function Level({ onLoad, ...level }: LevelProps) {
       </li>
     );
   }
-  // Nodes of the previous release do not send all sums.
-  const { ownKeys, moreBytes = 0, ownBytes = 0 } = folders;
+  const { ownKeys, moreBytes, ownBytes } = folders;
   const all = inOrder(folders.folders, order);
   const some = isLong ? all : all.slice(0, shownFirst);
   const more = folders.moreFolders + all.length - some.length;

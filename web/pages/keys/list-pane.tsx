@@ -2,7 +2,7 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { KeyId } from '../../data/bytes.js';
 import { cluster, noLeaderHint } from '../../data/cluster.js';
-import { count, plural } from '../../data/format.js';
+import { clock, count, plural } from '../../data/format.js';
 import { typeName } from '../../data/key-kinds.js';
 import { goTo, linkTo } from '../../data/route.js';
 import { useRights, useValueTypes } from '../../data/session.js';
@@ -175,6 +175,19 @@ function linkToAll({ db, match, type }: KeysPlace): string {
   return linkTo('many', { db: String(db), match: patternOf(match), type });
 }
 
+/** Each update would take a scan of all keys, so the list shows when it was loaded instead. */
+function Age({ list }: { list: KeyList }) {
+  const { asOf, isBusy } = useStore(list);
+  return (
+    <span class="age">
+      As of {clock(asOf)}{' '}
+      <button class="link" type="button" disabled={isBusy} onClick={() => list.reload()}>
+        Refresh
+      </button>
+    </span>
+  );
+}
+
 function Foot({ place, list, old }: { place: KeysPlace; list: KeyList; old: OldRows | null }) {
   const { rows, found, looked, tookMs, missing } = useStore(list);
   const others = useStore(drafts).filter(({ db, key }) => db !== place.db || key !== place.key);
@@ -196,6 +209,7 @@ function Foot({ place, list, old }: { place: KeysPlace; list: KeyList; old: OldR
         <a href={linkToKeys({ ...place, db: draft.db, key: draft.key })}>{others.length} unsaved</a>
       )}
       <span class="end" />
+      {old === null && <Age list={list} />}
       <a href={linkToAll(place)}>Bulk actions…</a>
     </div>
   );

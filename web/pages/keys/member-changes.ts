@@ -9,7 +9,7 @@ import type {
 } from '../../../src/features/http/shapes/command.js';
 import type { Outcome } from '../../data/api.js';
 import { bytesOfKey, keyTitle } from '../../data/bytes.js';
-import { sendWrite, wordOf, wordTitle } from '../../data/command.js';
+import { idOfWord, sendWrite, wordOf, wordTitle } from '../../data/command.js';
 import { type NoteAction, reportOutcome, showNote } from '../../data/notes.js';
 import { reportOwnChange } from './key-changes.js';
 import type { CollectionType } from './member-kinds.js';
@@ -146,6 +146,13 @@ const hasEnded = ({ steps }: MemberChange) =>
   !isList(steps) &&
   steps.some(({ after }) => (after?.until ?? Number.POSITIVE_INFINITY) <= performance.now());
 
+/** Repeating a step is refused if it has been applied, unless a list has equal neighbors. */
+function isRepeatable({ steps }: MemberChange): boolean {
+  if (!isList(steps) || steps.what === 'set') return true;
+  const { what, expected, element } = steps;
+  return what === 'insert' && (expected === null || idOfWord(expected) !== idOfWord(element));
+}
+
 const undoOf = (title: string, opposite: MemberChange): readonly NoteAction[] => [
   { text: 'Undo', run: () => void undo(title, opposite) },
 ];
@@ -161,7 +168,12 @@ async function undo(title: string, change: MemberChange): Promise<void> {
     return showNote('done', undone, '', undoOf(undone, outcome.opposite));
   }
   if (outcome.kind === 'not-done' || outcome.kind === 'not-known') {
-    return reportOutcome(outcome, { about: title, check: () => reportOwnChange([change]) });
+    const retry = () => void undo(title, change);
+    // A button closes the note, so "Check now" would take away the only copy of the member.
+    const unknown = isRepeatable(change)
+      ? { isRepeatable: true }
+      : { check: () => reportOwnChange([change]) };
+    return reportOutcome(outcome, { about: title, retry, ...unknown });
   }
   showNote('not-done', `Couldn't undo: ${title}`, refusalText(outcome));
 }

@@ -6,8 +6,8 @@ import { bytesOfWord, idOfWord, wordOf, wordTitle } from '../../data/command.js'
 import { msOfText, span } from '../../data/format.js';
 import { Dialog } from '../../parts/dialog.js';
 import { Field } from '../../parts/field.js';
-import { Icon } from '../../parts/icon.js';
 import { KeyNames } from '../../parts/key-names.js';
+import { Wrong } from '../../parts/wrong.js';
 import {
   changeMember,
   type MemberChange,
@@ -29,16 +29,6 @@ interface MembersDialogProps {
 
 const unknownAdd = 'It may or may not have been added. Check before you add it again.';
 export const unknownSave = 'It may or may not have been saved. You can safely save again.';
-
-export function Wrong({ text }: { text: string | null }) {
-  if (text === null) return null;
-  return (
-    <p class="hint wrong" role="alert">
-      <Icon name="not-done" />
-      {text}
-    </p>
-  );
-}
 
 /** What the user chose for the TTL of a field. */
 interface ChosenTtl {

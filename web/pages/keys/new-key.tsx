@@ -54,6 +54,7 @@ export function NewKey({ db, folder, onClose, onOpen }: NewKeyProps) {
   const [member, setMember] = useState(noMember);
   const [ttlText, setTtlText] = useState('');
   const [wrong, setWrong] = useState<string | null>(null);
+  const [existing, setExisting] = useState<KeyId | null>(null);
   const [isBusy, setBusy] = useState(false);
   const ms = ttlText.trim() === '' ? null : msOfText(ttlText);
   const isTtlWrong = ttlText.trim() !== '' && ms === null;
@@ -73,13 +74,11 @@ export function NewKey({ db, folder, onClose, onOpen }: NewKeyProps) {
       const isUnknown = ended.kind === 'not-known';
       return setWrong(isUnknown ? unknownNew : ended.kind === 'done' ? null : ended.why);
     }
-    if (ended === 'done') showNote('done', `Done: ${keyTitle(at.key)}`, 'The key was created.');
-    else
-      showNote(
-        'not-done',
-        `Failed: ${keyTitle(at.key)}`,
-        "The key already exists, so it wasn't changed.",
-      );
+    if (ended === 'there') {
+      setExisting(at.key);
+      return setWrong("The key already exists, so it wasn't changed.");
+    }
+    showNote('done', `Done: ${keyTitle(at.key)}`, 'The key was created.');
     reportOwnChange([at]);
     onOpen(at.key);
   };
@@ -134,7 +133,13 @@ export function NewKey({ db, folder, onClose, onOpen }: NewKeyProps) {
       )}
       <TtlInput isOptional value={ttlText} onChange={setTtlText} />
       <footer>
-        <p class="hint">An existing key is opened instead of being overwritten.</p>
+        {existing === keyOfText(name) ? (
+          <button class="btn" type="button" onClick={() => onOpen(existing)}>
+            Open existing key
+          </button>
+        ) : (
+          <p class="hint">An existing key isn't overwritten.</p>
+        )}
         <Cancel onClose={onClose} />
         <button class="btn first" type="submit" disabled={isBusy || isInvalid}>
           Create

@@ -51,6 +51,9 @@ const driftMsMax = 500;
 /** The value is not updated while the user selects text. */
 const isSelectingText = () => getSelection()?.type === 'Range';
 
+/** The editors of a collection's members are dialogs, which close if its view is replaced. */
+const isEditingMember = () => document.querySelector('.pane.value dialog[open]') !== null;
+
 export class OpenValue extends Store<ValueState> {
   private readonly ended = new AbortController();
   private timer: ReturnType<typeof setTimeout> | undefined;
@@ -117,13 +120,14 @@ export class OpenValue extends Store<ValueState> {
     try {
       const facts = await readFacts(this.at, signal);
       if (signal.aborted) return;
+      if (facts.type !== this.value.facts?.type && isEditingMember()) return;
       const isCollection = facts.type !== 'string';
       this.set({ ...now, facts, factsAsOf: Date.now(), isCollection, isGone: false });
     } catch (error) {
       if (signal.aborted || !(error instanceof ResponseError)) throw error;
       const { status, message: trouble } = error;
-      if (status === 404) this.set({ ...now, isCollection: false, isGone: true });
-      else this.set({ ...this.value, trouble, isLate: status >= 500 });
+      if (status !== 404) this.set({ ...this.value, trouble, isLate: status >= 500 });
+      else if (!isEditingMember()) this.set({ ...now, isCollection: false, isGone: true });
     }
   }
 

@@ -3,6 +3,7 @@ import { useEffect, useState } from 'preact/hooks';
 import type { CommandReply, CommandWord } from '../../../src/features/http/shapes/command.js';
 import { ResponseError } from '../../data/api.js';
 import { idOfWord, readReply } from '../../data/command.js';
+import { isPageHidden } from '../../data/session.js';
 
 const everyMs = 2000;
 
@@ -31,7 +32,7 @@ export function useReply(
     const left = new AbortController();
     const { signal } = left;
     const load = async () => {
-      if (document.hidden) return;
+      if (isPageHidden()) return;
       try {
         const found = await readReply(db, words, signal);
         setReply((found as readonly CommandReply[] | undefined) ?? 'Too many to show.');

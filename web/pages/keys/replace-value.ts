@@ -7,34 +7,35 @@ import type { CommandAnswer, CommandWord } from '../../../src/features/http/shap
 import { change, type Outcome } from '../../data/api.js';
 import { bytesOfKey, isSame } from '../../data/bytes.js';
 import { sendWrite, wordOf } from '../../data/command.js';
-import { type KeyAt, pathOf, type Value, withTag } from './value.js';
+import { type KeyAt, type Marks, noStringStatus, pathOf, type Value, withTag } from './value.js';
 
 /**
  * `now` is null if the key must not exist. `ttl` is a parameter such as "px=500" or "keepttl". If
- * it is empty, the key does not expire. `wasProtected` gives a key with a new TTL its NOEVICT
- * protection back.
+ * it is empty, the key does not expire. The value gets the given marks, but NOEVICT only together
+ * with a new TTL.
  */
 export function replaceValue(
   at: KeyAt,
   now: Value | null,
   next: Uint8Array<ArrayBuffer>,
   ttl: string,
-  wasProtected: boolean,
+  { isProtected, isReloadable }: Marks,
 ): Promise<Outcome> {
-  const protects = wasProtected && !now?.isProtected && ttl.startsWith('px=');
-  // PUT has no equivalent of NOEVICT.
-  if (protects || now?.tag === '') {
+  const protects = isProtected && !now?.isProtected && ttl.startsWith('px=');
+  const isOnlyTtl = now !== null && now.tag !== '' && isSame(next, now.stored);
+  // A change of the TTL keeps the reloadable mark, and any other write removes it.
+  const keepsMark = isOnlyTtl && !protects && now.isReloadable;
+  const marks = [
+    ...(protects ? ['NOEVICT'] : []),
+    ...(isReloadable && !keepsMark ? ['RELOADABLE'] : []),
+  ];
+  // PUT has no equivalent of these options.
+  if (marks.length > 0 || now?.tag === '') {
     const options = ttl === '' ? [] : ttl.toUpperCase().split('=');
-    return sendCompared(
-      at,
-      now,
-      'SET',
-      [wordOf(next)],
-      protects ? [...options, 'NOEVICT'] : options,
-    );
+    return sendCompared(at, now, 'SET', [wordOf(next)], [...options, ...marks]);
   }
   const headers = now === null ? { 'if-none-match': '*' } : withTag(now);
-  if (now === null || !isSame(next, now.stored)) {
+  if (!isOnlyTtl) {
     return change('PUT', pathOf(at, ttl), { headers, body: next });
   }
   // Only the TTL changes, so the value is not written again.
@@ -46,6 +47,8 @@ export function deleteValue(at: KeyAt, now: Value): Promise<Outcome> {
   return change('DELETE', pathOf(at), { headers: withTag(now) });
 }
 
+const hasChanged: Outcome = { kind: 'not-done', status: 412, why: 'The value has changed.' };
+
 async function sendCompared(
   { db, key }: KeyAt,
   now: Value | null,
@@ -56,9 +59,9 @@ async function sendCompared(
   const condition = now === null ? ['NX'] : ['IFEQ', wordOf(now.stored)];
   const words = [name, wordOf(bytesOfKey(key)), ...before, ...condition, ...after];
   const outcome = await sendWrite(db, words);
+  if (outcome.kind === 'not-done' && outcome.status === noStringStatus) return hasChanged;
   if (outcome.kind !== 'done') return outcome;
   const { reply } = (await outcome.response.json()) as CommandAnswer;
   const isDone = reply !== null && JSON.stringify(reply) !== '{"integer":"0"}';
-  if (isDone) return outcome;
-  return { kind: 'not-done', status: 412, why: 'The value has changed.' };
+  return isDone ? outcome : hasChanged;
 }

@@ -1,12 +1,13 @@
 /** Restores keys as they were before a change of this window, unless they were changed again. */
 import type { Outcome } from '../../data/api.js';
 import { isSame, keyTitle } from '../../data/bytes.js';
-import { plural } from '../../data/format.js';
+import { count, plural } from '../../data/format.js';
 import { type NoteAction, showNote } from '../../data/notes.js';
 import { currentRights } from '../../data/session.js';
 import { changeAll } from './change-all.js';
 import { deleteValue, replaceValue } from './replace-value.js';
-import { type KeyAt, readForSure, readValue, type Value, withProtection } from './value.js';
+import { msLeft, swapTtl, type TtlChange } from './swap-ttl.js';
+import { type KeyAt, readForSure, readValue, type Value, withMarks } from './value.js';
 
 export interface KeyChange extends KeyAt {
   /** Null if the key did not exist. */
@@ -14,6 +15,10 @@ export interface KeyChange extends KeyAt {
   /** The key after the change. Null if it was deleted. */
   readonly after: Pick<Value, 'bytes' | 'tag' | 'until'> | null;
 }
+
+export type Undoable = KeyChange | TtlChange;
+
+const hasValue = (change: Undoable) => 'before' in change;
 
 /** Without PTTL, a restored key would lose its TTL. */
 export const mayUndo = () => ['get', 'pttl', 'set'].every(currentRights().may);
@@ -52,12 +57,21 @@ function whyChanged({ after }: KeyChange, now: Value | null): string | null {
 const changedAgain = 'The key has changed again, so it was left as it is.';
 const refuse = (why: string): Outcome => ({ kind: 'not-done', status: 412, why });
 
-async function restoreOne(change: KeyChange, restored: KeyChange[]): Promise<Outcome> {
+async function restoreTtl(change: TtlChange, restored: Undoable[]): Promise<Outcome> {
+  const { untilBefore, untilAfter } = change;
+  if (isPast(untilBefore)) return refuse('Its previous TTL has run out, so the new one was kept.');
+  return swapTtl(change, msLeft(untilBefore), restored, untilAfter);
+}
+
+async function restoreValue(change: KeyChange, restored: Undoable[]): Promise<Outcome> {
   const { before, db, key } = change;
   const at = { db, key };
   const found = await readForSure(at);
-  const now = found && (await withProtection(at, found).catch(() => undefined));
-  if (now === undefined) return refuse("Couldn't read the key, so it wasn't changed.");
+  if (found === 'other-type') return refuse(changedAgain);
+  const now = found && (await withMarks(at, found).catch(() => undefined));
+  if (now === undefined) {
+    return { kind: 'not-done', status: 503, why: "Couldn't read the key, so it wasn't changed." };
+  }
   const why = whyChanged(change, now);
   if (why !== null) return refuse(why);
   let outcome: Outcome;
@@ -65,9 +79,8 @@ async function restoreOne(change: KeyChange, restored: KeyChange[]): Promise<Out
     outcome = await deleteValue(at, now!);
     if (outcome.kind === 'done') restored.push({ ...at, before: now, after: null });
   } else {
-    const leftMs = before.until === null ? null : before.until - performance.now();
-    const ttl = leftMs === null ? '' : `px=${Math.max(1, Math.round(leftMs))}`;
-    outcome = await replaceValue(at, now, before.bytes, ttl, before.isProtected === true);
+    const ttl = before.until === null ? '' : `px=${msLeft(before.until)}`;
+    outcome = await replaceValue(at, now, before.bytes, ttl, before);
     if (outcome.kind === 'done') restored.push(...(await recordWrite(at, now, before.bytes)));
   }
   return outcome.kind === 'not-done' && outcome.status === 412 ? refuse(changedAgain) : outcome;
@@ -78,7 +91,8 @@ const nameOf = (keys: readonly KeyAt[]) =>
 
 const laterMs = 3_600_000;
 
-const hasExpired = (value: KeyChange['after']) => (value?.until ?? Infinity) <= performance.now();
+const isPast = (until: number | null) => until !== null && until <= performance.now();
+const hasExpired = (value: KeyChange['after']) => isPast(value?.until ?? null);
 
 /** Offers to recreate keys that have expired. Only the user can tell whether that is safe. */
 function offerExpired(changes: readonly KeyChange[]): void {
@@ -99,21 +113,39 @@ function offerExpired(changes: readonly KeyChange[]): void {
   showNote('not-done', `Couldn't restore: ${nameOf(changes)}`, why, [{ text, run }]);
 }
 
-async function restore(changes: readonly KeyChange[]): Promise<void> {
+async function restore(changes: readonly Undoable[]): Promise<void> {
   const isExpired = ({ before, after }: KeyChange) =>
     before !== null && (hasExpired(before) || hasExpired(after));
-  const expired = changes.filter(isExpired);
-  const others = changes.filter((each) => !isExpired(each));
+  const expired = changes.filter(hasValue).filter(isExpired);
+  const others = changes.filter((each) => !(hasValue(each) && isExpired(each)));
   if (expired.length > 0) offerExpired(expired);
   if (others.length === 0) return;
-  const restored: KeyChange[] = [];
-  const did = others.length === 1 ? 'The key was restored.' : 'The keys were restored.';
-  const actions = () => undoOf(restored);
-  await changeAll(others, { did, what: 'value', actions }, (each) => restoreOne(each, restored));
+  const restored: Undoable[] = [];
+  await changeAll(
+    others,
+    {
+      did: ({ length }) => (length === 1 ? 'The key was restored.' : 'The keys were restored.'),
+      what: 'value',
+      actions: () => undoOf(restored),
+      // The browser may have the only copy of a value, for example while the cache is full.
+      retry: (left) => void restore(left),
+    },
+    (each) => (hasValue(each) ? restoreValue(each, restored) : restoreTtl(each, restored)),
+  );
 }
 
+const undoableOf = (changes: readonly Undoable[]) =>
+  changes.filter((each) => !hasValue(each) || mayUndo());
+
 /** Returns the button that undoes the changes, for the notification about them. */
-export function undoOf(changes: readonly KeyChange[]): readonly NoteAction[] {
-  if (changes.length === 0 || !mayUndo()) return [];
-  return [{ text: 'Undo', run: () => void restore(changes) }];
+export function undoOf(changes: readonly Undoable[]): readonly NoteAction[] {
+  const undoable = undoableOf(changes);
+  return undoable.length === 0 ? [] : [{ text: 'Undo', run: () => void restore(undoable) }];
+}
+
+/** Adds a warning to `text` if Undo would skip some of the `total` keys that were changed. */
+export function withUndoWarning(text: string, total: number, changes: readonly Undoable[]): string {
+  const skipped = total - undoableOf(changes).length;
+  if (skipped === 0) return text;
+  return `${text} This can't be undone${skipped < total ? ` for ${count(skipped)} of them` : ''}.`;
 }

@@ -43,7 +43,7 @@ import {
   readValue,
   shownBytesMax,
   type Value,
-  withProtection,
+  withMarks,
 } from './value.js';
 
 const names: Readonly<Record<ShownAs, string>> = {
@@ -74,7 +74,7 @@ const tooLong = "Values larger than 1 MiB can't be edited in the console.";
 async function edit(at: KeyAt): Promise<void> {
   const answer = await readValue(at, { bytesMax: keptBytesMax }).catch(() => null);
   const found = answer?.kind === 'value' ? answer.value : null;
-  const value = found && (await withProtection(at, found).catch(() => null));
+  const value = found && (await withMarks(at, found).catch(() => null));
   // Saving only the beginning of a value would delete the rest.
   if (value !== null && value.length === value.bytes.length) {
     const opened = await openValue(value);

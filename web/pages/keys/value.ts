@@ -9,7 +9,7 @@ export interface KeyAt {
   readonly key: KeyId;
 }
 
-export interface Value {
+export interface Value extends Marks {
   /** The whole value, or its beginning. */
   readonly bytes: Uint8Array<ArrayBuffer>;
   readonly length: number;
@@ -19,8 +19,14 @@ export interface Value {
   readonly tag: string;
   /** Expiry on the clock of performance.now(). Null if the key does not expire. */
   readonly until: number | null;
-  /** True if NOEVICT protects the key. Only withProtection() finds that out. */
+}
+
+/** What decides whether a value may be evicted. Only withMarks() finds these out. */
+export interface Marks {
+  /** True if NOEVICT protects the key. */
   readonly isProtected?: boolean;
+  /** True if a guarded fill or SET with RELOADABLE stored the value. */
+  readonly isReloadable?: boolean;
 }
 
 /** Maximum number of bytes that are shown of a value. */
@@ -135,12 +141,11 @@ export function readFacts(
   return readJson(`v1/key-facts/${key}${db === 0 ? '' : `?db=${db}`}`, { signal });
 }
 
-/** Adds `isProtected`, which is needed to recreate the key. Rejects if no node can tell now. */
-export async function withProtection(at: KeyAt, value: Value): Promise<Value> {
-  // NOEVICT only applies to keys with a TTL.
-  if (value.until === null) return value;
+/** Adds the marks, which are needed to recreate the key. Rejects if no node can tell now. */
+export async function withMarks(at: KeyAt, value: Value): Promise<Value> {
   try {
-    return { ...value, isProtected: (await readFacts(at)).kept === 'noevict' };
+    const { kept, isMarkedReloadable = false } = await readFacts(at);
+    return { ...value, isProtected: kept === 'noevict', isReloadable: isMarkedReloadable };
   } catch (error) {
     // The key has just been deleted, or the user may not see its details.
     if (error instanceof ResponseError && error.status < 500) return value;
@@ -152,15 +157,17 @@ const retryMs = 500;
 
 /**
  * Retries until a node responds. Returns null if the key does not exist, and undefined if the user
- * may not read it or if it is no longer a string.
+ * may not read it.
  */
-export async function readForSure(at: KeyAt): Promise<Value | null | undefined> {
+export async function readForSure(at: KeyAt): Promise<Value | 'other-type' | null | undefined> {
   for (;;) {
     try {
       const answer = await readValue(at, { bytesMax: keptBytesMax });
       if (answer.kind === 'value') return answer.value;
       if (answer.kind === 'none') return null;
-      if (answer.kind === 'refused' && answer.status < 500) return undefined;
+      if (answer.kind === 'refused' && answer.status < 500) {
+        return answer.status === noStringStatus ? 'other-type' : undefined;
+      }
     } catch {
       // No node responds yet.
     }
