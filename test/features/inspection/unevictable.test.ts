@@ -1,6 +1,6 @@
 /** What a node reports about the keys that can't be evicted, and about the settings for them. */
 import { describe, expect, it } from 'vitest';
-import { findCommonPrefixes } from '../../../src/features/inspection/unevictable/common-prefixes.js';
+import { findCommonPrefixes } from '../../../src/features/inspection/unevictable/prefix-groups.js';
 import type { Notice } from '../../../src/group/node-reports.js';
 import { pass, type ScenarioNode, startNode } from '../../harness/scenario/index.js';
 

@@ -26,8 +26,8 @@ import type {
   UnevictableKeys,
   UnevictablePrefixes,
 } from '../shapes/eviction.js';
-import { endOfPart, findCommonPrefixes } from '../unevictable/common-prefixes.js';
 import { NameSample } from '../unevictable/name-sample.js';
+import { endOfPart, findCommonPrefixes } from '../unevictable/prefix-groups.js';
 import { evictableUnder } from '../unevictable/proposed-prefixes.js';
 import { neededForScan, runKeyScan } from './key-pages.js';
 

@@ -246,10 +246,10 @@ export const exportRoutes: readonly Route<ScanParts>[] = [
     about:
       'All keys that match, as lines of JSON: `key`, percent-encoded as in a path, which ' +
       '`keyEncoding` says, `type`, `ttlMs`, `noEvict` if NOEVICT protects a string, ' +
-      '`reloadable` if a string is marked as such, and the value as `value`, or as `base64` if it is ' +
-      'long or not UTF-8. For types other than strings, `base64` is what DUMP returns, and the ' +
-      'user needs permission for it. Keys are read one after the other, not all at the same ' +
-      'moment. The answer is cut off if the permissions of the user change.',
+      '`reloadable` if a string is marked as such, and the value as `value`, or as ' +
+      '`base64` if it is long or not UTF-8. For types other than strings, `base64` is what DUMP ' +
+      'returns, and the user needs permission for it. Keys are read one after the other, not ' +
+      'all at the same moment. The answer is cut off if the permissions of the user change.',
     access: 'user',
     rights: ['get', 'scan'],
     parameters: [

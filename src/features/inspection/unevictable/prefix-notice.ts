@@ -13,8 +13,8 @@ import { withEscapedStars } from '../../../settings/prefix-lists.js';
 import { decodePrefix, encodePrefix } from '../../../statemachine/api/bytes.js';
 import type { StreamedView } from '../../../statemachine/api/keys.js';
 import type { KeyScanScheduler } from '../key-scans/key-scans.js';
-import { findCommonPrefixes, type PrefixGroup, weightOf } from './common-prefixes.js';
 import { NameSample, type SampledName } from './name-sample.js';
+import { findCommonPrefixes, type PrefixGroup, weightOf } from './prefix-groups.js';
 
 /** The pause between scans grows with the number of keys, so that they take little CPU time. */
 const pauseMsMin = 10_000;
