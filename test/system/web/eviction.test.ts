@@ -90,13 +90,11 @@ describe('in the console', () => {
         .poll(() => prefixes.getByRole('listitem').allInnerTexts())
         .toEqual([
           expect.stringMatching(/^page:\s.* in 59 keys/),
-          expect.stringMatching(/^Without a prefix/),
+          expect.stringMatching(/^<img src=x onerror="document\.\s.* in 1 key/),
         ]);
       await command('CONFIG', 'SET', 'maxmemory', '140kb');
       await page.getByText(/Keys that can't be evicted take up 8\d.*% of the limit/).waitFor();
-      await see('eviction', 'unevictable', (other) =>
-        other.getByText('Without a prefix').waitFor(),
-      );
+      await see('eviction', 'unevictable', (other) => other.getByText('in 59 keys').waitFor());
       await page.getByRole('button', { name: 'Edit limit' }).click();
       await page.getByLabel('Evictable prefixes').fill('page: <img');
       await page.getByRole('button', { name: 'Save' }).click();
