@@ -23,7 +23,11 @@ async function save(change: FieldChange, title: string): Promise<FieldOutcome> {
     if (undone.kind === 'changed')
       showNote('not-done', `Couldn't undo: ${title}`, refusalText(undone));
     else if (undone.kind !== 'done')
-      reportOutcome(undone, { about: title, retry: () => void undo(), isRepeatable: true });
+      reportOutcome(undone, {
+        about: `undo of "${title}"`,
+        retry: () => void undo(),
+        isRepeatable: true,
+      });
   };
   showNote('done', title, '', [{ text: 'Undo', run: () => void undo() }]);
   return outcome;

@@ -173,7 +173,7 @@ async function undo(title: string, change: MemberChange): Promise<void> {
     const unknown = isRepeatable(change)
       ? { isRepeatable: true }
       : { check: () => reportOwnChange([change]) };
-    return reportOutcome(outcome, { about: title, retry, ...unknown });
+    return reportOutcome(outcome, { about: `undo of "${title}"`, retry, ...unknown });
   }
   showNote('not-done', `Couldn't undo: ${title}`, refusalText(outcome));
 }
