@@ -2,7 +2,6 @@
 
 import {
   memoryLimitSetting,
-  policyAtLevel,
   policyInForce,
   policySetting,
   settingsOfPolicy,
@@ -47,11 +46,6 @@ export function sharedValue(shared: Shared, name: string): string | null {
   if (commandLimits.includes(name) && isFormed(shared)) return value ?? '0';
   // The log doesn't store empty values, so for these settings, a missing value means empty.
   return [keepPrefixes, evictPrefixes, evictableQueues].includes(name) ? (value ?? '') : value;
-}
-
-/** Returns what sharedValue() would return if the setting were set to this value. */
-export function effectiveValue(shared: Shared, name: string, value: string): string {
-  return name === policySetting ? policyAtLevel(value, levelOf(shared)) : value;
 }
 
 /** Returns the names and values that the log stores for a shared setting. */

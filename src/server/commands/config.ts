@@ -4,7 +4,7 @@ import { matchesGlob } from '../../group/glob-names.js';
 import type { Group, GroupReport, SharedSettings } from '../../group/group.js';
 import { seenBy } from '../../group/nodes.js';
 import { changeRefusal } from '../../group/refusals.js';
-import { effectiveValue, sharedValue } from '../../group/shared-values.js';
+import { sharedValue } from '../../group/shared-values.js';
 import type { Args } from '../../resp/args.js';
 import { mapOf, writeValue } from '../../resp/reply-fields.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
@@ -244,9 +244,7 @@ async function share(
   const before = (name: string) =>
     sharedValue(parts.sharedSettings, name) ?? changes.find((each) => each.name === name)!.before;
   const described = [...values].map(([name, value]) =>
-    name === 'requirepass'
-      ? name
-      : `${name} from '${before(name)}' to '${effectiveValue(parts.sharedSettings, name, value)}'`,
+    name === 'requirepass' ? name : `${name} from '${before(name)}' to '${value}'`,
   );
   const outcome = await acl.change(client, args, () =>
     [...values].flatMap(([name, normalized]) => {

@@ -1,7 +1,7 @@
 /** Finds settings that may not do what an operator expects. Features add their own notices. */
 import type { Group, GroupReport, SharedSettings } from '../../group/group.js';
 import type { Notice } from '../../group/node-reports.js';
-import { effectiveValue, evictPrefixes, isFormed, sharedValue } from '../../group/shared-values.js';
+import { evictPrefixes, isFormed, sharedValue } from '../../group/shared-values.js';
 import { MiB } from '../../limits.js';
 import type { SettingsAccess } from '../../settings/settings-access.js';
 import { policySetting } from '../../statemachine/api/admission.js';
@@ -29,7 +29,7 @@ function overriding(parts: NoticeParts, name: string): string | null {
 function* ignoredSettings(parts: NoticeParts): Iterable<Notice> {
   for (const [name, configured] of parts.settings.configured) {
     const used = overriding(parts, name);
-    if (used === null || used === effectiveValue(parts.sharedSettings, name, configured)) continue;
+    if (used === null || used === configured) continue;
     yield {
       check: 'ignored-setting',
       nodes: [parts.nodeId],
@@ -44,8 +44,7 @@ function* ignoredSettings(parts: NoticeParts): Iterable<Notice> {
 /** Reports a Redis policy that tgcache lacks, or that needs a higher cluster level. */
 function* replacedPolicy({ nodeId, settings, sharedSettings }: NoticeParts): Iterable<Notice> {
   const requested = settings.requested(policySetting)?.trim().toLowerCase();
-  const normalized = settings.redisValue(policySetting)!;
-  const used = effectiveValue(sharedSettings, policySetting, normalized);
+  const used = settings.redisValue(policySetting)!;
   if (requested === undefined || requested === used) return;
   // Someone may have chosen another policy since, at any node.
   if (used !== sharedValue(sharedSettings, policySetting)) return;

@@ -2,7 +2,6 @@
 export { memoryLimitSetting, plannedMemorySetting, workLimitSetting } from '../bytes/budget.js';
 export { capacityText } from '../bytes/capacity-error.js';
 export {
-  policyAtLevel,
   policyFlags,
   policyInForce,
   policySetting,

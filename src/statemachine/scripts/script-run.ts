@@ -22,7 +22,7 @@ export interface ScriptRun extends ScriptCall {
 /** What the script has done so far. */
 interface Effects {
   hasWritten: boolean;
-  /** How far the data exceeded its limits before the first write (keyspace/state/overshoot.ts). */
+  /** How far the data exceeded its limits before the first write (keyspace/eviction/overshoot.ts). */
   excessBefore: number;
   /** The messages that it has published, which are sent when it has ended. */
   readonly messages: ScriptMessage[];

@@ -74,7 +74,7 @@ const limits: Record<string, Limit> = {
 
 /** Calls as `redis.call` takes them. None of them fails for a reason that Redis has too. */
 function randomCall(random: Prng): string {
-  const text = `string.rep('${Math.floor(fraction(random) * 10)}', ${Math.ceil(fraction(random) * 1500)})`;
+  const text = `string.rep('${random.next() % 10}', ${1 + (random.next() % 1500)})`;
   return pick(random, [
     "'LPOP', 'q:wait'",
     "'DEL', 'q:job'",
@@ -107,7 +107,8 @@ function randomScript(random: Prng, { code, costly }: Limit): readonly [string, 
   const attempt = pick(random, [
     'do HIT end',
     "if pcall(function() HIT end) then redis.call('DEL', 'q:mark') end",
-    "if coroutine.resume(coroutine.create(function() HIT end)) then redis.call('DEL', 'q:mark') end",
+    'local thread = coroutine.create(function() HIT end) ' +
+      "if coroutine.resume(thread) then redis.call('DEL', 'q:mark') end",
   ]);
   // Only an OOM before the first write is an ordinary error.
   const earliest = /BF\.|SETRANGE/.test(code ?? costly ?? '') ? 1 : 0;

@@ -43,11 +43,6 @@ export function policyFlagsToClear(before: number, level: number): string[] {
 /** The shared settings that choose the policy, together with `policySetting`. */
 export const policyFlags: readonly string[] = flagsOf(newerPolicies);
 
-/** Returns the policy that a name means at this level. */
-export function policyAtLevel(name: string, level: number): string {
-  return newerPolicies.find((each) => each.name === name && level < each.since)?.stored ?? name;
-}
-
 /** Returns the shared settings that stand for a policy. An empty value removes a flag. */
 export function settingsOfPolicy(name: string): (readonly [string, string])[] {
   const newer = newerPolicies.find((each) => each.name === name);

@@ -127,7 +127,7 @@ export const Num = {
   databaseProtectedBytes: 181,
   /** A database's generation changes with FLUSHDB ASYNC, and determines its keys' hash seed. */
   databaseGenerations: 197,
-  /** How much of their allowance scripts and moves have used (state/overshoot.ts). */
+  /** How much of their allowance scripts and moves have used (eviction/overshoot.ts). */
   overshootBytes: 213,
   /** How far the data exceeded its limits after the last of them. */
   lastExcessBytes: 214,

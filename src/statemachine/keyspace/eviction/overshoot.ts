@@ -7,10 +7,10 @@
  * that was lowered.
  */
 import { agreedLimits } from '../../../agreed-limits.js';
-import { countUnevictable } from '../eviction/unevictable.js';
 import { countedBytes, countedKeys, Num } from '../memory/header.js';
-import type { KeyspaceState } from './keyspace-state.js';
-import type { PolicyName } from './policy-numbers.js';
+import type { KeyspaceState } from '../state/keyspace-state.js';
+import type { PolicyName } from '../state/policy-numbers.js';
+import { countUnevictable } from './unevictable.js';
 
 export class Overshoot {
   private readonly nums: Float64Array;
