@@ -41,7 +41,7 @@ function* ignoredSettings(parts: NoticeParts): Iterable<Notice> {
   }
 }
 
-/** Reports a Redis policy that tgcache lacks, or that needs a higher cluster level. */
+/** Reports a Redis policy that tgcache lacks. */
 function* replacedPolicy({ nodeId, settings, sharedSettings }: NoticeParts): Iterable<Notice> {
   const requested = settings.requested(policySetting)?.trim().toLowerCase();
   const used = settings.redisValue(policySetting)!;
@@ -53,10 +53,8 @@ function* replacedPolicy({ nodeId, settings, sharedSettings }: NoticeParts): Ite
     nodes: [nodeId],
     cause: `The ${policySetting} '${requested}' isn't available, so the cluster uses '${used}'.`,
     remedy:
-      requested === normalized
-        ? `Raise the cluster level, then run CONFIG SET ${policySetting} ${requested}.`
-        : `Choose '${used}' or another policy on this node, both with CONFIG SET and in its ` +
-          'configuration.',
+      `Choose '${used}' or another policy on this node, both with CONFIG SET and in its ` +
+      'configuration.',
   };
 }
 
