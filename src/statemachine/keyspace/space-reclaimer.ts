@@ -6,6 +6,7 @@
  */
 import { agreedLimits } from '../../agreed-limits.js';
 import { Level } from '../../levels.js';
+import type { Budget } from '../bytes/budget.js';
 import {
   type EvictionPolicy,
   postponementsMax,
@@ -39,12 +40,15 @@ const Step = { stuck: 0, removed: 1, postponed: 2 } as const;
 export class SpaceReclaimer {
   private readonly nums: Float64Array;
   private readonly ints: Int32Array;
+  /** True once the running script or transaction has found nothing but spared keys to evict. */
+  private hasOnlySparedKeys = false;
 
   constructor(
     private readonly state: KeyspaceState,
     private readonly entries: Entries,
     private readonly policy: EvictionPolicy,
     private readonly names: ProtectedNames,
+    private readonly budget: Pick<Budget, 'isCommandAlone'>,
   ) {
     this.nums = state.header.nums;
     this.ints = state.header.ints;
@@ -69,6 +73,7 @@ export class SpaceReclaimer {
   /** Spares the starting write's keys from eviction, until the cache is within its limits again. */
   beginWrite(named: NamedRecords): void {
     const { header, level, ownKeys } = this.state;
+    this.hasOnlySparedKeys = false;
     if (level < Level.evictionSparesOwnKeys || !isLimited(header)) return;
     if (this.isFallingBehind) ownKeys.releaseAll();
     ownKeys.beginWrite(named, this.areEvictionsOwed);
@@ -249,6 +254,7 @@ export class SpaceReclaimer {
   }
 
   private evictOne(protectedRecord: number, shortage: Shortage): number {
+    if (this.hasOnlySparedKeys && !this.budget.isCommandAlone) return Step.stuck;
     const due = this.state.wheel.nextDue(this.nums[Num.nowMs]!, CASCADE_PER_VICTIM);
     if (due !== ABSENT && !this.isTimerOf(due, protectedRecord)) {
       this.expireDue(due, EXPIRED_PER_VICTIM);
@@ -270,7 +276,10 @@ export class SpaceReclaimer {
     return Step.removed;
   }
 
-  /** Skips a spared key. If only spared keys are left, the oldest ones become evictable again. */
+  /**
+   * Skips a spared key. If only spared keys are left, the oldest ones become evictable again, but
+   * not in the middle of a script or transaction, which may still need what it has written.
+   */
   private postpone(record: number): number {
     const { probation, main, heap, ownKeys } = this.state;
     const inRow = ++this.nums[Num.postponedInRow]!;
@@ -279,7 +288,9 @@ export class SpaceReclaimer {
     this.nums[Num.postponedInRow] = 0;
     // After a change of policy, other keys may not be in a queue yet.
     if (this.ints[Int.sweepAt]! >= 0) this.sweep();
-    else ownKeys.releaseOldest();
+    else if (this.budget.isCommandAlone || this.state.level < Level.wholeScripts)
+      ownKeys.releaseOldest();
+    else this.hasOnlySparedKeys = true;
     return Step.postponed;
   }
 

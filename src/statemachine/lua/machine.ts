@@ -362,6 +362,12 @@ export class Machine {
     return new LuaError(`${this.locationText(site)}${text}`);
   }
 
+  /** Like fault(), for a limit that Redis doesn't have. */
+  limitFault(text: string): LuaError {
+    this.budget.noteScriptLimit(`ERR ${text}`);
+    return this.fault(text);
+  }
+
   /** Creates a stack overflow error, which the caller throws. */
   overflow(detail = ''): StackOverflow {
     const text = `${this.locationText()}stack overflow${detail}`;

@@ -94,7 +94,7 @@ export class Matcher {
   }
 
   private try(start: number, from: number): number {
-    if (++this.depth > depthMax) throw this.machine.fault('pattern too complex');
+    if (++this.depth > depthMax) throw this.machine.limitFault('pattern too complex');
     try {
       return this.walk(start, from);
     } finally {

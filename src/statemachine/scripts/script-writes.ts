@@ -58,6 +58,7 @@ export function applyInScript(
   writes.hasBegunWriting ||= allowsFull || movesWhenFull(spec, level);
   applyWrite(writes, spec, args, reply);
   budget.visited(stepsOfChange(spec, keyspace.usedBytes - usedBytes));
+  effects.hasRemoved ||= keyspace.usedBytes < usedBytes || movesWhenFull(spec, level);
   const isUnchanged = mayBeRefused && keyspace.changes === changes;
   const isRefused =
     isUnchanged && budget.scriptLimit?.startsWith('OOM ') === true && level >= Level.wholeScripts;
@@ -82,7 +83,7 @@ export function rollbackCause(run: ScriptRun): string | null {
   const { writes, effects } = run;
   const limit = limitAfterEffects(run);
   if (limit !== null || !effects.hasWritten || writes!.level < Level.wholeScripts) return limit;
-  return writes!.keyspace.overshoot.coversGrowthSince(effects.excessBefore)
+  return writes!.keyspace.overshoot.coversGrowthSince(effects.excessBefore, effects.hasRemoved)
     ? null
     : noAllowanceLeft;
 }

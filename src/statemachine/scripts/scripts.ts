@@ -342,7 +342,13 @@ export class Scripts implements KnownScripts {
     if (refusal !== null) return refusal;
     const { rights, host, args, outbox } = this;
     const allowed = onlyReads ? null : writes;
-    const effects = { hasWritten: false, excessBefore: 0, messages: [], heldBytes: 0 };
+    const effects = {
+      hasWritten: false,
+      hasRemoved: false,
+      excessBefore: 0,
+      messages: [],
+      heldBytes: 0,
+    };
     return {
       name,
       keys,

@@ -135,6 +135,26 @@ function isLargeStringAlone(
 }
 
 /**
+ * Returns true for a move whose destination can't be evicted. Without space, any other destination
+ * would be evicted immediately, along with the element.
+ */
+function movesToSafeKey(context: ApplyContext, spec: WriteSpec, args: Args): boolean {
+  if (!movesWhenFull(spec, context.level)) return false;
+  const { keyspace, database } = context;
+  const key = [args.bytes, args.start(2), args.end(2)] as const;
+  const record = keyspace.find(...key, database);
+  if (record !== ABSENT && !keyspace.isEvictable(record)) return true;
+  const { names, policy } = keyspace;
+  if (names.hasPrefix(...key)) return true;
+  if (policy === 'reloadable-tlru') return !names.isReloadable(...key, database);
+  if (isVolatile(policy) && record === ABSENT) return true;
+  // A blocking move protects its destination.
+  return (
+    (spec.waiting !== undefined || names.hasName(args.text(2))) && !names.isEvictableQueue(...key)
+  );
+}
+
+/**
  * Returns false if the value wouldn't fit even after evicting every unprotected key. Such a write
  * would empty the cache for nothing.
  */
@@ -148,7 +168,7 @@ export function fitsBesideProtected(context: ApplyContext, spec: WriteSpec, args
   const needed = resultCharge(context, spec, args) ?? args.byteLength + CHARGE_OVERHEAD_BYTES;
   const missing = needed - (maxmemory - stayingBytes);
   if (missing <= 0) return true;
-  if (context.isFinishingScript || movesWhenFull(spec, context.level)) return true;
+  if (context.isFinishingScript || movesToSafeKey(context, spec, args)) return true;
   // Only commands that may need memory are refused. That excludes EVAL and its relatives
   // (`noscript`), because each write that a script makes is checked separately.
   if (!spec.flags.includes('denyoom') || spec.flags.includes('noscript')) return true;

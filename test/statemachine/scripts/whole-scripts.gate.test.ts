@@ -67,6 +67,8 @@ const limits: Record<string, Limit> = {
   'repeated random members': { code: "redis.call('SRANDMEMBER', 'q:set', -200000)" },
   'the size of a Bloom filter': { code: "redis.call('BF.RESERVE', 'q:filter', 1e-9, 1e9)" },
   "Lua's stack": { code: 'local function f(n) return n > 0 and 1 + f(n - 1) or 0 end f(15000)' },
+  "Lua's patterns": { code: "string.find(('a'):rep(300), ('a?'):rep(300))" },
+  'nesting in MessagePack': { code: "cmsgpack.unpack(('\\145'):rep(300) .. '\\1')" },
   "Lua's strings": {
     code: "local s, t = string.rep('x', 1e6), {} for i = 1, 600 do t[i] = s end table.concat(t)",
   },

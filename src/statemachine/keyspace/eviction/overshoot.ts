@@ -27,14 +27,17 @@ export class Overshoot {
     return this.excessWith(0, 0);
   }
 
-  /** Returns true if the allowance covers this many more bytes and keys. */
+  /** Returns true if the allowance covers a move that adds this many bytes and keys. */
   hasRoomFor(bytes: number, keys: number): boolean {
-    return this.covers(this.excess, this.excessWith(bytes, keys));
+    return this.covers(this.excess, this.excessWith(bytes, keys), this.allowanceBytes);
   }
 
-  /** Returns true if the allowance covers what was added since the excess was `before`. */
-  coversGrowthSince(before: number): boolean {
-    return this.covers(before, this.excess);
+  /**
+   * Returns true if the allowance covers what a script has added since the excess was `before`. One
+   * that has removed nothing only gets half, so that it can't leave the workers without any.
+   */
+  coversGrowthSince(before: number, hasRemoved: boolean): boolean {
+    return this.covers(before, this.excess, this.allowanceBytes / (hasRemoved ? 1 : 2));
   }
 
   /** Call after a script or move, with the excess before it. */
@@ -44,8 +47,8 @@ export class Overshoot {
     this.nums[Num.lastExcessBytes] = after;
   }
 
-  private covers(before: number, after: number): boolean {
-    return after <= before || this.usedAt(before) + after - before <= this.allowanceBytes;
+  private covers(before: number, after: number, bytesMax: number): boolean {
+    return after <= before || this.usedAt(before) + after - before <= bytesMax;
   }
 
   private get allowanceBytes(): number {

@@ -129,7 +129,7 @@ class Unpacker {
   value(depth = 0): Value {
     const { machine } = this;
     if (--machine.steps < 0) machine.end();
-    if (depth > readDepthMax) throw machine.fault('Bad data format in input.');
+    if (depth > readDepthMax) throw machine.limitFault('Bad data format in input.');
     const head = this.text.charCodeAt(this.need(1));
     if (head <= 0x7f) return head;
     if (head >= 0xe0) return head - 0x100;

@@ -11,8 +11,9 @@ const MiB = 2 ** 20;
 const { overshootBytesMin } = agreedLimits;
 const usedUp = /^-(EXECABORT .*)?OOM .* have used up their allowance/;
 const reserve = "local job = redis.call('LPOP', 'jobs') return redis.call('ZADD', 'held', 1, job)";
-/** Its first write needs no memory, so a full cache admits it. */
-const grow = "redis.call('DEL', 'none') return redis.call('SETRANGE', ARGV[1], ARGV[2], 'x')";
+/** Their first write needs no memory, so a full cache admits them. */
+const onlyGrow = "redis.call('DEL', 'none') return redis.call('SETRANGE', ARGV[1], ARGV[2], 'x')";
+const grow = `redis.call('RPOPLPUSH', 'jobs', 'jobs') ${onlyGrow}`;
 
 function configure(machine: CommandMachine, name: string, value: number): void {
   machine.replay(encodeSettings(machine.nowMs, 1, [[name, String(value)]]));
@@ -30,10 +31,10 @@ function full(maxmemory = MiB, level = newestLevel()): CommandMachine {
   return machine;
 }
 
-function useUp(machine: CommandMachine): void {
+function useUp(machine: CommandMachine, script = grow): void {
   let nth = 0;
   for (let bytes = MiB / 2; bytes >= 1; bytes /= 2) {
-    while (machine.run('EVAL', grow, '0', `grown:${nth++}`, String(bytes)).startsWith(':'));
+    while (machine.run('EVAL', script, '0', `grown:${nth++}`, String(bytes)).startsWith(':'));
   }
 }
 
@@ -60,8 +61,8 @@ it('scripts can only add a bounded number of keys beyond maxkeys', () => {
   configure(machine, 'maxmemory', 0);
   configure(machine, 'maxkeys', 2);
   const add = "redis.call('DEL', 'none') for i = 1, ARGV[1] do redis.call('SET', i, '') end";
-  expect(machine.run('EVAL', add, '0', '4097')).toMatch(usedUp);
-  expect(machine.run('EVAL', add, '0', '4096')).toBe('$-1\r\n');
+  expect(machine.run('EVAL', add, '0', '2049')).toMatch(usedUp);
+  expect(machine.run('EVAL', add, '0', '2048')).toBe('$-1\r\n');
 });
 
 it('scripts and moves share the allowance, also after a restart, until space is freed', () => {
@@ -73,11 +74,46 @@ it('scripts and moves share the allowance, also after a restart, until space is 
   expect(machine.run(...move)).toMatch(usedUp);
   expect(exec(machine, ['LPOP', 'jobs'], move)).toMatch(usedUp);
   expect(machine.run('LLEN', 'jobs')).toBe(':100\r\n');
-  expect(machine.run('EVAL', "return redis.call('LPOP', 'jobs')", '0')).toContain('job 0');
+  expect(machine.run('EVAL', "return redis.call('LPOP', 'jobs')", '0')).toContain('job ');
 
   machine.run('DEL', 'grown:0');
   expect(machine.run('EVAL', reserve, '0')).toBe(':1\r\n');
-  expect(machine.run(...move)).toContain('job 2');
+  expect(machine.run(...move)).toContain('job ');
+});
+
+it('scripts that remove nothing, such as rate limiters, leave enough for the workers', () => {
+  const machine = full();
+  useUp(machine, onlyGrow);
+  expect(machine.run('EVAL', onlyGrow, '0', 'more', '1')).toMatch(usedUp);
+  for (let nth = 0; nth < 100; nth++) expect(machine.run('EVAL', reserve, '0')).toBe(':1\r\n');
+});
+
+function fullOfProtectedJobs(): CommandMachine {
+  const machine = new CommandMachine([
+    ['level', String(newestLevel())],
+    ['maxmemory-policy', 'allkeys-lru'],
+    ['keep-prefixes', 'jobs'],
+  ]);
+  machine.run('RPUSH', 'jobs', 'first', 'second');
+  machine.run('SETRANGE', 'jobs:other', String(MiB), 'x');
+  configure(machine, 'maxmemory', MiB);
+  return machine;
+}
+
+it('a move is refused if its destination would be evicted immediately', () => {
+  const machine = fullOfProtectedJobs();
+  expect(machine.run('RPOPLPUSH', 'jobs', 'active')).toMatch(/^-OOM /);
+  expect(machine.run('RPOPLPUSH', 'jobs', 'jobs:active')).toContain('second');
+});
+
+it('a script keeps the keys that it has written until it ends, although nothing else can go', () => {
+  const machine = fullOfProtectedJobs();
+  const script = `redis.call('RPUSH', 'scratch', redis.call('LPOP', 'jobs'))
+    for i = 1, 100 do redis.call('HSET', 'jobs:counts', i, 1) end
+    redis.call('SET', 'left', 'over')
+    return redis.call('RPOPLPUSH', 'scratch', 'jobs:active')`;
+  expect(machine.run('EVAL', script, '0')).toContain('first');
+  expect(machine.run('EXISTS', 'jobs:active', 'left')).toBe(':1\r\n');
 });
 
 it.each(['alone', 'in a transaction'])('moves to ever new keys are bounded %s', (how) => {
