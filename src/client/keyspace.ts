@@ -8,15 +8,12 @@ import { type Argument, type Command, codeOf, type Reply } from './driver/driver
 import { TgcacheError } from './errors.js';
 import { guardKeys, isLibraryKey, loadedKeyOf } from './library-keys.js';
 import { checkName } from './names.js';
-import { ReloadableMarks } from './reloadable-marks.js';
 import { hashTagFor, hashTagOf, slotOf } from './shards/hash-slots.js';
 import type { ShardDirectory } from './shards/shard-directory.js';
 
 export class Keyspace {
   readonly directory: ShardDirectory;
   readonly identity: CommandSender['identity'];
-  /** Reports whether the cluster and the user can use SET's RELOADABLE option. */
-  readonly reloadableMarks: ReloadableMarks;
   /** The timeout for one command. */
   readonly timeoutMs: number;
   readonly prefixBytes: number;
@@ -28,7 +25,6 @@ export class Keyspace {
   ) {
     this.directory = sender.directory;
     this.identity = sender.identity;
-    this.reloadableMarks = new ReloadableMarks(sender);
     this.timeoutMs = sender.timeoutMs;
     this.prefixBytes = Buffer.byteLength(prefix);
   }
@@ -40,11 +36,6 @@ export class Keyspace {
   };
   readonly read = (command: Command): Promise<Reply> => this.sender.read(command);
   readonly write = (command: Command): Promise<Reply> => this.sender.write(command);
-
-  /** Returns the SET options that let a full cluster evict this key, if its shard has any. */
-  async reloadableOptions(key: string): Promise<readonly string[]> {
-    return (await this.reloadableMarks.isAvailableFor(this.fullKey(key))) ? ['RELOADABLE'] : [];
-  }
 
   /**
    * Returns the full name of a library key that belongs to the application's `key`, such as the

@@ -10,7 +10,6 @@
 
 import { randomBytes } from 'node:crypto';
 import { elapsedMs } from './clock.js';
-import { isTooNew } from './connect/outcome.js';
 import type { Reply } from './driver/driver.js';
 import { TgcacheError } from './errors.js';
 import type { Keyspace } from './keyspace.js';
@@ -134,11 +133,7 @@ export class TagVersions {
   private async retain(key: string, version: string): Promise<boolean> {
     const { write, fullKey } = this.keyspace;
     const options = ['PX', String(unusedVersionMs), 'NX', 'GET', 'RETAIN'];
-    const found = await write(['SET', fullKey(key), newVersion(), ...options]).catch((error) => {
-      // The version was copied from a newer cluster to one that has no marks.
-      if (isTooNew(error)) return version;
-      throw error;
-    });
+    const found = await write(['SET', fullKey(key), newVersion(), ...options]);
     if (String(found) !== version) {
       this.known.delete(key);
       return false;
@@ -175,15 +170,10 @@ export class TagVersions {
     return created;
   }
 
-  private async createForLoad(key: string, ttlMs: number | null): Promise<string> {
-    const { keyspace } = this;
+  private createForLoad(key: string, ttlMs: number | null): Promise<string> {
     // If a guard were evicted, the cluster would refuse the fills of all running loads.
     const isGuard = tagOf(key) === null;
-    const options = isGuard ? ['NOEVICT'] : await keyspace.reloadableOptions(key);
-    return this.readOrCreate(key, ttlMs, options).catch((error: unknown) => {
-      keyspace.reloadableMarks.failed(error);
-      throw error;
-    });
+    return this.readOrCreate(key, ttlMs, [isGuard ? 'NOEVICT' : 'RELOADABLE']);
   }
 
   /** Makes the versions of these tags exist for at least `ttlMs`, unless they are invalidated. */

@@ -135,7 +135,7 @@ export class Writes<T> {
 
   /**
    * Deletes these keys' load leases and their notes that there is no value. Other processes then
-   * stop waiting for outdated loads, and a 0.14.0 process that relies on its lease stores nothing.
+   * stop waiting for outdated loads, and those loads can no longer turn their leases into notes.
    */
   async forgetLoads(keys: readonly string[]): Promise<void> {
     const { keyspace } = this;

@@ -58,7 +58,7 @@ export async function identityIn(answer: Promise<unknown>): Promise<NodeIdentity
   } catch (error) {
     if (codeOf(error) === null || refusesLogin(error)) throw error;
     if (!/^ERR unknown subcommand/i.test((error as Error).message)) return unnamed;
-    const text = 'this node is too old for the library: upgrade the cluster to 0.14.0 or later';
+    const text = 'this node is too old for the library: upgrade the cluster to 0.15.0 or later';
     throw new TgcacheError('UNSUPPORTED', text, error);
   }
 }

@@ -1,9 +1,7 @@
 /** Which of the library's keys a full cluster evicts under the default policy. */
 import { beforeEach, expect, it } from 'vitest';
-import { Level } from '../../../src/levels.js';
 import { hostApplications } from '../../harness/scenario/applications.js';
 import { pass, type ScenarioNode, startNode } from '../../harness/scenario/index.js';
-import { startMixed } from '../../harness/scenario/situations.js';
 import { cacheAt } from '../application.js';
 
 beforeEach(hostApplications);
@@ -97,24 +95,4 @@ it('an update starts over if the tag of the loaded value is evicted meanwhile', 
     return 2;
   });
   expect([seen, await cache.get('k')]).toEqual([[1, undefined], 2]);
-});
-
-it("doesn't raise the level of an upgraded cluster, and marks tags once it rises", async () => {
-  const cluster = await startMixed(Level.reloadableKeys - 1);
-  const { leader } = cluster;
-  const older = cluster.node('n3');
-  await older.stop();
-  older.sim.level = Level.reloadableKeys;
-  await older.start();
-  await cluster.ready();
-  const cache = await cacheAt(leader, { singleFlight: 'cluster', missTtl: '1s' });
-  await cache.getOrLoad('row', () => 1, { tags: ['early'] });
-  await cache.getOrLoad('absent', () => undefined);
-  await cache.set('own', 2, { tags: ['early'] });
-  expect([leader.group.level, cache.stats.fillsFailed]).toEqual([Level.reloadableKeys - 1, 0]);
-
-  await leader.command('CONFIG', 'SET', 'maxmemory-policy', 'reloadable-tlru');
-  await pass(6000);
-  await cache.getOrLoad('late', () => 1, { tags: ['late'] });
-  expect(await evictAll(leader)).toEqual(['p:\0tag:early', 'p:own', 'p:row']);
 });

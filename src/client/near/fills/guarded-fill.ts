@@ -80,10 +80,8 @@ export class GuardedFill<T> {
   async storeMiss(ttlMs: number): Promise<boolean> {
     if (this.lease !== null) {
       // The note has the same key as the lease, which every invalidation of this value deletes.
-      const { store, key } = this.read.target;
-      const mark = await store.keyspace.reloadableOptions(key);
-      const ofNote = ['IFEQ', this.lease.token, ...mark];
-      return writeMissNote(this.read, ttlMs, { ofNote, ofTags: mark });
+      const ofNote = ['IFEQ', this.lease.token, 'RELOADABLE'];
+      return writeMissNote(this.read, ttlMs, { ofNote, ofTags: ['RELOADABLE'] });
     }
     if (this.notePosition === null) return false;
     const condition = this.condition(this.notePosition);

@@ -123,7 +123,6 @@ export class Ticket<T> {
   private ask(send: () => Promise<boolean>): Promise<boolean | null> {
     const { store, key } = this.read.target;
     const explain = (error: unknown): never => {
-      store.keyspace.reloadableMarks.failed(error);
       if (codeOf(error) !== 'WRONGTYPE') throw error;
       const name = store.keyspace.fullKey(key);
       const text = `${name} is not a string, so the loaded value cannot be stored there`;
