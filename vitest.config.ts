@@ -73,6 +73,8 @@ const quick = (name: string, include: string[], exclude: string[] = []): Options
     '--heap-growing-percent=400',
     '--min-semi-space-size=16',
     '--single-threaded-gc',
+    // Many tests have no use for a TTL, and a passing run prints no warnings.
+    '--disable-warning=TGCACHE_TAGS_WITHOUT_TTL',
     ...rareCollections,
   ],
 });

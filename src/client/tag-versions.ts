@@ -54,8 +54,6 @@ const reloadableSign = '~';
 /** The TTL of a version that was created by chance. Whoever uses it extends it. */
 const unusedVersionMs = 60_000;
 
-const newVersion = (): string => randomBytes(9).toString('base64url');
-
 export class TagVersions {
   /** Both maps are indexed by the key that holds the version. */
   private readonly known = new Map<string, Known>();
@@ -72,6 +70,23 @@ export class TagVersions {
 
   forgetAll(): void {
     this.known.clear();
+  }
+
+  /**
+   * Returns true if a version was created under this prefix. A cache with a shorter or longer one
+   * can read the same value, but looks for its tags in the wrong place.
+   */
+  isOwn(version: string): boolean {
+    return version.endsWith(this.versionEnding);
+  }
+
+  /** All prefixes of one key differ in length, so that is enough to tell them apart. */
+  private get versionEnding(): string {
+    return `.${this.keyspace.prefixBytes}`;
+  }
+
+  private newVersion(): string {
+    return randomBytes(9).toString('base64url') + this.versionEnding;
   }
 
   /**
@@ -133,7 +148,7 @@ export class TagVersions {
   private async retain(key: string, version: string): Promise<boolean> {
     const { write, fullKey } = this.keyspace;
     const options = ['PX', String(unusedVersionMs), 'NX', 'GET', 'RETAIN'];
-    const found = await write(['SET', fullKey(key), newVersion(), ...options]);
+    const found = await write(['SET', fullKey(key), this.newVersion(), ...options]);
     if (String(found) !== version) {
       this.known.delete(key);
       return false;
@@ -207,7 +222,7 @@ export class TagVersions {
     options: readonly string[] = [],
   ): Promise<string> {
     const { keyspace } = this;
-    const made = (options.includes('RELOADABLE') ? reloadableSign : '') + newVersion();
+    const made = (options.includes('RELOADABLE') ? reloadableSign : '') + this.newVersion();
     const expiry = ttlMs === null ? [] : ['PX', String(2 * ttlMs)];
     const sentAtMs = elapsedMs();
     const found = await keyspace.write([

@@ -8,7 +8,7 @@
  *
  * For example, this value has the tag `users`. The literal word `tags` marks the format:
  *
- *     {"name":"Ada"} NUL {"users":"Jx0cM2kPq1aB"} NUL tags NUL
+ *     {"name":"Ada"} NUL {"users":"Jx0cM2kPq1aB.5"} NUL tags NUL
  */
 
 const separator = 0;

@@ -12,6 +12,7 @@ import { refuseUnknown } from './option-checks.js';
 import { prepared } from './prepared-write.js';
 import { type TagVersions, tagAttemptsMax, tagConflict } from './tag-versions.js';
 import { noTags, type Versions, withTags } from './tagged.js';
+import { warnOfTagsWithoutTtl } from './warnings.js';
 import { type Turn, WriteOrder } from './write-order.js';
 
 /**
@@ -71,6 +72,7 @@ export class Writes<T> {
         keyspace.write(['SET', fullKey, withTags(bytes, versions), ...expiryArguments(ttlMs)]),
       );
     const written = { keys: [key], tags, overwrites: true };
+    if (tags.length > 0 && ttlMs === null) warnOfTagsWithoutTtl();
     if (tags.length > 0) return this.order.run(written, this.taggedWrite(tags, ttlMs, send));
     return this.order.run(written, async ({ pass }) => {
       const sent = send(noTags);

@@ -19,6 +19,7 @@ import { clearInterval, Timer } from '../timers.js';
 import { bounded } from '../waiting.js';
 import { type EntryOptions, parseEntryOptions, storedMsFor, Writes } from '../writes.js';
 import type { Entry } from './entry.js';
+import { InvalidatedValues } from './invalidated-values.js';
 import { type BatchLoader, BatchSource } from './loads/batch-source.js';
 import { isAnswer } from './loads/load.js';
 import { type Loader, type LoaderSource, singleSource } from './loads/loader-calls.js';
@@ -135,6 +136,7 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
   private readonly updates: Updates<T>;
   private readonly loads: Loads<T>;
   private readonly pending: PendingInvalidations;
+  private readonly invalidated: InvalidatedValues;
   private readonly counts = {
     hits: 0,
     misses: 0,
@@ -179,6 +181,7 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     const { tags } = this.store;
     this.writes = new Writes(this.store.keyspace, tags, this.settings.codec);
     this.updates = new Updates(this.store, tags, this.writes);
+    this.invalidated = new InvalidatedValues(this.store.keyspace, this.store.onError);
     this.loads = new Loads({
       store: this.store,
       encode: (value) => this.writes.encode(value),
@@ -545,7 +548,10 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     this.counts.misses++;
     this.loads.storeNow(key);
     try {
-      return (await this.store.read(key, this.settings.loads)).value;
+      const { value, raw, isInvalidated } = await this.store.read(key, this.settings.loads);
+      // A running load replaces the value, and the cluster would refuse its fill after a deletion.
+      if (isInvalidated && !this.loads.isLoading(key)) this.invalidated.delete(key, raw!);
+      return value;
     } catch (error) {
       if (error === unproven) return undefined;
       throw error;

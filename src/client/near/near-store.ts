@@ -62,6 +62,8 @@ export interface ReadValue<T> {
    * True if `withMiss` was set, and the cluster has a valid note that the loader found no value.
    */
   readonly isMissing: boolean;
+  /** True if the key has a value, but the cluster shows that one of its tags has changed. */
+  readonly isInvalidated: boolean;
   /** The codec's error if it couldn't decode the value. In that case, `value` is `undefined`. */
   readonly unreadable: Error | null;
   /** The cluster's reply, with the bytes and log position of every key that was read. */
@@ -335,7 +337,8 @@ export class NearStore<T> implements FeedsUser {
         for (const tag of others) asked.add(tag);
         continue;
       }
-      const isValid = stored !== null && haveTagsOf(answer, tags) && !pending.covers(key, tags);
+      const hasCurrentTags = haveTagsOf(answer, tags);
+      const isValid = stored !== null && hasCurrentTags && !pending.covers(key, tags);
       if (
         stored !== null &&
         !isValid &&
@@ -352,9 +355,11 @@ export class NearStore<T> implements FeedsUser {
       const versions = isValid ? tags : noTags;
       const isMissing = isValid && raw === null;
       const position = answer.positionOf(key);
-      const found = { value, raw, versions, dueMs, isMissing, unreadable, answer, position };
-      if (unreadable === null) this.keep(key, found, watch);
-      return found;
+      const kept = { value, raw, versions, dueMs, isMissing, answer, position };
+      if (unreadable === null) this.keep(key, kept, watch);
+      const isInvalidated =
+        raw !== null && !hasCurrentTags && [...tags.values()].some((each) => this.tags.isOwn(each));
+      return { ...kept, unreadable, isInvalidated };
     }
   }
 

@@ -11,6 +11,7 @@ import { prepared } from '../prepared-write.js';
 import { type TagVersions, tagAttemptsMax, tagConflict } from '../tag-versions.js';
 import { type Versions, withTags } from '../tagged.js';
 import { clearTimeout, setTimeout } from '../timers.js';
+import { warnOfTagsWithoutTtl } from '../warnings.js';
 import { expiryArguments, storedMsFor, type Ttl, type Writes } from '../writes.js';
 import type { NearStore, ReadValue } from './near-store.js';
 import type { LoadSettings } from './options.js';
@@ -115,11 +116,11 @@ export class Updates<T> {
     const newTags = tags ?? (isThere ? null : defaults.tags);
     if (newTags === null && versions.size > 0 && !(await this.tags.retainAll(versions)))
       return false;
+    const ttlMs = keepsTtl ? leftMs : newTtlMs;
+    if (newTags?.length && ttlMs === null) warnOfTagsWithoutTtl();
     const stored = withTags(
       this.writes.encode(value),
-      newTags === null
-        ? versions
-        : await this.currentVersions(newTags, keepsTtl ? leftMs : newTtlMs),
+      newTags === null ? versions : await this.currentVersions(newTags, ttlMs),
     );
     const reply = await prepared(
       Promise.all([

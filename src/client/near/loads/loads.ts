@@ -89,6 +89,10 @@ export class Loads<T> {
       : this.follow(call, this.loadFor(call));
   }
 
+  isLoading(key: string): boolean {
+    return this.open.has(key);
+  }
+
   /** Sends a key's queued fill now, so that a following read sees the value that callers have. */
   storeNow(key: string): void {
     if (this.open.get(key)?.some(({ isQueued }) => isQueued)) this.queue.flush();
