@@ -94,6 +94,8 @@ const shared = [
   'src/agreed-limits',
   'src/errors',
   'src/version',
+  // The library can't import server code, so it has the texts that both sides need.
+  'src/client/refusal-texts',
 ];
 /** Files of types that all but the core may look at. */
 const openTypes = [

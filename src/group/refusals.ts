@@ -1,5 +1,6 @@
 /** The errors that clients receive when the node or the cluster cannot accept a command. */
 
+import { closingErrors, fullDiskOnceError, tooNewPhrase } from '../client/refusal-texts.js';
 import type { Args } from '../resp/args.js';
 import {
   fullText,
@@ -18,16 +19,10 @@ export const noAuth = 'NOAUTH Authentication required.';
 /** The error for a command that was checked against different users than the leader's. */
 export const usersChanging = 'TRYAGAIN users are being changed; the command was not executed';
 
-export const stuckError =
-  'CLUSTERDOWN the disk of this node does not keep up: send the command to another node';
-
-export const wrongDataError =
-  'CLUSTERDOWN the data of this node needs repair; the command was not executed: use another node';
+export const stuckError = closingErrors.stuck;
+export const wrongDataError = closingErrors.wrongData;
 
 const fullDiskError = 'OOM the cluster is out of disk space; the command was not executed';
-/** For a TGCACHE ONCE write. The client library matches this text, and doesn't resend the write. */
-const fullDiskOnceError =
-  'TRYAGAIN the cluster is out of disk space for this command; it was not executed';
 /** For all commands of a forwarded batch, some of which may fit when they are sent again. */
 export const fullDiskBatchError =
   'TRYAGAIN the cluster is out of disk space; the command was not executed';
@@ -173,12 +168,12 @@ const heldLevel = 'auto-raise-level is no, so send TGCACHE RAISE-LEVEL to end th
 
 /**
  * Returns the error for a command that is too new for the cluster. `need` says what all nodes would
- * have to do. Released clients match the beginning of this error.
+ * have to do.
  */
 function tooNew(spec: Partial<SpecBase>, args: Args, need: string, reason: string): string {
   const { container, name } = args.attempt === null ? spec : onceName;
   const full = container === undefined ? name : `${container}|${name}`;
-  return `ERR '${full}' is for clusters whose nodes all ${need}: ${reason}`;
+  return `ERR '${full}' ${tooNewPhrase} ${need}: ${reason}`;
 }
 
 function unknownMembers(group: GroupView): string {

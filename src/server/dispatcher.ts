@@ -15,6 +15,7 @@ import { limits } from '../limits.js';
 import type { Clock } from '../ports.js';
 import { Args } from '../resp/args.js';
 import { execSpec } from '../statemachine/api/commands.js';
+import { namesOrderedSession } from '../statemachine/api/sessions.js';
 import { fullName, type KeyspaceSpec, type WriteSpec } from '../statemachine/api/specs.js';
 import type { Acl } from './acl/acl.js';
 import { provisionalRefusal } from './acl/provisional.js';
@@ -34,11 +35,12 @@ import { serverLimits } from './limits.js';
 import type { LiveSettings } from './live-settings.js';
 import type { LocalSpec, Outcome } from './local-spec.js';
 import type { UsageMeter } from './metrics/usage.js';
-import { alreadyOnce, attemptFault, noWrite, onlyExec, splitOnce } from './once.js';
+import { alreadyOnce, attemptFault, blocksInOrder, noWrite, onlyExec, splitOnce } from './once.js';
 import type { HeldPublishers } from './pushes/held-publishers.js';
 import type { HeldSubscribers } from './pushes/held-subscribers.js';
 import type { Monitors } from './pushes/monitors.js';
 import { RefusedPipelines } from './refused-pipelines.js';
+import { isFinal, SkippedNumbers } from './skipped-numbers.js';
 
 export interface DispatcherParts {
   readonly nodeId: string;
@@ -131,6 +133,9 @@ export class Dispatcher {
     monotonicMs: () => this.parts.clock.monotonicMs(),
   });
   private readonly command = new Args();
+  private readonly skippedNumbers = new SkippedNumbers();
+  /** True if the current TGCACHE ONCE command is over without having reached the log. */
+  private isSkipped = false;
 
   constructor(private readonly parts: DispatcherParts) {}
 
@@ -238,7 +243,11 @@ export class Dispatcher {
   private dispatchOnce(client: Client, once: AnySpec, args: Args): Stall | null {
     if (args.attempt !== null) return this.refuse(client, alreadyOnce, once);
     splitOnce(args, this.attempt, this.command);
+    const attempt = this.skippedNumbers.bridge(client, this.attempt);
+    this.command.attempt = attempt;
+    this.isSkipped = false;
     const stall = this.dispatch(client, this.command);
+    if (this.isSkipped && stall === null) this.skippedNumbers.add(client, attempt);
     // Releases the buffer, which may be large.
     this.attempt.reset(nothing);
     this.command.reset(nothing);
@@ -259,6 +268,9 @@ export class Dispatcher {
       if (error !== null) return this.fail(client, error, spec);
       const { waiting } = spec;
       const blocks = waiting !== undefined && waiting.reads?.timeoutMs(args) !== null;
+      if (blocks && attempt !== null && namesOrderedSession(attempt)) {
+        return this.fail(client, blocksInOrder, spec);
+      }
       const writes = blocks ? this.parts.extensions.blockingWrites : null;
       if (writes !== null) return this.runBlocking(writes, client, spec, args);
       // A large command's buffer can become the log entry. But MONITOR still has to read the
@@ -277,6 +289,7 @@ export class Dispatcher {
       if (error !== null) return this.fail(client, error, spec);
     }
     args.attempt = null;
+    this.isSkipped = true;
     return this.submit(client, spec, args);
   }
 
@@ -459,12 +472,14 @@ export class Dispatcher {
     return this.replyError(client, error);
   }
 
-  private fail(client: Client, error: string, spec: AnySpec): null {
+  /** Replies that a command has failed, for example because of its arguments. */
+  fail(client: Client, error: string, spec: AnySpec): null {
     this.parts.usage.failed(spec);
     return this.replyError(client, error);
   }
 
   private replyError(client: Client, error: string): null {
+    this.isSkipped ||= isFinal(error);
     client.replyError(error);
     return null;
   }

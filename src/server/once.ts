@@ -9,14 +9,20 @@
  *
  * A client may send `number:oldest` instead of the number. `oldest` is the lowest number whose
  * reply it still lacks, so `7:5` confirms that it has received all replies below 5. Clients only
- * use that form if the session's name has a dot before the mark, so every new name has one.
+ * use that form if the session's name has a dot before the mark, so every new name has one. An
+ * ordered session also takes `number:oldest:previous`, where `previous` is the highest such number.
  */
 
 import { createHash } from 'node:crypto';
 import type { Random } from '../ports.js';
 import type { Args } from '../resp/args.js';
 import { parseInt64 } from '../statemachine/api/bytes.js';
-import { numberEndIn, unknownSession } from '../statemachine/api/sessions.js';
+import {
+  fieldEndIn,
+  namesOrderedSession,
+  orderedMark,
+  unknownSession,
+} from '../statemachine/api/sessions.js';
 import type { User } from './acl/user.js';
 
 /** Positions of the session and of the inner command among the arguments. */
@@ -29,6 +35,9 @@ const nameLengthMax = 64;
 
 const wrongNumber = `ERR the number of an attempt must be from 1 to ${Number.MAX_SAFE_INTEGER}`;
 const wrongOldest = 'ERR in number:oldest, the oldest number must be from 1 to the number';
+const wrongPrevious = 'ERR in number:oldest:previous, the previous number must be below the number';
+export const blocksInOrder =
+  'ERR a blocking command needs a session that was opened without ORDERED';
 export const onlyExec =
   'ERR in a transaction, use TGCACHE ONCE only with EXEC; it then applies to the whole transaction';
 export const alreadyOnce = 'ERR TGCACHE ONCE cannot contain another TGCACHE ONCE';
@@ -49,9 +58,9 @@ function markOf(user: User): string {
 }
 
 /** Returns a random secret that only this user can use. */
-export function newSecret(user: User, random: Random): string {
+export function newSecret(user: User, random: Random, isOrdered: boolean): string {
   const secret = random.bytes(secretBytes).toString('base64url');
-  return `${secret}.${markOf(user)}`;
+  return `${isOrdered ? orderedMark : ''}${secret}.${markOf(user)}`;
 }
 
 /** Points `attempt` and `command` to the two parts of the arguments. */
@@ -68,12 +77,9 @@ export function withoutAttempt(args: Args): Args {
   return isOnce ? args.from(commandAt) : args;
 }
 
-/**
- * Returns an error text, or null if the attempt is valid. Its arguments are the session, and
- * `number` or `number:oldest`.
- */
+/** Returns an error text, or null if the attempt is valid. */
 export function attemptFault(user: User, attempt: Args): string | null {
-  const numberEnd = numberEndIn(attempt);
+  const numberEnd = fieldEndIn(attempt);
   const number = parseInt64(attempt.bytes, attempt.start(1), numberEnd);
   if (number === null || number < 1 || number > Number.MAX_SAFE_INTEGER) return wrongNumber;
   const length = attempt.length(0);
@@ -84,6 +90,11 @@ export function attemptFault(user: User, attempt: Args): string | null {
     if (attempt.bytes[start + at] !== mark.charCodeAt(at)) return unknownSession;
   }
   if (numberEnd === attempt.end(1)) return null;
-  const oldest = parseInt64(attempt.bytes, numberEnd + 1, attempt.end(1));
-  return oldest === null || oldest < 1 || oldest > number ? wrongOldest : null;
+  const oldestEnd = fieldEndIn(attempt, numberEnd + 1);
+  const oldest = parseInt64(attempt.bytes, numberEnd + 1, oldestEnd);
+  if (oldest === null || oldest < 1 || oldest > number) return wrongOldest;
+  if (oldestEnd === attempt.end(1)) return null;
+  if (!namesOrderedSession(attempt)) return wrongOldest;
+  const previous = parseInt64(attempt.bytes, oldestEnd + 1, attempt.end(1));
+  return previous === null || previous < 0 || previous >= number ? wrongPrevious : null;
 }

@@ -1,7 +1,7 @@
 /**
  * Keeps a command from waiting if its client sent it before hearing that an earlier numbered write
- * was refused. It would get a new deadline and might be executed, and the client could then no
- * longer resend the earlier writes in order. Refused together, they can all be resent.
+ * was refused. It would get a new deadline, and the client can't resend anything until it has all
+ * the replies. In an unordered session, it might also overtake the refused write.
  */
 import { limits } from '../limits.js';
 import type { Clock } from '../ports.js';

@@ -4,7 +4,8 @@
  *
  * Writes are numbered. Each carries this pipeline's session and a sequence number, under which the
  * nodes store its first reply (TGCACHE ONCE). So a write is never executed twice, however often it
- * is sent. A write that was refused is only resent if that keeps the writes in order.
+ * is sent. The session is ordered, so once a node has refused a write, the cluster refuses the later
+ * ones too, and they are all resent with the same numbers.
  */
 
 import { monotonicMs } from '../clock.js';
@@ -14,9 +15,8 @@ import { clearInterval, setInterval, setTimeout, type Timer } from '../timers.js
 import { pause } from '../waiting.js';
 import type { CommandArguments, Connection } from './connection.js';
 import { InFlight } from './in-flight.js';
-import { firstRank, Operation } from './operation.js';
+import { Operation } from './operation.js';
 import {
-  endsConnection,
   isRejectedBeforeLookup,
   movedIn,
   outcomeOf,
@@ -24,9 +24,11 @@ import {
   shownName,
   UncertainError,
 } from './outcome.js';
-import { RefusedWrites } from './refused-writes.js';
 import { Route, type RouteParts, type Traffic } from './route.js';
+import { Sessions } from './sessions.js';
 import { SilenceDetector } from './silence.js';
+import { UnorderedWrites } from './unordered-writes.js';
+import type { WriteSession } from './write-session.js';
 
 /**
  * The maximum number of operations in flight. It must stay below 4096, because nodes only keep the
@@ -86,7 +88,7 @@ function refusesReads(connection: Connection): boolean {
 }
 
 function inSendingOrder(one: Operation, other: Operation): number {
-  return one.rank - other.rank || one.at - other.at;
+  return one.at - other.at;
 }
 
 export class CommandPipeline implements Traffic {
@@ -104,9 +106,18 @@ export class CommandPipeline implements Traffic {
   /** The operation that must be answered before others are sent. Null if there is none. */
   private alone: Operation | null = null;
   private readonly inFlight = new InFlight();
-  private readonly refused = new RefusedWrites();
-  /** The connection whose node is about to close it, until nothing is left in flight. */
-  private ended: Connection | null = null;
+  private readonly sessions: Sessions;
+  private readonly unordered: UnorderedWrites;
+  /** The number of numbered writes in flight, and the one session that they all belong to. */
+  private writesInFlight = 0;
+  private sessionInFlight: WriteSession | null = null;
+  /** True while a write waits to be resent until nothing is left in flight. */
+  private isDraining = false;
+  /**
+   * True if that write only lacked a number that the client has moved past. Nothing will delay it
+   * again, so the reads behind it are repeated too, and see its effect.
+   */
+  private repeatsReads = false;
   /**
    * Operations to be sent again. They return to their original positions among the waiting ones.
    */
@@ -116,10 +127,6 @@ export class CommandPipeline implements Traffic {
   private holdCount = 0;
   /** True while flow() is running. */
   private isFlowing = false;
-  private session: Promise<string> | string | null = null;
-  private newestNumber = 0;
-  /** The numbered operations in order, starting with the oldest one that is unanswered. */
-  private numbered: Operation[] = [];
   private ticker: Timer | null = null;
   private tickedAtMs = 0;
   /** The number of unfinished recovery steps. Each replaces an operation that was in flight. */
@@ -129,6 +136,22 @@ export class CommandPipeline implements Traffic {
   constructor(private readonly parts: PipelineParts) {
     this.route = new Route({ ...parts, traffic: this });
     this.silence = new SilenceDetector(this.route, this.inFlight);
+    const ask = (...args: CommandArguments) => this.ask(...args);
+    this.unordered = new UnorderedWrites({
+      route: this.route,
+      ask,
+      isErrorReply: parts.isErrorReply,
+      onOvertaken: (operation) => {
+        const { reason } = operation;
+        this.giveUp(operation, `a later write overtook it after ${reasonText(reason)}`, reason);
+      },
+    });
+    this.sessions = new Sessions({
+      ask,
+      unordered: this.unordered,
+      onOpened: () => this.flow(),
+      onRefused: (error) => this.refuseWrite(error),
+    });
   }
 
   /** Connects. Rejects if no node answers within the time limit. */
@@ -155,7 +178,6 @@ export class CommandPipeline implements Traffic {
       const deadline = monotonicMs() + this.parts.timeoutMs;
       const send = (connection: Connection) => connection.send(args);
       const question = new Operation(kind, null, deadline, send, resolve, reject);
-      question.rank = firstRank;
       this.again.push(question);
       if (this.ticker === null) this.startTicker();
       this.flow();
@@ -189,7 +211,7 @@ export class CommandPipeline implements Traffic {
   /** Removes and returns the operations that match `isChosen` and can't have been executed. */
   takeUnsent(isChosen: (operation: Operation) => boolean): ReadonlySet<Operation> {
     const isUnsent = (each: Operation) =>
-      !this.inFlight.has(each) && !this.refused.has(each) && !this.mayHaveExecuted(each);
+      !this.inFlight.has(each) && !this.unordered.has(each) && !this.mayHaveExecuted(each);
     const taken = new Set(this.operations.filter((each) => isUnsent(each) && isChosen(each)));
     this.again = this.again.filter((each) => !taken.has(each));
     this.waiting = this.waiting.filter((each) => !taken.has(each));
@@ -216,6 +238,7 @@ export class CommandPipeline implements Traffic {
     this.waiting = [];
     this.inFlight.clear();
     if (this.ticker !== null) clearInterval(this.ticker);
+    this.unordered.close();
     this.route.close(reason);
   }
 
@@ -240,7 +263,7 @@ export class CommandPipeline implements Traffic {
   }
 
   private get isHeld(): boolean {
-    return this.holdCount > 0 || this.refused.areWaiting;
+    return this.holdCount > 0 || this.isDraining;
   }
 
   /** Sends an operation if possible. Returns false if it has to wait. */
@@ -251,61 +274,26 @@ export class CommandPipeline implements Traffic {
     if (this.isStarting && operation.at > 0) return false;
     if (operation.losses >= losses.together && this.inFlight.size > 0) return false;
     if (this.alone !== null && this.inFlight.has(this.alone)) return false;
-    const attempt = this.attemptOf(operation);
-    if (attempt === null) return false;
+    const isNumbered = operation.kind.repeat === 'once' && this.parts.numbersWrites;
+    const session = isNumbered ? this.sessions.sessionFor(operation) : null;
+    if (isNumbered && (session === null || this.mustFollowWrites(operation, session))) return false;
     const checksMulti =
       connection.refusesMulti !== null && /^(exec|watch)$/.test(operation.kind.name);
     const asksFirst = checksMulti || operation.asksFirst?.() === true;
     const isAlone = asksFirst || operation.isRecovery || operation.losses >= losses.together;
     this.alone = isAlone ? operation : null;
-    this.send(operation, connection, attempt);
+    this.send(operation, connection, session);
     return true;
   }
 
   /**
-   * Returns the arguments that precede a numbered write, or an empty list for other operations.
-   * Returns null if the write has to wait for a session.
+   * Returns true if a write has to wait for the replies to earlier ones. The cluster only orders
+   * writes within an ordered session, and a transaction that depends on its connection can't be
+   * resent after a refusal.
    */
-  private attemptOf(operation: Operation): readonly string[] | null {
-    if (operation.kind.repeat !== 'once' || !this.parts.numbersWrites) return [];
-    if (operation.attempt === null) {
-      if (typeof this.session !== 'string') {
-        if (this.session === null) this.openSession().catch((error) => this.refuseWrite(error));
-        return null;
-      }
-      operation.attempt = { session: this.session, number: ++this.newestNumber };
-      this.numbered.push(operation);
-    }
-    const { session, number } = operation.attempt;
-    // A plain number tells the cluster that all earlier replies have arrived, so it may discard
-    // them. `NUMBER:OLDEST` makes it keep the replies from OLDEST on.
-    const oldest = session === this.session ? this.oldestUnanswered() : 1;
-    return ['TGCACHE', 'ONCE', session, oldest < number ? `${number}:${oldest}` : `${number}`];
-  }
-
-  /** Returns the lowest number in the session whose reply is still needed. */
-  private oldestUnanswered(): number {
-    const { numbered } = this;
-    for (let number = this.newestNumber - numbered.length + 1; ; number++) {
-      const [first] = numbered;
-      if (first === undefined || (!first.isSettled && first.attempt?.number === number)) {
-        return number;
-      }
-      numbered.shift();
-    }
-  }
-
-  private async openSession(): Promise<void> {
-    this.session = this.ask('TGCACHE', 'SESSION').then(String);
-    try {
-      this.session = await this.session;
-      this.newestNumber = 0;
-      this.numbered = [];
-    } catch (error) {
-      this.session = null;
-      throw error;
-    }
-    this.flow();
+  private mustFollowWrites({ kind }: Operation, session: WriteSession): boolean {
+    if (this.writesInFlight === 0) return false;
+    return session !== this.sessionInFlight || kind.mayBlock || kind.needsConnection === true;
   }
 
   /**
@@ -320,54 +308,57 @@ export class CommandPipeline implements Traffic {
     this.flow();
   }
 
-  private send(operation: Operation, connection: Connection, attempt: readonly string[]): void {
+  private send(operation: Operation, connection: Connection, session: WriteSession | null): void {
     if (this.inFlight.size === 0) this.silence.begin(connection);
     this.inFlight.add(operation);
+    if (session !== null) {
+      this.writesInFlight++;
+      this.sessionInFlight = session;
+    }
     if (operation.database !== null) connection.select(operation.database);
-    operation.send(connection, attempt).then(
+    operation.send(connection, session?.prefixFor(operation) ?? []).then(
       (answer) => {
-        this.onReply(operation, connection);
+        this.onReply(operation, connection, session);
         if (operation.kind.repeat === 'again') connection.refusesReadsSinceMs = null;
-        this.refused.noteExecuted(operation);
-        if (!operation.isSettled) operation.answer(answer);
-        this.failOvertaken();
+        if (!session?.isOrdered) this.unordered.noteExecuted(operation);
+        if (!operation.isSettled) this.answered(operation, answer);
+        this.endDraining();
         const isFree = this.inFlight.size <= inFlightMax - freeMin;
         const hasNext = this.waiting.length + this.again.length > 0;
         if (operation.isRecovery || (isFree && hasNext)) this.flow();
       },
       (error) => {
-        this.onReply(operation, connection);
-        if (this.parts.isErrorReply(error) && endsConnection(error)) this.ended = connection;
-        if (!this.isRefusal(connection, error)) this.refused.noteExecuted(operation);
+        this.onReply(operation, connection, session);
+        if (!session?.isOrdered) this.unordered.noteError(operation, connection, error);
         if (!operation.isSettled) this.failed(operation, connection, error);
-        this.failOvertaken();
+        this.endDraining();
         this.flow();
       },
     );
   }
 
-  /** Returns true if the attempt that ended with this error certainly had no effect. */
-  private isRefusal(connection: Connection, error: unknown): boolean {
-    if (!this.parts.isErrorReply(error)) return this.ended === connection;
-    const outcome = outcomeOf(error);
-    return outcome === 'answered' ? isRejectedBeforeLookup(error) : outcome !== 'open';
-  }
-
-  /** Once nothing is in flight, fails the refused writes that can't be resent in order. */
-  private failOvertaken(): void {
-    if (this.inFlight.size > 0) return;
-    this.ended = null;
-    this.refused.judge(this.onOvertaken);
-  }
-
-  private readonly onOvertaken = (operation: Operation): void => {
-    const why = `a later write overtook it after ${reasonText(operation.reason)}`;
-    this.giveUp(operation, why, operation.reason);
-  };
-
-  private onReply(operation: Operation, connection: Connection): void {
+  private onReply(
+    operation: Operation,
+    connection: Connection,
+    session: WriteSession | null,
+  ): void {
     this.inFlight.delete(operation);
+    if (session !== null) this.writesInFlight--;
     if (!connection.isLost) this.silence.answered(connection, operation);
+  }
+
+  private answered(operation: Operation, answer: unknown): void {
+    const isRead = operation.kind.repeat === 'again' && operation.at > 0;
+    if (this.repeatsReads && isRead) this.again.push(operation);
+    else operation.answer(answer);
+  }
+
+  /** Lets writes be resent once nothing is in flight. */
+  private endDraining(): void {
+    if (this.inFlight.size > 0) return;
+    this.isDraining = false;
+    this.repeatsReads = false;
+    this.unordered.judge();
   }
 
   // Errors
@@ -388,6 +379,11 @@ export class CommandPipeline implements Traffic {
     switch (outcome === 'no-space' && isLookup ? 'undone' : outcome) {
       case 'no-space':
         return this.failForSpace(operation, error);
+      case 'early':
+        this.repeatsReads ||= !this.isDraining;
+        return this.repeat(operation, error);
+      case 'skipped':
+        return this.failSkipped(operation, error);
       case 'answered':
         return this.failWithReply(operation, error);
       case 'open':
@@ -416,6 +412,14 @@ export class CommandPipeline implements Traffic {
     if (next === 'taken') return;
     this.repeatRefused(operation, error);
     if (next !== 'again') this.route.leave(connection, error);
+  }
+
+  /** Fails a write that a node had rejected for good, in a reply that was lost. */
+  private failSkipped(operation: Operation, error: Error): void {
+    // A recovery step needs the error's code, which tells it that no job was taken.
+    if (operation.isRecovery) return operation.fail(error);
+    operation.mayHaveExecuted = false;
+    this.giveUp(operation, 'a node rejected it, and has executed a later write since', error);
   }
 
   private failWithReply(operation: Operation, error: Error): void {
@@ -448,15 +452,17 @@ export class CommandPipeline implements Traffic {
   }
 
   private repeatRefused(operation: Operation, error: Error): void {
-    this.refused.add(operation);
+    if (operation.attempt?.session.isOrdered !== true) {
+      this.unordered.noteRefused(operation);
+      // The old number may be too far behind the newest by now.
+      if (!operation.mayHaveExecuted) operation.attempt = null;
+    }
     this.repeat(operation, error);
   }
 
   private repeat(operation: Operation, reason: unknown): void {
     operation.reason = reason;
-    // An operation that was certainly not executed gets a new number, as the old one may be too far
-    // behind the newest by now.
-    if (!operation.mayHaveExecuted) operation.attempt = null;
+    if (operation.kind.repeat === 'once') this.isDraining = true;
     this.again.push(operation);
   }
 
@@ -465,8 +471,9 @@ export class CommandPipeline implements Traffic {
     if (operation.mayHaveExecuted) {
       return operation.fail(new UncertainError(operation.kind.name, error.message, error));
     }
-    if (this.session === operation.attempt?.session) this.session = null;
+    if (operation.attempt !== null) this.sessions.retire(operation.attempt.session);
     this.repeatRefused(operation, error);
+    operation.attempt = null;
   }
 
   // Time limits
@@ -501,7 +508,7 @@ export class CommandPipeline implements Traffic {
     if (this.isIdle && this.ticker !== null) {
       clearInterval(this.ticker);
       this.ticker = null;
-      this.numbered = [];
+      for (const session of this.sessions.all) session.trim();
     }
     this.silence.check(lostMs);
     if (this.recoveries === 0) return;
@@ -538,9 +545,7 @@ export class CommandPipeline implements Traffic {
       this.recoveries--;
       this.ticker?.ref();
     };
-    // The step takes over the abandoned write's number, so that later writes don't let the cluster
-    // discard the stored reply before it has been fetched.
-    this.numbered = this.numbered.map((each) => (each === abandoned ? step : each));
+    step.attempt?.session.replace(abandoned, step);
     this.again.push(step);
     if (this.ticker === null) this.startTicker();
   }
@@ -570,11 +575,11 @@ export class CommandPipeline implements Traffic {
   }
 
   /**
-   * Drops the session after the cluster was replaced, because the new cluster doesn't know it. A
-   * write that is resent under the old session fails with an `UncertainError`.
+   * Drops the sessions after the cluster was replaced, because the new cluster doesn't know them. A
+   * write that is resent under an old session fails with an `UncertainError`.
    */
   replaced(): void {
-    if (typeof this.session === 'string') this.session = null;
+    for (const session of this.sessions.all) this.sessions.retire(session);
   }
 
   get mustStay(): boolean {

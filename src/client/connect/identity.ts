@@ -20,6 +20,8 @@ export interface NodeIdentity {
   readonly shards: readonly string[] | null;
   /** The latest time at which the node can have started, on the `elapsedMs()` clock. */
   readonly startedAtMs: number;
+  /** The cluster's level as far as the node knows, or 0 if it didn't report one. */
+  readonly level: number;
 }
 
 export interface IdentityListener {
@@ -44,16 +46,18 @@ export async function identityIn(answer: Promise<unknown>): Promise<NodeIdentity
     cluster: null,
     shards: null,
     startedAtMs: Number.NEGATIVE_INFINITY,
+    level: 0,
   };
   try {
     const reply = await answer;
     if (!Array.isArray(reply)) return unnamed;
-    const [cluster, uptimeMs, shards] = reply as readonly unknown[];
+    const [cluster, uptimeMs, shards, level = 0] = reply as readonly unknown[];
     return {
       isTgcache: true,
       cluster: cluster === null ? null : String(cluster),
       shards: Array.isArray(shards) ? shards.map(String) : null,
       startedAtMs: elapsedMs() - Number(uptimeMs),
+      level: Number(level),
     };
   } catch (error) {
     if (codeOf(error) === null || refusesLogin(error)) throw error;

@@ -8,7 +8,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { codeOf } from '../driver/driver.js';
 import type { BlockTime } from './block-time.js';
 import type { CommandArguments, DecodeOptions } from './connection.js';
-import { type Attempt, firstRank, Operation, type Send, type SubmitStep } from './operation.js';
+import { Operation, type Send, type SubmitStep } from './operation.js';
 import { isPermissionDenied, reasonText, shownName } from './outcome.js';
 import { dropHandledEntries } from './pending-entries.js';
 import {
@@ -19,6 +19,7 @@ import {
   rereadsPending,
   signatureOf,
 } from './taken-jobs.js';
+import type { Attempt } from './write-session.js';
 
 /** Maximum number of replies that wait for a call. Beyond it, the oldest is reported as lost. */
 const undeliveredMax = 1024;
@@ -90,10 +91,7 @@ export class JobRecovery {
     for (const { pop } of this.undelivered.splice(0)) warnOfLoss(pop, reason);
   }
 
-  /**
-   * The steps are chained with callbacks, so that no later command is sent between them. All
-   * lookups come first. The newest pop is then undone first, which restores the order of a list.
-   */
+  /** The steps are chained with callbacks, so that no later command is sent between them. */
   private recover(pop: Pop, nth: number, abandoned: Attempt, submit: SubmitStep): void {
     const command = parseJobCommand(pop.name, pop.args);
     if (command === null) return;
@@ -104,9 +102,7 @@ export class JobRecovery {
       const undo = command.undo(exact as never);
       const send: Send = (connection, attempt) => connection.send([...attempt, ...undo]);
       const failed = (error: unknown) => (isDefinite(error) ? keep() : warnOfLoss(pop, error));
-      const step = newStep(pop, undo, send, () => {}, failed);
-      step.rank = -nth;
-      submit(step);
+      submit(newStep(pop, undo, send, () => {}, failed));
     };
     const lookup = newStep(
       pop,
@@ -117,7 +113,6 @@ export class JobRecovery {
     );
     lookup.attempt = abandoned;
     lookup.mayHaveExecuted = true;
-    lookup.rank = firstRank;
     submit(lookup);
   }
 

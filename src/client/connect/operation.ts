@@ -6,6 +6,8 @@
 import { monotonicMs } from '../clock.js';
 import type { BlockTime } from './block-time.js';
 import type { CommandArguments, Connection } from './connection.js';
+import { UncertainError } from './outcome.js';
+import type { Attempt } from './write-session.js';
 
 /**
  * What to do when a command's reply is lost:
@@ -28,12 +30,6 @@ export interface Kind {
   readonly needsConnection?: boolean;
 }
 
-/** The session and number under which the nodes keep the answer to a write. */
-export interface Attempt {
-  readonly session: string;
-  readonly number: number;
-}
-
 /**
  * Sends the operation and returns its reply. For a numbered write, `attempt` is the prefix `TGCACHE
  * ONCE session number`. Otherwise it is empty.
@@ -43,9 +39,6 @@ export type Send = (connection: Connection, attempt: readonly string[]) => Promi
 /** Queues a recovery step in place of the operation that was abandoned. */
 export type SubmitStep = (step: Operation) => void;
 
-/** The rank for operations that must be sent before all others, such as a session request. */
-export const firstRank = Number.MIN_SAFE_INTEGER;
-
 export class Operation {
   readonly createdAtMs = monotonicMs();
   /** Its position in the order of submission, across all shards. */
@@ -54,7 +47,10 @@ export class Operation {
    * The lane that keeps it in order with other operations on its hash slot (see
    * ../shards/slot-lanes.ts). Null without shards.
    */
-  lane: { readonly slot: number; settled(): void } | null = null;
+  lane: {
+    readonly slot: number;
+    settled(operation: Operation, mayHaveEffect: boolean): void;
+  } | null = null;
   /** How often shards have answered MOVED. */
   redirects = 0;
   /** Its position in its pipeline's order of submission. It is 0 for the library's own commands. */
@@ -76,8 +72,6 @@ export class Operation {
   onAbandoned: ((attempt: Attempt, submit: SubmitStep) => void) | null = null;
   /** True if it cleans up after an abandoned operation. Later operations wait for it. */
   isRecovery = false;
-  /** Operations with a lower rank are sent first. Within a rank, `at` decides. */
-  rank = 0;
   /**
    * Returns true if `send` will wait for the reply to a preliminary command, during which later
    * operations must not overtake this one.
@@ -100,24 +94,29 @@ export class Operation {
     readonly commands: readonly CommandArguments[] = [],
   ) {}
 
+  /** True if it is one of the application's writes, which have to stay in order. */
+  get isWrite(): boolean {
+    return this.kind.repeat === 'once' && !this.isRecovery;
+  }
+
   /** The approximate size of its arguments. */
   get bytes(): number {
     return this.commands.flat().reduce((sum, arg) => sum + arg.length, 0);
   }
 
   answer(answer: unknown): void {
-    this.settle();
+    this.settle(true);
     this.resolve(answer);
   }
 
   fail(error: unknown): void {
-    this.settle();
+    this.settle(error instanceof UncertainError);
     this.reject(error);
   }
 
-  private settle(): void {
+  private settle(mayHaveEffect: boolean): void {
     this.isSettled = true;
-    this.lane?.settled();
+    this.lane?.settled(this, mayHaveEffect);
     this.lane = null;
     this.onSettled();
   }

@@ -1,6 +1,7 @@
 /** Interprets nodes' error replies, above all to tell whether a command may have been executed. */
 import { type Address, codeOf } from '../driver/driver.js';
 import { TgcacheError } from '../errors.js';
+import { fullDiskOnceError, tooNewPhrase } from '../refusal-texts.js';
 
 /**
  * Thrown when a command's outcome is unknown: it was executed either once or not at all. `cause`
@@ -23,16 +24,28 @@ export class UncertainError extends TgcacheError {
 /**
  * What an error says about its command:
  * - `undone`: it wasn't executed, so it can be retried.
+ * - `early`: it wasn't executed, because an earlier write of its session is missing.
+ * - `skipped`: it was never executed and never will be, because a later write has been.
  * - `no-space`: it wasn't executed, and retrying is pointless until someone frees disk space.
  * - `elsewhere`: it wasn't executed, but another node may be able to execute it.
  * - `open`: it may have been executed.
  * - `forgotten`: this attempt wasn't executed, and earlier attempts' results are no longer known.
  * - `answered`: the error is the command's own reply.
  */
-export type Outcome = 'undone' | 'no-space' | 'elsewhere' | 'open' | 'forgotten' | 'answered';
+export type Outcome =
+  | 'undone'
+  | 'early'
+  | 'skipped'
+  | 'no-space'
+  | 'elsewhere'
+  | 'open'
+  | 'forgotten'
+  | 'answered';
 
 const outcomes: ReadonlyMap<string, Outcome> = new Map([
   ['TRYAGAIN', 'undone'],
+  ['OUTOFORDER', 'early'],
+  ['SKIPPED', 'skipped'],
   ['MOVED', 'elsewhere'],
   ['CLUSTERDOWN', 'elsewhere'],
   ['LOADING', 'elsewhere'],
@@ -44,23 +57,8 @@ const outcomes: ReadonlyMap<string, Outcome> = new Map([
 export function outcomeOf({ message }: Error): Outcome {
   // If EXEC itself was refused, the real error follows this prefix.
   const cause = message.replace(/^EXECABORT Transaction discarded because of: /, '');
-  if (cause.startsWith('TRYAGAIN the cluster is out of disk space for this')) return 'no-space';
+  if (cause === fullDiskOnceError) return 'no-space';
   return outcomes.get(cause.split(' ', 1)[0]!) ?? 'answered';
-}
-
-/** The errors of a node that is degraded, or that has lost its leader or its leadership. */
-const lastErrors = [
-  /\bCLUSTERDOWN the (disk|data) of this node /,
-  /^UNCERTAIN (leadership|the leader) was lost after the command /,
-  /^TRYAGAIN (leadership changed before|no leader took) the command /,
-];
-
-/**
- * Returns true if the node accepts no more commands after this error. It answers those that it has
- * accepted and then closes the connection, so the others were never executed.
- */
-export function endsConnection({ message }: Error): boolean {
-  return lastErrors.some((text) => text.test(message));
 }
 
 /** Parses a MOVED error, or returns null for other errors. IPv6 addresses may lack brackets. */
@@ -84,7 +82,9 @@ export function isPermissionDenied(error: unknown): boolean {
  */
 export function isRejectedBeforeLookup(error: Error): boolean {
   if (isPermissionDenied(error) || isUnknownCommand(error)) return true;
-  return /^(EXECABORT|NOAUTH) |^ERR '[^']+' is for clusters whose nodes/.test(error.message);
+  const code = codeOf(error);
+  if (code === 'ERR') return error.message.includes(`' ${tooNewPhrase} `);
+  return code === 'EXECABORT' || code === 'NOAUTH';
 }
 
 /**

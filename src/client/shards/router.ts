@@ -152,7 +152,9 @@ export class Router {
 
   /** Creates the lanes, and registers the operations that were submitted before then. */
   private beginLanes(): SlotLanes {
-    const lanes = new SlotLanes(this.pipelineFor);
+    const lanes = new SlotLanes(this.pipelineFor, (operation) =>
+      this.failUnsent(operation, 'a later write overtook it while its slot was migrating'),
+    );
     const { defaultPipeline } = this.pipelines;
     for (const operation of defaultPipeline.operations) {
       const key = firstKeyIn(operation.commands);
@@ -166,12 +168,16 @@ export class Router {
   private check(nth: number): void {
     const nowMs = monotonicMs();
     for (const operation of this.waiting.filter(({ deadlineMs }) => deadlineMs <= nowMs)) {
-      const text = `${shownName(operation.kind.name)} was not executed: no answer in time`;
-      operation.fail(this.parts.timeoutError(text));
+      this.failUnsent(operation, 'no answer in time');
     }
     const isDown = [...this.pipelines.all].some(({ route }) => route.connection === null);
     const isDue = isDown || nth % checksPerRefresh === 0;
     if (isDue && this.directory.isSharded) void this.directory.refresh();
+  }
+
+  private failUnsent(operation: Operation, why: string): void {
+    const text = `${shownName(operation.kind.name)} was not executed: ${why}`;
+    operation.fail(this.parts.timeoutError(text));
   }
 
   /** Handles MOVED. */

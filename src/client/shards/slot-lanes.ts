@@ -2,6 +2,9 @@
  * Keeps each slot's operations in order while the slot migrates. They are only ever in one pipeline
  * at a time, and later operations wait here, in the slot's *lane*, until that pipeline has answered
  * or returned all the earlier ones.
+ *
+ * A slot can return to a shard between two writes, so that the shard redirects the first and
+ * executes the second. The first then fails.
  */
 import type { CommandPipeline } from '../connect/command-pipeline.js';
 import type { Operation } from '../connect/operation.js';
@@ -23,15 +26,21 @@ interface Lane {
    * that `sent` was 0.
    */
   hasReturns: boolean;
+  /** The `sequence` of the newest write that may have taken effect. */
+  newestWrite: number;
   /** Called by each operation at that pipeline when it succeeds or fails. */
-  readonly settled: () => void;
+  readonly settled: (operation: Operation, mayHaveEffect: boolean) => void;
 }
 
 export class SlotLanes {
   private readonly lanes = new Map<number, Lane>();
   private readonly blocked = new Set<Lane>();
 
-  constructor(private readonly pipelineFor: (slot: number) => CommandPipeline) {}
+  constructor(
+    private readonly pipelineFor: (slot: number) => CommandPipeline,
+    /** Fails a write that can't be sent, because a later one may have taken effect. */
+    private readonly onOvertaken: (operation: Operation) => void,
+  ) {}
 
   /** The operations that haven't been given to a pipeline. */
   get waiting(): Operation[] {
@@ -73,6 +82,10 @@ export class SlotLanes {
     const pipeline = this.pipelineFor(lane.slot);
     if (lane.sent === 0 && (lane.hasReturns || lane.pipeline !== pipeline)) {
       lane.waiting.sort((one, other) => one.sequence - other.sequence);
+      for (const operation of lane.waiting) {
+        const isOvertaken = operation.isWrite && operation.sequence < lane.newestWrite;
+        if (isOvertaken && !operation.isSettled) this.onOvertaken(operation);
+      }
       Object.assign(lane, { pipeline, isConfirmed: false, hasReturns: false });
     }
     const isFree = lane.pipeline === pipeline && !lane.hasReturns;
@@ -98,7 +111,9 @@ export class SlotLanes {
       isConfirmed: false,
       waiting: [],
       hasReturns: false,
-      settled: () => {
+      newestWrite: 0,
+      settled: ({ isWrite, sequence }, mayHaveEffect) => {
+        if (isWrite && mayHaveEffect) lane.newestWrite = Math.max(lane.newestWrite, sequence);
         lane.sent--;
         lane.isConfirmed = true;
         // Defer this, because the pipeline may be iterating over its operations.

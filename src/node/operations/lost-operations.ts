@@ -3,6 +3,7 @@
  * writes whose outcome is unknown.
  */
 
+import { closingErrors } from '../../client/refusal-texts.js';
 import type { Origin } from '../../group/group.js';
 import type { UncertainWrites } from '../../group/leadership-history.js';
 import type { Term } from '../../raft/types.js';
@@ -11,12 +12,9 @@ import type { LostReplies } from './operation-queue.js';
 
 export const readText = 'TRYAGAIN no leader confirmed in time that the read would not be old';
 
-/** The client library matches the errors for writes, to learn that its connection is ending. */
 export const lostReplies: LostReplies = {
-  unknown: asError(
-    'UNCERTAIN leadership was lost after the command was logged; it may or may not take effect',
-  ),
-  unlogged: asError('TRYAGAIN leadership changed before the command was logged'),
+  unknown: asError(closingErrors.logged),
+  unlogged: asError(closingErrors.unlogged),
   read: asError(readText),
 };
 

@@ -23,6 +23,7 @@
  * snapshot includes the batch's effects.
  */
 
+import { closingErrors } from '../../client/refusal-texts.js';
 import type { SendToPeer } from '../../codec/application.js';
 import type { ByteReader } from '../../codec/byte-cursor.js';
 import { encodeForwardBatch, readBatchRefusal } from '../../codec/forwarding.js';
@@ -110,12 +111,9 @@ interface SentBatch {
   readonly raisesLevel: boolean;
 }
 
-// The client library matches the next two errors, to learn that its connection is ending.
-const unsentText = 'TRYAGAIN no leader took the command in time; it was not executed';
+const unsentText = closingErrors.unforwarded;
 const unsent = failure(unsentText);
-const uncertain = failure(
-  'UNCERTAIN the leader was lost after the command was sent to it; it may or may not take effect',
-);
+const uncertain = failure(closingErrors.forwarded);
 const unlogged: BatchFailure = { ...unsent, write: lostReplies.unlogged, isLeaderLost: false };
 const overtaken: BatchFailure = {
   ...unlogged,

@@ -28,13 +28,13 @@ export function identityCommand(parts: IdentityParts): LocalSpec {
       // `no_auth` skips both checks, so the command checks the login itself.
       flags: ['fast', 'loading', 'stale', 'noscript', 'no_multi', 'no_auth'],
       since: '7.2.4',
-      summary: 'Returns the cluster ID, the uptime of the node, and the shard IDs.',
+      summary: 'Returns the cluster ID, the uptime of the node, the shard IDs and the level.',
     },
     (client, _args, reply) => {
       if (!client.isAuthenticated) return reply.error(noAuth);
       const uptimeMs = Math.floor(parts.clock.monotonicMs() - startedAtMs);
-      reply.array(3);
-      for (const value of [parts.report.clusterId, uptimeMs, shardIds(parts)]) {
+      reply.array(4);
+      for (const value of [parts.report.clusterId, uptimeMs, shardIds(parts), parts.group.level]) {
         if (value === null) reply.nil();
         else writeValue(reply, value);
       }

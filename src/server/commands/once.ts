@@ -2,6 +2,7 @@
 
 import { assert } from '../../errors.js';
 import type { Random } from '../../ports.js';
+import { Args } from '../../resp/args.js';
 import { openSessionSpec } from '../../statemachine/api/sessions.js';
 import type { Dispatcher } from '../dispatcher.js';
 import { type LocalSpec, local } from '../local-spec.js';
@@ -18,7 +19,7 @@ export function onceCommands(parts: OnceCommandParts): readonly LocalSpec[] {
   return [
     local(
       'session',
-      2,
+      openSessionSpec.arity,
       {
         ...shared,
         acl: openSessionSpec.acl,
@@ -26,9 +27,16 @@ export function onceCommands(parts: OnceCommandParts): readonly LocalSpec[] {
         anytime: true,
         delegates: true,
         summary: openSessionSpec.summary,
+        syntax: '[ORDERED]',
       },
       (client, given) => {
-        const args = given.with(newSecret(client.user, parts.random));
+        const isOrdered = given.count === 3 && given.is(2, 'ORDERED');
+        if (given.count > 2 && !isOrdered) {
+          return parts.dispatcher.fail(client, 'ERR syntax error', openSessionSpec) ?? undefined;
+        }
+        const name = new Args();
+        name.pointAt(given, 0, 2);
+        const args = name.with(newSecret(client.user, parts.random, isOrdered));
         return parts.dispatcher.execute(client, openSessionSpec, args) ?? undefined;
       },
     ),

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import type { CommandPipeline } from '../../../src/client/connect/command-pipeline.js';
 import { Operation } from '../../../src/client/connect/operation.js';
+import { WriteSession } from '../../../src/client/connect/write-session.js';
 import { SlotLanes } from '../../../src/client/shards/slot-lanes.js';
 
 it("gives the slot's new shard a returned write as one that has never been tried", () => {
@@ -11,13 +12,16 @@ it("gives the slot's new shard a returned write as one that has never been tried
     return { submit } as unknown as CommandPipeline;
   };
   let owner = pipeline('old');
-  const lanes = new SlotLanes(() => owner);
+  const lanes = new SlotLanes(
+    () => owner,
+    () => expect.fail('no write was overtaken'),
+  );
   const kind = { name: 'INCR', repeat: 'once', mayBlock: false } as const;
   const ignore = async () => {};
   const write = new Operation(kind, 0, 1000, ignore, ignore, ignore);
 
   lanes.submit(write, 7);
-  write.attempt = { session: 'of the old shard', number: 1 };
+  write.attempt = { session: new WriteSession('of the old shard', true), number: 1 };
   write.mayHaveExecuted = true;
   owner = pipeline('new');
   lanes.takeBack(write, 7);

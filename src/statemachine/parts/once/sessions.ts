@@ -3,6 +3,10 @@
  * their numbered writes. They are replicated, so a retry gets the original reply from any node, and
  * no write is executed twice.
  *
+ * An *ordered* session never executes a write after one with a higher number. A write has to wait
+ * until the session has reached the previous number that its client still awaits, and any numbers
+ * that it passes are never executed.
+ *
  * Memory use is bounded. Each session keeps the replies to its newest numbers. When all replies
  * together take too much memory, the least recently used sessions lose theirs, but can continue
  * with newer numbers. Retrying a discarded number gives an error that says so, because a client
@@ -21,6 +25,7 @@ import { equalBytes } from '../../bytes/byte-ranges.js';
 import { latin1Bytes } from '../../bytes/latin1.js';
 import type { DatabaseWatcher } from '../../specs/command-spec.js';
 import { isNil } from './answers.js';
+import { idEndIn, idOf, numberOf, oldestOf, orderedMark, previousOf } from './attempts.js';
 
 export interface Session {
   /** The number of sessions opened so far, including this one. */
@@ -45,6 +50,7 @@ export interface Session {
 
 interface Linked extends Session {
   readonly secretBytes: Uint8Array;
+  readonly isOrdered: boolean;
   /** Approximate memory of the answers. */
   bytes: number;
   /** The neighbors in the LRU list of sessions, which is ordered by last use in the log. */
@@ -63,6 +69,10 @@ export const unknownSession =
 const forgottenNumber =
   '-FORGOTTEN this number is too far behind the newest one: nothing was done now, but what ' +
   'became of earlier tries is not known any more\r\n';
+const outOfOrder =
+  '-OUTOFORDER an earlier write of this session has no reply yet; this one was not executed\r\n';
+const skippedNumber =
+  '-SKIPPED the session has moved past this number, so the write will never be executed\r\n';
 
 const flushedDatabase = -1;
 
@@ -72,9 +82,6 @@ const ringEntryBytes = 8;
 const sessionBytes = 300;
 /** When replies have to be discarded, their memory is reduced to this fraction of the limit. */
 const keptShare = 0.75;
-const minus = 45;
-const colon = 58;
-const zero = 48;
 
 export class Sessions implements DatabaseWatcher {
   /** Number of sessions ever opened. */
@@ -126,7 +133,8 @@ export class Sessions implements DatabaseWatcher {
   add(session: Session): void {
     const secretBytes = latin1Bytes(session.secret);
     const bytes = bytesOf(session);
-    const linked: Linked = { ...session, secretBytes, bytes, older: null, newer: null };
+    const isOrdered = session.secret.startsWith(orderedMark);
+    const linked: Linked = { ...session, secretBytes, isOrdered, bytes, older: null, newer: null };
     this.byId.set(session.id, linked);
     this.answersBytes += bytes;
     for (const answer of session.held.values()) this.heldBytes += chargeOf(answer);
@@ -143,9 +151,8 @@ export class Sessions implements DatabaseWatcher {
 
   /**
    * Returns the stored reply to this attempt, in the format of answers.ts, or an error if it is no
-   * longer known. Returns null if this is the first attempt with its number, in which case the
-   * caller must execute the command and call keep(). An attempt `number:oldest` also confirms the
-   * held replies below `oldest`.
+   * longer known or the write is out of order. Returns null if the caller must execute the command
+   * and call keep(). An attempt `number:oldest` also confirms the held replies below `oldest`.
    */
   find(attempt: Args): string | null {
     const session = this.named(attempt);
@@ -158,12 +165,13 @@ export class Sessions implements DatabaseWatcher {
     const number = numberOf(attempt);
     const answer = answerIn(session, number);
     if (answer !== null) return answer;
+    if (session.isOrdered && previousOf(attempt) > session.newest) return outOfOrder;
     this.current = session;
     this.number = number;
     return null;
   }
 
-  /** Returns true if find() would return null. */
+  /** Returns true if the attempt's write hasn't been executed, but still can be. */
   isOpen(attempt: Args): boolean {
     const session = this.named(attempt);
     return session !== null && answerIn(session, numberOf(attempt)) === null;
@@ -277,17 +285,12 @@ export class Sessions implements DatabaseWatcher {
     for (const watcher of this.watchers) watcher.changing(session);
   }
 
-  /**
-   * Returns the session that an attempt names, or null if it is unknown or the secret is wrong. An
-   * attempt's argument 0 is the session's name, and its argument 1 is the write's number.
-   */
+  /** Returns the session that an attempt names, or null if it is unknown or the secret is wrong. */
   private named(attempt: Args): Linked | null {
     const { bytes } = attempt;
-    const start = attempt.start(0);
     const end = attempt.end(0);
-    let idEnd = start;
-    while (idEnd < end && bytes[idEnd] !== minus) idEnd++;
-    const session = this.byId.get(numberAt(attempt, start, idEnd));
+    const idEnd = idEndIn(attempt);
+    const session = this.byId.get(idOf(attempt, idEnd));
     if (session === undefined) return null;
     const { secretBytes } = session;
     const { length } = secretBytes;
@@ -379,13 +382,14 @@ export class Sessions implements DatabaseWatcher {
   }
 }
 
-/** Returns the answer to a number, an error if it was discarded, or null if there is none. */
-function answerIn(session: Session, number: number): string | null {
+/** Returns a number's answer, an error if it was discarded or skipped, or null if it is open. */
+function answerIn(session: Linked, number: number): string | null {
   if (number > session.newest) return null;
   const held = session.held.get(number);
   if (held !== undefined) return held;
   if (number <= highestDiscarded(session)) return forgottenNumber;
-  return session.answers[number & (session.answers.length - 1)] ?? null;
+  const answer = session.answers[number & (session.answers.length - 1)];
+  return answer ?? (session.isOrdered ? skippedNumber : null);
 }
 
 function mustHold({ held, heldSinceMs }: Session, nowMs: number): boolean {
@@ -419,30 +423,6 @@ function chargeOf(answer: string | undefined): number {
 
 function bytesOf({ answers }: Session): number {
   return answers.reduce((sum, answer) => sum + chargeOf(answer), answers.length * ringEntryBytes);
-}
-
-/** Returns the position of the colon in `number:oldest`, or the end of a number without one. */
-export function numberEndIn(attempt: Args): number {
-  const end = attempt.end(1);
-  let at = attempt.start(1);
-  while (at < end && attempt.bytes[at] !== colon) at++;
-  return at;
-}
-
-export function numberOf(attempt: Args): number {
-  return numberAt(attempt, attempt.start(1), numberEndIn(attempt));
-}
-
-/** Returns the lowest number whose answer the client does not have yet. */
-export function oldestOf(attempt: Args): number {
-  const start = numberEndIn(attempt) + 1;
-  return start > attempt.end(1) ? numberOf(attempt) : numberAt(attempt, start, attempt.end(1));
-}
-
-function numberAt({ bytes }: Args, start: number, end: number): number {
-  let value = 0;
-  for (let at = start; at < end; at++) value = value * 10 + bytes[at]! - zero;
-  return value;
 }
 
 const { onceAnswersMax } = agreedLimits;
