@@ -123,6 +123,23 @@ export class Keyspace {
     });
   }
 
+  /** Groups names by the shard that has their keys. Without shards, there is at most one group. */
+  byShard(
+    names: readonly string[],
+    keyOf: (name: string) => string,
+  ): ReadonlyMap<string | undefined, readonly string[]> {
+    const { directory } = this;
+    const groups = new Map<string | undefined, string[]>();
+    for (const name of names) {
+      const shard = directory.isSharded
+        ? directory.ownerOf(slotOf(this.fullKey(keyOf(name))))
+        : undefined;
+      if (groups.has(shard)) groups.get(shard)!.push(name);
+      else groups.set(shard, [name]);
+    }
+    return groups;
+  }
+
   /** Deletes keys and returns how many existed. A Buffer is taken to include the prefix already. */
   async delete(keys: readonly Argument[]): Promise<number> {
     const counts = await this.bySlot(keys, (fullKeys) => this.write(['DEL', ...fullKeys]));

@@ -2,6 +2,9 @@
  * Makes a cache's or replica's writes to a key take effect in the order of their calls, even though
  * a write may take several commands. Commands stay in order once they are sent, so a write only
  * waits for earlier writes that haven't sent their last command yet.
+ *
+ * A write with a tag also waits until the earlier invalidations of that tag have ended. They would
+ * otherwise invalidate its value if they were delayed or retried.
  */
 
 import { monotonicMs } from './clock.js';
@@ -32,6 +35,12 @@ export interface Turn {
   readonly hasWaited: boolean;
 }
 
+const isUnansweredBy = (error: unknown) => error instanceof TgcacheError && isOutage(error);
+
+async function isAnyTrue(results: readonly Promise<boolean>[]): Promise<boolean> {
+  return (await Promise.all(results)).includes(true);
+}
+
 /** One write's position in the queues of its keys and tags. */
 class QueuedWrite implements Turn {
   overwrittenBy: Promise<unknown> | null = null;
@@ -41,6 +50,7 @@ class QueuedWrite implements Turn {
    * have to wait for pass(), even if they overwrite it and offer() has been called.
    */
   isAwaited = false;
+  onAwaited: (() => void) | null = null;
   private onPass!: (isUnanswered: boolean) => void;
   private onOffer!: (isUnanswered: boolean) => void;
   /**
@@ -56,6 +66,18 @@ class QueuedWrite implements Turn {
 
   constructor(private readonly leave: () => void) {}
 
+  /**
+   * Waits for invalidations, but only until a later one waits for this write. That one will
+   * invalidate the value anyway, and a busy tag's writes and invalidations would otherwise form an
+   * ever longer chain.
+   */
+  outlast(invalidations: readonly Promise<boolean>[]): Promise<boolean> {
+    return new Promise((resolve) => {
+      this.onAwaited = () => resolve(false);
+      void isAnyTrue(invalidations).then(resolve);
+    });
+  }
+
   readonly offer = (): void => this.onOffer(false);
 
   readonly pass = (isUnanswered = false): void => {
@@ -70,6 +92,11 @@ export class WriteOrder {
   private readonly byKey = new Map<string, QueuedWrite>();
   /** The writes that the next invalidation of each tag must wait for. */
   private readonly byTag = new Map<string, Set<QueuedWrite>>();
+  /**
+   * For each tag, resolves when its running invalidations have ended, to true if one of them has
+   * failed because of an outage.
+   */
+  private readonly invalidations = new Map<string, Promise<boolean>>();
   private readonly running = new Set<Promise<unknown>>();
 
   constructor(private readonly timeoutMs: number) {}
@@ -79,12 +106,13 @@ export class WriteOrder {
     const before = written.keys.flatMap((key) => this.byKey.get(key) ?? []);
     const mayFollow = (queued: QueuedWrite) => written.overwrites === true && !queued.isAwaited;
     const turns = before.map((queued) => (mayFollow(queued) ? queued.offered : queued.passed));
-    const result = this.start(written, turns, write);
+    const invalidations = written.tags.flatMap((tag) => this.invalidations.get(tag) ?? []);
+    const result = this.start(written, turns, write, invalidations);
     for (const queued of before) if (mayFollow(queued)) queued.overwrittenBy = result;
     return result;
   }
 
-  /** Runs an invalidation after pending writes with any of its tags. Later writes don't wait. */
+  /** Runs an invalidation after pending writes with any of its tags. */
   runAfterTags(tags: readonly string[], write: () => Promise<unknown>): Promise<unknown> {
     const before = tags.flatMap((tag) => {
       const tagged = [...(this.byTag.get(tag) ?? [])];
@@ -92,7 +120,20 @@ export class WriteOrder {
       this.byTag.delete(tag);
       return tagged;
     });
-    return this.runAfter(before, tags, write);
+    const result = this.runAfter(before, tags, write);
+    const ended = result.then(() => false, isUnansweredBy);
+    const { invalidations } = this;
+    for (const tag of tags) {
+      const earlier = invalidations.get(tag);
+      const all = earlier === undefined ? ended : isAnyTrue([earlier, ended]);
+      invalidations.set(tag, all);
+      void all.then(() => invalidations.get(tag) === all && invalidations.delete(tag));
+    }
+    return result;
+  }
+
+  isInvalidating(tags: readonly string[]): boolean {
+    return tags.some((tag) => this.invalidations.has(tag));
   }
 
   /** Runs a deletion of all keys that begin with `start` after the pending writes to those keys. */
@@ -112,7 +153,10 @@ export class WriteOrder {
     tags: readonly string[],
     write: () => Promise<unknown>,
   ): Promise<unknown> {
-    for (const queued of before) queued.isAwaited = true;
+    for (const queued of before) {
+      queued.isAwaited = true;
+      queued.onAwaited?.();
+    }
     const turns = before.map(({ passed }) => passed);
     return this.start({ keys: [], tags }, turns, ({ pass }) => {
       pass();
@@ -122,8 +166,9 @@ export class WriteOrder {
 
   private start<Result>(
     { keys, tags }: Written,
-    before: readonly Promise<boolean>[],
+    turns: readonly Promise<boolean>[],
     write: (turn: Turn) => Promise<Result>,
+    invalidations: readonly Promise<boolean>[] = [],
   ): Promise<Result> {
     const { byKey, byTag, running } = this;
     const queued: QueuedWrite = new QueuedWrite(() => {
@@ -135,6 +180,7 @@ export class WriteOrder {
     });
     for (const key of keys) byKey.set(key, queued);
     for (const tag of tags) byTag.set(tag, (byTag.get(tag) ?? new Set<QueuedWrite>()).add(queued));
+    const before = invalidations.length === 0 ? turns : [...turns, queued.outlast(invalidations)];
     queued.hasWaited = before.length > 0;
     const result = queued.hasWaited
       ? this.waitFor(before).then(() => write(queued))
@@ -145,7 +191,7 @@ export class WriteOrder {
     };
     const ended = result.then(
       () => end(false),
-      (error: unknown) => end(error instanceof TgcacheError && isOutage(error)),
+      (error: unknown) => end(isUnansweredBy(error)),
     );
     running.add(ended);
     return result;
@@ -156,9 +202,9 @@ export class WriteOrder {
    */
   private async waitFor(before: readonly Promise<boolean>[]): Promise<void> {
     const beganMs = monotonicMs();
-    const isUnanswered = (await Promise.all(before)).includes(true);
+    const isUnanswered = await isAnyTrue(before);
     if (!isUnanswered || monotonicMs() - beganMs < this.timeoutMs) return;
-    const text = 'the write was not executed: an earlier write to the same key timed out';
+    const text = 'the write was not executed: an earlier write to the same key or tag timed out';
     throw new TgcacheError('TIMEOUT', text);
   }
 }

@@ -88,14 +88,14 @@ export class Writes<T> {
     send: (versions: Versions) => Promise<unknown>,
   ): (turn: Turn) => Promise<unknown> {
     // A key's writes take turns. Fetch the tags' versions before this write's turn, so that the
-    // writes that are queued for a key share a round trip.
-    const first = this.tags.of(tags, ttlMs);
+    // writes that are queued for a key share a round trip. A running invalidation would delete them.
+    const early = this.order.isInvalidating(tags) ? null : this.tags.of(tags, ttlMs);
     // Avoid an unhandled rejection. If the write never gets its turn, it fails with its own error.
-    first.catch(() => {});
+    early?.catch(() => {});
     return async (turn) => {
-      let { versions, isSure } = await first;
+      let { versions, isSure } = await (early ?? this.tags.of(tags, ttlMs));
       // The tags' versions may have changed while this write was waiting for earlier ones.
-      isSure &&= !turn.hasWaited;
+      if (early !== null && turn.hasWaited) isSure = false;
       for (let attempt = 1; ; attempt++) {
         // Cached versions are checked in parallel with the write.
         const sent = Promise.all([send(versions), isSure || this.tags.areCurrent(versions)]);
@@ -226,7 +226,13 @@ export class Writes<T> {
 
   async invalidateTags(tags: readonly string[]): Promise<void> {
     const keys = tags.map(tagKey);
-    await this.order.runAfterTags(tags, () => this.keyspace.delete(keys));
+    await this.order.runAfterTags(tags, async () => {
+      try {
+        await this.keyspace.delete(keys);
+      } finally {
+        for (const tag of tags) this.tags.forget(tag);
+      }
+    });
   }
 
   encode(value: T): Buffer {

@@ -161,6 +161,7 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     this.settings = parseCacheOptions(options);
     const onError = (error: Error) => this.reportError(error);
     this.pending = new PendingInvalidations({
+      byShard: (kind, names) => this.byShard(kind, names),
       send: (kind, names) => this.sendInvalidation(kind, names),
       onError: (error) => this.store.onError(error),
       mayClear: this.settings.mayDropValues,
@@ -396,7 +397,8 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     if (keys.length === 0) return 0;
     for (const key of keys) checkName(key, 'key');
     try {
-      return await this.invalidate('keys', keys, () => this.writes.delete(keys));
+      const counts = await this.invalidate('keys', keys, (some) => this.writes.delete(some));
+      return counts.reduce((sum, count) => sum + count);
     } finally {
       this.store.written(keys);
     }
@@ -432,7 +434,7 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     if (tags.length === 0) return;
     for (const tag of tags) checkName(tag, 'tag');
     try {
-      await this.invalidate('tags', tags, () => this.writes.invalidateTags(tags));
+      await this.invalidate('tags', tags, (some) => this.writes.invalidateTags(some));
     } finally {
       this.store.tagsWritten(tags);
     }
@@ -473,25 +475,49 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
     return this.close();
   }
 
-  /**
-   * Runs an invalidation, and queues it for a retry if it fails. It may then still take effect, so
-   * the error becomes `UNCERTAIN`.
-   */
+  /** Runs an invalidation separately in each shard, so that only those that fail are retried. */
   private async invalidate<Result>(
     kind: InvalidationKind,
     names: readonly string[],
-    send: () => Promise<Result>,
+    send: (names: readonly string[]) => Promise<Result>,
+  ): Promise<Result[]> {
+    const groups = [...this.byShard(kind, names).values()];
+    const calls = groups.map((some) => this.invalidateInShard(kind, some, send));
+    // An error that isn't retried matters more than one that is.
+    for (const outcome of calls.length > 1 ? await Promise.allSettled(calls) : []) {
+      if (outcome.status === 'rejected' && !(outcome.reason instanceof UncertainError))
+        throw outcome.reason;
+    }
+    return Promise.all(calls);
+  }
+
+  /** A `clear` concerns all shards, so its names form one group. */
+  private byShard(kind: InvalidationKind, names: readonly string[]) {
+    if (kind === 'starts') return new Map([[undefined, names]]);
+    return this.store.keyspace.byShard(names, kind === 'tags' ? tagKey : (key) => key);
+  }
+
+  /**
+   * Queues the invalidation for a retry if it fails. It may then still take effect, so the error
+   * becomes `UNCERTAIN`.
+   */
+  private async invalidateInShard<Result>(
+    kind: InvalidationKind,
+    names: readonly string[],
+    send: (names: readonly string[]) => Promise<Result>,
   ): Promise<Result> {
-    const call = this.pending.nextCall();
+    const call = this.pending.begin(kind, names);
     try {
-      return await send();
+      return await send(names);
     } catch (error) {
       // Repeating a `clear` deletes everything that was written in the meantime.
       const isAllowed = kind !== 'starts' || this.settings.mayDropValues;
-      if (!isAllowed || !this.canRetry(error) || !this.pending.add(kind, names, call)) throw error;
+      if (!isAllowed || !this.canRetry(error) || !this.pending.add(call)) throw error;
       if (this.closedBy !== null) throw error;
       const reason = `the cache keeps retrying it in the background (${reasonText(error)})`;
       throw new UncertainError('del', reason, error);
+    } finally {
+      this.pending.end(call);
     }
   }
 
@@ -506,17 +532,22 @@ export class NearCache<T> extends EventEmitter<NearCacheEvents> implements Async
    * Runs a `set` or `update`. With `retryInvalidations`, it queues a deletion of the key if the
    * write fails with an error that `leavesStaleValue` accepts.
    */
-  private write<Result>(
+  private async write<Result>(
     key: string,
     send: () => Promise<Result>,
     leavesStaleValue: (error: unknown) => boolean,
   ): Promise<Result> {
-    const call = this.pending.nextCall();
-    return this.pending.protect(key, send).catch((error: unknown) => {
-      if (this.settings.mayDropValues && leavesStaleValue(error))
-        this.pending.add('keys', [key], call);
+    const call = this.pending.begin('keys', [key], { isWrite: true });
+    try {
+      const result = await send();
+      this.pending.written(call);
+      return result;
+    } catch (error) {
+      if (this.settings.mayDropValues && leavesStaleValue(error)) this.pending.add(call);
       throw error;
-    });
+    } finally {
+      this.pending.end(call);
+    }
   }
 
   private sendInvalidation(kind: InvalidationKind, names: readonly string[]): Promise<unknown> {

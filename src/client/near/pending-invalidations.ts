@@ -3,8 +3,11 @@
  * them. A retry must not undo a write that the same cache made after the original call:
  *
  * - A key isn't retried while it is being written, and a later write that succeeds takes the
- *   deletion's place.
- * - A tag can't be replaced that way, so writes with that tag wait for the retry (tag-versions.ts).
+ *   deletion's place, even if the deletion is still running.
+ * - A tag can't be replaced that way, so writes with that tag wait, first for the original call
+ *   (../write-order.ts) and then for the retry (../tag-versions.ts).
+ *
+ * Each shard's names are retried separately, so that a shard that is down doesn't hold up others.
  */
 
 import { monotonicMs } from '../clock.js';
@@ -17,7 +20,29 @@ import { pause } from '../waiting.js';
 /** Keys to delete, tags to invalidate, or key prefixes to clear. */
 export type InvalidationKind = 'keys' | 'tags' | 'starts';
 
+/** A running invalidation or write. Calls are numbered in the order in which they begin. */
+export interface Call {
+  readonly kind: InvalidationKind;
+  readonly names: readonly string[];
+  readonly number: number;
+  readonly isWrite: boolean;
+}
+
+/** A key that has running calls. */
+interface BusyKey {
+  calls: number;
+  /** How many of those calls are writes. */
+  writes: number;
+  /** The number of the latest write that has succeeded since the key became busy. */
+  writtenBy: number;
+}
+
 export interface PendingParts {
+  /** Groups names by their shards' IDs. */
+  readonly byShard: (
+    kind: InvalidationKind,
+    names: readonly string[],
+  ) => ReadonlyMap<string | undefined, readonly string[]>;
   readonly send: (kind: InvalidationKind, names: readonly string[]) => Promise<unknown>;
   readonly onError: (error: Error) => void;
   /** True if too many invalidations may be replaced with one that clears the whole prefix. */
@@ -52,9 +77,9 @@ export class PendingInvalidations implements TagRetries {
     starts: new Map(),
   };
   private calls = 0;
-  /** The number of running writes of each key. */
-  private readonly writing = new Map<string, number>();
-  private attempt: Promise<void> | null = null;
+  private readonly busy = new Map<string, BusyKey>();
+  /** The running retries, of which there is at most one per kind and shard. */
+  private readonly retries = new Map<string, Promise<unknown>>();
   private timer: Timer | null = null;
   private hasOverflowed = false;
   private isClosed = false;
@@ -66,8 +91,35 @@ export class PendingInvalidations implements TagRetries {
     return keys.size + tags.size + starts.size;
   }
 
-  /** Returns the number of a call that is just beginning. */
-  nextCall(): number {
+  /** Registers a call as it begins. Pass the result to end() when the call is over. */
+  begin(kind: InvalidationKind, names: readonly string[], { isWrite = false } = {}): Call {
+    for (const key of kind === 'keys' ? names : []) {
+      const busy = this.busy.get(key) ?? { calls: 0, writes: 0, writtenBy: 0 };
+      busy.calls++;
+      if (isWrite) busy.writes++;
+      this.busy.set(key, busy);
+    }
+    return { kind, names, number: this.nextCall(), isWrite };
+  }
+
+  end({ kind, names, isWrite }: Call): void {
+    for (const key of kind === 'keys' ? names : []) {
+      const busy = this.busy.get(key)!;
+      if (isWrite) busy.writes--;
+      if (--busy.calls === 0) this.busy.delete(key);
+    }
+  }
+
+  /** Cancels the earlier deletions of the keys that a write has replaced. */
+  written({ names, number }: Call): void {
+    for (const key of names) {
+      const busy = this.busy.get(key)!;
+      busy.writtenBy = Math.max(busy.writtenBy, number);
+      if (this.names.keys.has(key)) this.done('keys', [key], number);
+    }
+  }
+
+  private nextCall(): number {
     return ++this.calls;
   }
 
@@ -101,7 +153,9 @@ export class PendingInvalidations implements TagRetries {
    * Queues the invalidations of a failed call. Returns false if there is no space for them. An
    * empty string in `starts` clears the whole prefix, so it replaces all others.
    */
-  add(kind: InvalidationKind, names: readonly string[], call: number): boolean {
+  add({ kind, names: all, number: call }: Call): boolean {
+    const names = kind === 'keys' ? all.filter((key) => this.busy.get(key)!.writtenBy < call) : all;
+    if (names.length === 0) return true;
     const queue = this.names[kind];
     const added = new Set(names.filter((name) => !queue.has(name)));
     const isFull = queue.size + added.size > pendingMax[kind];
@@ -121,54 +175,47 @@ export class PendingInvalidations implements TagRetries {
     return true;
   }
 
-  /** Runs a write that replaces a key's value, and keeps retries from deleting the new value. */
-  async protect<Result>(key: string, write: () => Promise<Result>): Promise<Result> {
-    const { writing } = this;
-    const call = this.nextCall();
-    writing.set(key, (writing.get(key) ?? 0) + 1);
-    try {
-      const result = await write();
-      if (this.names.keys.has(key)) this.done('keys', [key], call);
-      return result;
-    } finally {
-      const others = writing.get(key)! - 1;
-      if (others === 0) writing.delete(key);
-      else writing.set(key, others);
-    }
-  }
-
   /** Makes a last attempt. */
   async close(): Promise<void> {
     this.isClosed = true;
     if (this.timer !== null) clearTimeout(this.timer);
-    const last = () => this.sendAll();
-    this.attempt = this.attempt?.then(last) ?? last();
-    await this.attempt;
+    const earlier = [...this.retries.values()];
+    this.startRetries();
+    await Promise.all(earlier.map((retry) => retry.then(() => this.startRetries())));
+    await Promise.all(this.retries.values());
   }
 
   private schedule(): void {
-    if (this.isClosed || this.attempt !== null || this.size === 0) return;
+    if (this.isClosed || this.size === 0) return;
     const retry = () => {
       this.timer = null;
-      this.attempt = this.sendAll().then(() => {
-        if (!this.isClosed) this.attempt = null;
-        this.schedule();
-      });
+      this.startRetries();
+      this.schedule();
     };
     this.timer ??= noRequest.runInAsyncScope(() => setTimeout(retry, retryMs).unref());
   }
 
-  private async sendAll(): Promise<void> {
-    const calls: Promise<void>[] = [];
+  private startRetries(): void {
+    const { retries } = this;
     for (const kind of kinds) {
-      const names = [...this.names[kind].keys()].filter((name) => this.isDue(kind, name));
-      while (names.length > 0) calls.push(this.sendBatch(kind, names.splice(-namesPerCall[kind])));
+      const due = [...this.names[kind].keys()].filter((name) => this.isDue(kind, name));
+      for (const [shard, names] of this.parts.byShard(kind, due)) {
+        const id = `${kind} ${shard}`;
+        if (retries.has(id)) continue;
+        const retry = this.sendAll(kind, [...names]).then(() => retries.delete(id));
+        retries.set(id, retry);
+      }
     }
+  }
+
+  private async sendAll(kind: InvalidationKind, names: string[]): Promise<void> {
+    const calls: Promise<void>[] = [];
+    while (names.length > 0) calls.push(this.sendBatch(kind, names.splice(-namesPerCall[kind])));
     await Promise.all(calls);
   }
 
   private isDue(kind: InvalidationKind, name: string): boolean {
-    return this.names[kind].has(name) && (kind !== 'keys' || !this.writing.has(name));
+    return this.names[kind].has(name) && (kind !== 'keys' || !this.busy.get(name)?.writes);
   }
 
   private async sendBatch(kind: InvalidationKind, names: readonly string[]): Promise<void> {

@@ -8,8 +8,17 @@ import {
 } from '../../../src/client/index.js';
 import { pendingMax } from '../../../src/client/near/pending-invalidations.js';
 import { hostApplications } from '../../harness/scenario/applications.js';
-import { pass, startNode, until } from '../../harness/scenario/index.js';
-import { clientKinds, clientOf, connectTo, outcomeOf, takeWarnings } from '../application.js';
+import { now, pass, startNode, until } from '../../harness/scenario/index.js';
+import { ownerOf, startShards } from '../../harness/scenario/shards.js';
+import {
+  cacheAt,
+  clientKinds,
+  clientOf,
+  connectTo,
+  outcomeOf,
+  takeWarnings,
+} from '../application.js';
+import { refuseWrites } from '../connect/refusals.js';
 
 beforeEach(hostApplications);
 
@@ -144,6 +153,86 @@ describe.each(['delete', 'invalidateTags'])('the retry of %s', (way) => {
     await node.start();
     await until(() => cache.stats.pendingInvalidations === 0);
     expect(await cache.get('k')).toBeUndefined();
+  });
+});
+
+it("a delayed invalidation of a tag doesn't undo a later write", async () => {
+  const node = await startNode();
+  const cache = await cacheAt(node, { tags: ['t'] });
+  await cache.set('k', 'old');
+  const hold = node.group.hooks.holdWrites({
+    mayHold: true,
+    holds: ({ name }, args) => name === 'del' && args.text(1).endsWith('tag:t'),
+  });
+  const calls = Promise.all([cache.invalidateTags('t'), cache.set('k', 'new')]);
+  await pass(3000);
+  hold.release();
+  await calls;
+  expect(await cache.get('k')).toBe('new');
+});
+
+it("a busy tag's writes and invalidations don't form a chain", async () => {
+  const node = await startNode();
+  const cache = await cacheAt(node, { tags: ['t'] });
+  const timeOf = async (count: number) => {
+    const fromMs = now();
+    const pair = (nth: number) => [cache.invalidateTags('t'), cache.set(`k${nth}`, nth)];
+    await Promise.all(Array.from({ length: count }, (_, nth) => pair(nth)).flat());
+    return now() - fromMs;
+  };
+  const oneMs = await timeOf(1);
+  expect(await timeOf(100)).toBeLessThan(20 * oneMs);
+  expect([await cache.get('k98'), await cache.get('k99')]).toEqual([undefined, 99]);
+});
+
+it("running deletions don't count toward the queue's limit", async () => {
+  const { cache } = await inOutage(true);
+  const keys = Array.from({ length: pendingMax.keys }, (_, nth) => `${nth}`);
+  const failing = outcomeOf(cache.delete('k', 'other'));
+  await pass(300);
+  const running = outcomeOf(cache.delete(...keys));
+  await failing;
+  expect(cache.stats.pendingInvalidations).toBe(2);
+  await running;
+});
+
+describe('while one shard is down', () => {
+  async function start() {
+    const shards = await startShards(2, { isSpread: true, nodes: 1 });
+    const [healthy, lost] = shards;
+    const cache = nearCache(await connectTo(healthy.leader, 3000), { prefix: 'p:', ttl: '1h' });
+    onTestFinished(() => cache.close());
+    const nameIn = (shard: typeof lost, start: string) =>
+      [...'abcdefgh'].find((name) => ownerOf(shards, `p:${start}${name}`) === shard)!;
+    const [key, lostKey] = [nameIn(healthy, ''), nameIn(lost, '')];
+    const [tag, lostTag] = [nameIn(healthy, '\0tag:'), nameIn(lost, '\0tag:')];
+    await cache.set(key, 'old', { tags: [tag] });
+    const node = lost.leader;
+    node.crash();
+    await pass(50);
+    return { cache, healthy, node, key, lostKey, tag, lostTag };
+  }
+
+  it.each(['delete', 'invalidateTags'])('only its part of %s is retried', async (way) => {
+    const { cache, node, key, lostKey, tag, lostTag } = await start();
+    const invalidation = outcomeOf(
+      way === 'delete' ? cache.delete(key, lostKey) : cache.invalidateTags(tag, lostTag),
+    );
+    await cache.set(key, 'new', { tags: [tag] });
+    expect([await invalidation, cache.stats.pendingInvalidations]).toEqual(['UNCERTAIN', 1]);
+    await node.start();
+    await until(() => cache.stats.pendingInvalidations === 0);
+    expect(await cache.get(key)).toBe('new');
+  });
+
+  it("its retries don't delay those of a healthy shard", async () => {
+    const { cache, healthy, tag, lostTag } = await start();
+    const release = refuseWrites(healthy.leader, 'del');
+    expect(await outcomeOf(cache.invalidateTags(tag, lostTag))).toBe('UNCERTAIN');
+    expect(cache.stats.pendingInvalidations).toBe(2);
+    release();
+    await pass(1000);
+    expect(cache.stats.pendingInvalidations).toBe(1);
   });
 });
 
