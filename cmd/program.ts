@@ -118,7 +118,8 @@ function describeSystemError({
 }: NodeJS.ErrnoException & Partial<SocketAddress>) {
   if (address === undefined || port === undefined) return message;
   const hostPort = formatHostPort({ host: address, port });
-  if (code === 'EADDRINUSE') return `${hostPort} is in use`;
+  // startLocal() looks for the code.
+  if (code === 'EADDRINUSE') return `${hostPort} is in use (${code})`;
   if (code === 'EADDRNOTAVAIL')
     return `can't listen on ${hostPort}, because this machine doesn't have that address`;
   return message;

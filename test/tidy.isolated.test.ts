@@ -294,7 +294,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   'src/assembly/': ['src/', 'node:'],
   // As the client; the nodes are processes of their own.
   'src/testing/': ['src/testing/', 'node:'],
-  'web/': ['web/', 'preact', 'preact/', 'vite', 'ts-json-schema-generator'],
+  'web/': ['web/', 'src/group/no-leader', 'preact', 'preact/', 'vite', 'ts-json-schema-generator'],
   'cmd/': [
     'cmd/',
     'commander',

@@ -12,6 +12,7 @@ import type { StreamedView } from '../statemachine/api/keys.js';
 import { slotOf } from '../statemachine/api/shards.js';
 import { neededLevel, noKeys, type SpecBase } from '../statemachine/api/specs.js';
 import type { Refusal, SettingOutcome } from './group.js';
+import { noLeaderReason } from './no-leader.js';
 import type { NodeStatus } from './node-status.js';
 import type { GroupView } from './nodes.js';
 
@@ -186,7 +187,7 @@ function unknownMembers(group: GroupView): string {
 
 export function noLeader(group: GroupView): string {
   const isAlone = group.nodes().some(({ hasNoCluster }) => hasNoCluster === true);
-  const why = isAlone ? 'this node belongs to no cluster yet, see its log' : 'no leader is known';
+  const why = isAlone ? 'this node belongs to no cluster yet, see its log' : noLeaderReason;
   return `CLUSTERDOWN Hash slot not served: ${why}`;
 }
 

@@ -84,7 +84,7 @@ export async function startLocal(options: LocalOptions = {}): Promise<LocalClust
       return cluster;
     } catch (error) {
       await cluster.stop();
-      const portTaken = error instanceof EndedError && /:\d+ is in use/.test(error.message);
+      const portTaken = error instanceof EndedError && error.message.includes('EADDRINUSE');
       if (!portTaken || start === startsMax) throw error;
     }
   }

@@ -234,14 +234,16 @@ export class TcpTransport implements Transport {
 
   #introduceOnce(address: string): Promise<PeerHello> {
     return new Promise((resolve, reject) => {
-      if (this.#stopped) throw new Error(`no introduction from ${address}: this node is stopping`);
+      const fail = (cause: string) =>
+        reject(new Error(`no introduction from ${address}: ${cause}`, { cause }));
+      if (this.#stopped) return fail('this node is stopping');
       const events = this.#eventsOf({
         onOpen: (connection) => {
           if (connection.peer !== null) resolve(connection.peer);
           connection.frames.close('introduced');
         },
         onFrame: () => {},
-        onClose: (_, reason) => reject(new Error(`no introduction from ${address}: ${reason}`)),
+        onClose: (_, reason) => fail(reason),
       });
       this.#dial(address, 'introduction', null, events);
     });

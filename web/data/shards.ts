@@ -1,5 +1,6 @@
 /** The names of the shards, and requests that visit each of them. */
 import type { ShardNames } from '../../src/features/shards/shapes/names.js';
+import { noLeaderReason } from '../../src/group/no-leader.js';
 import { type RequestOptions, ResponseError, readJson } from './api.js';
 import { chosenShard } from './chosen-shard.js';
 import { joined } from './format.js';
@@ -73,8 +74,11 @@ export function missingShard(shard: string, error: unknown): MissingShard {
 
 /** Returns an error of a read as a sentence. */
 export function reasonIn(error: string): string {
-  if (error.endsWith('no leader is known')) return "The node can't reach a leader.";
-  return error.replace(/^CLUSTERDOWN the (.*); nothing was done$/, 'The $1.');
+  if (error.endsWith(noLeaderReason)) return "The node can't reach a leader.";
+  return error.replace(
+    /^CLUSTERDOWN (.)(.*)/,
+    (_, first, rest) => `${first.toUpperCase()}${rest}.`,
+  );
 }
 
 /** Like readJson(), at each shard. */

@@ -34,7 +34,7 @@ export async function livingMembers(
       others.map(async (member) => {
         const { id, peerAddress } = member;
         if (!(await accepts(peerAddress))) return [];
-        const hello = await transport.introduce(peerAddress).catch(String);
+        const hello = await transport.introduce(peerAddress).catch(reasonOf);
         const problem = findProblem(member, self, hello);
         return problem === null ? [] : [`${id} at ${peerAddress} ${problem}`];
       }),
@@ -45,11 +45,13 @@ export async function livingMembers(
   }
 }
 
+/** The transport's message repeats the address, so prefer its cause. */
+const reasonOf = (error: Error) => String(error.cause ?? error.message);
+
 /** Describes why the member seems to be alive, or returns null if it isn't at its address. */
 function findProblem(member: Member, self: Identity, answer: PeerHello | string): string | null {
   if (typeof answer === 'string') {
-    const reason = answer.replace(/^Error: no introduction from \S+: /, '');
-    return `accepts connections, but doesn't respond like a node (${reason})`;
+    return `accepts connections, but doesn't respond like a node (${answer})`;
   }
   const { nodeId, incarnation, clusterId } = answer;
   // The member counts as running if the answer has its node ID and our cluster ID, or comes from
