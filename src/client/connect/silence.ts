@@ -15,9 +15,9 @@ import type { Route } from './route.js';
 /**
  * How much longer a silent connection is kept after its node has served a read on the spare
  * connection. `uploading` applies while a large command is being sent, `pipelined` to several
- * writes, and `dead` otherwise.
+ * writes in an unordered session (unordered-writes.ts), and `dead` otherwise.
  *
- * A node lets a write wait for up to 1.6 seconds before it refuses it and runs the next one. A
+ * A node lets a write wait for up to 1.6 seconds before it refuses it and runs the next one. Such a
  * pipeline must outlast that, or we would miss the refusal and resend the write out of order.
  */
 const lastChanceMs = { dead: 400, pipelined: 600, uploading: 800 };
@@ -101,7 +101,8 @@ export class SilenceDetector {
     const suspicion = canRepeat && !isNeeded ? this.judge(inFlight.oldest!, silentMs) : 'none';
     const isUploading = typeof suspicion === 'object';
     const isStalled = isUploading && connection.servesAtMs !== null;
-    const isPipelined = open.filter(({ kind }) => kind.repeat === 'once').length > 1;
+    const isPipelined =
+      open.filter(({ attempt }) => attempt?.session.isOrdered === false).length > 1;
     const graceMs = lastChanceMs[isUploading ? 'uploading' : isPipelined ? 'pipelined' : 'dead'];
     if (suspicion !== 'none' && nowMs - (connection.servesAtMs ?? nowMs) >= graceMs) {
       for (const operation of open) operation.silences++;

@@ -30,7 +30,8 @@ async function start({ RESP = 3, rules = '+@all' } = {}, given?: Cluster) {
     void outcomeOf(producer.call(...push.split(' ')));
     await pass(10);
     cluster.cutClients(node);
-    expect(await outcomes).toEqual(pops.map(() => 'UNCERTAIN'));
+    // Pops are sent one at a time.
+    expect(await outcomes).toEqual(pops.map((_, nth) => (nth === 0 ? 'UNCERTAIN' : 'TIMEOUT')));
   };
   return { cluster, worker, run, send, abandon, warnings: takeWarnings() };
 }

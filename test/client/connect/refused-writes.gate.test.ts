@@ -1,7 +1,11 @@
-/** A refused write is resent only if that keeps a client's writes in order. */
+/** A client's writes stay in order although a node refuses some of them. */
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { connect } from '../../../src/client/index.js';
-import { hostApplications } from '../../harness/scenario/applications.js';
+import {
+  breakConnections,
+  hostApplications,
+  loseReplies,
+} from '../../harness/scenario/applications.js';
 import {
   type Cluster,
   now,
@@ -13,7 +17,7 @@ import {
   until,
 } from '../../harness/scenario/index.js';
 import { testRegion } from '../../harness/scenario/scenario.js';
-import { startShards } from '../../harness/scenario/shards.js';
+import { moveSlots, rangeOfKey, startShards } from '../../harness/scenario/shards.js';
 import { fillUp, freeUp } from '../../node/health/full-disks.js';
 import { cacheAt, connectTo, outcomeOf } from '../application.js';
 import { refuseWrites } from './refusals.js';
@@ -35,18 +39,39 @@ describe('while a node refuses some writes', () => {
     return { node, client, outcomesOf };
   }
 
-  it('a write that a later one has overtaken fails, and is never executed', async () => {
+  it('a later write waits for a refused one, and both succeed', async () => {
     const { client, outcomesOf } = await refusing('set');
-    expect(await outcomesOf(client.set('k', 'new'), client.del('k'))).toEqual(['TIMEOUT', 1]);
-    await pass(1000);
+    expect(await outcomesOf(client.set('k', 'new'), client.del('k'))).toEqual(['OK', 1]);
     expect(await client.get('k')).toBeNull();
   });
 
-  it('so does a transaction', async () => {
+  it('it also waits for a refused transaction', async () => {
     const { client, outcomesOf } = await refusing('exec');
     const calls = [client.multi().set('k', 'new').exec(), client.del('k')];
-    expect(await outcomesOf(...calls)).toEqual(['TIMEOUT', 1]);
+    expect(await outcomesOf(...calls)).toEqual([['OK'], 1]);
     expect(await client.get('k')).toBeNull();
+  });
+
+  it('a write that times out is never executed, and later ones go on', async () => {
+    const { client, outcomesOf } = await refusing('set');
+    const hurried = client.withCommandOptions({ timeout: 2000 });
+    const [set, del] = [hurried.set('k', 'new'), client.del('k')];
+    expect(await outcomesOf(set, del)).toEqual([expect.stringMatching(/TIMEOUT|UNCERTAIN/), 1]);
+    await pass(3000);
+    expect(await client.get('k')).toBeNull();
+  });
+
+  it("a blocking pop doesn't overtake the refused push of its job", async () => {
+    const { client, outcomesOf } = await refusing('rpush');
+    const calls = [client.rPush('q', 'job'), client.blPop('q', 0), client.del('q')];
+    expect(await outcomesOf(...calls)).toEqual([1, { key: 'q', element: 'job' }, 0]);
+  });
+
+  it('a transaction keeps its watches while an earlier write is refused', async () => {
+    const { client, outcomesOf } = await refusing('rpush');
+    await client.watch('k');
+    const calls = [client.rPush('q', 'job'), client.multi().set('k', 'new').exec()];
+    expect(await outcomesOf(...calls)).toEqual([1, ['OK']]);
   });
 
   it('a pipeline that is refused as a whole is resent in order', async () => {
@@ -61,7 +86,7 @@ describe('while a node refuses some writes', () => {
     expect(await outcomesOf(...calls)).toEqual([1, 'OK', 0]);
   });
 
-  it('a write fails if the reply to a later one is lost', async () => {
+  it('the order survives the loss of the replies', async () => {
     const { node, client } = await refusing('set');
     node.disk.hold();
     const outcomes = Promise.all([client.set('k', 'new'), client.del('k')].map(outcomeOf));
@@ -69,20 +94,58 @@ describe('while a node refuses some writes', () => {
     node.crash();
     node.disk.release();
     await node.start();
-    expect([await outcomes, await client.get('k')]).toEqual([['TIMEOUT', 1], null]);
+    expect([await outcomes, await client.get('k')]).toEqual([['OK', 1], null]);
   });
 });
 
-it('with shards, only a later write to the same slot makes a refused write fail', async () => {
-  const [shard] = await startShards(2);
-  const client = await connectTo(shard.leader);
-  for (const key of ['a', 'b', 'c']) await client.set(key, 'old');
-  const release = refuseWrites(shard.leader, 'set');
-  const calls = [client.set('a', 'new'), client.set('b', 'new'), client.del('b'), client.del('c')];
-  const outcomes = Promise.all(calls.map(outcomeOf));
-  await pass(3000);
+describe('after a command that never reaches the log', () => {
+  type Client = Awaited<ReturnType<typeof connectTo>>;
+  const commands: Record<string, (client: Client) => Promise<unknown>> = {
+    'a forbidden write': (client) => client.lPush('list', 'a'),
+    'an invalid argument': (client) => client.set('other', 'v', { PX: -1 }),
+    // Without COMMAND, the client numbers most reads like writes.
+    'a numbered read': (client) => client.hGet('hash', 'field'),
+    'a transaction that only reads': (client) => client.multi().get('other').exec(),
+    'an aborted transaction': (client) => client.multi().lPush('list', 'a').exec(),
+    'an argument that cannot be encoded': (client) => client.sendCommand(['SET', 'a', 1 as never]),
+  };
+
+  async function pipelineAfter(name: string) {
+    const node = await startNode();
+    await node.command('ACL', 'SETUSER', 'default', '-lpush', '-command');
+    const client = await connectTo(node);
+    await client.set('n', 0);
+    const rounds = Array.from({ length: 20 }, () =>
+      Promise.all([outcomeOf(commands[name]!(client)), client.incr('n'), client.get('n')]),
+    );
+    const results = (await Promise.all(rounds)).map(([, ...counts]) => counts.map(Number));
+    return { results, errors: String(await node.command('INFO', 'errorstats')) };
+  }
+
+  it.each(Object.keys(commands))('later writes and reads keep their order: %s', async (name) => {
+    const { results } = await pipelineAfter(name);
+    expect(results).toEqual(results.map((_, nth) => [nth + 1, nth + 1]));
+  });
+
+  it.each(Object.keys(commands).slice(0, 4))('later writes need no retry: %s', async (name) => {
+    expect((await pipelineAfter(name)).errors).not.toContain('OUTOFORDER');
+  });
+});
+
+it('a redirected write fails if its slot has returned, and a later write has run', async () => {
+  const [home, other] = await startShards(2);
+  const client = await connectTo(home.leader, 0);
+  await client.set('k', 'old');
+  // The client learns nothing of the migrations, and its second write arrives after both.
+  await moveSlots(home, other, rangeOfKey('k'));
+  loseReplies();
+  const set = outcomeOf(client.set('k', 'new'));
+  const release = refuseWrites(home.leader, 'del');
+  const del = client.del('k');
+  await moveSlots(other, home, rangeOfKey('k'));
   release();
-  expect(await outcomes).toEqual(['OK', 'TIMEOUT', 1, 1]);
+  breakConnections();
+  expect([await set, await del, await client.get('k')]).toEqual(['TIMEOUT', 1, null]);
 });
 
 it('a pipeline moves on from a node that closes the connection after its refusal', async () => {
@@ -161,6 +224,19 @@ describe('while the disks are full', () => {
     expect(deleted).toMatchObject({ value: 1 });
     await freeUp([node]);
     expect(await client.get('k')).toBeNull();
+  });
+
+  it('if both replies are lost, the write fails although there is space again', async () => {
+    const node = await startNode();
+    const client = await connectTo(node);
+    await client.set('k', 'old');
+    await fillUp([node]);
+    loseReplies();
+    const outcomes = Promise.all([client.set('k', 'new'), client.del('k')].map(outcomeOf));
+    await pass(50);
+    await freeUp([node]);
+    breakConnections();
+    expect([await outcomes, await client.get('k')]).toEqual([['TIMEOUT', 1], null]);
   });
 
   it("a write whose first attempt is unanswered is UNCERTAIN, because OOM isn't sure", async () => {

@@ -82,6 +82,18 @@ export function forgetConnections(): void {
   }
 }
 
+/** Makes these connections lose what the nodes send, while commands still arrive. */
+export function loseReplies(): void {
+  scenario().story.tell('the connections of the applications lose their replies');
+  for (const socket of sockets) socket.removeAllListeners('data');
+}
+
+/** Breaks these connections, so that both ends notice. */
+export function breakConnections(): void {
+  scenario().story.tell('the connections of the applications break');
+  for (const socket of sockets) socket.destroy(new Error('the connection broke'));
+}
+
 /**
  * From now on the timers, clocks, chance and sockets of this process are those of the scenario.
  * That lasts until the end of the test, or of the file if `beforeAll` has called it.
