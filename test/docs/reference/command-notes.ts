@@ -191,7 +191,8 @@ export const notes: readonly (readonly [names: string, note: string])[] = [
   [
     'tgcache|identity',
     "It doesn't require any permission. The uptime is in milliseconds. The node's own shard " +
-      'comes first, and the list is nil while the node is loading or waiting for other shards.',
+      'comes first, and the list is nil while the node is loading or waiting for other shards. ' +
+      'The level is the [cluster level](cluster-levels.md), as far as this node has applied it.',
   ],
   [
     'tgcache|input',

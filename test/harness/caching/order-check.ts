@@ -13,7 +13,7 @@ import { stream } from '../sim/profile.js';
 import type { World } from './world.js';
 
 type Random = (bound: number) => number;
-type Client = Awaited<ReturnType<typeof connect>>;
+type Client = Awaited<ReturnType<World['connect']>>;
 /** A key's content in the model. Null means that it has none. */
 type Content = string | null;
 
