@@ -331,8 +331,10 @@ export class StateMachine {
       needsFreeSpace(spec, this.args, this.level) &&
       !this.applyContext.hasRoomFor(this.args.byteLength) &&
       slotRefusal(this.keyspace, spec, this.args) === null;
+    const { changingWrites } = this;
     if (isRefused) recorder.error(outOfMemoryText(spec, fullText(this.keyspace)));
     else this.carryOut(spec, recorder, watcher);
+    if (this.changingWrites === changingWrites && sessions.staysOpenAfter(recorder.answer)) return;
     sessions.keep(recorder.shortAnswer);
     if (holds) sessions.hold(recorder.answer, nowMs, heldDatabase(spec, this.applyContext));
   }

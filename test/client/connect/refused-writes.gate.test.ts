@@ -17,7 +17,14 @@ import {
   until,
 } from '../../harness/scenario/index.js';
 import { testRegion } from '../../harness/scenario/scenario.js';
-import { moveSlots, rangeOfKey, startShards } from '../../harness/scenario/shards.js';
+import {
+  moveSlots,
+  ownerOf,
+  rangeOfKey,
+  restart,
+  startShards,
+} from '../../harness/scenario/shards.js';
+import { backupOf } from '../../harness/sim/backups.js';
 import { fillUp, freeUp } from '../../node/health/full-disks.js';
 import { cacheAt, connectTo, outcomeOf } from '../application.js';
 import { refuseWrites } from './refusals.js';
@@ -146,6 +153,19 @@ it('a redirected write fails if its slot has returned, and a later write has run
   release();
   breakConnections();
   expect([await set, await del, await client.get('k')]).toEqual(['TIMEOUT', 1, null]);
+});
+
+it('the writes that a restored shard refuses succeed once it is repaired', async () => {
+  const shards = await startShards(2, { nodes: 1, isSpread: true });
+  const restored = ownerOf(shards, 'k');
+  const client = await connectTo(shards.find((each) => each !== restored)!.leader);
+  await restart(restored, backupOf(restored.leader.sim));
+  await pass(2000);
+  const calls = [client.rPush('k', 'a'), client.multi().rPush('k', 'b').exec()];
+  const outcomes = Promise.all(calls.map(outcomeOf));
+  await pass(2000);
+  await restored.leader.command('TGCACHE', 'SHARD', 'REPAIR');
+  expect(await outcomes).toEqual([1, [2]]);
 });
 
 it('a pipeline moves on from a node that closes the connection after its refusal', async () => {

@@ -177,6 +177,15 @@ export class Sessions implements DatabaseWatcher {
     return session !== null && answerIn(session, numberOf(attempt)) === null;
   }
 
+  /**
+   * Returns true if this answer to the attempt for which find() returned null must not be stored.
+   * A shard that awaits a repair refuses writes as it applies them, and the client of an ordered
+   * session can't retry with a new number.
+   */
+  staysOpenAfter(answer: string): boolean {
+    return this.current!.isOrdered && answer.startsWith('-CLUSTERDOWN ');
+  }
+
   /** Stores the answer to the attempt for which find() returned null. */
   keep(answer: string): void {
     const { number } = this;
