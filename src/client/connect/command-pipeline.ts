@@ -491,13 +491,13 @@ export class CommandPipeline implements Traffic {
     const passedMs = now - this.tickedAtMs - lostMs;
     this.tickedAtMs = now;
     const { oldest } = this.inFlight;
+    const isCallInFlight = oldest !== null && oldest.at > 0 && !oldest.isRecovery;
     const isReceiving = this.silence.checkInput();
     for (const operations of [this.inFlight, this.again, this.waiting]) {
       for (const operation of operations) {
         operation.deadlineMs += Math.min(lostMs, now - operation.createdAtMs);
         if (operation.isRecovery) operation.deadlineMs = this.recoveryDeadlineMs;
-        const isNext = oldest === null || oldest === operation || oldest.isRecovery;
-        operation.blockTime?.count(passedMs, isNext);
+        operation.blockTime?.count(passedMs, !isCallInFlight || oldest === operation);
         const isArriving = isReceiving && oldest === operation;
         const isOver = now >= operation.deadlineMs || (operation.blockTime?.isOver && !isArriving);
         if (isOver && !operation.isSettled) this.expire(operation);

@@ -15,9 +15,9 @@ interface Lane {
   /** The number of operations at that pipeline. */
   sent: number;
   /**
-   * False until the pipeline has answered one of this slot's operations. Until then, only one is
-   * sent at a time. Otherwise, a node that is just learning that it owns the slot could redirect
-   * the first operation and run the second.
+   * False from a migration until the new pipeline has answered one of this slot's operations. Only
+   * one is then sent at a time. Otherwise, a node that is just learning that it owns the slot could
+   * redirect the first operation and run the second.
    */
   isConfirmed: boolean;
   waiting: Operation[];
@@ -86,7 +86,8 @@ export class SlotLanes {
         const isOvertaken = operation.isWrite && operation.sequence < lane.newestWrite;
         if (isOvertaken && !operation.isSettled) this.onOvertaken(operation);
       }
-      Object.assign(lane, { pipeline, isConfirmed: false, hasReturns: false });
+      const isConfirmed = lane.pipeline === null && !lane.hasReturns;
+      Object.assign(lane, { pipeline, isConfirmed, hasReturns: false });
     }
     const isFree = lane.pipeline === pipeline && !lane.hasReturns;
     if (isFree && (lane.isConfirmed || lane.sent === 0)) {

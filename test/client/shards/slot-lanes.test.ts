@@ -28,3 +28,21 @@ it("gives the slot's new shard a returned write as one that has never been tried
 
   expect(received.at(-1)).toEqual({ shard: 'new', attempt: null, mayHaveExecuted: false });
 });
+
+it("without a migration, a shard gets its slots' writes in the order of their calls", () => {
+  const received: Operation[] = [];
+  const pipeline = {
+    submit: (each: Operation) => received.push(each),
+  } as unknown as CommandPipeline;
+  const lanes = new SlotLanes(
+    () => pipeline,
+    () => expect.fail('no write was overtaken'),
+  );
+  const kind = { name: 'INCR', repeat: 'once', mayBlock: false } as const;
+  const ignore = async () => {};
+
+  for (const slot of [7, 7, 8])
+    lanes.submit(new Operation(kind, 0, 1000, ignore, ignore, ignore), slot);
+
+  expect(received.map(({ lane }) => lane?.slot)).toEqual([7, 7, 8]);
+});

@@ -91,6 +91,7 @@ describe.each(['connect', 'ioredis'])('with a client of %s', (kind) => {
     }
     await Promise.all([one, other].map((cache) => cache.update('a', (old = '') => `${old}x`)));
     expect(await one.update('a', (old) => old)).toBe('xx');
+    await other.set('b', 'b');
     expect(await one.delete('a', 'b', 'none')).toBe(2);
     await one.clear();
     for (const { leader } of [a, b]) expect(await leader.command('DBSIZE')).toBe(0);
