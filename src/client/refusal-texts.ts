@@ -1,7 +1,7 @@
 /**
  * The nodes' errors that the library recognizes by their text, because their codes are shared with
- * other errors. The server imports them from here, as the library can't import server code. Released
- * libraries match them too, so don't reword them.
+ * other errors. The server imports them from here, as the library can't import server code.
+ * Released libraries match them too, so don't reword them.
  */
 
 /** For a TGCACHE ONCE write. The library doesn't resend it. */
@@ -18,7 +18,8 @@ export const tooNewPhrase = 'is for clusters whose nodes all';
 export const closingErrors = {
   stuck: 'CLUSTERDOWN the disk of this node does not keep up: send the command to another node',
   wrongData:
-    'CLUSTERDOWN the data of this node needs repair; the command was not executed: use another node',
+    'CLUSTERDOWN the data of this node needs repair; the command was not executed: ' +
+    'use another node',
   logged:
     'UNCERTAIN leadership was lost after the command was logged; it may or may not take effect',
   unlogged: 'TRYAGAIN leadership changed before the command was logged',

@@ -88,7 +88,8 @@ export class Writes<T> {
     send: (versions: Versions) => Promise<unknown>,
   ): (turn: Turn) => Promise<unknown> {
     // A key's writes take turns. Fetch the tags' versions before this write's turn, so that the
-    // writes that are queued for a key share a round trip. A running invalidation would delete them.
+    // writes that are queued for a key share a round trip, unless a running invalidation is about
+    // to delete them.
     const early = this.order.isInvalidating(tags) ? null : this.tags.of(tags, ttlMs);
     // Avoid an unhandled rejection. If the write never gets its turn, it fails with its own error.
     early?.catch(() => {});

@@ -1,8 +1,8 @@
 /**
  * Keeps a command that never reaches the log from blocking its ordered session. A node answers some
  * numbered commands itself, such as reads and those that it rejects for good. The client has often
- * sent its next write by then, which names that number as the previous one. The node logs that write
- * with the previous number of the skipped command instead.
+ * sent its next write by then, which names that number as the previous one. The node logs that
+ * write with the previous number of the skipped command instead.
  *
  * This only saves a retry. Whatever a write names, the state machine keeps the session in order.
  */

@@ -4,8 +4,8 @@
  *
  * Writes are numbered. Each carries this pipeline's session and a sequence number, under which the
  * nodes store its first reply (TGCACHE ONCE). So a write is never executed twice, however often it
- * is sent. The session is ordered, so once a node has refused a write, the cluster refuses the later
- * ones too, and they are all resent with the same numbers.
+ * is sent. The session is ordered, so once a node has refused a write, the cluster refuses the
+ * later ones too, and they are all resent with the same numbers.
  */
 
 import { monotonicMs } from '../clock.js';

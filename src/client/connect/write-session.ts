@@ -1,4 +1,4 @@
-/** Numbers the writes of one session (TGCACHE ONCE), and knows which of them await their replies. */
+/** Numbers the writes of one session (TGCACHE ONCE), and knows which ones await a reply. */
 
 /** The session and number under which the nodes keep the answer to a write. */
 export interface Attempt {

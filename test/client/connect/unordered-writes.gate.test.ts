@@ -26,7 +26,7 @@ async function start() {
   return { cluster, client, whileRefusing };
 }
 
-it('a write or transaction that a later one has overtaken fails, and is never executed', async () => {
+it('a write or transaction that is overtaken fails, and is never executed', async () => {
   const { client, whileRefusing } = await start();
   const set = () => [client.set('k', 'new'), client.del('k')];
   expect(await whileRefusing('set', set)).toEqual(['TIMEOUT', 1]);
@@ -79,7 +79,7 @@ it("the retry of a deletion doesn't undo the write that has overtaken it", async
   expect(await cluster.leader.command('GET', 'p:k')).toBe('"new"');
 });
 
-it("a running client doesn't raise the level, but orders its writes once it has risen", async () => {
+it("a client doesn't raise the level, but orders its writes once it has risen", async () => {
   const { cluster, client, whileRefusing } = await start();
   const older = cluster.node('n3');
   await older.stop();

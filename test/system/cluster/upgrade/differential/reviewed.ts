@@ -8,7 +8,12 @@ export interface ReviewedChange {
 }
 
 /** Empty this list after each release. */
-export const reviewedChanges: readonly ReviewedChange[] = [];
+export const reviewedChanges: readonly ReviewedChange[] = [
+  {
+    reason: "A client's first pop opens a session of its own, so an outage finds it still unsent.",
+    differences: [/^(network|full) outage, early: client.blPop returns 'UNCERTAIN' => 'TIMEOUT'$/],
+  },
+];
 
 /** Returns the differences that no reviewed change explains. */
 export function withoutReviewed(lines: readonly string[]): string[] {
