@@ -13,6 +13,10 @@ export const reviewedChanges: readonly ReviewedChange[] = [
     reason: "A client's first pop opens a session of its own, so an outage finds it still unsent.",
     differences: [/^(network|full) outage, early: client.blPop returns 'UNCERTAIN' => 'TIMEOUT'$/],
   },
+  {
+    reason: 'A read deletes an invalidated value, which would otherwise take up space for good.',
+    differences: [/: NearCache.invalidateTags stores near:KEY = '"old" with tags' => nothing$/],
+  },
 ];
 
 /** Returns the differences that no reviewed change explains. */
