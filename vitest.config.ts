@@ -60,6 +60,9 @@ const rareCollections = /^2[456]\./.test(process.versions.node)
   ? ['--external-memory-accounted-in-global-limit', '--initial-old-space-size=1000']
   : [];
 
+/** Many tests have no use for a TTL, and a passing run prints no warnings. */
+const quietTags = '--disable-warning=TGCACHE_TAGS_WITHOUT_TTL';
+
 /** Returns the options of a project of the quick and slow tiers. */
 const quick = (name: string, include: string[], exclude: string[] = []): Options => ({
   name,
@@ -73,8 +76,7 @@ const quick = (name: string, include: string[], exclude: string[] = []): Options
     '--heap-growing-percent=400',
     '--min-semi-space-size=16',
     '--single-threaded-gc',
-    // Many tests have no use for a TTL, and a passing run prints no warnings.
-    '--disable-warning=TGCACHE_TAGS_WITHOUT_TTL',
+    quietTags,
     ...rareCollections,
   ],
 });
@@ -110,7 +112,7 @@ const alone = { ...oneAtATime(2), testTimeout: longTimeoutMs / 2 };
 const together = { ...alone, maxWorkers: usesBuild ? maxWorkers : 1, sequence: { groupOrder: 1 } };
 /** The full sizes put more load on their nodes, and so run one at a time. */
 const withRealNodes = isFullSize ? alone : together;
-const inVirtualTime = { ...together, execArgv: rareCollections };
+const inVirtualTime = { ...together, execArgv: [...rareCollections, quietTags] };
 
 const elsewhere = [...isolated, ...core, ...simulations, ...system, ...soak, ...vm];
 

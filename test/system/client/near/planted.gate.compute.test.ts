@@ -33,13 +33,13 @@ const bugs: readonly Bug[] = [
   [
     1,
     'the deletion of an absent key does not count',
-    18,
+    20,
     replace(Keyspace, 'invalidate', doNothing),
   ],
   [
     1,
     'values outlive a rebuilt cluster',
-    3,
+    4,
     replace(
       NearStore,
       'restart',

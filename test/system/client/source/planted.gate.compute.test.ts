@@ -31,12 +31,12 @@ const unchecked = () =>
 
 const bugs: readonly Bug[] = [
   [1, 'the relay skips tags', 8, replace(Relay, 'apply', without('tag'))],
-  [1, 'the relay never clears the prefix', 11, replace(Relay, 'apply', without('clear'))],
+  [1, 'the relay never clears the prefix', 12, replace(Relay, 'apply', without('clear'))],
   [1, 'receipts are not compared', 37, replace(Relay, 'continuesFrom', returning(true))],
   [1, 'a proof is dated by its end', 32, replace(Proofs, 'takeProof', datedByItsEnd)],
   [1, 'a proof never lapses', 6, replace(Agreement, 'provenUntilMs', returning(Number.MAX_VALUE))],
   [1, 'reads of the cluster need no proof', 6, replace(ProvenReads, 'read', unchecked)],
-  [1, 'caughtUp does not wait for a pass', 1, replace(Agreement, 'caughtUp', returning(undefined))],
+  [1, 'caughtUp does not wait for a pass', 2, replace(Agreement, 'caughtUp', returning(undefined))],
   [3, 'each pass clears the prefix', 8, replace(Relay, 'continuesFrom', returning(false))],
 ];
 
