@@ -47,7 +47,7 @@ const bugs: readonly Bug[] = [
     ),
   ],
   [1, 'a fence does nothing', 199, replace(RemovalHistory, 'fence', doNothing)],
-  [1, 'each load is confirmed', 82, replace(GuardedFill, 'confirm', () => async () => true)],
+  [1, 'each load is confirmed', 87, replace(GuardedFill, 'confirm', () => async () => true)],
   [
     2,
     'signals are ignored',
@@ -62,7 +62,7 @@ const bugs: readonly Bug[] = [
   [
     3,
     'a new TTL invalidates a tag',
-    2,
+    3,
     replace(
       NearStore,
       'takeLibraryChange',
@@ -76,21 +76,21 @@ const bugs: readonly Bug[] = [
   [
     1,
     'failed invalidations are forgotten',
-    36,
+    49,
     replace(PendingInvalidations, 'add', () => () => true),
   ],
-  [2, 'batches wait for each other', 39, replace(LoaderNode, 'canWaitFor', () => () => true)],
+  [2, 'batches wait for each other', 40, replace(LoaderNode, 'canWaitFor', () => () => true)],
   [
     2,
     'tagged writes take a round trip each',
-    77,
+    83,
     replace(
       WriteOrder,
       'run',
       withArgument(0, (write) => ({ ...write, overwrites: false })),
     ),
   ],
-  [3, 'tags and leases are evicted first', 21, replace(EvictionShield, 'evicted', doNothing)],
+  [3, 'tags and leases are evicted first', 29, replace(EvictionShield, 'evicted', doNothing)],
   [4, 'leases are not released', 1, replace(Lease, 'release', doNothing)],
   [
     4,
